@@ -1,12 +1,18 @@
 #include "actors/sender/lane_gate.hpp"
 
+#include <algorithm>
+
 namespace signet {
 namespace {
+
+/// Lanes of one author with messages of which nobody knows whether they stand. Above it the oldest knowledge goes.
+constexpr std::size_t in_doubt_max = 4'096;
 
 /// One lane within one batch.
 struct lane_here {
   lane_number applied_n{};        // what the views hold
   lane_number in_flight_n{};      // and what is on its way
+  lane_number in_doubt_n{};       // and what may be
   storage::lane_judge judge;      // begins behind what is on its way
   bool known_recipient = false;
   bool uncertain = false;         // what is on its way may not come
@@ -46,6 +52,8 @@ lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const me
             tail = flying->second.tail;
         }
         last->in_flight_n = tail.n;
+        if (auto doubt = in_doubt_.find(id); doubt != in_doubt_.end())
+          last->in_doubt_n = doubt->second;
         last->judge = storage::lane_judge(tail.n, tail.link);
       }
     }
@@ -54,6 +62,7 @@ lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const me
       why = outcome_code::malformed;
     else if (header.cluster != cluster_ || !last->known_recipient)
       why = outcome_code::not_for_here;
+    out.maybe = out.maybe || (header.n > last->applied_n && header.n <= std::max(last->in_flight_n, last->in_doubt_n));
     if (header.n <= last->in_flight_n && header.n > last->applied_n) {
       // Stands in a batch that is not applied yet: apply will say duplicate or fork, and at which index.
       out.anything_to_write = true;
@@ -92,7 +101,11 @@ lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const me
   return out;
 }
 
-void lane_gate::settled(std::uint64_t ticket, std::span<const outcome> actual) {
+void lane_gate::settled(std::uint64_t ticket, std::span<const outcome> actual) { end(ticket, actual, actual.empty()); }
+
+void lane_gate::refused(std::uint64_t ticket) { end(ticket, {}, false); }
+
+void lane_gate::end(std::uint64_t ticket, std::span<const outcome> actual, bool unknown) {
   auto node = batches_.extract(ticket);
   if (node.empty())
     return;
@@ -104,6 +117,14 @@ void lane_gate::settled(std::uint64_t ticket, std::span<const outcome> actual) {
     auto found = in_flight_.find(lane);
     if (found == in_flight_.end())
       continue;
+    if (!actual.empty()) {
+      in_doubt_.erase(lane);  // what had been written before it is applied, too
+    } else if (unknown) {
+      if (in_doubt_.size() >= in_doubt_max)
+        in_doubt_.erase(in_doubt_.begin());
+      auto& doubt = in_doubt_[lane];
+      doubt = std::max(doubt, found->second.tail.n);
+    }
     found->second.uncertain = found->second.uncertain || !as_predicted;
     if (--found->second.batches == 0)
       in_flight_.erase(found);

@@ -6,6 +6,9 @@
 // flight, the tail it expects. When an answer is not as predicted, or not known, the lane is uncertain until all its
 // batches are answered: a message that would be a gap then may well be the next one, so it is neither refused nor
 // proposed; the session sends it again a little later.
+//
+// What was proposed and has no known outcome may stand in the log. The gate remembers up to which number of a lane that
+// is so: if such a message comes again, and the log takes nothing now, nobody may say that it was not taken.
 
 #include "messages/envelope/batch.hpp"
 #include "messages/ids.hpp"
@@ -41,6 +44,8 @@ public:
     bool uncertain = false;
     /// False: answer with `outcomes`, nothing is to be written. True: propose the batch, then call settled().
     bool anything_to_write = false;
+    /// Some of it was proposed before, and what came of that is not known.
+    bool maybe = false;
     std::uint64_t ticket = 0;
   };
   /// `barred`: why this key may not send new messages (revoked_key, wrong_key_purpose); what stands is a duplicate even so.
@@ -48,6 +53,8 @@ public:
                 std::optional<outcome_code> barred, lane_lookup& applied);
   /// The batch of that ticket has been answered. Empty `actual`: the outcome is unknown.
   void settled(std::uint64_t ticket, std::span<const outcome> actual);
+  /// It was refused before it reached the log: nothing of it has happened.
+  void refused(std::uint64_t ticket);
 
   std::size_t lanes_in_flight() const { return in_flight_.size(); }
 
@@ -65,7 +72,11 @@ private:
   permalink author_;
   cluster_id cluster_;
   std::unordered_map<lane_id, lane_in_flight, id_hash> in_flight_;
+  void end(std::uint64_t ticket, std::span<const outcome> actual, bool unknown);
+
   std::unordered_map<std::uint64_t, batch_in_flight> batches_;
+  /// Up to which number messages may stand that are not applied. Until the log says something of the lane.
+  std::unordered_map<lane_id, lane_number, id_hash> in_doubt_;
   std::uint64_t last_ticket_ = 0;
 };
 

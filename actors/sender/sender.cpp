@@ -129,8 +129,9 @@ caf::result<batch_answer> sender_state::submit(const submit_batch& request) {
   const auto proven = std::make_shared<const verified_batch>(std::move(*verified));
   // The replica answers every proposal in finite time, or the process ends. A timeout here would wake CAF's clock thread
   // for each batch; who waits at the other end, the session, has one of its own.
+  // What may stand in the log already may use the reserve of the disk: its author needs an answer.
   self_->request(services_.replica, caf::infinite,
-                 propose_entry{share(batch_entry(*request.raw)), false, true, proven})
+                 propose_entry{share(batch_entry(*request.raw)), verdict.maybe, true, proven})
     .then(
       [this, promise, ticket = verdict.ticket, root,
        links = std::move(links)](const entry_answer& done) mutable {
@@ -140,9 +141,15 @@ caf::result<batch_answer> sender_state::submit(const submit_batch& request) {
         else
           promise.deliver(answer_with(root, done.outcomes, links));
       },
-      [this, promise, ticket = verdict.ticket](const caf::error& why) mutable {
-        gate_->settled(ticket, {});
-        promise.deliver(to_caf(from_caf(why)));
+      [this, promise, ticket = verdict.ticket, maybe = verdict.maybe](const caf::error& why) mutable {
+        auto problem = from_caf(why);
+        if (problem.code == ec::unknown_outcome)
+          gate_->settled(ticket, {});
+        else
+          gate_->refused(ticket);
+        if (maybe)
+          problem.context = sent_before;
+        promise.deliver(to_caf(problem));
       });
   return promise;
 }

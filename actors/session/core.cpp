@@ -251,7 +251,7 @@ void session_core::on(in::batch_answered& answer) {
   if (answer.problem == ec::ok)
     inbound_.answered(answer.slot, answer.attempt, answer.answer, now_);
   else
-    inbound_.failed(answer.slot, answer.attempt, answer.problem, now_, v5());
+    inbound_.failed(answer.slot, answer.attempt, answer.problem, answer.maybe, now_, v5());
   pump_inbound();
   if (inbound_.hopeless())
     close_with(close_reason::no_quorum);

@@ -167,8 +167,12 @@ void session_core::take_identity_request(std::uint64_t slot, bytes_view payload)
         report(security_kind::bad_signature, "possession");
       return answer(version.error().code, reason_code::implementation_specific_error);
     }
-    if (version->is_first() && !around_.reads.owner_of(version->link()) &&
-        !around_.gate.may_create_identity(now_.steady))
+    if (around_.reads.owner_of(version->link())) {
+      // It stands for good. Whoever did not hear of it hears so now, also while nothing can be written.
+      reply.chain = around_.reads.chain_of(version->permalink()).value_or(identity_chain{});
+      return answer(ec::ok, reason_code::success);
+    }
+    if (version->is_first() && !around_.gate.may_create_identity(now_.steady))
       return limited();
     publications_.push_back({slot, request->correlation, version->permalink()});
     put(out::publish_identity{slot, std::move(publish->version)});

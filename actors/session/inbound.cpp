@@ -60,12 +60,20 @@ void inbound_window::answered(std::uint64_t number, std::uint32_t attempt, const
   retry_ms_ = 0;
 }
 
-void inbound_window::failed(std::uint64_t number, std::uint32_t attempt, ec problem, moment now, bool v5) {
+void inbound_window::failed(std::uint64_t number, std::uint32_t attempt, ec problem, bool maybe, moment now,
+                            bool v5) {
   auto* one = find(number);
-  if (!one || !one->batch || one->attempt != attempt || one->at != stage::submitted)
+  if (!one || !one->batch)
     return;
-  if (problem != ec::overloaded && problem != ec::disk_full && problem != ec::not_leader)
-    one->maybe_proposed = true;
+  const bool surely_not = problem == ec::overloaded || problem == ec::disk_full || problem == ec::not_leader;
+  if (one->attempt != attempt || one->at != stage::submitted) {
+    if (one->attempt != attempt && surely_not && one->in_doubt > 0)
+      --one->in_doubt;  // it was submitted again before this was known
+    return;
+  }
+  if (!surely_not)
+    ++one->in_doubt;
+  const bool in_doubt = maybe || one->in_doubt > 0;
   if (problem != ec::not_leader)
     one->no_leader_since.reset();
   else if (!one->no_leader_since)
@@ -74,8 +82,8 @@ void inbound_window::failed(std::uint64_t number, std::uint32_t attempt, ec prob
   const auto leaderless_ms = one->no_leader_since ? value(now.steady) - value(*one->no_leader_since) : 0;
   const bool no_quorum = problem == ec::not_leader && leaderless_ms >= settings_.no_quorum_ms;
   const bool give_up = problem == ec::disk_full || no_quorum;
-  hopeless_ = hopeless_ || (no_quorum && (one->maybe_proposed ? leaderless_ms >= settings_.in_doubt_ms : !v5));
-  if (v5 && !one->maybe_proposed && give_up) {
+  hopeless_ = hopeless_ || (no_quorum && (in_doubt ? leaderless_ms >= settings_.in_doubt_ms : !v5));
+  if (v5 && !in_doubt && give_up) {
     --submitted_;
     one->at = stage::done;
     one->code = problem == ec::disk_full ? reason_code::quota_exceeded : reason_code::implementation_specific_error;
@@ -92,6 +100,9 @@ void inbound_window::go_back_to(std::uint64_t number, moment now) {
       continue;
     if (one.at == stage::submitted)
       --submitted_;
+    // Of the one that failed it is counted already. The others have no answer yet, or one that says what was written.
+    if (one.number != number && (one.at == stage::submitted || one.receipt))
+      ++one.in_doubt;
     one.at = stage::waiting;
     one.receipt.reset();
     one.reason = {};

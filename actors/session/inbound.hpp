@@ -35,7 +35,8 @@ public:
   void complete(std::uint64_t slot, mqtt::reason_code code, std::string_view reason = {});
   /// What SENDERS said.
   void answered(std::uint64_t slot, std::uint32_t attempt, const batch_answer& answer, moment now);
-  void failed(std::uint64_t slot, std::uint32_t attempt, ec problem, moment now, bool v5);
+  /// `maybe`: the same messages were sent before, on another connection perhaps, and may stand.
+  void failed(std::uint64_t slot, std::uint32_t attempt, ec problem, bool maybe, moment now, bool v5);
 
   struct submission {
     std::uint64_t slot = 0;
@@ -74,7 +75,7 @@ private:
     stage at = stage::waiting;
     mqtt::reason_code code = mqtt::reason_code::success;
     bool batch = false;
-    bool maybe_proposed = false;   ///< an attempt ended without a known outcome
+    std::uint32_t in_doubt = 0;    ///< attempts that may have been proposed
     std::uint32_t attempt = 0;
     steady_ms submitted_at{};
     std::optional<steady_ms> no_leader_since;  ///< when the first attempt began that found no leader, and all since

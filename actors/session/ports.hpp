@@ -94,6 +94,7 @@ struct batch_answered {
   std::uint32_t attempt = 0;
   ec problem = ec::ok;                        ///< no answer: overloaded, disk_full, not_leader, unknown_outcome
   batch_answer answer;
+  bool maybe = false;                         ///< no answer, and the same messages were sent before and may stand
 };
 struct proof_answered {
   std::uint64_t slot = 0;

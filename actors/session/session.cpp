@@ -1,6 +1,7 @@
 #include "actors/session/session.hpp"
 
 #include "actors/replica/replica.hpp"
+#include "actors/sender/sender.hpp"
 #include "actors/session/core.hpp"
 #include "actors/session/stored_reads.hpp"
 #include "actors/supervision/guard.hpp"
@@ -74,7 +75,7 @@ private:
   void act(session_output& output);
   void arm();
   void ask_inbox_again();
-  void answered(std::uint64_t slot, std::uint32_t attempt, ec problem, const batch_answer& answer);
+  void answered(in::batch_answered what);
   void give_up_late();
   moment now() const { return {services_->clock->steady(), services_->clock->wall()}; }
   caf::actor me() const { return caf::actor_cast<caf::actor>(self_); }
@@ -254,7 +255,8 @@ void session_state::act(out::open_session& what) {
 }
 
 void session_state::act(out::renew_session& what) {
-  propose({share(session_renewed_entry(what.renewal)), true},
+  // A token is good for one renewal; without one, renewing twice is renewing once.
+  propose({share(session_renewed_entry(what.renewal)), true, what.renewal.token.nonce.is_zero()},
           [this](entry_outcome outcome) { step(in::renewal_answered{std::move(outcome)}); });
 }
 
@@ -287,18 +289,21 @@ void session_state::act(out::submit& what) {
   submitted_.push_back({plus(now().steady, services_->settings.batch_timeout_ms), slot, attempt});
   // No timeout of CAF's: each would wake its clock thread. What is not answered in time is given up by give_up_late().
   self_->request(services_->senders, caf::infinite, std::move(what.batch))
-    .then([=, this](const batch_answer& answer) { answered(slot, attempt, ec::ok, answer); },
-          [=, this](const caf::error& why) { answered(slot, attempt, code_of(why), {}); });
+    .then([=, this](const batch_answer& answer) { answered({slot, attempt, ec::ok, answer}); },
+          [=, this](const caf::error& why) {
+            const auto problem = from_caf(why);
+            answered({slot, attempt, problem.code, {}, problem.context == sent_before});
+          });
 }
 
-void session_state::answered(std::uint64_t slot, std::uint32_t attempt, ec problem, const batch_answer& answer) {
+void session_state::answered(in::batch_answered what) {
   const auto found = std::find_if(submitted_.begin(), submitted_.end(), [&](const submitted& one) {
-    return one.slot == slot && one.attempt == attempt;
+    return one.slot == what.slot && one.attempt == what.attempt;
   });
   if (found == submitted_.end())
     return;  // given up already; the batch has been, or will be, sent again
   submitted_.erase(found);
-  step(in::batch_answered{slot, attempt, problem, answer});
+  step(std::move(what));
 }
 
 void session_state::give_up_late() {

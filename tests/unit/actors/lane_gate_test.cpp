@@ -146,6 +146,27 @@ BOOST_AUTO_TEST_CASE(an_unknown_outcome_makes_the_gate_forget_the_lane) {
   BOOST_TEST(gate.lanes_in_flight() == 0u);
 }
 
+BOOST_AUTO_TEST_CASE(what_has_no_known_outcome_may_stand_until_the_log_says_something_of_its_lane) {
+  const auto first = judge({message(bob, 1), message(bob, 2)});
+  BOOST_TEST(!first.maybe);
+  BOOST_TEST(judge({message(bob, 1)}).maybe);  // on its way
+  gate.settled(first.ticket, {});
+  const auto again = judge({message(bob, 1)});
+  BOOST_TEST(again.maybe);
+  gate.refused(again.ticket);
+  const auto third = judge({message(bob, 1)});
+  BOOST_TEST(third.maybe);  // refusing it has changed nothing
+  applied.lanes[bob] = 1;
+  gate.settled(third.ticket, std::vector<outcome>{{outcome_code::accepted, log_index{5}, {}}});
+  BOOST_TEST(!judge({message(bob, 2)}).maybe);
+}
+
+BOOST_AUTO_TEST_CASE(what_was_refused_before_it_reached_the_log_does_not_stand) {
+  gate.refused(judge({message(bob, 1)}).ticket);
+  BOOST_TEST(gate.lanes_in_flight() == 0u);
+  BOOST_TEST(!judge({message(bob, 1)}).maybe);
+}
+
 BOOST_AUTO_TEST_CASE(answered_lanes_are_forgotten) {
   auto first = judge({message(bob, 1)});
   auto second = judge({message(bob, 2)});

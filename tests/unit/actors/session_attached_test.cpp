@@ -386,6 +386,22 @@ BOOST_AUTO_TEST_CASE(only_what_cannot_have_happened_is_refused) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(what_was_submitted_again_before_it_was_answered_is_refused_when_both_answers_say_so) {
+  session_client client{world};
+  client.attach(alice, "x");
+  client.publish(topic_role::outbox, 1);
+  client.publish(topic_role::outbox, 2);
+  client.fail_batch(0, ec::overloaded);  // both are submitted again; the second is still on its way
+  client.pass(50);
+  client.answer_batch(2);
+  client.fail_batch(3, ec::disk_full);
+  BOOST_TEST((puback_ids(client) == ids{1}));
+  client.pass(100);
+  client.fail_batch(1, ec::disk_full);
+  client.fail_batch(4, ec::disk_full);
+  BOOST_TEST((puback_codes(client) == codes{reason_code::success, reason_code::quota_exceeded}));
+}
+
 BOOST_AUTO_TEST_CASE(a_request_for_a_proof_goes_to_the_prover_and_its_answer_leaves_before_the_puback) {
   session_client client{world};
   client.attach(alice, "x");

@@ -508,6 +508,29 @@ BOOST_AUTO_TEST_CASE(what_may_have_been_proposed_is_never_refused_and_its_client
   BOOST_TEST(five.link->faults.empty());
 }
 
+BOOST_AUTO_TEST_CASE(what_an_earlier_connection_may_have_written_is_not_refused_on_the_next_one) {
+  auto& first = attach(clients, a, alice, "one");
+  auto& next = attach(clients, a, alice, "two");
+  auto& other = attach(clients, a, bob, "three");
+  const auto batch = next_batch();
+  a.play.refuse = ec::unknown_outcome;
+  first.publish(topic_role::outbox, 1, batch);
+  settle();
+  first.say(mqtt::disconnect{});
+  settle();
+  a.play.refuse = ec::disk_full;
+  next.publish(topic_role::outbox, 1, batch);
+  other.publish(topic_role::outbox, 1, a.store.batch(bob, alice.id(), 1, "new").serialised);
+  pass(500);
+  BOOST_TEST(next.all<mqtt::puback>().empty());
+  BOOST_TEST_REQUIRE(other.all<mqtt::puback>().size() == 1U);
+  BOOST_TEST((other.all<mqtt::puback>()[0].code == reason_code::quota_exceeded));
+  a.play.refuse = ec::ok;
+  pass(1'100);
+  BOOST_TEST_REQUIRE(next.all<mqtt::puback>().size() == 1U);
+  BOOST_TEST((next.all<mqtt::puback>()[0].code == reason_code::success));
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 // ---- one device that wanders between two nodes, in random order
