@@ -9,6 +9,7 @@
 #include "actors/bots/bots.hpp"
 #include "actors/bots/sandbox.hpp"
 #include "actors/bridge/bridge.hpp"
+#include "actors/clock/node_clock.hpp"
 #include "actors/delivery/cursors.hpp"
 #include "actors/fanout/fanout.hpp"
 #include "actors/founding.hpp"
@@ -26,6 +27,8 @@
 #include "actors/supervision/service_manager.hpp"
 #include "actors/supervision/supervisor.hpp"
 #include "messages/envelope/keys.hpp"
+#include "messages/envelope/token.hpp"
+#include "storage/log/times.hpp"
 #include "storage/replica_rows.hpp"
 #include "storage/replica_store.hpp"
 #include "storage/views/read.hpp"
@@ -144,6 +147,7 @@ struct node::state {
   cluster_id cluster;
   std::shared_ptr<const signing_key> key, sealing_key;
   std::shared_ptr<storage::replicator> store;
+  std::unique_ptr<node_clock> clock;
   std::unique_ptr<peering> peers;  // null: this node stands alone
   std::shared_ptr<admission> gate;
   std::shared_ptr<session_counts> sessions = std::make_shared<session_counts>();
@@ -180,6 +184,9 @@ struct node::state {
   result<std::string> operate_bots(const std::string& text);
   result<std::string> operate_watchers(const std::string& text);
   result<std::string> note_backup(const std::string& text);
+  result<std::string> operate_clock(const std::string& text);
+  void look_at_clocks();
+  void correct_log();
   void tell_restored();
   /// Trusted programs that this node deploys by itself.
   std::vector<std::string> wanted_bots() const {
@@ -200,8 +207,11 @@ std::vector<supervision::child_spec> node::state::children() {
   // Never restarted: its failure has ended the process already.
   out.push_back(worker("replica", "replica", [this](starting& at) {
     auto handle = at.self().spawn<caf::detached>(
-      replica, replica_services{store, &system_clock(), stop_process, peers ? peers->wire() : nullptr,
-                                settings.keys(), [this] { manager.alive(); }});
+      replica, replica_services{store, clock.get(), stop_process, peers ? peers->wire() : nullptr,
+                                settings.keys(), [this] {
+                                  manager.alive();
+                                  look_at_clocks();
+                                }});
     if (peers)
       peers->run(handle);
     return handle;
@@ -222,13 +232,13 @@ std::vector<supervision::child_spec> node::state::children() {
   }));
   out.push_back(worker("senders", "senders", [this, disk](starting& at) {
     return at.self().spawn(senders, sender_services{disk, cluster, at.get<replica_actor>("replica"),
-                                                    at.get<security_actor>("security"), &system_clock()});
+                                                    at.get<security_actor>("security"), clock.get()});
   }));
   out.push_back(worker("sessions", "registry", [this, disk](starting& at) {
     return spawn_session_registry(at.self().system(),
                                   registry_services{session_settings_from(settings), disk, at.get<replica_actor>("replica"),
                                                     at.get<fanout_actor>("fan-out"), at.get<security_actor>("security"),
-                                                    gate, &system_clock(), sessions});
+                                                    gate, clock.get(), sessions});
   }));
   // Bots fail for themselves, below a supervisor that never gives up: neither clients nor the node end because of one.
   out.push_back(bots_child("bots", [this, disk](starting& at) {
@@ -238,6 +248,7 @@ std::vector<supervision::child_spec> node::state::children() {
     shared.fanout = at.get<fanout_actor>("fan-out");
     shared.keys = settings.keys();
     shared.trusted = &trusted;
+    shared.clock = clock.get();
     shared.own_threads = true;
     shared.fail_stop = fail_stop;
     return shared;
@@ -245,11 +256,11 @@ std::vector<supervision::child_spec> node::state::children() {
   out.push_back(worker("verifier", "verifier", [this](starting& at) {
     return at.self().spawn<caf::detached>(verifier, key);
   }));
-  out.push_back(worker("prover", "prover", [disk](starting& at) {
-    return at.self().spawn<caf::detached>(prover, disk, static_cast<const clock_source*>(&system_clock()));
+  out.push_back(worker("prover", "prover", [this, disk](starting& at) {
+    return at.self().spawn<caf::detached>(prover, disk, static_cast<const clock_source*>(clock.get()));
   }));
   out.push_back(worker("reporter", "reporter", [this](starting& at) {
-    return at.self().spawn<caf::detached>(reporter, [this] { return status_json(); }, static_cast<const clock_source*>(&system_clock()),
+    return at.self().spawn<caf::detached>(reporter, [this] { return status_json(); }, static_cast<const clock_source*>(clock.get()),
                                           session_settings_from(settings).picture_bytes_max());
   }));
   supervision::child_spec front;
@@ -260,7 +271,7 @@ std::vector<supervision::child_spec> node::state::children() {
   // Nobody waits for it: when it is started anew, the door stays open.
   out.push_back(worker("sealer", "sealer", [this, disk](starting& at) {
     return at.self().spawn<caf::detached>(sealer, sealer_services{disk, at.get<replica_actor>("replica"), at.get<security_actor>("security"),
-                                                                  sealing_key, key, &system_clock(), fail_stop});
+                                                                  sealing_key, key, clock.get(), fail_stop});
   }));
   return out;
 }
@@ -282,6 +293,8 @@ caf::actor node::state::open_door(starting& at) {
   services->cluster = cluster;
   services->gate = gate;
   services->counts = sessions;
+  services->clock = clock.get();
+  services->doubted_time = [this] { return clock->doubted(); };
   auto open = [this, services] {
     auto made = std::make_shared<bridge>(bridge_settings_from(settings));
     auto opened = made->start(make_session_maker(*system, services));
@@ -369,6 +382,8 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   }
   if (auto marked = remember_founding(settings, s->cluster); !marked)
     return tl::make_unexpected(marked.error());
+  s->clock = std::make_unique<node_clock>(settings.name, settings.data, storage::read_applied(s->store->store().read()).last_time);
+  s->look_at_clocks();
 
   // 2. the secret of the cluster, and from it the keys of the bots
   if (settings.nodes.size() <= 1)  // a node alone, founded before there was a secret
@@ -406,7 +421,8 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
                                     [at](const std::string& text) { return at->operate(text); },
                                     [at](const std::string& text) { return at->operate_bots(text); },
                                     [at](const std::string& text) { return at->operate_watchers(text); },
-                                    [at](const std::string& text) { return at->note_backup(text); }});
+                                    [at](const std::string& text) { return at->note_backup(text); },
+                                    [at](const std::string& text) { return at->operate_clock(text); }});
   if (!admin)
     return tl::make_unexpected(admin.error());
   at->tell_restored();
@@ -424,6 +440,7 @@ void node::state::watch() {
     self->receive([&](const caf::down_msg&) { ended = true; }, caf::after(node_table_period) >> [&] {
       if (peers)
         peers->reread_if_changed();
+      correct_log();
     });
   if (!stopping) {
     gave_up = true;
@@ -526,7 +543,42 @@ result<std::string> node::state::operate_watchers(const std::string& text) {
   const auto handle = caf::actor_cast<replica_actor>(child("replica"));
   if (!handle)
     return fail(ec::internal, "the replica does not run");
-  return watch_desk{&*system, &store->store(), handle, key.get(), &system_clock()}.answer(text);
+  return watch_desk{&*system, &store->store(), handle, key.get(), clock.get()}.answer(text);
+}
+
+result<std::string> node::state::operate_clock(const std::string& text) {
+  const auto what = nlohmann::json::parse(text, nullptr, false);
+  const bool accepts = what.is_object() && what.value("do", nlohmann::json()) == "accept";
+  return accepts ? clock->accept() : fail(ec::configuration, "there is accept");
+}
+
+/// By the thread that owns the replicator: once before it starts, then by the replica, every second at least.
+void node::state::look_at_clocks() {
+  store->machine_shows(system_clock().wall());
+  const auto voters = store->clocks(system_clock().steady());
+  std::vector<node_clock::named_reading> others;
+  for (const auto& each : voters.others)
+    others.push_back({each.node, {each.machine, each.judged}});
+  clock->look(voters.all, std::move(others), [&](wall_ms time) {
+    return storage::knows_time(store->store().read(), time, wall_ms{value(time) + token_life_s_max * 1'000 + token_skew_ms});
+  });
+}
+
+/// A wrong clock has led the time of the log astray, and was set right: who leads says so.
+void node::state::correct_log() {
+  wall_ms log_time{};
+  try {
+    log_time = storage::read_applied(store->store().read()).last_time;
+  } catch (const storage::storage_failure& why) {
+    fail_stop(why.what());
+  }
+  if (!clock->corrects(log_time))
+    return;
+  const auto said = ask_replica();
+  if (!said.value("leads_surely", false) || said.value("level", 1) < 2)
+    return;
+  spdlog::warn("log_clock_set node={} back_by_s={}", settings.name, (value(log_time) - value(clock->wall())) / 1'000);
+  caf::anon_send(caf::actor_cast<replica_actor>(child("replica")), propose_entry{share(clock_set_entry()), true, true});
 }
 
 /// The log remembers it: so every node knows how old the newest backup is.
@@ -555,7 +607,8 @@ void node::state::tell_restored() {
 std::string node::state::status_json() {
   caf::scoped_actor self(*system);
   auto out = standing();
-  out["time_ms"] = value(system_clock().wall());
+  out["time_ms"] = value(clock->wall());
+  out["clock"] = clock->picture();
   out["zone"] = settings.zone;
   out["version"] = SIGNET_VERSION;
   out["cluster"] = cluster.hex();
@@ -583,12 +636,14 @@ std::string node::state::status_json() {
     out["security_events"] = events;
     const auto sealed = storage::read_sealing(txn);
     const auto backup = storage::find_newest_event(txn, security_kind::backup);
-    const auto since = [now = value(system_clock().wall())](wall_ms time) { return now > value(time) ? double(now - value(time)) / 1000 : 0; };
+    const auto since = [now = value(clock->wall())](wall_ms time) { return now > value(time) ? double(now - value(time)) / 1000 : 0; };
+    // Written while a wrong clock was believed: nobody knows how old it is, and somebody should make a newer one.
+    const auto since_at_most = [&](wall_ms time) { return std::max(since(time), double(value(time)) / 1000 - double(value(clock->wall())) / 1000); };
     out["seals"] = {{"size", sealed.size}, {"lag_s", sealed.waits_since ? since(*sealed.waits_since) : 0}};
     if (sealed.size > 0)
       out["seals"].update({{"time_ms", value(sealed.time)}, {"age_s", since(sealed.time)}});
     if (backup)
-      out["backup"] = {{"time_ms", value(backup->event.time)}, {"age_s", since(backup->event.time)}};
+      out["backup"] = {{"time_ms", value(backup->event.time)}, {"age_s", since_at_most(backup->event.time)}};
   }
   out["bots"] = bot_desk{&*system, &store->store(), {}, settings.keys(), child("bots"), &trusted}.overview();
   out["cluster_members"] = nlohmann::json::array();

@@ -358,6 +358,10 @@ bytes level_raised_entry(std::uint32_t level) {
   return build(64, [&](auto& entry) { entry.initLevelRaised().setLevel(level); });
 }
 
+bytes clock_set_entry() {
+  return build(64, [](auto& entry) { entry.setClockSet(); });
+}
+
 status set_entry_time(std::span<std::uint8_t> entry, wall_ms time) {
   if (!has_time(entry))
     return fail(ec::malformed, "not a log entry of one segment");

@@ -1,6 +1,6 @@
 #pragma once
 // Entries of the event log as their proposers build them: one function a kind, serialised LogEntry out. timeMs stays 0;
-// the replica sets it when it appends (set_entry_time), so that entry times never decrease.
+// the replica sets it when it appends (set_entry_time).
 
 #include "messages/events.hpp"
 
@@ -202,6 +202,7 @@ bytes sealing_key_entry(const sealing_key_claim& what);
 bytes tree_head_entry(const tree_head& what);
 bytes watch_granted_entry(const watch_grant& what);
 bytes level_raised_entry(std::uint32_t level);
+bytes clock_set_entry();
 
 /// Writes timeMs into a serialised LogEntry in place. `malformed`: this is no LogEntry that a builder above made.
 status set_entry_time(std::span<std::uint8_t> entry, wall_ms time);

@@ -202,6 +202,7 @@ struct describer {
     out["signature"] = what.proof.hex();
   }
   void operator()(const level_content& what) const { out["level"] = what.level; }
+  void operator()(const clock_content&) const {}
   void operator()(const watch_grant& what) const {
     out["watcher"] = what.watcher.hex();
     out["ends_ms"] = value(what.ends) == 0 ? json(nullptr) : json(value(what.ends));

@@ -83,6 +83,16 @@ struct member_picture {
   std::optional<steady_ms> heard;  ///< when something of it came in last
   std::uint32_t reads = 0;         ///< the highest level of a log that it reads; 0: it has not told
 };
+/// What another voter says of its clocks, as they would be now: see peer::vitals.
+struct clocks_of_voter {
+  std::string node;
+  wall_ms machine{}, judged{};
+};
+struct voters_clocks {
+  std::size_t all = 1;  ///< this node and the other voters; 1 also while members run an older release, which tells nothing
+  std::vector<clocks_of_voter> others;  ///< who was heard of lately
+};
+
 struct cluster_picture {
   replica_status self;
   bool joining = false, leads_surely = false;
@@ -126,6 +136,10 @@ public:
   /// Leader: begins to change the members; a turn tells when it has ended. not_leader; otherwise as
   /// member_changes::begin.
   result<std::uint64_t> order(const member_order& what, steady_ms now);
+
+  /// For the others: what the clock of this machine shows, beside the `wall` of a turn, by which this node goes.
+  void machine_shows(wall_ms clock);
+  voters_clocks clocks(steady_ms now) const;
 
   environment& store();
   log_index applied() const;

@@ -332,7 +332,7 @@ struct log {
   using value = log_record;
 };
 /// "applied" (applied_row): written with every entry, last. "cluster" (16 bytes): written once, by Founded. "level" (u32; none:
-/// 1): written by LevelRaised.
+/// 1): written by LevelRaised. "clock" (index u64 ‖ time u64): the newest ClockSet that has set the time back.
 struct state {
   static constexpr table_ref ref{2, "state"};
   using key = name_key;

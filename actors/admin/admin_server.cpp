@@ -112,6 +112,7 @@ void answer(const request_type& request, const admin_answers& answers, window wh
                       : target == "/bots"     ? &answers.bots
                       : target == "/watchers" ? &answers.watchers
                       : target == "/backup"   ? &answers.backup
+                      : target == "/clock"    ? &answers.clock
                                               : nullptr;
   if (everything && order) {
     if (request.method() != http::verb::post) {
@@ -150,7 +151,7 @@ void answer(const request_type& request, const admin_answers& answers, window wh
     say(out, "text/plain; version=0.0.4; charset=utf-8", answers.metrics());
   } else {
     out.result(http::status::not_found);
-    out.body() = everything ? "there are /, /status, /healthz, /readyz, /metrics, /cluster, /bots, /watchers and /backup\n"
+    out.body() = everything ? "there are /, /status, /healthz, /readyz, /metrics, /cluster, /bots, /watchers, /backup and /clock\n"
                             : "there are /, /status, /healthz, /readyz and /metrics\n";
   }
 }

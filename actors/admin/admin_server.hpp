@@ -12,6 +12,7 @@
 //   POST /bots       JSON of actors/bots/bot_desk.hpp, likewise
 //   POST /watchers   JSON of actors/admin/watch_desk.hpp, likewise
 //   POST /backup     a backup was taken (`signet backup`): answered when the log says so
+//   POST /clock      {"do": "accept"}: the clock of this machine is right; likewise
 // / and /status are answered under an address, localhost or signet (see is_ours), orders only to who is no browser.
 // With curl: curl --unix-socket DATA/admin.sock http://signet/status
 
@@ -34,6 +35,7 @@ struct admin_answers {
   std::function<result<std::string>(const std::string&)> bots;     ///< JSON to JSON
   std::function<result<std::string>(const std::string&)> watchers; ///< likewise
   std::function<result<std::string>(const std::string&)> backup;   ///< likewise
+  std::function<result<std::string>(const std::string&)> clock{};  ///< likewise
 };
 
 /// Owns two threads for each window.

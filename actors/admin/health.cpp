@@ -1,6 +1,7 @@
 #include "actors/admin/health.hpp"
 
 #include <algorithm>
+#include <cmath>
 
 namespace signet {
 namespace {
@@ -10,6 +11,10 @@ using nlohmann::json;
 constexpr std::uint64_t fresh_entries = 1'000;
 constexpr std::uint64_t peer_lag_max = 10'000;
 constexpr double map_used_max = 0.8, seal_lag_s_max = 60;
+/// A node tells of a jump of its clock for so long after it is right again.
+constexpr double jump_told_s = 3'600;
+/// Of another node, whose word may be late: below it connect tokens are not refused for it either.
+constexpr double other_clock_s_max = 60;
 
 const json& part(const json& from, const char* key) {
   static const json nothing = json::object();
@@ -81,6 +86,35 @@ void judge_peers(const json& status, problems& out) {
       out.notice(node.get<std::string>() + " waits to join", "signet cluster add " + node.get<std::string>());
 }
 
+std::string span(double seconds) {
+  const auto s = std::abs(seconds);
+  const auto rounded = [](double count) { return std::to_string(std::llround(count)); };
+  return s < 120 ? rounded(s) + " s" : s < 7'200 ? rounded(s / 60) + " min" : s < 172'800 ? rounded(s / 3'600) + " h" : rounded(s / 86'400) + " days";
+}
+std::string away(double seconds) { return span(seconds) + (seconds < 0 ? " behind" : " ahead"); }
+
+void judge_clock(const json& status, problems& out) {
+  const auto& clock = part(status, "clock");
+  const auto node = text(status, "node");
+  const auto by = clock.value("machine_ahead_s", 0.0);
+  const auto& past = part(clock, "last_jump");
+  if (by != 0 && clock.value("asks", false))
+    out.urgent("the clock of " + node + " is " + away(by) + " of what this node goes by: nothing ends or is due by it before you say which is right",
+               "is `date` right on this machine? Then signet clock accept; else set it: timedatectl");
+  else if (by != 0)
+    out.notice("the clock of " + node + " jumped " + span(clock.value("since_s", 0.0)) + " ago and is " + away(by) + "; the node does not follow it" +
+                 (clock.value("alone", true) ? " before it has stood for 10 min" : ", since the clocks of the others say something else"),
+               "set it right: timedatectl");
+  else if (past.contains("by_s") && past.value("ended_s_ago", 0.0) < jump_told_s)
+    out.notice("the clock of " + node + " was " + away(past.value("by_s", 0.0)) + " for " + span(past.value("for_s", 0.0)) + ", until " +
+                 span(past.value("ended_s_ago", 0.0)) + " ago; nothing ended or was due by it",
+               "who sets it? timedatectl; another jump is met in the same way");
+  for (const auto& other : list(clock, "others"))
+    if (const auto ahead = other.value("machine_ahead_s", 0.0); std::abs(ahead) > other_clock_s_max)
+      out.notice("the clock of " + text(other, "node") + " is " + away(ahead) + " of this cluster's time",
+                 "set it right on that machine: timedatectl");
+}
+
 void judge_bots(const json& status, problems& out) {
   for (const auto& bot : list(status, "bots")) {
     const auto name = text(bot, "name");
@@ -133,6 +167,7 @@ json problems_of(const json& status) {
   judge_store(part(status, "replica"), out);
   judge_majority(part(status, "replica"), out);
   judge_peers(status, out);
+  judge_clock(status, out);
   if (part(status, "seals").value("lag_s", 0.0) > seal_lag_s_max)
     out.notice("new entries are not sealed",
                "look at the log of the node that leads; at seal_refused stop that node and run signet verify");

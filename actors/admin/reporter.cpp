@@ -19,7 +19,8 @@ constexpr std::size_t problems_max = 100;
 
 /// Objects whose members are named by words of this program. Any other is withheld as a whole: its names could name anybody.
 constexpr std::string_view shown_parts[] = {
-  "", "/process", "/rows", "/security_events", "/seals", "/backup", "/connections",
+  "", "/process", "/rows", "/security_events", "/seals", "/backup", "/connections", "/clock", "/clock/last_jump",
+  "/clock/others",
   "/fan-out", "/cursors", "/senders", "/senders/messages", "/senders/refused_batches", "/sessions", "/security",
   "/replica", "/replica/members", "/replica/commit_seconds", "/replica/sync_seconds", "/replica/turn_entries",
   "/cluster_members", "/links", "/links/peers", "/links/refused",
@@ -32,7 +33,7 @@ constexpr std::string_view shown_texts[] = {
   "/node", "/zone", "/version", "/cluster", "/node_key", "/listening",
   "/replica/cluster", "/replica/node", "/replica/leader", "/replica/role", "/replica/waiting_to_join",
   "/replica/members/node", "/replica/members/role", "/cluster_members/node", "/cluster_members/role",
-  "/links/peers/node", "/links/peers/state",
+  "/links/peers/node", "/links/peers/state", "/clock/others/node",
   "/tree/strategy", "/tree/children/id", "/tree/children/kind", "/tree/children/state",
   "/bots/name", "/bots/here/phase", "/bots/here/host", "/bots/here/last_cause",  // last_cause is in words of this node alone
 };

@@ -15,6 +15,8 @@ constexpr std::size_t turns_ahead_max = 64;
 constexpr std::uint64_t starved_times_max = 20;  ///< the time a turn may take, on a machine that has none for bots; the brake needs ten
 constexpr std::uint64_t told_late_ms = 200;      ///< that a process was held, at most
 constexpr std::uint64_t look_for_seals_every_ms = 500;
+/// The wall clock may run ahead of the one that wakes us: this machine slept, or a jump was followed.
+constexpr std::uint64_t look_at_clock_every_ms = 30'000;
 /// How the error of a handler begins that has used up the memory of its process, which ends by itself then: bots/sdk/program/serve.cpp.
 constexpr std::string_view out_of_memory = "std::bad_alloc";
 
@@ -828,7 +830,7 @@ void bot_core::wake_when_needed() {
     if (seals_at_ != never)
       at = std::min(at, seals_at_ > now_.steady ? seals_at_ : now_.steady + look_for_seals_every_ms);
     if (value(next_timer_) != 0)
-      at = std::min(at, now_.steady + (next_timer_ > now_.wall ? value(next_timer_) - value(now_.wall) : 0));
+      at = std::min(at, now_.steady + (next_timer_ > now_.wall ? std::min(value(next_timer_) - value(now_.wall), look_at_clock_every_ms) : 0));
   }
   if (at >= wake_at_)  // woken too early, we look again; an order for each change would leave thousands of them waiting
     return;

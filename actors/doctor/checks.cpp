@@ -131,8 +131,8 @@ std::vector<finding> check_disk(const node_settings& settings, const machine_fac
 std::vector<finding> check_clock(const machine_facts& facts) {
   findings out{"clock"};
   if (facts.written_s > facts.now_s + clock_slack_s)
-    out.problem("it is " + std::to_string(facts.written_s - facts.now_s) + " s behind the last write of the store: clients cannot log in with "
-                "tokens. Next: set it (timedatectl)");
+    out.problem("it is " + std::to_string(facts.written_s - facts.now_s) + " s behind the last write of the store: a node that starts does not go "
+                "by it unasked. Next: set it (timedatectl)");
   if (!facts.clock_synchronised)
     out.warning("nothing keeps it right; a connect token lives five minutes, by the clocks of both sides. Next: apt install systemd-timesyncd, "
                 "or chrony");

@@ -64,7 +64,7 @@ void sealer_state::sign_head(const storage::sealing_picture& log, std::uint64_t 
   }
   rules_.went_well();
   rules_.proposed(now);
-  tree_head head{log.cluster, size, *root, std::max(services_.clock->wall(), log.time), {}, {}};
+  tree_head head{log.cluster, size, *root, std::max(services_.clock->wall(), log.time_min), {}, {}};
   sign(head, *services_.key);
   propose(tree_head_entry(head));
 }

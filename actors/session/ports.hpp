@@ -52,6 +52,8 @@ public:
   virtual std::optional<permalink> owner_of(const signet::link& version) = 0;
   /// Until when this identity may read status and metrics; 0: it may not.
   virtual wall_ms watches_until(const permalink& who) = 0;
+  /// What the machine's clock says while the node does not go by it; 0: it does.
+  virtual wall_ms doubted_time() { return {}; }
 };
 
 /// Limits shared with other connections; see admission. The core asks before it spends.

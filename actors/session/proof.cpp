@@ -42,6 +42,14 @@ std::optional<Part> if_readable(result<Part> parsed) {
   return parsed ? std::optional{std::move(*parsed)} : std::nullopt;
 }
 
+/// By which this token is fresh: the node's own, or that of the machine while the node does not go by it. The log goes by the node's.
+std::optional<wall_ms> clock_of(const token_claims& claims, const proof_attempt::means& with) {
+  if (check_life(claims, with.now.wall))
+    return with.now.wall;
+  const auto doubted = with.reads.doubted_time();
+  return value(doubted) != 0 && check_life(claims, doubted) ? std::optional{doubted} : std::nullopt;
+}
+
 wall_ms proof_end(const session_settings& settings, wall_ms now) {
   return wall_ms{value(now) + std::uint64_t{settings.absolute_s} * 1000};
 }
@@ -131,8 +139,10 @@ proof_attempt::next proof_attempt::judge(by_token& it, const signature_findings&
   const auto life_max = claims.reusable ? context.settings.reusable_token_s_max : context.settings.token_s_max;
   if (claims.life_s > life_max)
     return refuse("token_life", who, device);
-  if (!check_life(claims, with.now.wall))
+  const auto clock = clock_of(claims, with);
+  if (!clock)
     return refuse(claims.issued_at > with.now.wall ? "token_from_the_future" : "token_expired", who, device);
+  const auto in_our_time = [&](wall_ms time) { return wall_ms{value(time) + value(with.now.wall) - value(*clock)}; };
   const bool tls = context.channel == channel_kind::tls || context.channel == channel_kind::wss;
   if (claims.reusable && (!context.settings.reusable_tokens || !(tls || context.loopback)))
     return refuse("reusable_token", who, device);
@@ -141,9 +151,9 @@ proof_attempt::next proof_attempt::judge(by_token& it, const signature_findings&
   out.key = {who, device, it.client_id};
   out.expires = proof_end(context.settings, with.now.wall);
   if (claims.reusable)
-    out.expires = std::min(out.expires, claims.ends_at());
-  out.token.issued = claims.issued_at;
-  out.token.ends = claims.ends_at();
+    out.expires = std::min(out.expires, in_our_time(claims.ends_at()));
+  out.token.issued = in_our_time(claims.issued_at);
+  out.token.ends = in_our_time(claims.ends_at());
   if (!claims.reusable)
     out.token.nonce = claims.nonce;
   return out;

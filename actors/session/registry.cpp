@@ -5,6 +5,7 @@
 #include "actors/session/parking.hpp"
 #include "actors/session/standing.hpp"
 #include "actors/session/stored_reads.hpp"
+#include "actors/session/untimely.hpp"
 #include "actors/supervision/guard.hpp"
 #include "messages/security_events.hpp"
 #include "storage/views/read.hpp"
@@ -105,6 +106,7 @@ private:
   std::deque<session_closing> closings_;
   bool writing_ = false;
   steady_ms next_janitor_{};
+  untimely_sessions untimely_;
   leadership leads_;
   steady_ms majority_lost_{};                                     // while leads_.majority is false
   bool stale_ = false;                                            // and the clients have been told
@@ -455,6 +457,8 @@ void registry_state::run_janitor() {
   {
     const auto txn = services_.disk->read();
     ended = storage::read_ended_sessions(txn, until, closings_an_entry);
+    auto untimely = untimely_.find(txn, wall_ms{at});
+    std::move(untimely.begin(), untimely.end(), std::back_inserter(ended));
   }
   for (auto& one : ended) {
     const auto here = places_.find(name_of(one.key));

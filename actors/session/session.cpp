@@ -140,7 +140,7 @@ bool session_state::start(session_services_ptr services, client_link_ptr link) {
     link_->close();
     return false;
   }
-  reads_.emplace(*services_->disk);
+  reads_.emplace(*services_->disk, services_->doubted_time);
   gate_ = std::make_unique<gate_ticket>(*services_->gate, std::move(ticket));
   share_.emplace(services_->counts);
   core_.emplace(session_core::surroundings{context_of(*services_, *link_), *services_->random, *reads_, *gate_});

@@ -38,6 +38,7 @@ struct session_services {
   std::shared_ptr<admission> gate;
   std::shared_ptr<session_counts> counts = std::make_shared<session_counts>();
   clock_source* clock = &system_clock();
+  std::function<wall_ms()> doubted_time{};  ///< see session_reads; thread-safe
   random_source* random = &system_random();
 };
 using session_services_ptr = std::shared_ptr<const session_services>;

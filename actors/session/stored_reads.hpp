@@ -4,12 +4,16 @@
 #include "actors/session/ports.hpp"
 #include "storage/lmdb/environment.hpp"
 
+#include <functional>
+
 namespace signet {
 
 /// Belongs to one actor; between release() and the next question it holds nothing, so the thread may change.
 class stored_reads final : public session_reads {
 public:
-  explicit stored_reads(const storage::environment& disk) : disk_{disk} {}
+  /// `doubted`: see session_reads::doubted_time(); empty: the node goes by the machine's clock.
+  explicit stored_reads(const storage::environment& disk, std::function<wall_ms()> doubted = {})
+    : disk_{disk}, doubted_{std::move(doubted)} {}
   void release() { txn_.reset(); }
 
   std::optional<key_standing> find_key(const public_key& key) override;
@@ -21,10 +25,12 @@ public:
   std::optional<identity_chain> chain_of(const permalink& who) override;
   std::optional<permalink> owner_of(const signet::link& version) override;
   wall_ms watches_until(const permalink& who) override;
+  wall_ms doubted_time() override { return doubted_ ? doubted_() : wall_ms{}; }
 
 private:
   const storage::read_txn& txn();
   const storage::environment& disk_;
+  std::function<wall_ms()> doubted_;
   std::optional<storage::read_txn> txn_;
 };
 

@@ -30,7 +30,7 @@ struct tree_head {
   cluster_id cluster;
   std::uint64_t size = 0;
   digest root;
-  wall_ms time{};  ///< of who signed; never below that of the head before
+  wall_ms time{};  ///< of who signed; below that of the head before only when a wrong clock was set right
   public_key key;  ///< a sealing key
   signature proof;
   bool operator==(const tree_head&) const = default;

@@ -6,7 +6,8 @@ $Cxx.namespace("signet::schema");
 using Identity = import "identity.capnp";
 
 struct LogEntry {
-  timeMs @0 :UInt64;   # Leader's clock when it proposed; never below that of the entry before. Expiry is judged by it.
+  timeMs @0 :UInt64;   # The time by which the leader went when it proposed. Expiry is judged by it, or by the latest one
+                       # before it since the newest clockSet.
   union {
     founded @1 :Founded;               # First command of a cluster.
     identityPublished @2 :Data;        # Serialised IdentityVersion, as it arrived.
@@ -26,6 +27,7 @@ struct LogEntry {
     treeHeadSigned @16 :TreeHeadSigned;
     watchGranted @17 :WatchGranted;
     levelRaised @18 :LevelRaised;
+    clockSet @19 :Void;                # The time of this entry is right, however far the log had got.
   }
 }
 
@@ -46,7 +48,7 @@ struct SessionOpened {
   key @0 :SessionKey;
   expiresMs @1 :UInt64;       # Absolute end of the proof.
   tokenNonce @2 :Data;        # 16 bytes: single-use token. Empty: enhanced authentication or a reusable token.
-  tokenIssuedMs @3 :UInt64;   # 0 without a token.
+  tokenIssuedMs @3 :UInt64;   # 0 without a token. Both in the time of the node, whatever clock the token went by.
   tokenEndsMs @4 :UInt64;     # The nonce row may be dropped from then on.
   identity @5 :Data;          # First-time client: serialised IdentityVersion that it handed in. Published in the same
                               # entry, before the session is judged. Else empty.

@@ -108,6 +108,7 @@ enum PeerRoom {
 struct PeerVitals {
   clockMs @0 :UInt64;      # what the clock of the sender's machine showed
   room @1 :PeerRoom;       # on its disk and in its store
+  judgedMs @2 :UInt64;     # the time by which the sender goes, whatever that clock does
 }
 struct PeerCheckpoint {
   index @0 :LogIndex;      # 1 or more

@@ -130,6 +130,7 @@ void write(wire::PeerFrame::Builder out, const vitals& from) {
   auto to = out.initVitals();
   to.setClockMs(value(from.clock));
   to.setRoom(static_cast<wire::PeerRoom>(from.room));
+  to.setJudgedMs(value(from.judged));
 }
 void write(wire::PeerFrame::Builder out, const checkpoint& from) {
   auto to = out.initCheckpoint();
@@ -364,7 +365,7 @@ position read(wire::PeerPosition::Reader from, field_reader& fields) {
 }
 vitals read(wire::PeerVitals::Reader from, field_reader& fields) {
   fields.insist(from.getRoom() <= wire::PeerRoom::FULL, "there is room, little or none");
-  return {wall_ms{from.getClockMs()}, static_cast<room>(from.getRoom())};
+  return {wall_ms{from.getClockMs()}, static_cast<room>(from.getRoom()), wall_ms{from.getJudgedMs()}};
 }
 checkpoint read(wire::PeerCheckpoint::Reader from, field_reader& fields) {
   checkpoint out{fields.index(from.getIndex()), fields.id<digest>(from.getChain()), fields.id<digest>(from.getStateHash())};

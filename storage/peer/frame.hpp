@@ -88,6 +88,7 @@ enum class room : std::uint8_t {
 struct vitals {
   wall_ms clock{};  ///< what the clock of its machine shows
   peer::room room = room::fine;
+  wall_ms judged{};  ///< the time by which it goes
   bool operator==(const vitals&) const = default;
 };
 

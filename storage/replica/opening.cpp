@@ -41,7 +41,6 @@ result<std::optional<raft::boot>> replica_store::state::read_store() {
   founded = get<table::state>(from, {"cluster"}).has_value();
   level = find_level(from);
   state_hashes.assign(1, {applied.index, applied.state_hash});
-  newest_time = applied.last_time;
   std::optional<raft::snapshot_meta> snapshot;
   if (applied.index != log_index{}) {
     auto record = event_log::find(from, applied.index);
@@ -66,9 +65,6 @@ std::vector<raft::entry> replica_store::state::read_tail(const read_txn& from, l
     if (key.index != log_index{value(first) + out.size()})
       stop(ec::corrupt, "log record " + to_string(log_index{value(first) + out.size()}) + " is missing");
     auto type = static_cast<entry_type>(record.type);
-    if (key.index > applied.index && type == entry_type::command)
-      if (auto time = entry_time(record.payload))
-        newest_time = std::max(newest_time, *time);
     if (key.index > applied.index)
       note_level(key.index, type, record.payload);
     out.push_back({record.term, type, type == entry_type::change ? to_bytes(record.payload) : bytes{}});

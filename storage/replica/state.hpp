@@ -28,7 +28,6 @@ struct replica_store::state {
   applied_state applied;
   signet::term applied_term{};
   log_index snapshot_at{};     ///< what the core was told last
-  wall_ms newest_time{};       ///< of the entries in the log
   bool founded = false;        ///< Founded is applied
   std::uint32_t level = level_first;  ///< of the applied state
   /// The newest entry that raises it and is not applied yet.
@@ -87,7 +86,6 @@ struct replica_store::state {
   void absorb(result<raft::update> stepped, turn_result& out);
   void append(raft::update::append added);
   void truncate(write_txn& to, log_index from);
-  void note_time(const raft::entry& e);
   void note_level(log_index index, raft::entry_type type, bytes_view payload);
   void take_messages(steady_ms now, turn_result& out);
 #ifdef SIGNET_TEST_HOOKS
@@ -95,7 +93,7 @@ struct replica_store::state {
   void ship_over_newer(const raft::incoming& message);
 #endif
   void take_proposals(steady_ms now, wall_ms wall, turn_result& out);
-  /// Entry times never decrease, whatever the wall clock does.
+  /// With the time, which is what the clock says and no more: an entry that is never committed must leave nothing behind.
   bytes stamped(bytes entry, wall_ms wall);
   void finish(steady_ms now, turn_result& out);
   /// Only with no transaction open: everything staged is durable.

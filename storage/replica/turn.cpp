@@ -80,7 +80,6 @@ void replica_store::state::append(raft::update::append added) {
     fresh_first = added.first;
   for (auto& e : added.entries) {
     head = event_log::append(to, head, record_of(e));
-    note_time(e);
     note_level(head.index, e.type, e.payload);
     fresh.push_back(std::move(e));
   }
@@ -97,13 +96,6 @@ void replica_store::state::truncate(write_txn& to, log_index from) {
       fresh.resize(keep);
   }
   SIGNET_FAILPOINT("truncate_after");
-}
-
-void replica_store::state::note_time(const raft::entry& e) {
-  if (e.type != entry_type::command)
-    return;
-  if (auto time = entry_time(e.payload))
-    newest_time = std::max(newest_time, *time);
 }
 
 void replica_store::state::note_level(log_index index, entry_type type, bytes_view payload) {
@@ -179,8 +171,7 @@ void replica_store::state::take_proposals(steady_ms now, wall_ms wall, turn_resu
 }
 
 bytes replica_store::state::stamped(bytes entry, wall_ms wall) {
-  newest_time = std::max(newest_time, wall);
-  if (auto good = set_entry_time(entry, newest_time); !good)
+  if (auto good = set_entry_time(entry, wall); !good)
     stop(ec::internal, "an entry that was checked when it was proposed: " + good.error().context);
   return entry;
 }

@@ -48,7 +48,7 @@ void replicator::state::tell_vitals(steady_ms now, replicator_turn& out) {
   if (store->joining() || options.reads < 2 || (vitals_told && *vitals_told + tell_vitals_every_ms > now))
     return;
   vitals_told = now;
-  const peer::vitals here{wall, store->room()};
+  const peer::vitals here{value(machine_clock) != 0 ? machine_clock : wall, store->room(), wall};
   for (const auto& [node, each] : known.all())
     if (each.linked && each.reads >= 2)
       send(out, node, {}, here);

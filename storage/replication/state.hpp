@@ -68,6 +68,7 @@ struct replicator::state {
 
   steady_ms turned{};  ///< when the last turn was
   wall_ms wall{};
+  wall_ms machine_clock{};  ///< 0: it was not told
   /// What this leader has proposed, and in which term.
   std::uint32_t level_proposed = 0;
   signet::term level_term{};

@@ -1,5 +1,6 @@
 #include "storage/seals/sealing.hpp"
 
+#include "storage/log/times.hpp"
 #include "storage/views/entry.hpp"
 #include "storage/views/read.hpp"
 
@@ -15,6 +16,12 @@ std::optional<std::pair<log_index, tree_head_row>> newest_row(const read_txn& tx
   if (!found)
     return std::nullopt;
   return std::pair{decode_key<table::tree_heads>(*found).index, decode_value<table::tree_heads>(*found)};
+}
+
+/// Its time counts, and the next one is not below it.
+bool time_counts(const read_txn& txn, const tree_head_row& row) {
+  const auto set = find_clock_set(txn);
+  return !set || row.index > set->index;
 }
 
 tree_head head_of(const read_txn& txn, log_index size, const tree_head_row& row) {
@@ -75,7 +82,7 @@ ec take_tree_head(write_txn& txn, log_index index, const cluster_id& cluster, tr
     return ec::not_authorized;
   const auto before = newest_row(txn);
   const auto old_size = before ? value(before->first) : 0;
-  if (head.size <= old_size || (before && head.time < before->second.time))
+  if (head.size <= old_size || (before && head.time < before->second.time && time_counts(txn, before->second)))
     return ec::version_conflict;
   if (head.size >= value(index) || head.size - old_size > tree_growth_max)
     return ec::too_large;
@@ -181,6 +188,7 @@ sealing_picture read_sealing(const read_txn& txn, const public_key& key) {
   if (const auto newest = newest_row(txn)) {
     out.size = value(newest->first);
     out.time = newest->second.time;
+    out.time_min = time_counts(txn, newest->second) ? out.time : wall_ms{};
   }
   if (const auto standing = get<table::sealing_keys>(txn, {key}))
     out.key_stands = value(standing->ended) == 0;

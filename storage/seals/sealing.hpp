@@ -70,6 +70,7 @@ struct sealing_picture {
   log_index applied{};
   std::uint64_t size = 0;            ///< of the newest tree head; 0: none
   wall_ms time{};                    ///< its
+  wall_ms time_min{};                ///< of the next one
   std::optional<wall_ms> waits_since;  ///< time of the first entry behind it that is no tree head; nothing: all is sealed
   bool key_stands = false;
 };

@@ -3,6 +3,7 @@
 #include "messages/hooks.hpp"
 #include "messages/security_events.hpp"
 #include "storage/level.hpp"
+#include "storage/log/times.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/tables.hpp"
 #include "storage/views/bots.hpp"
@@ -339,6 +340,9 @@ struct applier::state {
     if (token.ends <= token.issued || value(token.ends) - value(token.issued) > life_max)
       return ec::malformed;
     if (value(token.issued) > value(now) + token_skew_ms || now >= token.ends)
+      return ec::token_expired;
+    // Nonces that were claimed before a wrong time was set right may have been dropped by it.
+    if (const auto set = find_clock_set(*txn); set && !token.nonce.is_zero() && token.issued < set->time)
       return ec::token_expired;
     if (!token.nonce.is_zero() && get<table::nonces>(*txn, {device, token.nonce})) {
       note(security_kind::replayed_login, who.view(), device.view(), "token");
@@ -751,6 +755,14 @@ struct applier::state {
       out.code = take_tree_head(*txn, index, *cluster, what);
   }
 
+  // -- the clock -------------------------------------------------------------------------------------------------------
+
+  void apply_clock_set(entry_result& out) {
+    if (now < read_applied(*txn).last_time)
+      put_clock_set(*txn, {index, now});
+    out.code = ec::ok;
+  }
+
   // -- watchers --------------------------------------------------------------------------------------------------------
 
   void apply_grant(const watch_grant& what, entry_result& out) {
@@ -788,6 +800,7 @@ struct applier::state {
       void operator()(const sealing_key_claim& what) const { self.apply_sealing_key(what, out); }
       void operator()(const tree_head& what) const { self.apply_tree_head(what, out); }
       void operator()(const watch_grant& what) const { self.apply_grant(what, out); }
+      void operator()(const clock_content&) const { self.apply_clock_set(out); }
       void operator()(const level_content& what) const { out.code = raise_level(*self.txn, what.level); }
     };
     std::visit(visitor{*this, out}, entry.what);
@@ -832,7 +845,8 @@ entry_result applier::apply(write_txn& txn, log_index index, bytes_view entry, c
 
   entry_result out;
   out.index = index;
-  state_->begin(txn, index, content ? std::max(content->time, before.last_time) : before.last_time);
+  const bool sets_clock = content && content->kind == entry_kind::clock_set;
+  state_->begin(txn, index, sets_clock ? content->time : content ? std::max(content->time, before.last_time) : before.last_time);
   state_->verified = verified;
   {
     observed while_applying{txn, state_->fold};

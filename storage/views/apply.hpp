@@ -11,7 +11,7 @@
 // stands in the log, applies to nothing, and moves the applied index like any other. An identical entry again gives the
 // same answer and changes nothing but that (except what is single-use: the nonce of a token).
 //
-// Time is that of the entry, never below that of the entry before.
+// Time is that of the entry, never below that of the entry before, unless the entry is there to set it right (clock_set).
 //
 // Security events that apply records itself, because it is what judges (whoever refuses something BEFORE it becomes an
 // entry reports it through SECURITY instead, so that each attempt is one event):
@@ -45,7 +45,7 @@ inline constexpr std::size_t nonces_dropped_per_entry = 4;
 enum class entry_kind : std::uint8_t {
   founded, identity_published, session_opened, session_renewed, sessions_closed, batch_accepted, cursors_advanced,
   security_events, bot_deployed, bot_committed, bot_ordered, bot_started, inbox_taken, program_stored, sealing_key_named,
-  tree_head_signed, watch_granted, level_raised,
+  tree_head_signed, watch_granted, level_raised, clock_set,
   unreadable,  ///< no LogEntry at all
 };
 std::string_view name(entry_kind kind);

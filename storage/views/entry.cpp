@@ -326,6 +326,10 @@ result<entry_content> read_content(schema::LogEntry::Reader in) {
       out.what = level_content{level};
       break;
     }
+    case schema::LogEntry::CLOCK_SET:
+      out.kind = entry_kind::clock_set;
+      out.what = clock_content{};
+      break;
     default:
       return fail(ec::wrong_format, "a log entry of kind " + std::to_string(static_cast<unsigned>(in.which())));
   }
@@ -356,6 +360,7 @@ std::string_view name(entry_kind kind) {
     case entry_kind::tree_head_signed: return "tree_head_signed";
     case entry_kind::watch_granted: return "watch_granted";
     case entry_kind::level_raised: return "level_raised";
+    case entry_kind::clock_set: return "clock_set";
     case entry_kind::unreadable: return "unreadable";
   }
   return "unreadable";

@@ -37,6 +37,7 @@ struct started_content {
   std::uint16_t rules = 0;
 };
 struct level_content { std::uint32_t level = 0; };
+struct clock_content {};
 struct committed_content {
   permalink bot;
   std::uint64_t epoch = 0;
@@ -50,7 +51,7 @@ struct entry_content {
   std::variant<std::monostate, founded_content, identity_content, opened_content, session_renewal,
                std::vector<session_closing>, batch_content, std::vector<cursor_moved>, std::vector<security_event>,
                program_content, bot_deployment, started_content, committed_content, bot_order_given, inbox_taking,
-               sealing_key_claim, tree_head, watch_grant, level_content>
+               sealing_key_claim, tree_head, watch_grant, level_content, clock_content>
     what;
 };
 

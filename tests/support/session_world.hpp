@@ -85,6 +85,7 @@ public:
   std::map<std::pair<permalink, public_key>, inbox_position> cursors;
   std::map<permalink, std::vector<std::size_t>> inboxes;
   std::map<permalink, wall_ms> grants;
+  wall_ms doubted{};
   std::set<token_nonce> claimed;
   std::uint64_t last_index = 100;
   // gate
@@ -136,6 +137,7 @@ public:
     const auto found = grants.find(who);
     return found == grants.end() ? wall_ms{} : found->second;
   }
+  wall_ms doubted_time() override { return doubted; }
   bool may_try(steady_ms) override { return tries; }
   bool may_verify(steady_ms) override { return ++verified, verifications; }
   bool may_create_identity(steady_ms) override { return creations; }

@@ -215,21 +215,6 @@ class Canary:
         except LOST:
             pass  # `write` sends it again
 
-    def clock_of(self, node, timeout=5):
-        """Wall clock of a node in seconds, as it tells its clients; None if it does not."""
-        deadline = time.monotonic() + timeout
-        while time.monotonic() < deadline:
-            if self.write(node) is not None:
-                author = self.author(node)
-                author.notices.clear()
-                try:
-                    author.cursor()
-                    return author.notices[-1]["serverTimeMs"] / 1000
-                except LOST:
-                    author.close()
-                    author.connection = None
-        return None
-
     def finish(self, timeout=30):
         """Everything of every canary is answered."""
         deadline = time.monotonic() + timeout

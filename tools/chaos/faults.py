@@ -368,15 +368,18 @@ def reset_links(run, draw):
 
 @fault("clock")
 def clock_step(run, draw):
-    """The wall clock of a node jumps by up to 10 hours either way; it jumps back when the fault ends."""
+    """The wall clock of a node jumps by up to 10 hours either way; it jumps back when the fault ends. The node must not go by it."""
     node = draw.choice(run.cluster.nodes)
     hours = draw.choice((-10, -1, 1, 10))
     node.clock_file.write_text(f"{hours * 3600:+d}")
     moved, deadline = 0, time.monotonic() + 8
     while abs(moved - hours * 3600) > 60 and time.monotonic() < deadline:
         time.sleep(0.3)                # libfaketime reads the file once a second
-        seen = run.canary.clock_of(node)
-        moved = 0 if seen is None else seen - time.time()
+        clock = (node.ask() or {}).get("clock")
+        if clock:
+            moved = clock["machine_ms"] / 1000 - time.time()
+            if abs(clock["time_ms"] / 1000 - time.time()) > 60:
+                run.history.write("unexpected", what=f"node {node.name} goes by a clock that has just jumped")
     yield draw.uniform(1, 4)
     node.clock_file.write_text("+0")
     time.sleep(1.2)

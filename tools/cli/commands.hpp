@@ -31,6 +31,7 @@ void example(CLI::App& command, const std::string& text);
 void add_node_commands(CLI::App& app, invocation& call);      // dev, node, config
 void add_doctor_command(CLI::App& app, invocation& call);     // doctor
 void add_cluster_commands(CLI::App& app, invocation& call);   // cluster
+void add_clock_commands(CLI::App& app, invocation& call);     // clock
 void add_identity_commands(CLI::App& app, invocation& call);  // id, token
 void add_message_commands(CLI::App& app, invocation& call);   // send, inbox, encode, decode
 void add_bot_commands(CLI::App& app, invocation& call);       // bot

@@ -51,6 +51,7 @@ int run(int argc, char** argv) {
   add_node_commands(app, call);
   add_doctor_command(app, call);
   add_cluster_commands(app, call);
+  add_clock_commands(app, call);
   add_identity_commands(app, call);
   add_message_commands(app, call);
   add_bot_commands(app, call);

@@ -105,5 +105,24 @@ BOOST_AUTO_TEST_CASE(a_status_of_which_nothing_came_is_judged_all_the_same) {
   BOOST_TEST(problems_of({{"replica", nullptr}, {"bots", {{{"name", "echo"}, {"here", nullptr}}}}, {"tree", nullptr}}).size() == 1U);
 }
 
+BOOST_AUTO_TEST_CASE(a_clock_that_jumps_is_named_with_its_node_and_its_jump) {
+  const auto clock_says = [](json clock) { return only_problem([&](json& status) { status["clock"] = std::move(clock); }); };
+  const auto wide = clock_says({{"machine_ahead_s", 400 * 86'400.0}, {"since_s", 3}, {"asks", true}, {"alone", true}});
+  BOOST_TEST(wide["urgent"] == true);
+  BOOST_TEST(has(wide, "what", "the clock of a is 400 days ahead"));
+  BOOST_TEST(has(wide, "next", "signet clock accept"));
+  const auto one_of_three = clock_says({{"machine_ahead_s", -7'200.0}, {"since_s", 6}, {"asks", false}, {"alone", false}});
+  BOOST_TEST(one_of_three["urgent"] == false);
+  BOOST_TEST(has(one_of_three, "what", "the clock of a jumped 6 s ago and is 2 h behind"));
+  json right_again{{"machine_ahead_s", 0}, {"asks", false}, {"last_jump", {{"by_s", 600}, {"for_s", 6}, {"ended_s_ago", 20}}}};
+  BOOST_TEST(has(clock_says(right_again), "what", "the clock of a was 10 min ahead for 6 s, until 20 s ago"));
+  BOOST_TEST(has(clock_says({{"others", {{{"node", "b"}, {"machine_ahead_s", 3'600}}, {{"node", "c"}, {"machine_ahead_s", 0.4}}}}}), "what",
+                 "the clock of b is 60 min ahead"));
+  auto status = healthy();
+  right_again["last_jump"]["ended_s_ago"] = 4'000;
+  status["clock"] = right_again;
+  BOOST_TEST(problems_of(status).empty());
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 } // namespace signet

@@ -389,6 +389,33 @@ BOOST_AUTO_TEST_CASE(a_token_holds_only_within_its_life_give_or_take_a_minute_at
   BOOST_TEST((token_refusal(world, alice, "x", early) == reason_code::success));
 }
 
+BOOST_AUTO_TEST_CASE(while_the_node_does_not_go_by_its_machine_a_token_may_be_fresh_by_either) {
+  constexpr std::int64_t hour = 3'600'000;
+  const auto ours = world.now.wall;
+  for (const auto apart : {hour, -400 * 24 * hour}) {
+    const wall_ms theirs{value(ours) + static_cast<std::uint64_t>(apart)};
+    world.now.wall = theirs;
+    session_client maker{world};
+    const auto token = maker.token(alice, "x"), again = maker.token(alice, "x", true);
+    world.now.wall = ours;
+    BOOST_TEST((token_refusal(world, alice, "x", token) == reason_code::not_authorized));
+    world.doubted = theirs;
+    session_client client{world, channel_kind::tls};
+    client.connect_with_token(client.connect_packet(protocol_version::v5, "x"), alice, token);
+    BOOST_REQUIRE_EQUAL(client.openings.size(), 1U);
+    // The log goes by our time: it is told in it.
+    const auto& opening = client.openings[0].opening;
+    BOOST_TEST((opening.token.issued == ours));
+    BOOST_TEST((opening.token.ends == wall_ms{value(ours) + 60'000}));
+    BOOST_TEST((opening.expires > ours));
+    session_client second{world, channel_kind::tls};
+    second.connect_with_token(second.connect_packet(protocol_version::v5, "x"), alice, again);
+    BOOST_REQUIRE_EQUAL(second.openings.size(), 1U);
+    BOOST_TEST((second.openings[0].opening.expires == second.openings[0].opening.token.ends));
+    world.doubted = {};
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_token_is_bound_to_client_id_cluster_and_identity) {
   session_client maker{world};
   BOOST_TEST((token_refusal(world, alice, "y", maker.token(alice, "x")) == reason_code::not_authorized));

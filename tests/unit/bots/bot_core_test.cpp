@@ -868,6 +868,22 @@ BOOST_AUTO_TEST_CASE(timers_fire_once_when_they_are_due_also_after_a_crash) {
   BOOST_TEST(s.texts(2).empty());
 }
 
+BOOST_AUTO_TEST_CASE(a_machine_that_has_slept_fires_its_timers_as_soon_as_it_is_awake) {
+  stage s{[](const turn_request& request) {
+    if (std::get_if<bots::timer_fired>(&request.cause))
+      return replies(request, {"tea"});
+    turn_result out;
+    out.timers.push_back({"tea", wall_ms{value(request.now) + 8 * 3'600'000}, {}});
+    return out;
+  }};
+  s.start();
+  s.say(0, "in eight hours");
+  s.advance(60'000);
+  s.now.wall = wall_ms{value(s.now.wall) + 8 * 3'600'000};  // the steady clock stood meanwhile
+  s.advance(30'000);
+  BOOST_TEST(s.texts(0) == list({"tea"}), boost::test_tools::per_element());
+}
+
 BOOST_AUTO_TEST_CASE(a_timer_that_a_turn_takes_away_does_not_fire_behind_it) {
   std::vector<std::string> fired;
   stage s{[&](const turn_request& request) {

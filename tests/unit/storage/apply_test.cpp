@@ -394,6 +394,33 @@ BOOST_AUTO_TEST_CASE(only_the_session_that_stands_may_say_that_it_reads_the_inbo
   BOOST_CHECK_EQUAL(world.apply(inbox_taken_entry({key, second.epoch})).code, ec::session_expired);
 }
 
+BOOST_AUTO_TEST_CASE(a_log_that_a_wrong_clock_has_led_astray_finds_back_when_it_is_told_the_time) {
+  constexpr std::uint64_t day = 86'400'000;
+  pair_of_people both;
+  auto& world = both.world;
+  const auto log_in = [&](const char* client) {
+    auto open = opening(both.alice, world, client);
+    open.token = token_of(world);
+    return world.apply(session_opened_entry(open)).code;
+  };
+  const auto right = world.now;
+  world.now = wall_ms{value(right) + 400 * day};
+  BOOST_CHECK_EQUAL(log_in("of another time"), ec::ok);
+  world.now = right;
+  BOOST_CHECK_EQUAL(log_in("phone"), ec::session_expired);  // what every node of the first release says, for 400 days
+  BOOST_CHECK_EQUAL(world.apply(clock_set_entry()).code, ec::ok);
+  BOOST_CHECK_EQUAL(read_applied(world.txn()).last_time, world.now);
+  BOOST_CHECK_EQUAL(log_in("phone"), ec::ok);
+  // A token that was spent before may have been forgotten meanwhile.
+  auto old = opening(both.alice, world, "phone");
+  old.token = {random_id<token_nonce>(world.random), right, wall_ms{value(right) + 300'000}};
+  BOOST_CHECK_EQUAL(world.apply(session_opened_entry(old)).code, ec::token_expired);
+  // From here on it is as ever: no time is below the one before it.
+  const auto latest = world.now;
+  world.apply_at(both.bob.entry(), right);
+  BOOST_CHECK_EQUAL(read_applied(world.txn()).last_time, latest);
+}
+
 BOOST_AUTO_TEST_CASE(a_token_nonce_is_claimed_once_by_opening_and_by_renewal) {
   pair_of_people both;
   auto& world = both.world;

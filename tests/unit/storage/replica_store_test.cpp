@@ -284,23 +284,22 @@ BOOST_AUTO_TEST_CASE(a_full_map_is_met_before_lmdb_meets_it) {
   BOOST_TEST((s.store->propose(note(1)).error().code == ec::disk_full));
 }
 
-BOOST_AUTO_TEST_CASE(entry_times_never_decrease_whatever_the_wall_clock_does) {
+BOOST_AUTO_TEST_CASE(an_entry_says_what_the_clock_said_whatever_stands_before_it) {
   single s;
+  std::vector<wall_ms> said{noon};  // Founded
   for (auto shift : {0, 5'000, -60'000, 10, 7'000, -1}) {
     s.wall = wall_ms{value(noon) + static_cast<std::uint64_t>(shift)};
     s.propose(note(1));
+    said.push_back(s.wall);
   }
   s.wall = wall_ms{value(noon) - 3'600'000};
   s.reopen();
   s.propose(note(2));
-  wall_ms before{};
-  for (const auto& [index, payload] : commands_in(s.store->store())) {
-    auto time = must(entry_time(payload));
-    BOOST_TEST((time >= before));
-    before = time;
-  }
-  BOOST_TEST((before == wall_ms{value(noon) + 7'000}));
-  BOOST_TEST((read_applied(s.store->store().read()).last_time == before));
+  said.push_back(s.wall);
+  std::vector<wall_ms> stand;
+  for (const auto& [index, payload] : commands_in(s.store->store()))
+    stand.push_back(must(entry_time(payload)));
+  BOOST_TEST((stand == said));
 }
 
 BOOST_AUTO_TEST_CASE(every_start_begins_a_new_term_and_keeps_everything) {

@@ -1,0 +1,172 @@
+#include "actors/clock/node_clock.hpp"
+
+#include "messages/envelope/token.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+#include <fstream>
+#include <nlohmann/json.hpp>
+#include <spdlog/spdlog.h>
+#include <sys/syscall.h>
+#include <sys/timex.h>
+#include <time.h>
+#include <unistd.h>
+
+namespace signet {
+namespace {
+
+constexpr std::int64_t keep_again_ms = 500;
+
+/// Of the kernel itself: a library that plays another wall clock to this process plays this one along.
+running_ms running_now() {
+  timespec now{};
+  ::syscall(SYS_clock_gettime, CLOCK_BOOTTIME, &now);
+  return running_ms{static_cast<std::uint64_t>(now.tv_sec) * 1'000 + static_cast<std::uint64_t>(now.tv_nsec) / 1'000'000};
+}
+
+bool is_synchronised() {
+  timex clock{};
+  return ::adjtimex(&clock) != TIME_ERROR && (clock.status & STA_UNSYNC) == 0;
+}
+
+/// Empty: this machine does not tell one boot from the other.
+std::string boot_of_machine() {
+  std::string out;
+  std::getline(std::ifstream{"/proc/sys/kernel/random/boot_id"}, out);
+  return out;
+}
+
+std::int64_t signed_ms(wall_ms time) { return static_cast<std::int64_t>(value(time)); }
+std::int64_t signed_ms(running_ms time) { return static_cast<std::int64_t>(value(time)); }
+wall_ms wall_of(std::int64_t time) { return wall_ms{static_cast<std::uint64_t>(std::max<std::int64_t>(0, time))}; }
+bool near(std::int64_t a, std::int64_t b) { return std::abs(a - b) <= judged_clock::near_ms; }
+double seconds(std::int64_t ms) { return static_cast<double>(ms) / 1'000; }
+
+std::optional<std::int64_t> kept_in(const std::filesystem::path& file, const std::string& boot) {
+  std::ifstream in{file};
+  std::string of;
+  std::int64_t ahead = 0;
+  return !boot.empty() && in >> of >> ahead && of == boot ? std::optional{ahead} : std::nullopt;
+}
+
+/// The kept time goes on, unless the log has got further and the clock of the machine does not bear it out.
+judged_clock begin(std::optional<std::int64_t> kept, wall_ms log_time) {
+  const auto now = running_now();
+  const auto machine = system_clock().wall();
+  const auto goes_on = kept ? wall_of(signed_ms(now) + *kept) : wall_ms{};
+  if (kept && (signed_ms(goes_on) >= signed_ms(log_time) - judged_clock::near_ms || near(signed_ms(goes_on), signed_ms(machine))))
+    return {now, goes_on, false};
+  return value(log_time) == 0 ? judged_clock{now, machine, false} : judged_clock{now, log_time, true};
+}
+
+} // namespace
+
+node_clock::node_clock(std::string name, const std::filesystem::path& data, wall_ms log_time)
+  : name_{std::move(name)}, boot_{boot_of_machine()}, file_{data / "clock"}, judged_{begin(kept_in(file_, boot_), log_time)} {
+  ahead_ = judged_.ahead();
+}
+
+wall_ms node_clock::wall() const { return wall_of(signed_ms(running_now()) + ahead_); }
+
+wall_ms node_clock::doubted() const {
+  const auto machine = system_clock().wall();
+  const auto by = signed_ms(machine) - signed_ms(wall());
+  return near(by, 0) || (by < 0 && !near(by, unknown_at_)) ? wall_ms{} : machine;
+}
+
+void node_clock::look(std::size_t clocks, std::vector<named_reading> others, const std::function<bool(wall_ms)>& was_before) {
+  clock_sight now;
+  now.synchronised = is_synchronised();
+  now.clocks = clocks;
+  for (const auto& each : others)
+    now.others.push_back(each.clocks);
+  now.at = running_now();
+  now.machine = system_clock().wall();
+
+  const std::lock_guard lock{mutex_};
+  const auto before = judged_.machine();
+  const auto asked = judged_.asks();
+  const auto expected = judged_.at(now.at);
+  judged_.step(now);
+  ahead_ = judged_.ahead();
+  const auto by = judged_.machine() ? signed_ms(now.machine) - signed_ms(judged_.at(now.at)) : 0;
+  unknown_at_ = by < 0 && !was_before(now.machine) ? by : 0;
+  others_ = std::move(others);
+  synchronised_ = now.synchronised;
+  alone_ = clocks <= 1;
+  tell(before, asked, signed_ms(judged_.at(now.at)) - signed_ms(expected), now.at);
+  keep();
+}
+
+bool node_clock::corrects(wall_ms log_time) const {
+  const std::lock_guard lock{mutex_};
+  return judged_.settled() && value(log_time) > value(wall()) + token_skew_ms / 2;
+}
+
+void node_clock::tell(const std::optional<judged_clock::gap>& before, bool asked, std::int64_t moved_by, running_ms now) {
+  const auto& gap = judged_.machine();
+  if (!near(moved_by, 0))
+    spdlog::warn("clock_moved node={} by_s={} why=\"{}\"", name_, moved_by / 1'000,
+                 alone_ ? "the clock of this machine says so" : "a majority of the cluster says so");
+  if (before && before != gap) {
+    past_ = past_jump{before->by_ms, before->since, now};
+    if (!gap && near(moved_by, 0))
+      spdlog::warn("clock_right_again node={} was_ahead_by_s={} for_s={}", name_, before->by_ms / 1'000,
+                   (signed_ms(now) - signed_ms(before->since)) / 1'000);
+  }
+  if (gap && gap != before)
+    spdlog::warn("clock_jumped node={} by_s={} next=\"nothing ends or is due by it yet; set the clock of this machine right: timedatectl\"",
+                 name_, gap->by_ms / 1'000);
+  if (judged_.asks() && !asked)
+    spdlog::error("clock_in_doubt node={} by_s={} next=\"is the clock of this machine right? signet clock accept. Else set it: timedatectl\"",
+                  name_, gap ? gap->by_ms / 1'000 : 0);
+}
+
+void node_clock::keep() {
+  const auto ahead = judged_.ahead();
+  if (boot_.empty() || (kept_ && std::abs(*kept_ - ahead) < keep_again_ms))
+    return;
+  kept_ = ahead;  // also if it fails: without the file a node goes on from its log
+  auto fresh = file_;
+  fresh += ".new";
+  std::ofstream{fresh} << boot_ << ' ' << ahead << '\n';
+  std::error_code ignored;
+  std::filesystem::rename(fresh, file_, ignored);
+}
+
+result<std::string> node_clock::accept() {
+  const std::lock_guard lock{mutex_};
+  const auto now = running_now();
+  const auto before = judged_.machine();
+  const auto expected = judged_.at(now);
+  if (!before)
+    return fail(ec::configuration, "nothing is to be decided: node " + name_ + " goes by the clock of this machine");
+  if (!judged_.accept())
+    return fail(ec::configuration, "the clocks of the other nodes say something else; set this one right: timedatectl");
+  ahead_ = judged_.ahead();
+  unknown_at_ = 0;
+  const auto moved_by = signed_ms(judged_.at(now)) - signed_ms(expected);
+  past_ = past_jump{before->by_ms, before->since, now};
+  spdlog::warn("clock_moved node={} by_s={} why=\"the operator says so\"", name_, moved_by / 1'000);
+  keep();
+  return nlohmann::json{{"node", name_}, {"time_ms", value(judged_.at(now))}, {"moved_by_s", seconds(moved_by)}}.dump();
+}
+
+nlohmann::json node_clock::picture() const {
+  const std::lock_guard lock{mutex_};
+  const auto now = running_now();
+  const auto time = signed_ms(judged_.at(now)), machine = signed_ms(system_clock().wall());
+  nlohmann::json out{{"time_ms", time}, {"machine_ms", machine}, {"machine_ahead_s", seconds(near(time, machine) ? 0 : machine - time)},
+                     {"synchronised", synchronised_}, {"alone", alone_}, {"asks", judged_.asks()}, {"others", nlohmann::json::array()}};
+  if (const auto& gap = judged_.machine())
+    out["since_s"] = (signed_ms(now) - signed_ms(gap->since)) / 1'000;
+  if (past_)
+    out["last_jump"] = {{"by_s", past_->by_ms / 1'000},
+                        {"for_s", (signed_ms(past_->until) - signed_ms(past_->since)) / 1'000},
+                        {"ended_s_ago", (signed_ms(now) - signed_ms(past_->until)) / 1'000}};
+  for (const auto& [node, clocks] : others_)
+    out["others"].push_back({{"node", node}, {"machine_ahead_s", seconds(signed_ms(clocks.machine) - time)}});
+  return out;
+}
+
+} // namespace signet

@@ -1,0 +1,67 @@
+#pragma once
+// CLOCK: the time by which this node decides, around judged_clock. Everything that ends or is due by a time asks it, and never the
+// machine; so do entries of the log. What jumps, and what became of it, goes to the operational log and to `signet status`.
+//
+// DATA/clock holds how far the judged time is from the machine's running clock: with it a node that is started again knows what time it
+// is, whatever the machine's clock says meanwhile. It means nothing after a reboot, and nothing is lost with it.
+
+#include "actors/clock/judged_clock.hpp"
+#include "messages/errors.hpp"
+#include "messages/seams.hpp"
+
+#include <atomic>
+#include <filesystem>
+#include <functional>
+#include <mutex>
+#include <nlohmann/json_fwd.hpp>
+
+namespace signet {
+
+class node_clock final : public clock_source {
+public:
+  /// Of node `name`, whose data directory is `data` and whose log ends at `log_time`; 0: it has no entries yet.
+  node_clock(std::string name, const std::filesystem::path& data, wall_ms log_time);
+
+  wall_ms wall() const override;
+  steady_ms steady() const override { return system_clock().steady(); }
+  /// What the machine's clock says while this one does not follow it; 0: it does, or the log knows that time from before. A connect token
+  /// that is fresh by it is fresh, so that a paused machine, or a log that a wrong clock has led astray, locks nobody out.
+  wall_ms doubted() const;
+
+  struct named_reading {
+    std::string node;
+    clock_reading clocks;
+  };
+  /// Once a second or so, by one thread at a time. `clocks`: as in clock_sight. `was_before`: whether the log knows a time.
+  void look(std::size_t clocks, std::vector<named_reading> others, const std::function<bool(wall_ms)>& was_before);
+
+  /// A log whose time this is behind has been led astray. Any thread.
+  bool corrects(wall_ms log_time) const;
+
+  /// The operator says that the machine's clock is right. JSON, or why it is not followed. Any thread.
+  result<std::string> accept();
+  /// For the status. Any thread.
+  nlohmann::json picture() const;
+
+private:
+  void tell(const std::optional<judged_clock::gap>& before, bool asked, std::int64_t moved_by, running_ms now);
+  void keep();
+
+  struct past_jump {
+    std::int64_t by_ms = 0;
+    running_ms since{}, until{};
+  };
+
+  const std::string name_, boot_;
+  const std::filesystem::path file_;
+  mutable std::mutex mutex_;  // of all that follows, but for what is atomic
+  judged_clock judged_;
+  std::optional<std::int64_t> kept_;
+  std::optional<past_jump> past_;
+  std::vector<named_reading> others_;
+  bool synchronised_ = false, alone_ = true;
+  std::atomic<std::int64_t> ahead_{0};      // of the judged time before the running clock
+  std::atomic<std::int64_t> unknown_at_{0};  // how far the machine's clock is behind, when the log did not know its time
+};
+
+} // namespace signet

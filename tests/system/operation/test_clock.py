@@ -1,0 +1,113 @@
+"""A node whose machine's clock jumps: libfaketime plays the clock to the node alone."""
+import json
+import pathlib
+import sys
+import time
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from cluster import wait_for
+from node import Node
+from signet_client.client import Client, LoginRefused
+from signet_client.envelope import Identity
+
+FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
+DAY = 86_400
+
+
+class FakedNode(Node):
+    """Its process sees the clock that `set_clock` sets; commands and clients see the right one."""
+
+    starting = False
+
+    def environment(self):
+        env = super().environment()
+        if self.starting:
+            env.update(LD_PRELOAD=FAKETIME, DONT_FAKE_MONOTONIC="1", FAKETIME_CACHE_DURATION="1", FAKETIME_DONT_RESET="1",
+                       FAKETIME_TIMESTAMP_FILE=str(self.directory / "clock"))
+        return env
+
+    def start(self, timeout=60):
+        if not (self.directory / "clock").exists():
+            self.set_clock(0)
+        self.starting = True
+        try:
+            return super().start(timeout)
+        finally:
+            self.starting = False
+
+    def set_clock(self, ahead_s):
+        (self.directory / "clock").write_text(f"{ahead_s:+d}")
+
+    def status(self):
+        return json.loads(self.signet("status", "--data", self.data, "--json").stdout)
+
+    def machine_is_ahead(self, seconds):
+        """Waits until the node sees the clock that was set."""
+        return wait_for("the clock of the node", lambda: abs(self.status()["clock"]["machine_ahead_s"] - seconds) < 60 and self.status())
+
+    def newest_time(self):
+        """How far the newest entry of the log is ahead."""
+        return self.log()[-1]["entry"]["time_ms"] / 1000 - time.time()
+
+
+class Clock(unittest.TestCase):
+    def test_a_jump_ends_nothing_and_locks_nobody_out(self):
+        with FakedNode() as node:
+            alice, bob = Identity(), Identity()
+            for person in (alice, bob):
+                Client(node.address, person).login()
+            attached = Client(node.address, bob)
+            attached.login()
+
+            def get_in(within_s=0):
+                deadline = time.monotonic() + within_s
+                while True:
+                    client = Client(node.address, alice)
+                    client.cluster = node.cluster
+                    try:
+                        return client.login_by_token(client.token(issued_ms=int(time.time() * 1000)))
+                    except LoginRefused:
+                        if time.monotonic() > deadline:
+                            raise
+                        time.sleep(0.2)
+
+            for jump, words in ((400 * DAY, "400 days ahead"), (-7200, "2 h behind")):
+                node.set_clock(jump)
+                status = node.machine_is_ahead(jump)
+                self.assertIn(f"the clock of {status['node']} is {words}", status["problems"][0]["what"])
+                get_in()
+                self.assertLess(abs(node.newest_time()), 60)
+                node.set_clock(0)
+                status = node.machine_is_ahead(0)
+                self.assertIn(f"the clock of {status['node']} was {words}", status["problems"][0]["what"])
+                get_in()
+            self.assertEqual(attached.cursor(), 0)  # nobody has ended its session
+            self.assertEqual(node.events("session_expired"), [])
+
+            # Started again beside a clock that is far away, it goes on where it was, and asks.
+            node.stop()
+            node.set_clock(400 * DAY)
+            node.start()
+            get_in()
+            self.assertLess(abs(node.newest_time()), 60)
+            self.assertIn("signet clock accept", node.status()["problems"][0]["next"])
+            doctor = node.signet("doctor", "--data", node.data, check=False)
+            self.assertIn("400 days ahead", doctor.stdout)
+            node.signet("clock", "accept", "--data", node.data)
+            self.assertEqual(node.status()["clock"]["machine_ahead_s"], 0)
+            # That was wrong. Nobody has to wait until the clock gets there again.
+            node.set_clock(0)
+            node.machine_is_ahead(-400 * DAY)
+            get_in()
+            node.signet("clock", "accept", "--data", node.data)
+            get_in(within_s=5)
+            self.assertLess(abs(node.newest_time()), 60)
+            for line in ("clock_jumped node=dev by_s=34560000", "clock_in_doubt", "clock_right_again", "log_clock_set"):
+                self.assertIn(line, node.logfile.read_text())
+            node.stop()
+            self.assertEqual(node.verify(), "verify OK")
+
+
+if __name__ == "__main__":
+    unittest.main()
