@@ -13,6 +13,8 @@
 #include "actors/delivery/cursors.hpp"
 #include "actors/fanout/fanout.hpp"
 #include "actors/founding.hpp"
+#include "actors/healing/healing.hpp"
+#include "actors/healing/store_watch.hpp"
 #include "actors/peering.hpp"
 #include "actors/replica/replica.hpp"
 #include "actors/sealing/prover.hpp"
@@ -29,6 +31,7 @@
 #include "messages/envelope/keys.hpp"
 #include "messages/envelope/token.hpp"
 #include "storage/log/times.hpp"
+#include "storage/lmdb/damage.hpp"
 #include "storage/replica_rows.hpp"
 #include "storage/replica_store.hpp"
 #include "storage/views/read.hpp"
@@ -68,7 +71,7 @@ constexpr auto hand_over_patience = 2s;
                      code == 71 ? "storage_failed" : "defect", why, code,
                      code == 71 ? "check the disk" : "keep and report the lines above");
   spdlog::shutdown();
-  std::_Exit(code);
+  storage::leave_process(code);
 }
 [[noreturn]] void fail_stop(const std::string& why) { stop_process(71, why); }
 
@@ -149,6 +152,7 @@ struct node::state {
   std::shared_ptr<storage::replicator> store;
   std::unique_ptr<node_clock> clock;
   std::unique_ptr<peering> peers;  // null: this node stands alone
+  std::unique_ptr<store_watch> disk_watch;  // null: nobody could heal what it finds
   std::shared_ptr<admission> gate;
   std::shared_ptr<session_counts> sessions = std::make_shared<session_counts>();
   caf_config config;
@@ -380,6 +384,9 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
     return fail(ec::configuration, "the store in " + settings.data.string() + " belongs to a cluster of several nodes; set nodes." +
                                      settings.name + ".link");
   }
+  if (heals_itself(settings) && settings.storage.look_through_every_s > 0)
+    s->disk_watch = std::make_unique<store_watch>(s->store->store(), settings.data,
+                                                  std::chrono::seconds{settings.storage.look_through_every_s}, fail_stop);
   if (auto marked = remember_founding(settings, s->cluster); !marked)
     return tl::make_unexpected(marked.error());
   s->clock = std::make_unique<node_clock>(settings.name, settings.data, storage::read_applied(s->store->store().read()).last_time);
@@ -652,6 +659,11 @@ std::string node::state::status_json() {
       out["cluster_members"].push_back(member);
   if (peers)
     out["links"] = nlohmann::json::parse(peers->picture(), nullptr, false);
+  out["healed"] = healings_of(settings.data);
+  out["looked_through"] = disk_watch ? disk_watch->passes() : 0;
+  out["damage"] = nlohmann::json::array();
+  for (const auto& each : storage::find_damage(settings.data))
+    out["damage"].push_back({{"time_ms", each.time_s * 1'000}, {"what", each.what}});
   out["ready"] = readiness_of(out).ready;
   out["problems"] = problems_of(out);
   std::lock_guard lock(door_mutex);
@@ -764,6 +776,7 @@ void node::stop() {
   if (s.peers)
     s.peers->stop();
   s.system.reset();
+  s.disk_watch.reset();
   s.peers.reset();
   s.store.reset();
   spdlog::info("stopped");

@@ -60,8 +60,8 @@ status replica_store::proposable(bytes_view entry, bool from_reserve, bool leadi
   if (s.queue.size() + s.waiting.size() >= s.options.in_flight_entries_max ||
       s.in_flight_bytes + entry.size() > s.options.in_flight_bytes_max)
     return fail(ec::overloaded, std::to_string(s.queue.size() + s.waiting.size()) + " entries in flight");
-  if (leading && s.disk_low(from_reserve))
-    return fail(ec::disk_full, std::to_string(s.measured().disk_free_bytes >> 20) + " MiB free");
+  if (auto has_room = s.may_propose(from_reserve, leading); !has_room)
+    return has_room;
   if (auto stamp = entry_time(entry); !stamp)
     return tl::make_unexpected(stamp.error());
   return check_writable(entry, s.level);
@@ -147,9 +147,6 @@ std::uint32_t replica_store::level() const { return state_->level; }
 std::uint32_t replica_store::level_in_log() const {
   return std::max(state_->level, state_->rises ? state_->rises->level : level_first);
 }
-peer::room replica_store::room() const {
-  return !state_->disk_low(false) ? peer::room::fine : state_->disk_low(true) ? peer::room::full : peer::room::low;
-}
 const raft::core& replica_store::consensus() const {
   if (!state_->core)
     state::stop(ec::internal, "a joining store takes no part in consensus");
@@ -207,6 +204,8 @@ std::optional<peer::checkpoint> replica_store::checkpoint_at(log_index index) co
   return peer::checkpoint{index, state_->chain_at(state_->env->read(), index), found.second};
 }
 
+peer::room replica_store::room() const { return state_->room(); }
+void replica_store::note_majority(room_of_majority what) { state_->majority = std::move(what); }
 void replica_store::ship_to(std::vector<raft::server_id> members) { state_->shipped_to = std::move(members); }
 void replica_store::with_commits(std::function<void(write_txn&)> also) { state_->also_write = std::move(also); }
 

@@ -129,6 +129,13 @@ struct replica_status {
   bool disk_low = false;
 };
 
+/// What the members have room for, for the leader's answers to proposals.
+struct room_of_majority {
+  bool of_several = false;              ///< there are other voters
+  peer::room room = peer::room::fine;   ///< a majority of the voters has so much room, or more
+  std::string short_of;                 ///< who has less, in words; empty if fine
+};
+
 class replica_store {
 public:
   /// Whether a store was founded in this directory, or at least begun: then open() says not_found until found() is done.
@@ -156,7 +163,7 @@ public:
   /// which go on while the disk is low, because they are small or make room. `verified`: see applier::apply.
   result<proposal_ticket> propose(bytes_view entry, bool from_reserve = false,
                                   std::shared_ptr<const verified_batch> verified = {});
-  /// What propose() would say of it now. Not `leading`: the disk of the leader is what counts.
+  /// What propose() would say of it now. Not `leading`: the leader judges; only a node that takes no entries says so itself.
   status proposable(bytes_view entry, bool from_reserve, bool leading);
   /// Answers when the entry at `index` is applied here: with what apply said, if it is the one of that term. For
   /// proposals that another node has appended. Applied already: with what it said, if that is still remembered.
@@ -186,6 +193,9 @@ public:
   /// Chain and state hash after the entry at `index`: for the last few thousand applied in this process, and for the one
   /// that was applied when it started.
   std::optional<peer::checkpoint> checkpoint_at(log_index index) const;
+  peer::room room() const;
+  /// Counts from now on.
+  void note_majority(room_of_majority what);
   /// Members to whom the log is shipped: what consensus sends them carries no entries, which would only arrive twice.
   void ship_to(std::vector<raft::server_id> members);
   /// Whatever else shall be durable with the next transaction; called in each, just before its commit.
@@ -195,7 +205,6 @@ public:
   std::uint32_t level() const;
   /// What it will be when the whole log is applied.
   std::uint32_t level_in_log() const;
-  peer::room room() const;
   /// Has no server id and no consensus() yet.
   bool joining() const;
   /// Makes a joining store a member under this id, which no server may ever have had: durable when it returns.

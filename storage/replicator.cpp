@@ -248,6 +248,7 @@ replicator_turn replicator::turn(steady_ms now, wall_ms wall, const early_frames
   }
   s.desk.expire(now);
   if (!s.store->joining()) {
+    s.weigh_room(now, out);
     s.dispatch(now, out);
     s.change_members(now, out);
     s.raise_level(out);
@@ -324,6 +325,7 @@ status replicator::hand_over(const std::string& to, steady_ms now) {
 environment& replicator::store() { return state_->store->store(); }
 log_index replicator::applied() const { return state_->store->applied(); }
 bool replicator::joining() const { return state_->store->joining(); }
+peer::room replicator::room() const { return state_->store->room(); }
 replica_status replicator::picture() const {
   auto out = state_->store->picture();
   out.in_flight_entries = std::max(out.in_flight_entries, state_->desk.entries());
@@ -357,6 +359,7 @@ cluster_picture replicator::cluster() const {
     each.self = member.id == out.self.self;
     each.leader = member.id == core.leader();
     auto found = s.known.all().find(member.address);
+    each.room = s.room_of(member.address);
     each.linked = each.self || (found != s.known.all().end() && found->second.linked);
     each.reads = each.self ? s.options.reads : found != s.known.all().end() ? found->second.reads : 0;
     if (found != s.known.all().end())

@@ -13,6 +13,7 @@
 //   - compares checkpoints with all others, and fences itself when a majority disagrees (storage/peer/divergence_watch);
 //   - changes the members, one at a time (storage/replication/member_changes);
 //   - raises the level of the log when all members read the next one, and keeps out who cannot read it (replication/levels);
+//   - refuses messages that no majority has room for, and leads only where there is room (storage/replication/room);
 //   - tells followers at once what is committed (a message without entries, when nothing else carries it).
 // Names: a member's address in the configuration is its node name; a server id belongs to one store for ever.
 //
@@ -82,6 +83,7 @@ struct member_picture {
   std::uint64_t lag = 0;           ///< leader only: entries between `match` and the end of the log
   std::optional<steady_ms> heard;  ///< when something of it came in last
   std::uint32_t reads = 0;         ///< the highest level of a log that it reads; 0: it has not told
+  peer::room room = peer::room::fine;  ///< on its disk and in its map, as far as it has told
 };
 /// What another voter says of its clocks, as they would be now: see peer::vitals.
 struct clocks_of_voter {
@@ -93,6 +95,7 @@ struct voters_clocks {
   std::vector<clocks_of_voter> others;  ///< who was heard of lately
 };
 
+std::string_view name(peer::room x);
 struct cluster_picture {
   replica_status self;
   bool joining = false, leads_surely = false;
@@ -140,10 +143,14 @@ public:
   /// For the others: what the clock of this machine shows, beside the `wall` of a turn, by which this node goes.
   void machine_shows(wall_ms clock);
   voters_clocks clocks(steady_ms now) const;
+  /// Leader: whether this member, whose store is damaged, may put it aside at once. Granted to one at a time. not_leader;
+  /// overloaded: the others cannot do without it now, and why; configuration: no member.
+  status grant_leave(const std::string& node, steady_ms now);
 
   environment& store();
   log_index applied() const;
   bool joining() const;
+  peer::room room() const;  ///< of this node
   replica_status picture() const;
   cluster_picture cluster() const;
   const raft::core& consensus() const;  ///< not while joining()

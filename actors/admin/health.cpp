@@ -45,9 +45,19 @@ private:
   json all_ = json::array();
 };
 
-void judge_store(const json& replica, problems& out) {
+/// Members that are linked and have room for what this node has no room for.
+bool others_have_room(const json& status) {
+  const auto& others = list(status, "cluster_members");
+  return std::any_of(others.begin(), others.end(),
+                     [](const json& each) { return each.value("linked", false) && text(each, "room") == "fine"; });
+}
+
+void judge_store(const json& status, problems& out) {
+  const auto& replica = part(status, "replica");
   if (replica.value("disk_low", false))
-    out.urgent("the disk is nearly full: new messages are refused", "make space where the data directory lies; nothing else is needed");
+    out.urgent(others_have_room(status) ? "the disk is nearly full: the other nodes take the messages"
+                                        : "the disk is nearly full: new messages are refused",
+               "make space where the data directory lies; nothing else is needed");
   const auto used = replica.value("map_used_bytes", 0.0), whole = replica.value("map_bytes", 0.0);
   if (used > map_used_max * whole)
     out.urgent("the store has nearly reached storage.map_bytes", "raise it in cluster.conf and restart the node");
@@ -72,11 +82,27 @@ void judge_majority(const json& replica, problems& out) {
                "start what is down; a node whose machine is gone for good: signet cluster remove NAME, and add another one");
 }
 
+/// What a disk did once it may do again: a day long its operator is told.
+void judge_damage(const json& status, problems& out) {
+  constexpr std::uint64_t told_ms = 24ULL * 3'600 * 1'000;
+  if (const auto& damage = list(status, "damage"); !damage.empty())
+    out.urgent("the store is damaged and not replaced yet: " + text(damage.back(), "what"),
+               "the other nodes must be able to do without this one: signet cluster status; the node's log says what it waits for");
+  const auto& healed = list(status, "healed");
+  if (!healed.empty() && number(healed.back(), "time_ms") + told_ms > number(status, "time_ms"))
+    out.notice("the store was damaged (" + text(healed.back(), "damage") + "); " + text(healed.back(), "healed") + " came back from node " +
+                 text(healed.back(), "from"),
+               "look at the disk: dmesg, smartctl");
+}
+
 void judge_peers(const json& status, problems& out) {
   for (const auto& peer : list(status, "cluster_members")) {
     const auto name = text(peer, "node");
     if (!peer.value("linked", false))
       out.notice("no link to " + name, "is it running, and does the network let it through? signet cluster status");
+    else if (const auto room = text(peer, "room"); room == "full" || room == "low")
+      out.notice("the disk of " + name + (room == "full" ? " is full: it takes no new entries" : " is nearly full"),
+                 "make space there; it catches up by itself");
     else if (number(peer, "lag") > peer_lag_max)
       out.notice(name + " is " + std::to_string(number(peer, "lag")) + " entries behind",
                  "wait, if it has just joined; else look at its disk and its network");
@@ -155,6 +181,8 @@ readiness readiness_of(const json& status) {
   if (const auto committed = number(replica, "committed_index"), applied = number(replica, "applied_index");
       committed > applied + fresh_entries)
     return {false, std::to_string(committed - applied) + " entries behind", "wait; if it goes on, look at the disk"};
+  if (text(replica, "room") == "full" && others_have_room(status))
+    return {false, "the disk is full", "make space where the data directory lies; clients attach to the other nodes meanwhile"};
   if (list(status, "listening").empty())
     return {false, "not listening", "look at the node's log"};
   return {true, {}, {}};
@@ -164,7 +192,8 @@ json problems_of(const json& status) {
   problems out;
   if (auto now = readiness_of(status); !now.ready)
     out.urgent("clients are not served here: " + now.reason, now.next);
-  judge_store(part(status, "replica"), out);
+  judge_store(status, out);
+  judge_damage(status, out);
   judge_majority(part(status, "replica"), out);
   judge_peers(status, out);
   judge_clock(status, out);

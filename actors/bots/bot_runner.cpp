@@ -4,6 +4,7 @@
 #include "actors/replica/replica.hpp"
 #include "actors/supervision/guard.hpp"
 #include "signet/turn_json.hpp"
+#include "storage/lmdb/damage.hpp"
 #include "storage/views/read.hpp"
 
 #include <caf/actor_cast.hpp>
@@ -138,6 +139,7 @@ void bot_state::feed(bot_event event) {
 
 /// Nobody may go on with a store like that: the node ends, and a restart recovers from what is durable.
 void bot_state::row_is_bad(const storage::storage_failure& why) {
+  storage::note_damage(why);
   services_.fail_stop(why.what());
   self_->quit(caf::make_error(caf::sec::runtime_error, std::string{why.what()}));
 }

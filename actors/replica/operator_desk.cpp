@@ -1,5 +1,7 @@
 #include "actors/replica/operator_desk.hpp"
 
+#include "storage/log_repair.hpp"
+
 #include <nlohmann/json.hpp>
 
 namespace signet {
@@ -60,7 +62,8 @@ std::uint64_t operator_desk::ask(const std::string& text, steady_ms now) {
 void operator_desk::receive(const storage::peer_request& what, steady_ms now) {
   if (const auto* request = std::get_if<peer::admin_request>(&what.what)) {
     // Answered here or not at all: a question never travels twice.
-    auto done = replicator_.cluster().self.role == raft::role::leader && !replicator_.joining()
+    auto done = request->text.starts_with(record_question) ? record_part(request->text)
+                : replicator_.cluster().self.role == raft::role::leader && !replicator_.joining()
                   ? answer_here(request->text, now)
                   : result<std::string>{fail(ec::not_leader, "this node does not lead any more; ask again")};
     (void)replicator_.send(what.from, peer::admin_answer{request->number, done.has_value(), done ? *done : as_text(done.error())});
@@ -100,6 +103,11 @@ result<std::string> operator_desk::answer_here(const std::string& text, steady_m
     return status(now).dump(-1, ' ', false, json::error_handler_t::replace);
   if (replicator_.joining())
     return fail(ec::not_leader, "this node is no member yet; ask a node of the cluster");
+  if (what == "leave") {  // asked by a member whose store is damaged: actors/healing
+    if (auto granted = replicator_.grant_leave(node, now); !granted)
+      return tl::make_unexpected(granted.error());
+    return json{{"granted", true}}.dump();
+  }
   if (what == "transfer") {
     if (auto asked_for = replicator_.hand_over(node, now); !asked_for)
       return tl::make_unexpected(asked_for.error());
@@ -124,13 +132,30 @@ result<std::string> operator_desk::answer_here(const std::string& text, steady_m
   return json{{"begun", true}, {"number", *begun}}.dump();
 }
 
+result<std::string> operator_desk::record_part(const std::string& text) const {
+  constexpr std::size_t part_bytes = 32U << 10;
+  const auto asked = json::parse(text, nullptr, false);
+  const auto number = [&](const char* key) {
+    return asked.is_object() && asked.contains(key) && asked[key].is_number_unsigned() ? asked[key].get<std::uint64_t>() : 0;
+  };
+  const auto index = log_index{number("index")};
+  // Only what is committed is the same everywhere.
+  const auto found = index != log_index{} && index <= replicator_.applied() ? storage::read_record(replicator_.store().read(), index)
+                                                                              : std::nullopt;
+  if (!found)
+    return fail(ec::not_leader, "no log record " + to_string(index) + " here");
+  const auto at = std::min<std::size_t>(number("at"), found->size());
+  return json{{"size", found->size()}, {"part", to_base64url(bytes_view{*found}.subspan(at, std::min(part_bytes, found->size() - at)))}}.dump();
+}
+
 json operator_desk::status(steady_ms now) const {
   const auto picture = replicator_.cluster();
   const bool leads = picture.self.role == raft::role::leader && !picture.joining;
   json members = json::array(), over = json::array();
   for (const auto& each : picture.members) {
     json one{{"node", each.node}, {"id", value(each.id)}, {"role", name_of(each.role)}, {"leader", each.leader},
-             {"linked", each.linked || each.self}, {"alive", each.alive}};
+             {"linked", each.linked || each.self}, {"alive", each.alive},
+             {"room", storage::name(each.room)}};
     if (each.reads != 0)
       one["reads_level"] = each.reads;
     if (leads) {

@@ -7,7 +7,9 @@
 //
 // A request is JSON: {"do": "status"}, {"do": "add" | "promote" | "remove", "node": NAME, "votes": bool},
 // {"do": "transfer", "node": NAME or ""}. Answers are JSON too. Orders are answered when they have begun; how they end
-// stands in the status ("change", "ended").
+// stands in the status ("change", "ended"). Two more are asked by a node whose store is damaged (actors/healing):
+// {"do": "leave", "node": NAME}, see replicator::grant_leave, and, of any node, {"do": "record", "index": N, "at": BYTE}
+// → {"size", "part"}: a piece of a stored log record.
 //
 // Whoever has a link may ask: the node table names him, and his key is pinned. Decides nothing itself; one thread.
 
@@ -24,6 +26,7 @@ public:
   static constexpr std::uint64_t answer_ms = 5'000;
   static constexpr std::size_t pending_max = 64;
   static constexpr std::size_t ended_max = 16;
+  static constexpr std::string_view record_question = R"({"do":"record")";  ///< how it begins
 
   /// `replicator` outlives the desk; `first` is drawn at start, so that answers to an earlier process are not mistaken.
   operator_desk(storage::replicator& replicator, std::uint64_t first) : replicator_{replicator}, next_{first} {}
@@ -43,6 +46,8 @@ public:
 
 private:
   result<std::string> answer_here(const std::string& text, steady_ms now);
+  /// Any node answers this; not_leader: it has none, another one may.
+  result<std::string> record_part(const std::string& text) const;
   nlohmann::json status(steady_ms now) const;
 
   storage::replicator& replicator_;

@@ -4,6 +4,7 @@
 #include "actors/bots/bot_keys.hpp"
 #include "actors/links/links.hpp"
 #include "actors/supervision/guard.hpp"
+#include "storage/lmdb/damage.hpp"
 
 #include <caf/actor_cast.hpp>
 #include <caf/make_message.hpp>
@@ -89,6 +90,7 @@ auto replica_state::guarded(Verb&& verb) -> decltype(verb()) {
   try {
     return verb();
   } catch (const storage::storage_failure& why) {
+    storage::note_damage(why);
     services_.fail_stop(71, why.what());
   } catch (...) {
     services_.fail_stop(70, supervision::describe(std::current_exception()));
@@ -328,7 +330,8 @@ std::string replica_state::status() {
   for (const auto& each : whole.members) {
     nlohmann::json one{{"node", each.node}, {"id", value(each.id)}, {"role", name_of(each.role)},
                        {"voter", each.role == raft::member_role::voter},
-                       {"self", each.self}, {"leader", each.leader}, {"linked", each.linked}, {"alive", each.alive}};
+                       {"self", each.self}, {"leader", each.leader}, {"linked", each.linked}, {"alive", each.alive},
+             {"room", storage::name(each.room)}};
     if (each.reads != 0)
       one["reads_level"] = each.reads;
     if (picture.role == raft::role::leader) {
@@ -360,6 +363,7 @@ std::string replica_state::status() {
                         {"in_flight_entries", picture.in_flight_entries},
                         {"in_flight_bytes", picture.in_flight_bytes},
                         {"disk_low", picture.disk_low},
+                        {"room", storage::name(services_.replicator->room())},
                         {"disk_free_bytes", space.disk_free_bytes},
                         {"map_bytes", space.map_bytes},
                         {"map_used_bytes", space.map_used_bytes},

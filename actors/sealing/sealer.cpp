@@ -2,6 +2,7 @@
 
 #include "actors/supervision/guard.hpp"
 #include "messages/security_events.hpp"
+#include "storage/lmdb/damage.hpp"
 
 #include <algorithm>
 #include <caf/actor_cast.hpp>
@@ -49,6 +50,7 @@ void sealer_state::look() {
     else if (next.what == seal_rules::deed::sign_head)
       sign_head(log, next.size);
   } catch (const storage::storage_failure& why) {
+    storage::note_damage(why);
     services_.fail_stop(why.what());
     self_->quit(caf::make_error(caf::sec::runtime_error, std::string{why.what()}));
   }

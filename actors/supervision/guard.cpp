@@ -1,6 +1,6 @@
 #include "actors/supervision/guard.hpp"
 
-#include "storage/lmdb/environment.hpp"
+#include "storage/lmdb/damage.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/exit_reason.hpp>
@@ -76,8 +76,9 @@ void stop_if_storage_failed(const std::exception_ptr& failure) {
   } catch (const storage::storage_failure& why) {
     spdlog::critical("storage_failed reason=\"{}\" exit=71 next=\"stop using this disk or file: signet verify DATA names what is wrong\"",
                      cut(why.what()));
+    storage::note_damage(why);
     spdlog::shutdown();
-    std::_Exit(71);
+    storage::leave_process(71);
   } catch (...) {
   }
 }

@@ -3,6 +3,7 @@
 #include "messages/descriptor.hpp"
 #include "messages/hooks.hpp"
 #include "storage/lmdb/data_file.hpp"
+#include "storage/lmdb/map_fault.hpp"
 
 #include <algorithm>
 #include <array>
@@ -20,6 +21,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/wait.h>
 #include <system_error>
 #include <unistd.h>
 #include <utility>
@@ -79,11 +81,13 @@ ec code_of(int rc) {
   switch (rc) {
     case MDB_CORRUPTED:
     case MDB_PAGE_NOTFOUND:
-    case MDB_BAD_TXN: return ec::corrupt;
-    case MDB_MAP_FULL: return ec::disk_full;
+    case MDB_CURSOR_FULL:  // pages that lead back to themselves
+    case MDB_PAGE_FULL:
+    case MDB_BAD_TXN:
     case MDB_INVALID:
     case MDB_VERSION_MISMATCH:
-    case MDB_INCOMPATIBLE: return ec::wrong_format;
+    case MDB_INCOMPATIBLE: return ec::corrupt;
+    case MDB_MAP_FULL: return ec::disk_full;
     case MDB_BAD_VALSIZE: return ec::too_large;
     default: return ec::io;
   }
@@ -271,6 +275,8 @@ result<env_ptr> open_env(const environment_options& options, const fs::path& pat
   if (int rc = mdb_env_create(&raw); rc != 0)
     return fail(ec::io, sentence(rc, "create an environment"));
   env_ptr env{raw};
+  const reading_map here;
+  mdb_env_set_assert(raw, [](MDB_env*, const char* what) { on_map_contradiction(what); });
   int rc = mdb_env_set_mapsize(raw, options.map_bytes);
   if (rc == 0)
     rc = mdb_env_set_maxreaders(raw, options.readers_max);
@@ -289,6 +295,7 @@ constexpr MDB_dbi absent = UINT_MAX;
 
 /// Opens every table in one transaction; creates those that are missing when `create`.
 status open_tables(MDB_env* env, std::span<const table_ref> tables, bool create, handles& out) {
+  const reading_map here;
   MDB_txn* txn = nullptr;
   if (int rc = mdb_txn_begin(env, nullptr, create ? 0 : MDB_RDONLY, &txn); rc != 0)
     return fail(code_of(rc), sentence(rc, "begin"));
@@ -328,6 +335,7 @@ status mark_as_encrypted(MDB_env* env, const data_key& key) {
 
 /// Nothing: its rows stand in the clear.
 result<std::optional<bytes>> find_mark(MDB_env* env) {
+  const reading_map here;
   MDB_txn* txn = nullptr;
   if (int rc = mdb_txn_begin(env, nullptr, MDB_RDONLY, &txn); rc != 0)
     return fail(code_of(rc), sentence(rc, "begin to read"));
@@ -548,6 +556,33 @@ struct read_txn::state {
     }
     refuse_row(where, key_);
   }
+
+  /// LMDB finds a key by the order of its pages, which carry no checks: one flipped bit could hide a row, and what is missing would be
+  /// taken for new. So the rows on both sides of the gap are looked at: they must be what was written, and the key belong between them.
+  void must_be_absent(table_ref where, bytes_view wanted) {
+    struct cursor_closer {
+      void operator()(MDB_cursor* cursor) const { mdb_cursor_close(cursor); }
+    };
+    MDB_cursor* raw = nullptr;
+    must(mdb_cursor_open(live(), handle(where), &raw), "open a cursor");
+    const std::unique_ptr<MDB_cursor, cursor_closer> cursor{raw};
+    auto key = to_val(wanted);
+    MDB_val value{};
+    const auto look = [&](int rc, bool behind) {
+      if (rc == MDB_NOTFOUND)
+        return false;
+      must(rc, "read table " + std::string{where.name});
+      const auto name = to_view(key);
+      if (behind ? as_text(name) <= as_text(wanted) : as_text(name) >= as_text(wanted))
+        refuse_row(where, wanted);
+      (void)value_of(where, name, to_view(value));
+      return true;
+    };
+    const bool behind = look(mdb_cursor_get(raw, &key, &value, MDB_SET_RANGE), true);
+    const bool before = look(mdb_cursor_get(raw, &key, &value, behind ? MDB_PREV : MDB_LAST), false);
+    if (MDB_stat about{}; !behind && !before && mdb_stat(live(), handle(where), &about) == 0 && about.ms_entries != 0)
+      refuse_row(where, wanted);
+  }
 };
 
 // ---- reading
@@ -560,6 +595,7 @@ struct row_cursor::state {
   std::optional<row> move(MDB_val key, MDB_cursor_op how) {
     if (cursor == nullptr)
       return std::nullopt;
+    const reading_map here;
     MDB_val value{};
     int rc = mdb_cursor_get(cursor, &key, &value, how);
     if (rc == MDB_NOTFOUND)
@@ -592,11 +628,14 @@ std::optional<bytes_view> read_txn::get(table_ref where, bytes_view key) const {
   const auto table = state_->handle(where);
   if (table == absent)
     return std::nullopt;
+  const reading_map here;
   auto name = to_val(key);
   MDB_val value{};
   int rc = mdb_get(state_->live(), table, &name, &value);
-  if (rc == MDB_NOTFOUND)
+  if (rc == MDB_NOTFOUND) {
+    state_->must_be_absent(where, key);
     return std::nullopt;
+  }
   must(rc, "read " + about(where, key));
   return state_->value_of(where, key, to_view(value));
 }
@@ -609,6 +648,7 @@ std::optional<row> read_txn::last_with_prefix(table_ref where, bytes_view prefix
   const auto table = state_->handle(where);
   if (table == absent)
     return std::nullopt;
+  const reading_map here;
   // The first key behind all that start with `prefix`: the prefix, cut behind its last byte below 0xff, plus one there.
   auto behind = to_bytes(prefix);
   while (!behind.empty() && behind.back() == 0xff)
@@ -682,6 +722,7 @@ void write_txn::put(table_ref where, bytes_view key, bytes_view value) {
   if (SIGNET_BUG("VOTE_LOST") && as_text(safe_key) == "hard-state" && get(where, safe_key))
     return;
 #endif
+  const reading_map here;
   auto name = to_val(safe_key);
   auto data = to_val(stored);
   if (int rc = mdb_put(s.live(), s.handle(where), &name, &data, 0); rc != 0) {
@@ -694,6 +735,7 @@ void write_txn::put(table_ref where, bytes_view key, bytes_view value) {
 
 bool write_txn::erase(table_ref where, bytes_view key) {
   auto& s = *state_;
+  const reading_map here;
   s.scratch.assign(key.begin(), key.end());
   auto name = to_val(s.scratch);
   int rc = mdb_del(s.live(), s.handle(where), &name, nullptr);
@@ -716,6 +758,7 @@ void write_txn::commit() {
   s.split.commit_first(s.owner->env.get(), s.owner->tables, txn);
 #endif
   s.txn = nullptr;  // freed by mdb_txn_commit, whatever it returns
+  const reading_map here;
   const auto begun = std::chrono::steady_clock::now();
   if (int rc = mdb_txn_commit(txn); rc != 0 && !SIGNET_BUG("COMMIT_BLIND")) {
     s.owner->failed = true;
@@ -806,6 +849,19 @@ status environment::set_aside(const fs::path& directory, const std::string& name
   if (auto synced = sync_path(aside); !synced)
     return synced;
   return sync_path(directory);
+}
+
+void environment::forget_own_readers(const fs::path& directory) {
+  const auto child = ::fork();  // for another process ours is one that holds no lock
+  if (child == 0) {
+    if (auto env = open_env({.directory = directory}, directory, open_flags | MDB_RDONLY, 1)) {
+      int dead = 0;
+      (void)mdb_reader_check(env->get(), &dead);
+    }
+    ::_exit(0);
+  }
+  if (child > 0)
+    ::waitpid(child, nullptr, 0);
 }
 
 result<bool> environment::encrypted(const fs::path& directory) {

@@ -160,6 +160,9 @@ public:
   /// is deleted, and the file is not even read: it may be damaged. A crash leaves it in one place or the other. Errors:
   /// locked, not_found (no data file), already_exists, io.
   static status set_aside(const std::filesystem::path& directory, const std::string& name);
+  /// For a process that has begun anew in place (damage.hpp): LMDB knows readers by process id, and while another process reads beside
+  /// us it would keep those of the life before for ever. Nobody in this process has it open, and no threads run.
+  static void forget_own_readers(const std::filesystem::path& directory);
   /// Whether its rows are encrypted. Errors as open().
   static result<bool> encrypted(const std::filesystem::path& directory);
   ~environment();

@@ -1,5 +1,7 @@
 #include "storage/lmdb/map_fault.hpp"
 
+#include "storage/lmdb/damage.hpp"
+
 #include <array>
 #include <csignal>
 #include <string>
@@ -12,17 +14,18 @@ constexpr int exit_storage = 71;
 
 std::array<char, 8192> line;  // made beforehand: a handler may not allocate
 std::size_t line_bytes = 0;
+thread_local volatile int maps_read = 0;
 
 // Only what is safe in a signal handler.
-void on_bus_error(int number, siginfo_t* about, void*) {
-  if (about->si_code == BUS_ADRALN) {
-    // A misaligned access is a defect, not a disk.
+void on_fault(int number, siginfo_t* about, void*) {
+  if (number == SIGBUS ? about->si_code == BUS_ADRALN : maps_read == 0) {
+    // A misaligned access, or one that has nothing to do with the store, is a defect, not a disk.
     ::signal(number, SIG_DFL);
     ::raise(number);
     return;
   }
   [[maybe_unused]] const auto written = ::write(STDERR_FILENO, line.data(), line_bytes);
-  ::_exit(exit_storage);
+  leave_damaged(number == SIGBUS ? "a page of data.mdb cannot be read" : "a page of data.mdb leads out of the file", exit_storage);
 }
 
 } // namespace
@@ -33,10 +36,19 @@ void exit_on_map_fault(const std::filesystem::path& data_directory) {
                     "; a cluster member is then rebuilt from its peers\n";
   line_bytes = text.copy(line.data(), line.size());
   struct sigaction action {};
-  action.sa_sigaction = on_bus_error;
+  action.sa_sigaction = on_fault;
   action.sa_flags = SA_SIGINFO;
   ::sigemptyset(&action.sa_mask);
   ::sigaction(SIGBUS, &action, nullptr);
+  ::sigaction(SIGSEGV, &action, nullptr);
+}
+
+reading_map::reading_map() { maps_read = maps_read + 1; }
+reading_map::~reading_map() { maps_read = maps_read - 1; }
+
+void on_map_contradiction(const char* what) {
+  [[maybe_unused]] const auto written = ::write(STDERR_FILENO, line.data(), line_bytes);
+  leave_damaged(what, exit_storage);
 }
 
 } // namespace signet::storage

@@ -77,6 +77,9 @@ struct replica_store::state {
   /// What happened outside a turn: part of the next turn's result.
   turn_result carried;
   std::optional<space> free_space;  ///< measured since the last turn
+  std::uint64_t taken_bytes = 0;    ///< what entries of peers may take of it
+  std::uint64_t missing_bytes = 0;  ///< so much would have to be free for the next entry of a peer; 0: it has room
+  room_of_majority majority;
 
   /// A failure of the disk, or of this program: see replica_store.hpp.
   [[noreturn]] static void stop(ec code, std::string why) { throw storage_failure(code, std::move(why)); }
@@ -100,9 +103,18 @@ struct replica_store::state {
   void hand_out(turn_result& out);
   /// Its results are part of the next turn's.
   status step_between_turns(result<raft::update> stepped, steady_ms now);
+
+  // -- room (room.cpp) --------------------------------------------------------------------------------------------------
   /// Measured once a turn at most.
   const space& measured();
+  /// What is free above one of so many parts of the reserve, on the disk and in the map.
+  std::uint64_t free_above(std::uint64_t parts);
   bool disk_low(bool from_reserve);
+  peer::room room();
+  status may_propose(bool from_reserve, bool leading);
+  /// Of the entries that a peer sends; the others are as good as lost on the way.
+  void keep_what_fits(raft::append_entries& range);
+  bool may_apply();
 
   // -- messages for peers (outgoing.cpp) --------------------------------------------------------------------------------
   void stage(raft::outgoing&& message);

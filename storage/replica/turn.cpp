@@ -1,6 +1,5 @@
 // A turn of the replica: events into consensus, and what comes out of it into one transaction.
 
-#include "storage/replica/disk_reserve.hpp"
 #include "storage/replica/state.hpp"
 #include "storage/views/entry.hpp"
 
@@ -17,8 +16,6 @@ constexpr std::uint64_t replayed_per_transaction_max = 4'096;
 constexpr std::size_t messages_per_turn_max = 256;
 /// How often the core is told that what is applied needs no replay.
 constexpr std::uint64_t snapshot_every_entries = 4'096;
-/// What proposals from the reserve leave free.
-constexpr std::uint64_t reserve_parts = 16;
 
 event_log::new_record record_of(const raft::entry& e) {
   return {e.term, static_cast<std::uint8_t>(e.type), e.payload};
@@ -115,6 +112,8 @@ void replica_store::state::take_messages(steady_ms now, turn_result& out) {
     if (SIGNET_BUG("SHIP_OVER_NEWER"))
       ship_over_newer(message);
 #endif
+    if (auto* range = std::get_if<raft::append_entries>(&message.body))
+      keep_what_fits(*range);
     absorb(core->receive(std::move(message), now), out);
   }
 }
@@ -178,7 +177,7 @@ bytes replica_store::state::stamped(bytes entry, wall_ms wall) {
 
 void replica_store::state::finish(steady_ms now, turn_result& out) {
   for (;;) {
-    auto target = apply_target();
+    auto target = may_apply() ? apply_target() : applied.index;
     if (!txn && applied.index >= target)
       break;
     auto& to = writing();
@@ -248,21 +247,6 @@ status replica_store::state::step_between_turns(result<raft::update> stepped, st
   absorb(std::move(stepped), carried);
   finish(now, carried);
   return {};
-}
-
-const space& replica_store::state::measured() {
-  if (!free_space)
-    free_space = options.measure ? options.measure() : env->measure();
-  return *free_space;
-}
-
-bool replica_store::state::disk_low(bool from_reserve) {
-  const auto& found = measured();
-  auto parts = from_reserve ? reserve_parts : 1;
-  auto on_disk = disk_reserve_bytes(found.disk_bytes, options.reserve_bytes, options.reserve_percent);
-  auto in_map = std::min(options.reserve_bytes, found.map_bytes / 100 * options.reserve_percent);
-  auto map_free = found.map_bytes > found.map_used_bytes ? found.map_bytes - found.map_used_bytes : 0;
-  return found.disk_free_bytes < on_disk / parts || map_free < in_map / parts;
 }
 
 } // namespace signet::storage

@@ -45,10 +45,14 @@ void replicator::state::raise_level(replicator_turn& out) {
 }
 
 void replicator::state::tell_vitals(steady_ms now, replicator_turn& out) {
-  if (store->joining() || options.reads < 2 || (vitals_told && *vitals_told + tell_vitals_every_ms > now))
+  if (store->joining() || options.reads < 2)
+    return;
+  const peer::vitals here{value(machine_clock) != 0 ? machine_clock : wall, store->room(), wall};
+  // The leader must know of a disk that is full before the next second.
+  if (vitals_told && *vitals_told + tell_vitals_every_ms > now && here.room == room_told)
     return;
   vitals_told = now;
-  const peer::vitals here{value(machine_clock) != 0 ? machine_clock : wall, store->room(), wall};
+  room_told = here.room;
   for (const auto& [node, each] : known.all())
     if (each.linked && each.reads >= 2)
       send(out, node, {}, here);

@@ -29,7 +29,8 @@ void replicator::state::look_who_lags() {
   for (const auto& member : core.members()) {
     // 0: a new leader has not heard of it yet.
     auto match = core.match_index(member.id);
-    if (member.id != core.leader() && match != log_index{} && value(match) + options.ship_above_entries < value(last))
+    if (member.id != core.leader() && match != log_index{} && value(match) + options.ship_above_entries < value(last) &&
+        room_of(member.address) != peer::room::full)
       want_shipment(member.address, member.id, last);
   }
 }
@@ -72,7 +73,7 @@ void replicator::state::ship(steady_ms now, replicator_turn& out) {
   std::vector<raft::server_id> shipped_to;
   for (auto next = shipments.begin(); next != shipments.end();) {
     auto& [node, each] = *next;
-    if (!known.linked(node) || core.match_index(each.to) >= each.target) {
+    if (!known.linked(node) || core.match_index(each.to) >= each.target || room_of(node) == peer::room::full) {
       next = shipments.erase(next);
       continue;
     }
@@ -88,6 +89,10 @@ void replicator::state::ship(steady_ms now, replicator_turn& out) {
     }
     ++next;
   }
+  // Who takes no entries is spared them: consensus only asks now and then whether it is there.
+  for (const auto& member : core.members())
+    if (member.id != core.leader() && room_of(member.address) == peer::room::full)
+      shipped_to.push_back(member.id);
   store->ship_to(std::move(shipped_to));
 }
 

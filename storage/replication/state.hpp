@@ -73,6 +73,7 @@ struct replicator::state {
   std::uint32_t level_proposed = 0;
   signet::term level_term{};
   std::optional<steady_ms> vitals_told;
+  peer::room room_told{};
   signet::term blanks_of{};  ///< leadership in which blank nodes were last asked again
   signet::term announced_term{};
   raft::server_id announced_leader{};
@@ -123,6 +124,24 @@ struct replicator::state {
   bool may_get_log(const std::string& node) const;
   void raise_level(replicator_turn& out);
   void tell_vitals(steady_ms now, replicator_turn& out);
+
+  // -- room (room.cpp) -------------------------------------------------------------------------------------------------
+  std::map<std::string, peer::room> short_of_room;  ///< what this leader has said of it
+  std::optional<steady_ms> handed_over;             ///< for want of room
+  peer::room room_of(const std::string& node) const;
+  void weigh_room(steady_ms now, replicator_turn& out);
+  void note_room(const std::string& node, peer::room room, replicator_turn& out);
+
+  // -- healing (healing.cpp) -------------------------------------------------------------------------------------------
+  struct leave_of_member {
+    std::string node;
+    raft::server_id id{};
+    raft::member_role role{};
+    steady_ms begun{};
+  };
+  std::optional<leave_of_member> leave;  ///< the last one that this leader has granted
+  bool is_back(const leave_of_member& who) const;
+  status may_spare(const std::string& node, steady_ms now) const;
 
   // -- members (members.cpp) -------------------------------------------------------------------------------------------
   member_changes::leader_view leader_view(steady_ms now);

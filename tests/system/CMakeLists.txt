@@ -24,6 +24,9 @@ if(NOT SIGNET_SANITIZE)
   set_tests_properties(system_chaos PROPERTIES PROCESSORS 2)
   set_property(TEST system_chaos APPEND PROPERTY ENVIRONMENT "SIGNET_SPOIL=$<TARGET_FILE:chaos_spoil>")
 endif()
+# Bits flip in the stores of running nodes, which heal by themselves. The long form: --cycles 70.
+signet_system_test(healing 240 COMMAND "${SIGNET_TEST_PYTHON}" "${PROJECT_SOURCE_DIR}/tools/chaos/run" --cycles 4 --seed 5 --people 2
+  --quiet --faults flipped_bits)
 # For tools/chaos: spoils the store of a stopped node in a way that only its peers can notice.
 add_executable(chaos_spoil chaos/spoil.cpp)
 target_link_libraries(chaos_spoil PRIVATE signet_storage signet_flags)

@@ -34,7 +34,7 @@ def offered(cluster_size, wanted, has_recover):
             raise SystemExit(f"no fault {word}; there are: {' '.join([*groups, *faults.ALL])}")
         names += [name for name in groups.get(word, [word]) if name not in names]
     have = {"clock", "disk", "namespaces", "cuts", "proxies"} if sandbox.has_namespaces() else {"cuts", "proxies"}
-    have |= {"cluster"} if cluster_size >= 3 else set()
+    have |= {"cluster", "healing"} if cluster_size >= 3 else set()
     have |= {"recover"} if has_recover else set()
     have |= {"spoil"} if os.access(os.environ.get("SIGNET_SPOIL", ""), os.X_OK) else set()
     lacking = {name: sorted(faults.NEEDS[name] - have) for name in names if faults.NEEDS[name] - have}
@@ -51,7 +51,7 @@ class Campaign:
         needs = set().union(*(faults.NEEDS[name] for name in self.names))
         self.cluster = Cluster(nodes, disk_mib=512 if "disk" in needs else 0, fake_clocks="clock" in needs,
                                proxy_seed=seed if "proxies" in needs or not sandbox.has_namespaces() else None,
-                               linked=linked)
+                               linked=linked, healing="healing" in needs)
         self.history = self.cluster.history
         self.progress = progress
         self.done = 0            # faults so far

@@ -214,12 +214,13 @@ class Cluster:
     """with Cluster(3, folder) as cluster: founded and started.
 
     disk_mib: each node's data on a file system of its own of that size; 0: a plain directory. fake_clocks: nodes run
-    under libfaketime, so that their wall clocks can be stepped. proxy_seed: nodes dial each other through proxies of
+    under libfaketime, so that their wall clocks can be stepped. healing: they look for damage all the time, and replace a
+    damaged store however often it happens. proxy_seed: nodes dial each other through proxies of
     ours; None: directly. linked: whether nodes have links; as a rule when there are several.
     """
 
     def __init__(self, count, settings=None, disk_mib=0, fake_clocks=False, echo=True, proxy_seed=None,
-                 linked=None):
+                 linked=None, healing=False):
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="signet-chaos-"))
         self.history_folder = self.directory / "history"
         self.history_folder.mkdir()
@@ -233,7 +234,8 @@ class Cluster:
             "limits": {"unauthenticated_per_address": 4096, "verifications_per_address": 2000,
                        "verifications_total": 5000, "failed_logins_per_address": 100000,
                        "identities_per_second": 10000},
-            "storage": {"free_bytes_min": 16 << 20, "map_bytes": 16 << 30}, **(settings or {})}
+            "storage": {"free_bytes_min": 16 << 20, "map_bytes": 16 << 30,
+                        **({"heal_every_s": 1, "look_through_every_s": 1} if healing else {})}, **(settings or {})}
         self.nodes = []
         self.made = 0                  # nodes, gone ones too
         self.links = Links(proxy_seed) if proxy_seed is not None else None

@@ -15,7 +15,7 @@ import types
 
 ALL = {}            # name -> function
 NEEDS = {}          # name -> set of: cluster (three nodes or more), namespaces, cuts (by these or by proxies), proxies,
-                    # disk, clock, recover, spoil (SIGNET_SPOIL names chaos_spoil)
+                    # disk, clock, recover, spoil (SIGNET_SPOIL names chaos_spoil), healing
 
 
 def fault(*needs):
@@ -447,6 +447,51 @@ def lost_disk(run, draw):
     yield draw.uniform(0, 1)
     recovered(run, node)
     return shown("entries lost with the disk", before, limit_s=60)
+
+
+def flip_bits(draw, path, count):
+    """Random bits of a file that may be in use. What the kernel keeps of it in memory shows them at once."""
+    fd = os.open(path, os.O_RDWR)
+    try:
+        for _ in range(count):
+            at = draw.randrange(os.fstat(fd).st_size)
+            os.pwrite(fd, bytes([os.pread(fd, 1, at)[0] ^ 1 << draw.randrange(8)]), at)
+    finally:
+        os.close(fd)
+
+
+def must_be_sound(node, seconds):
+    """Waits until the node, whatever it did about its store meanwhile, has looked through all of it twice and found nothing.
+    Returns what it says of the stores that it has had."""
+    passes, wanted, said = -1, 2, {}
+    deadline = time.monotonic() + seconds
+    while time.monotonic() < deadline:
+        said = node.ask() or {}
+        seen = said.get("looked_through", -1)
+        if seen < passes or passes < 0 <= seen:     # it has begun anew, or is asked for the first time
+            wanted = seen + 2
+        passes = seen
+        if said.get("ready") and passes >= wanted and not said["damage"]:
+            return said["healed"]
+        time.sleep(0.05)
+    raise RuntimeError(f"node {node.name} has not healed: {said.get('damage')} {said.get('problems')}")
+
+
+@fault("cluster", "healing")
+def flipped_bits(run, draw):
+    """Bits flip in the data file of one node that runs. It heals by itself: nobody types anything."""
+    node = draw.choice(run.cluster.nodes)
+    before = ((node.ask() or {}).get("healed") or [None])[-1]
+    run.cluster.silent = {node.name}      # it may begin with an empty store at any moment
+    count = draw.choice((1, 1, 2, 5, 20, 70))
+    flip_bits(draw, node.data / "data.mdb", count)
+    yield 0
+    healed = must_be_sound(node, 120)
+    if healed and healed[-1] != before:
+        run.cluster.history.write("reset", node=node.name)
+        run.cluster.dumped.pop(node.name, None)
+    run.cluster.silent = set()
+    return shown("bits flipped", count, count, limit_s=60)
 
 
 def must_fence(run, node, seconds):

@@ -78,6 +78,10 @@ int show(const cluster_flags& flags, const common_flags& common) {
                                                 : paint(colour::red, "linked, does not answer"));
     if (each.contains("lag_entries"))
       std::cout << "  lag " << each.value("lag_entries", 0ULL);
+    if (const auto room = each.value("room", ""); room == "full")
+      std::cout << "  " << paint(colour::red, "disk full: takes no entries");
+    else if (room == "low")
+      std::cout << "  " << paint(colour::yellow, "disk nearly full");
     if (const auto zone = each.value("zone", ""); !zone.empty())
       std::cout << "  zone " << harmless(zone);
     if (const auto reads = each.value("reads_level", level); reads != 0 && reads < level)

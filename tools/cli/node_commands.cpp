@@ -2,10 +2,12 @@
 
 #include "actors/admin/admin_server.hpp"
 #include "actors/founding.hpp"
+#include "actors/healing/healing.hpp"
 #include "actors/node.hpp"
 #include "actors/settings.hpp"
 #include "messages/envelope/keys.hpp"
 #include "messages/seams.hpp"
+#include "storage/lmdb/damage.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/home.hpp"
@@ -24,11 +26,38 @@ struct node_flags {
   bool no_echo = false;
 };
 
+/// A damaged store is replaced before the node opens it, or when it turns out that it cannot be opened.
+result<std::unique_ptr<node>> start_whole(const node_settings& settings, const node_options& options, bool& stopped) {
+  if (!heals_itself(settings))
+    return node::start(settings, options);
+  storage::begin_anew_on_damage(settings.data);
+  auto healed = heal_store(settings);
+  stopped = healed && *healed == healing::stopped;
+  if (!healed || stopped)
+    return tl::make_unexpected(healed ? error{ec::ok, {}} : healed.error());
+  auto started = node::start(settings, options);
+  if (started || !storage::is_damage(started.error().code))
+    return started;
+  // Only if it is the store: nothing else may cost it.
+  const auto store = storage::replica_store::open(replica_options_from(settings), system_clock().steady(), system_clock().wall());
+  if (store || !storage::is_damage(store.error().code))
+    return started;
+  storage::note_damage({store.error().code, store.error().context});
+  healed = heal_store(settings, true);
+  stopped = healed && *healed == healing::stopped;
+  if (!healed || stopped)
+    return tl::make_unexpected(healed ? error{ec::ok, {}} : healed.error());
+  return node::start(settings, options);
+}
+
 int run_node(const node_settings& settings, const node_options& options, const common_flags& flags, bool dev) {
   block_stop_signals();
   storage::exit_on_map_fault(std::filesystem::absolute(settings.data));
   start_logging(settings.log_level, settings.log_format);
-  auto started = node::start(settings, options);
+  bool stopped = false;
+  auto started = dev ? node::start(settings, options) : start_whole(settings, options, stopped);
+  if (stopped)
+    return exit_good;
   if (!started)
     return report(started.error(), flags);
   auto& node = **started;

@@ -1,0 +1,90 @@
+#include "actors/healing/ask_leader.hpp"
+
+#include "actors/founding.hpp"
+#include "messages/seams.hpp"
+#include "storage/peer/frame.hpp"
+
+#include <nlohmann/json.hpp>
+
+namespace signet {
+
+result<std::unique_ptr<leader_asked>> leader_asked::open(const node_settings& settings, const cluster_id& cluster) {
+  auto key = load_link_key(settings);
+  if (!key)
+    return tl::make_unexpected(key.error());
+  std::unique_ptr<leader_asked> out{new leader_asked};
+  std::array<std::uint8_t, 8> drawn;
+  system_random().fill(drawn);
+  out->number_ = read_u64(drawn.data());
+  links_settings how;
+  how.cluster = cluster;
+  how.self = settings.name;
+  how.listen = settings.own()->link;
+  how.process = random_id<peer::process_id>(system_random());
+  how.heartbeat = std::chrono::milliseconds{settings.consensus.heartbeat_ms};
+  std::vector<link_peer> peers;
+  for (const auto& each : settings.nodes)
+    if (each.name != settings.name && !each.link.empty() && each.link_key)
+      peers.push_back({each.name, each.link, *each.link_key});
+  links_handlers handlers;
+  auto* self = out.get();
+  handlers.up = [self](const std::string& node, const peer::hello&) {
+    const std::lock_guard lock{self->mutex_};
+    self->up_[node] = true;
+    self->send(node);
+  };
+  handlers.down = [self](const std::string& node) {
+    const std::lock_guard lock{self->mutex_};
+    self->up_.erase(node);
+  };
+  handlers.frame = [self](const std::string& node, const shared_bytes& raw, const link_credit_ptr&) { self->receive(node, raw); };
+  handlers.refused = [](link_refusal, const std::string&, const std::string&) {};
+  if (auto opened = out->wire_.start(std::move(how), *key, std::move(handlers), std::move(peers)); !opened)
+    return tl::make_unexpected(opened.error());
+  return out;
+}
+
+leader_asked::~leader_asked() { wire_.stop(); }
+
+/// With the mutex held.
+void leader_asked::send(const std::string& node) {
+  if (!text_.empty())
+    (void)wire_.send(node, share(peer::encode(peer::frame{{}, {}, {}, peer::admin_request{number_, text_}})));
+}
+
+void leader_asked::receive(const std::string& node, const shared_bytes& raw) {
+  auto frame = peer::decode_frame(*raw);
+  const auto* said = frame ? std::get_if<peer::admin_answer>(&frame->body) : nullptr;
+  const std::lock_guard lock{mutex_};
+  if (said == nullptr || said->number != number_ || answer_)
+    return;
+  if (said->done) {
+    answer_ = answer{node, said->text};
+  } else {
+    const auto why = nlohmann::json::parse(said->text, nullptr, false);
+    const bool readable = why.is_object() && why.contains("code") && why["code"].is_number_unsigned() && why.contains("context") &&
+                          why["context"].is_string();
+    const auto code = readable ? why["code"].get<std::uint64_t>() : 0;
+    if (code == static_cast<std::uint64_t>(ec::not_leader))
+      return;
+    const bool known = code > 0 && code <= static_cast<std::uint64_t>(ec::internal);
+    answer_ = answer{node, fail(known ? static_cast<ec>(code) : ec::malformed, readable ? why["context"].get<std::string>() : "no reason")};
+  }
+  arrived_.notify_all();
+}
+
+leader_asked::answer leader_asked::ask(const std::string& text, std::chrono::milliseconds patience) {
+  std::unique_lock lock{mutex_};
+  text_ = text;
+  ++number_;  // answers to an earlier question count no more
+  answer_.reset();
+  for (const auto& [node, up] : up_)
+    send(node);
+  arrived_.wait_for(lock, patience, [&] { return answer_.has_value(); });
+  text_.clear();
+  if (answer_)
+    return std::move(*answer_);
+  return {{}, fail(ec::not_leader, up_.empty() ? "no other node can be reached" : "no node leads: a majority of the voters must run and be linked")};
+}
+
+} // namespace signet

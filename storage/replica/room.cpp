@@ -1,0 +1,86 @@
+// How much room there is on this disk and in this map, and what may still be written.
+//
+// The problem: LMDB answers a disk without room like a broken one, and the process ends. In a cluster one node that is full
+// would come back, take the next entries, and end again.
+// The idea: a member that is full takes no entries. For consensus they were lost on the way, and are sent again when there is
+// room; what is left goes into terms and votes, so the member votes, answers and serves what it has.
+
+#include "storage/replica/disk_reserve.hpp"
+#include "storage/replica/state.hpp"
+
+#include <algorithm>
+
+namespace signet::storage {
+
+namespace {
+
+/// What proposals from the reserve leave free, and entries of a leader: a sixteenth.
+constexpr std::uint64_t last_parts = 16;
+/// A leader that hands over to who has more room goes on with messages until then, down to a quarter.
+constexpr std::uint64_t leading_parts = 4;
+/// Below it nothing is written but terms and votes, a few pages each, however small the map is.
+constexpr std::uint64_t last_bytes = 128ULL << 10;
+/// What an entry takes with its effects, when many of them fall on pages of their own. Generous: the next turn measures again.
+constexpr std::uint64_t bytes_of_entry = 16ULL << 10, bytes_of_payload_byte = 16;
+
+std::uint64_t above(std::uint64_t free, std::uint64_t kept) { return free > kept ? free - kept : 0; }
+
+} // namespace
+
+const space& replica_store::state::measured() {
+  if (!free_space) {
+    free_space = options.measure ? options.measure() : env->measure();
+    taken_bytes = 0;
+  }
+  return *free_space;
+}
+
+std::uint64_t replica_store::state::free_above(std::uint64_t parts) {
+  const auto& found = measured();
+  const auto kept = [parts](std::uint64_t reserve) { return std::max(reserve / parts, last_bytes * (last_parts / parts)); };
+  const auto on_disk = disk_reserve_bytes(found.disk_bytes, options.reserve_bytes, options.reserve_percent);
+  const auto in_map = std::min(options.reserve_bytes, found.map_bytes / 100 * options.reserve_percent);
+  return std::min(above(found.disk_free_bytes, kept(on_disk)), above(above(found.map_bytes, found.map_used_bytes), kept(in_map)));
+}
+
+bool replica_store::state::disk_low(bool from_reserve) { return free_above(from_reserve ? last_parts : 1) == 0; }
+
+peer::room replica_store::state::room() {
+  if (const auto free = free_above(last_parts); free == 0 || free < missing_bytes)
+    return peer::room::full;
+  return disk_low(false) ? peer::room::low : peer::room::fine;
+}
+
+status replica_store::state::may_propose(bool from_reserve, bool leading) {
+  const auto here = [&] { return std::to_string(measured().disk_free_bytes >> 20) + " MiB free"; };
+  if (!leading)  // the leader's answer would be a place in the log that this node does not reach
+    return room() == peer::room::full ? fail(ec::disk_full, here() + ": this node takes no entries; the others go on") : status{};
+  if (majority.room == peer::room::full || (majority.room == peer::room::low && !from_reserve))
+    return fail(ec::disk_full, "no majority has room for it: " + majority.short_of);
+  const auto parts = from_reserve ? last_parts : majority.of_several ? leading_parts : 1;
+  return free_above(parts) == 0 ? fail(ec::disk_full, here()) : status{};
+}
+
+void replica_store::state::keep_what_fits(raft::append_entries& range) {
+  if (range.entries.empty())
+    return;
+  const auto free = free_above(last_parts);
+  std::size_t fit = 0;
+  for (; fit < range.entries.size(); ++fit) {
+    const auto needed = bytes_of_entry + bytes_of_payload_byte * range.entries[fit].payload.size();
+    if (taken_bytes + needed > free) {
+      missing_bytes = taken_bytes == 0 ? needed : 0;
+      break;
+    }
+    taken_bytes += needed;
+    missing_bytes = 0;
+  }
+  range.entries.resize(fit);
+}
+
+bool replica_store::state::may_apply() {
+  const auto& found = measured();
+  return core->sole_voter() || std::min(found.disk_free_bytes, above(found.map_bytes, found.map_used_bytes)) >= last_bytes;
+}
+
+} // namespace signet::storage
