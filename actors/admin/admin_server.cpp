@@ -1,6 +1,7 @@
 #include "actors/admin/admin_server.hpp"
 
 #include "actors/admin/console.hpp"
+#include "actors/host_names.hpp"
 #include "actors/settings.hpp"
 
 #include <atomic>
@@ -72,21 +73,8 @@ bool is_answered_at_once(std::string_view target) {
   return target == "/healthz" || target == "/readyz" || find_console_file(target) != nullptr;
 }
 
-/// A page of the web can reach this machine under a name of its own that it lets point here (DNS rebinding), and read the
-/// answer. It can do so with no address, and not with these two words, of which the second one is for the socket.
-bool is_ours(std::string_view host) {
-  if (host.starts_with('[')) {
-    const auto end = host.find(']');
-    if (end == std::string_view::npos || (end + 1 < host.size() && host[end + 1] != ':'))
-      return false;
-    host = host.substr(1, end - 1);
-  } else {
-    host = host.substr(0, host.find(':'));
-  }
-  beast::error_code no_address;
-  asio::ip::make_address(std::string(host), no_address);
-  return !no_address || beast::iequals({host.data(), host.size()}, "localhost") || host == "signet";
-}
+/// `signet` is for the socket: no browser reaches it.
+bool is_ours(std::string_view host) { return is_address_or_localhost(host) || host == "signet"; }
 
 /// For browsers. Whoever reads a status here can do nothing with it but look at it.
 void restrain(response_type& out) {

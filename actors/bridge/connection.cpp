@@ -290,6 +290,14 @@ void connection::take(std::span<std::uint8_t> data) {
   decode();
 }
 
+bool connection::is_from_this_machine() const {
+  boost::system::error_code gone;
+  auto here = socket_.local_endpoint(gone).address();
+  if (here.is_v6() && here.to_v6().is_v4_mapped())
+    here = boost::asio::ip::make_address_v4(boost::asio::ip::v4_mapped, here.to_v6());
+  return from_.is_loopback() || (!gone && from_ == here);
+}
+
 void connection::upgrade(std::span<std::uint8_t> data) {
   auto& request = websocket_->request;
   append(request, data);
@@ -298,7 +306,7 @@ void connection::upgrade(std::span<std::uint8_t> data) {
     return;
   const auto date = now_as_http_date();
   const auto answer = end && *end <= websocket::request_bytes_max
-                        ? websocket::judge_request(bytes_view{request}.first(*end), at_->origins, date)
+                        ? websocket::judge_request(bytes_view{request}.first(*end), at_->origins, date, is_from_this_machine())
                         : websocket::too_large(date);
   auto rest = end ? to_bytes(bytes_view{request}.subspan(*end)) : bytes{};
   bytes{}.swap(request);

@@ -90,6 +90,7 @@ private:
   void read_turn();
   stream::event fill(std::span<std::uint8_t> buffer, std::size_t& count);
   void take(std::span<std::uint8_t> data);
+  bool is_from_this_machine() const;
   void upgrade(std::span<std::uint8_t> data);
   void take_frames(std::span<std::uint8_t> data);
   bool decode();

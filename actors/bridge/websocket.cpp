@@ -1,5 +1,7 @@
 #include "actors/bridge/websocket.hpp"
 
+#include "actors/host_names.hpp"
+
 #include <boost/asio/buffer.hpp>
 #include <boost/beast/core/string.hpp>
 #include <boost/beast/http/empty_body.hpp>
@@ -59,7 +61,8 @@ bool is_loopback_name(beast::string_view host) {
   return name == "127.0.0.1" || name == "[::1]" || beast::iequals(name, "localhost");
 }
 
-bool is_allowed_origin(beast::string_view origin, beast::string_view host, const std::vector<std::string>& allowed) {
+bool is_allowed_origin(beast::string_view origin, beast::string_view host, const std::vector<std::string>& allowed,
+                       bool from_this_machine) {
   if (!allowed.empty())
     return std::any_of(allowed.begin(), allowed.end(),
                        [&](const auto& each) { return each == "*" || beast::iequals(origin, each); });
@@ -68,7 +71,8 @@ bool is_allowed_origin(beast::string_view origin, beast::string_view host, const
     return false;
   // Who writes a page serves it from another port of this machine.
   const auto page = origin.substr(scheme_end + 3);
-  return beast::iequals(page, host) || (is_loopback_name(page) && is_loopback_name(host));
+  return (beast::iequals(page, host) && (!from_this_machine || is_address_or_localhost({host.data(), host.size()})))
+         || (is_loopback_name(page) && is_loopback_name(host));
 }
 
 bool has_mqtt(beast::string_view list) {
@@ -94,7 +98,8 @@ answer too_large(const std::string& date) {
                 date);
 }
 
-answer judge_request(bytes_view request, const std::vector<std::string>& origins, const std::string& date) {
+answer judge_request(bytes_view request, const std::vector<std::string>& origins, const std::string& date,
+                     bool from_this_machine) {
   const auto bad = [&](std::string_view sentence) { return refuse(400, "Bad Request", sentence, date); };
   http::request_parser<http::empty_body> parser;
   parser.header_limit(static_cast<std::uint32_t>(request_bytes_max));
@@ -132,7 +137,8 @@ answer judge_request(bytes_view request, const std::vector<std::string>& origins
     return bad("Offer the WebSocket subprotocol mqtt.");
   const auto origin_count = asked.count(http::field::origin);
   if (origin_count > 1
-      || (origin_count == 1 && !is_allowed_origin(asked[http::field::origin], asked[http::field::host], origins)))
+      || (origin_count == 1
+          && !is_allowed_origin(asked[http::field::origin], asked[http::field::host], origins, from_this_machine)))
     return refuse(403, "Forbidden", "Pages of this origin may not connect; the operator can add it to listen.origins.",
                   date);
   const std::string_view key_text{key.data(), key.size()};

@@ -32,9 +32,10 @@ struct answer {
 std::optional<std::size_t> find_request_end(bytes_view input);
 /// Judges a complete request. Accepted: GET on /mqtt or /, HTTP/1.1, an upgrade to WebSocket version 13, `mqtt` among
 /// the offered subprotocols, and an Origin, if there is one, that is on the list ("https://app.example", or "*" for
-/// every page). An empty list means: only pages of the host that the request itself names. `date` is for the Date
-/// header.
-answer judge_request(bytes_view request, const std::vector<std::string>& origins, const std::string& date);
+/// every page). An empty list means: only pages of the host that the request itself names; if the request comes from this
+/// machine, only under an address or localhost. `date` is for the Date header.
+answer judge_request(bytes_view request, const std::vector<std::string>& origins, const std::string& date,
+                     bool from_this_machine = false);
 /// The answer to a request above request_bytes_max.
 answer too_large(const std::string& date);
 /// The time in the form of HTTP's Date header.

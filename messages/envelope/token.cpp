@@ -12,6 +12,8 @@ bool life_is_possible(const token_claims& claims) {
   return claims.life_s > 0 && claims.life_s <= (claims.reusable ? token_life_reusable_s_max : token_life_s_max) &&
          value(claims.issued_at) <= UINT64_MAX - std::uint64_t{token_life_reusable_s_max} * 1000;
 }
+/// Zeros claim nothing: such a token could be used again and again.
+bool nonce_is_possible(const token_claims& claims) { return claims.reusable || !claims.nonce.is_zero(); }
 bool client_id_is_possible(std::string_view client_id) {
   return !client_id.empty() && is_clean_text(as_bytes(client_id), client_id_bytes_max);
 }
@@ -42,6 +44,8 @@ result<std::string> make_token(const signing_key& key, const permalink& who, con
     return fail(ec::malformed, "a client id has 1 to 128 bytes of UTF-8");
   if (claims.device_key != key.public_half())
     return fail(ec::malformed, "the device key must be the one that signs");
+  if (!nonce_is_possible(claims))
+    return fail(ec::malformed, "a token for one use needs a nonce");
   bytes out;
   out.reserve(size_before_client_id + claims.client_id.size() + signature::size);
   out.push_back(token_version);
@@ -79,8 +83,8 @@ result<unverified_token> parse_token(std::string_view text) {
     return fail(ec::malformed, "a token's length must fit its client id");
   out.claims_.client_id = as_text(fields.take(client_id_size));
   out.proof_ = fields.take_id<signature>();
-  if (!life_is_possible(out.claims_) || !client_id_is_possible(out.claims_.client_id))
-    return fail(ec::malformed, "life or client id out of range");
+  if (!life_is_possible(out.claims_) || !client_id_is_possible(out.claims_.client_id) || !nonce_is_possible(out.claims_))
+    return fail(ec::malformed, "life, client id or nonce out of range");
   out.signed_part_ = to_bytes(bytes_view{*raw}.first(raw->size() - signature::size));
   return out;
 }

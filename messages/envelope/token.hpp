@@ -35,7 +35,7 @@ struct token_claims {
   wall_ms ends_at() const { return wall_ms{value(issued_at) + std::uint64_t{life_s} * 1000}; }
 };
 
-/// `malformed`: a life of 0 or above the limit, a client id that cannot be, a device key that is not `key`'s.
+/// `malformed`: a life of 0 or above the limit, a client id or a nonce that cannot be, a device key that is not `key`'s.
 result<std::string> make_token(const signing_key& key, const permalink& who, const token_claims& claims);
 
 /// Its form is right; nothing is proved.
@@ -50,7 +50,7 @@ private:
   bytes signed_part_;
   signature proof_;
 };
-/// `malformed`: also an unknown version or flag, a life above its limit.
+/// `malformed`: also an unknown version or flag, a life above its limit, a nonce of zeros in a token for one use.
 result<unverified_token> parse_token(std::string_view text);
 
 /// Signed by its device key for this identity. Whether that key is a sign key of the identity, and not revoked, is the

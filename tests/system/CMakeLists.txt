@@ -57,6 +57,10 @@ signet_system_test(javascript_browser 180 COMMAND "${javascript_tests}" browser)
 set_tests_properties(system_javascript_browser PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(javascript system_javascript system_javascript_cluster system_javascript_browser PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
+# A node that lies, and every client that ships: a slice of the table; test_lies.py --all is the whole.
+signet_python_test(trust lies 240)
+set_tests_properties(system_lies PROPERTIES FIXTURES_REQUIRED javascript_packages)
+
 # Bytes before login, on raw sockets.
 signet_python_test(wire wire 240)
 

@@ -1,5 +1,5 @@
 # Test vectors: written by a program of ours, judged by one that shares no code with it.
-add_executable(make_envelope_vectors make_envelope_vectors.cpp)
+add_executable(make_envelope_vectors make_envelope_vectors.cpp client_vectors.cpp)
 target_link_libraries(make_envelope_vectors PRIVATE signet_storage nlohmann_json::nlohmann_json signet_flags)
 
 add_test(NAME envelope_vectors_are_those_the_code_makes

@@ -11,6 +11,7 @@
 #include "messages/schema/identity.capnp.h"
 #include "messages/schema/message.capnp.h"
 #include "storage/seals/seal_json.hpp"
+#include "tests/vectors/client_vectors.hpp"
 
 #include <filesystem>
 #include <fstream>
@@ -691,6 +692,7 @@ json tokens() {
   refuse("unknown flag", who, resigned([](auto& body) { body[1] = 2; }));
   refuse("single use, but 301 s", who, resigned([](auto& body) { body[61] = 0x2d; }));
   refuse("a life of 0 s", who, resigned([](auto& body) { body[60] = body[61] = 0; }));
+  refuse("single use, but a nonce of zeros", who, resigned([](auto& body) { std::fill_n(body.begin() + 62, 16, 0); }));
   refuse("client id longer than the token", who, resigned([](auto& body) { body[78] = 12; }));
   refuse("client id that is not UTF-8", who, resigned([](auto& body) { body[80] = 0xff; }));
   refuse("padding", who, text + "=");
@@ -1002,6 +1004,7 @@ void write_all(const std::filesystem::path& folder) {
   write(folder / "delivery.json", deliveries());
   write(folder / "seal.json", seals());
   write(folder / "consistency.json", consistency_proofs());
+  write(folder / "client.json", client_vectors(storage::to_json(some_seal(seeded(71), seeded(61)))));
 }
 } // namespace
 } // namespace signet::vectors

@@ -21,6 +21,9 @@ import sys
 import nacl.bindings
 import nacl.exceptions
 
+sys.dont_write_bytecode = True
+import client_rules
+
 ORDER = 2**252 + 27742317777372353535851937790883648493
 
 
@@ -281,6 +284,7 @@ def open_token(permalink, text):
     version, flags, cluster, key, issued, life, nonce, size = struct.unpack(">BB16s32sQI16sB", raw[:79])
     demand(version == 1 and flags in (0, 1) and len(raw) == 79 + size + 64 and 1 <= size <= 128)
     demand(1 <= life <= (43200 if flags else 300))
+    demand(flags or any(nonce))
     try:
         client_id = raw[79:79 + size].decode("utf-8")
     except UnicodeDecodeError:
@@ -666,6 +670,30 @@ class Judge:
         for case in file["refused"]:
             self.refused(case["why"], case["error"], lambda case=case: open_seal(case["seal"], trusted))
 
+    def clients(self):
+        file = self.load("client.json")
+        raw = bytes.fromhex
+        for version in file["author"]["versions"]:
+            keys = {key for purpose, key in open_identity(self.schemas, raw(version))["keys"] if purpose == "sign"}
+        for story in file["stories"]:
+            reader = client_rules.Reader(raw(file["reader"]), raw(file["cluster_id"]), {raw(file["author"]["permalink"]): keys})
+            found = []
+            for delivery in story["deliveries"]:
+                (item,) = open_delivery(self.schemas, raw(delivery))
+                (message,) = item["bundle"]["messages"]
+                found.append(reader.find_lie(message["position"], raw(item["bundle"]["signing_key"]), raw(message["link"]),
+                                             open_message(self.schemas, raw(message["body"]))))
+            self.same(story["why"], [None] * (len(found) - 1) + [story["check"] or None], found)
+        for case in file["receipts"]:
+            batch = open_batch(self.schemas, raw(case["batch"]))
+            self.same(case["why"], case["holds"],
+                      client_rules.is_receipt_for(open_receipt(self.schemas, raw(case["receipt"])), batch["root"], batch["links"]))
+        for case in file["identities"]:
+            known, shown = ([open_identity(self.schemas, raw(version))["link"] for version in case[which]] for which in ("known", "shown"))
+            self.same(case["why"], case["holds"], client_rules.goes_on_from(known, shown))
+        for case in file["seals"]:
+            self.same(case["why"], case["holds"], client_rules.is_seal_of(case["seal"], case["asked"], file["cluster_id"]))
+
     def consistency(self):
         file = self.load("consistency.json")
         trusted = [bytes.fromhex(key) for key in file["trusted"]]
@@ -685,7 +713,8 @@ def main():
     chosen = arguments.parse_args()
     judge = Judge(chosen.folder, Schemas(chosen.capnp, chosen.schemas))
     for part in (judge.labels, judge.signatures, judge.identities, judge.messages, judge.batches, judge.trees,
-                 judge.tokens, judge.logins, judge.receipts, judge.deliveries, judge.seals, judge.consistency):
+                 judge.tokens, judge.logins, judge.receipts, judge.deliveries, judge.seals, judge.consistency,
+                 judge.clients):
         before = judge.checks
         try:
             part()

@@ -3,6 +3,7 @@
 #include "messages/envelope/canonical.hpp"
 #include "messages/envelope/login.hpp"
 #include "messages/schema/identity.capnp.h"
+#include "tools/cli/publishing.hpp"
 
 #include <capnp/message.h>
 #include <capnp/serialize.h>
@@ -11,6 +12,8 @@ namespace signet::cli {
 namespace {
 constexpr std::uint16_t keep_alive_s = 60;
 const std::string identity_topic = "signet/v1/identity";
+/// Of publishes that nobody has read yet. A node has at most 32 of them unacknowledged, of 256 KiB.
+constexpr std::size_t unread_bytes_max = 16 << 20;
 
 kj::ArrayPtr<const kj::byte> octets(bytes_view raw) { return {raw.data(), raw.size()}; }
 bytes_view view(capnp::Data::Reader raw) { return {raw.begin(), raw.size()}; }
@@ -20,10 +23,20 @@ bytes flat(capnp::MallocMessageBuilder& message) {
   return {raw.begin(), raw.end()};
 }
 
+/// A node keeps to the packet size that it was told.
+mqtt::limits limits_of(const client_options& options) {
+  auto out = mqtt::limits::none();
+  out.packet_size_max = options.packet_bytes_max;
+  return out;
+}
+
 std::filesystem::path known_marker(const own_identity& who, const cluster_id& cluster) {
   return who.directory / ("known-" + cluster.hex());
 }
 } // namespace
+
+client::client(client_options options)
+  : options_{std::move(options)}, decoder_{mqtt::role::server, limits_of(options_), mqtt::protocol_version::v5} {}
 
 status client::send(const mqtt::packet& what) {
   auto raw = mqtt::encode(what, mqtt::role::client, mqtt::protocol_version::v5);
@@ -85,6 +98,9 @@ status client::keep(mqtt::packet what) {
   auto* message = std::get_if<mqtt::publish>(&what);
   if (!message)
     return {};
+  unread_bytes_ += message->payload.size();
+  if (!topics_.contains(message->topic) || unread_bytes_ > unread_bytes_max)
+    return fail(ec::unknown_outcome, "the node sends what was not asked for, on " + message->topic);
   if (message->topic != identity_topic) {
     arrived_.push_back(std::move(*message));
     return {};
@@ -140,7 +156,8 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   if (!first)
     return tl::make_unexpected(first.error());
   if (auto* said = std::get_if<mqtt::connack>(&*first))
-    return refused(*said);
+    return said->code == mqtt::reason_code::success ? fail(ec::bad_signature, "what answers at " + options.url + " lets in whoever comes, and proves no key: this is no node")
+                                                    : refused(*said);
   auto data = std::get<mqtt::auth>(*first).props.find_binary(mqtt::property_id::authentication_data);
   if (!data)
     return fail(ec::malformed, "the challenge holds no data");
@@ -154,8 +171,10 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   if (!verify_node(transcript, challenge->proof))
     return fail(ec::bad_signature, "the node at " + options.url + " does not prove its key");
   me.node_ = {challenge->cluster, challenge->node_key};
-  if (auto pinned = where.pin(options.url, me.node_); !pinned)
-    return tl::make_unexpected(pinned.error());
+  // A node that we do not know yet is remembered when it has let us in, not when it has a key.
+  if (probe_only || where.find_pin(options.url))
+    if (auto pinned = where.pin(options.url, me.node_); !pinned)
+      return tl::make_unexpected(pinned.error());
   if (probe_only) {
     me.transport_->close();
     return out;
@@ -177,6 +196,8 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   if (!said || said->code != mqtt::reason_code::success)
     return said ? refused(*said) : fail(ec::malformed, "an AUTH where a CONNACK belongs");
   me.session_present_ = said->session_present;
+  if (auto pinned = where.pin(options.url, me.node_); !pinned)
+    return tl::make_unexpected(pinned.error());
   return out;
 }
 
@@ -191,11 +212,18 @@ result<std::unique_ptr<client>> client::connect(const home& where, const own_ide
   if (!out && known && out.error().code == ec::not_authorized)
     out = open(where, who, options, *key, true, false);  // the cluster may have been founded anew
   if (!out && out.error().code == ec::not_authorized && who.versions.size() > 1) {
-    // The newest version may not be published yet: a rotation that was cut off. The version before can still log in.
+    // The newest version may not be published: a rotation that was cut off, or that a node only said to have taken. The version
+    // before can still log in, and finishes it.
     const auto& before = who.versions[who.versions.size() - 2];
     if (auto older = where.load_key(who, before, key_purpose::sign))
-      if (auto with_older = open(where, who, options, *older, !known, false))
-        out = std::move(with_older);
+      if (auto with_older = open(where, who, options, *older, !known, false)) {
+        if (publish_missing(**with_older, who)) {
+          (*with_older)->leave();
+          out = open(where, who, options, *key, false, false);
+        } else {
+          out = std::move(with_older);
+        }
+      }
   }
   if (out && !known)
     (void)write_file(known_marker(who, (*out)->node_.cluster), {}, true);
@@ -226,8 +254,10 @@ result<pinned_node> client::probe(const home& where, const own_identity& who, co
 status client::subscribe(const std::vector<std::string>& topics) {
   mqtt::subscribe request;
   request.id = ++last_id_;
-  for (const auto& topic : topics)
+  for (const auto& topic : topics) {
     request.filters.push_back({topic, mqtt::qos::at_least_once});
+    topics_.insert(topic);
+  }
   if (auto sent = send(request); !sent)
     return sent;
   auto answer = await([&](const mqtt::packet& got) {
@@ -267,6 +297,7 @@ result<std::optional<mqtt::publish>> client::next(deadline until) {
     if (!arrived_.empty()) {
       auto out = std::move(arrived_.front());
       arrived_.pop_front();
+      unread_bytes_ -= out.payload.size();
       return std::optional(std::move(out));
     }
     auto got = receive(until);
@@ -301,6 +332,7 @@ result<client::identity_answer> client::ask(bytes request, std::uint64_t correla
     while (!answers_.empty()) {
       auto raw = std::move(answers_.front().payload);
       answers_.pop_front();
+      unread_bytes_ -= raw.size();
       auto words = kj::heapArray<capnp::word>(raw.size() / sizeof(capnp::word));
       std::memcpy(words.begin(), raw.data(), words.size() * sizeof(capnp::word));
       try {

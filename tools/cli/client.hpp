@@ -8,6 +8,7 @@
 
 #include <deque>
 #include <functional>
+#include <set>
 
 namespace signet::cli {
 
@@ -61,7 +62,7 @@ public:
   bool session_present() const { return session_present_; }
 
 private:
-  client(client_options options) : options_{std::move(options)}, decoder_{mqtt::role::server, mqtt::limits::none(), mqtt::protocol_version::v5} {}
+  client(client_options options);
   static result<std::unique_ptr<client>> open(const home& where, const own_identity& who, const client_options& options,
                                               const signing_key& key, bool hand_in, bool probe_only);
   status send(const mqtt::packet& what);
@@ -78,6 +79,8 @@ private:
   mqtt::decoder decoder_;
   std::deque<mqtt::publish> arrived_;
   std::deque<mqtt::publish> answers_;  // on signet/v1/identity
+  std::size_t unread_bytes_ = 0;       // of both
+  std::set<std::string> topics_;       // subscribed to
   pinned_node node_;
   public_key device_;
   mqtt::packet_id last_id_ = 0;

@@ -357,7 +357,55 @@ status home::pin(const std::string& url, const pinned_node& node) const {
   return write_file(directory_ / "clusters.json", as_bytes(all.dump(2) + "\n"), true);
 }
 
+void lane_file::refuse(std::size_t count) {
+  const auto first = waiting.end() - static_cast<std::ptrdiff_t>(std::min(count, waiting.size()));
+  if (first == waiting.end())
+    return;
+  const auto header = read_header(first->body);
+  tail = {lane_number{value(first->n) - 1}, header ? header->previous : link{}};
+  refused.assign(std::move_iterator(first), std::move_iterator(waiting.end()));
+  waiting.erase(first, waiting.end());
+}
+
+void lane_file::take(std::size_t count) {
+  const auto end = waiting.begin() + static_cast<std::ptrdiff_t>(std::min(count, waiting.size()));
+  taken.insert(taken.end(), std::move_iterator(waiting.begin()), std::move_iterator(end));
+  waiting.erase(waiting.begin(), end);
+  std::size_t kept = 0, size = 0;
+  while (kept < std::min(taken.size(), taken_max) && (size += taken[taken.size() - 1 - kept].body.size()) <= taken_bytes_max)
+    ++kept;
+  taken.erase(taken.begin(), taken.end() - static_cast<std::ptrdiff_t>(kept));
+  if (!taken.empty() && !refused.empty() && taken.back().n >= refused.front().n)
+    refused.clear();
+}
+
+std::size_t lane_file::take_back(lane_number n) {
+  const auto first = std::find_if(taken.begin(), taken.end(), [&](const auto& each) { return each.n == n; });
+  const auto count = static_cast<std::size_t>(taken.end() - first);
+  waiting.insert(waiting.begin(), std::move_iterator(first), std::move_iterator(taken.end()));
+  taken.erase(first, taken.end());
+  return count;
+}
+
 namespace {
+nlohmann::json to_json(const std::vector<lane_file::pending>& messages) {
+  auto out = nlohmann::json::array();
+  for (const auto& each : messages)
+    out.push_back({{"n", value(each.n)}, {"link", each.link.hex()}, {"body", to_base64url(each.body)}});
+  return out;
+}
+/// False: it is damaged.
+bool read_messages(const nlohmann::json& from, std::vector<lane_file::pending>& into) {
+  for (const auto& each : from) {
+    auto body = from_base64url(each.value("body", ""));
+    auto own = link::parse(each.value("link", ""));
+    if (!body || !own)
+      return false;
+    into.push_back({lane_number{each.value("n", std::uint64_t{0})}, *own, std::move(*body)});
+  }
+  return true;
+}
+
 fs::path lane_path(const own_identity& whose, const public_key& device, const cluster_id& cluster, const permalink& recipient) {
   return whose.directory / "lanes" / (device.hex().substr(0, 16) + "-" + cluster.hex() + "-" + recipient.hex());
 }
@@ -381,13 +429,10 @@ result<lane_file> home::load_lane(const own_identity& whose, const public_key& d
   if (!tail_link)
     return damaged;
   out.tail.link = *tail_link;
-  for (const auto& each : parsed.value("waiting", nlohmann::json::array())) {
-    auto body = from_base64url(each.value("body", ""));
-    auto own = link::parse(each.value("link", ""));
-    if (!body || !own)
-      return damaged;
-    out.waiting.push_back({lane_number{each.value("n", std::uint64_t{0})}, *own, std::move(*body)});
-  }
+  if (!read_messages(parsed.value("waiting", nlohmann::json::array()), out.waiting) ||
+      !read_messages(parsed.value("taken", nlohmann::json::array()), out.taken) ||
+      !read_messages(parsed.value("refused", nlohmann::json::array()), out.refused))
+    return damaged;
   return out;
 }
 
@@ -396,9 +441,8 @@ status home::save_lane(const own_identity& whose, const public_key& device, cons
   const auto file = lane_path(whose, device, cluster, recipient);
   if (auto made = make_directory(file.parent_path()); !made)
     return made;
-  nlohmann::json out{{"n", value(lane.tail.n)}, {"link", lane.tail.link.hex()}, {"waiting", nlohmann::json::array()}};
-  for (const auto& each : lane.waiting)
-    out["waiting"].push_back({{"n", value(each.n)}, {"link", each.link.hex()}, {"body", to_base64url(each.body)}});
+  const nlohmann::json out{{"n", value(lane.tail.n)}, {"link", lane.tail.link.hex()}, {"waiting", to_json(lane.waiting)}, {"taken", to_json(lane.taken)},
+                           {"refused", to_json(lane.refused)}};
   return write_file(file, as_bytes(out.dump()), true);
 }
 

@@ -40,6 +40,18 @@ struct lane_file {
     bytes body;
   };
   std::vector<pending> waiting;    ///< oldest first, dense, ending at the tail
+  /// The newest messages before those. A node has said that it took them, which is no proof: if one does not have them, they are
+  /// sent again. At most taken_max, of taken_bytes_max.
+  std::vector<pending> taken;
+  /// The newest messages that a node refused, whose numbers are free again. If one turns out to be in use, they were accepted.
+  std::vector<pending> refused;
+  static constexpr std::size_t taken_max = 256, taken_bytes_max = 1 << 20;
+  /// The first `count` of `waiting` were taken.
+  void take(std::size_t count);
+  /// Puts the messages from number n on back in front of `waiting`. How many; 0: it is not here any more.
+  std::size_t take_back(lane_number n);
+  /// The last `count` of `waiting` were refused: the lane ends before them.
+  void refuse(std::size_t count);
 };
 
 class home {

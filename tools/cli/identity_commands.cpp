@@ -2,8 +2,8 @@
 
 #include "messages/envelope/token.hpp"
 #include "messages/seams.hpp"
-#include "tools/cli/client.hpp"
 #include "tools/cli/commands.hpp"
+#include "tools/cli/publishing.hpp"
 
 #include <iostream>
 #include <nlohmann/json.hpp>
@@ -12,7 +12,7 @@ namespace signet::cli {
 namespace {
 
 struct identity_flags {
-  std::string name, as, client_id, permalink;
+  std::string name, as, client_id, permalink, save;
   std::string ca;
   bool insecure = false, reusable = false, options = false, permalink_only = false;
   std::uint32_t life_s = 300;
@@ -41,29 +41,6 @@ client_options options_from(const identity_flags& flags, const common_flags& com
   out.url = common.node;
   out.trust = {flags.ca, flags.insecure};
   return out;
-}
-
-/// What apply has decided for good. Everything else may still happen, or happen later.
-std::optional<ec> final_refusal(const std::string& code) {
-  for (auto each : {ec::key_collision, ec::bad_signature, ec::revoked_key, ec::wrong_key_purpose, ec::version_conflict,
-                    ec::no_possession, ec::malformed, ec::not_canonical, ec::too_large})
-    if (name(each) == code)
-      return each;
-  return std::nullopt;
-}
-
-/// Publishes what the node lacks, version by version; the answer's chain tells how far it was.
-result<client::identity_answer> publish_missing(client& to, const own_identity& who) {
-  if (auto subscribed = to.subscribe({"signet/v1/identity"}); !subscribed)
-    return tl::make_unexpected(subscribed.error());
-  auto answer = to.lookup(who.who());
-  for (std::size_t k = answer ? answer->versions.size() : 0; answer && k < who.versions.size(); ++k) {
-    answer = to.publish_identity(who.versions[k]);
-    if (answer && answer->code != "ok")
-      return fail(final_refusal(answer->code).value_or(ec::unknown_outcome),
-                  "the node answers \"" + answer->code + "\" to version " + std::to_string(k + 1) + " of " + who.name);
-  }
-  return answer;
 }
 
 int id_new(const identity_flags& flags, const common_flags& common) {
@@ -151,8 +128,8 @@ int id_rotate(const identity_flags& flags, const common_flags& common) {
   auto answer = publish_missing(**to, *next);
   (*to)->leave();
   if (!answer) {
-    // Refused for good: the new version is worth nothing. Anything else: it may stand, so its keys are kept.
-    if (final_refusal(std::string(name(answer.error().code))))
+    // Another version stands, signed: ours is worth nothing. A mere refusal may be untrue, and these keys the only ones that count.
+    if (answer.error().code == ec::version_conflict)
       (void)where.forget_newest(*next);
     else
       std::cerr << "signet: the outcome is not known; the new keys are kept. Finish with: signet id publish " << next->name << "\n";
@@ -169,6 +146,9 @@ int id_rotate(const identity_flags& flags, const common_flags& common) {
 }
 
 int token(const identity_flags& flags, const common_flags& common) {
+  if (flags.options && flags.save.empty() && flags.life_s > token_life_s_max)
+    return report({ec::configuration, "a login of " + std::to_string(flags.life_s) + " s does not belong on a command line, where everybody on this machine can "
+                                      "read it. Add --save DIR/mosquitto_sub, and start the client with: XDG_CONFIG_HOME=DIR mosquitto_sub …"}, common);
   const auto where = home::find(common.home);
   auto who = where.load(flags.as);
   if (!who)
@@ -198,6 +178,12 @@ int token(const identity_flags& flags, const common_flags& common) {
   auto made = make_token(*key, who->who(), claims);
   if (!made)
     return report({ec::configuration, made.error().context}, common);
+  if (!flags.save.empty()) {
+    const auto options = "-i " + claims.client_id + "\n-u " + who->who().hex() + "\n-P " + *made + "\n";
+    if (auto saved = write_file(flags.save, as_bytes(options), true); !saved)
+      return report(saved.error(), common);
+    return exit_good;
+  }
   if (common.json)
     print({{"user", who->who().hex()}, {"password", *made}, {"client_id", claims.client_id}, {"life_s", claims.life_s},
            {"reusable", claims.reusable}});
@@ -271,7 +257,9 @@ void add_identity_commands(CLI::App& app, invocation& call) {
   tokens->add_option("--client-id", flags->client_id, "the client identifier it is bound to; else one is drawn")->option_text("ID");
   tokens->add_option("--life", flags->life_s, "seconds: at most 300, reusable at most 43200")->capture_default_str()->option_text("S");
   tokens->add_flag("--reusable", flags->reusable, "for clients that reconnect by themselves; only over TLS or loopback");
-  tokens->add_flag("--options", flags->options, "print -i, -u and -P for mosquitto_pub and mosquitto_sub");
+  tokens->add_flag("--options", flags->options, "print -i, -u and -P for mosquitto_pub and mosquitto_sub; for a life of at most 300 s");
+  tokens->add_option("--save", flags->save, "write these options into a file that only you can read: mosquitto_sub reads XDG_CONFIG_HOME/mosquitto_sub")
+    ->option_text("FILE");
   add_home(*tokens, call);
   add_node(*tokens, call);
   trust(*tokens);

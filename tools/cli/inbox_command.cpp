@@ -1,11 +1,11 @@
 // signet inbox, signet decode: what a node has sent, checked and printed.
 
-#include "messages/envelope/delivery.hpp"
 #include "messages/envelope/receipt.hpp"
 #include "messages/schema/identity.capnp.h"
 #include "messages/schema/message.capnp.h"
 #include "messages/schema/session.capnp.h"
 #include "tools/cli/messages.hpp"
+#include "tools/cli/reading.hpp"
 
 #include <array>
 #include <capnp/message.h>
@@ -26,17 +26,20 @@ public:
 
   enum class verdict { verified, unknown_author, foreign_key };
   verdict judge(const delivered_message& message) {
-    auto& keys = chain_of(message.header.author);
-    if (keys.empty())
+    const auto& author = message.header.author;
+    auto [found, is_new] = known_.try_emplace(author);
+    if (is_new)
+      found->second = fetch(author);
+    else if (ask_ && !found->second.contains(message.signer))
+      found->second = fetch(author);  // the author may have a new device since
+    if (found->second.empty())
       return verdict::unknown_author;
-    return keys.contains(message.signer) ? verdict::verified : verdict::foreign_key;
+    return found->second.contains(message.signer) ? verdict::verified : verdict::foreign_key;
   }
 
 private:
-  const std::set<public_key>& chain_of(const permalink& who) {
-    auto [found, is_new] = known_.try_emplace(who);
-    if (!is_new)
-      return found->second;
+  std::set<public_key> fetch(const permalink& who) {
+    std::set<public_key> out;
     if (ask_)
       if (auto answer = ask_->lookup(who); answer && answer->code == "ok")
         (void)where_.save_contact(who, answer->versions);
@@ -44,8 +47,8 @@ private:
       for (const auto& version : *chain)
         for (const auto& key : version.keys())
           if (key.purpose == key_purpose::sign)
-            found->second.insert(key.key);
-    return found->second;
+            out.insert(key.key);
+    return out;
   }
   const home& where_;
   client* ask_;
@@ -61,67 +64,136 @@ const char* word(authors::verdict verdict) {
   return "";
 }
 
-/// Prints one Delivery; counts messages. False: something in it does not verify.
-bool print_delivery(bytes_view raw, const home& where, authors& judge, const common_flags& common, std::uint64_t& count) {
-  auto items = open_delivery(raw);
-  if (!items) {
-    report(items.error(), common);
+void print_reference(const delivered_reference& what, const common_flags& common) {
+  if (common.json)
+    print({{"position", value(what.position)}, {"index", value(what.index)}, {"reference", what.link.hex()}, {"size_bytes", what.body_size_bytes}});
+  else
+    std::cout << value(what.position) << "  (too large for this client: " << what.body_size_bytes << " bytes, link " << what.link.hex() << ")\n";
+}
+
+/// `with_recipient`: there is no reader whom it must be for.
+status print_message(const delivered_message& message, authors::verdict verdict, bool with_recipient, const home& where,
+                     const common_flags& common) {
+  const auto& header = message.header;
+  const auto object = read_object(message.body);
+  if (!object)
+    return tl::make_unexpected(object.error());
+  const bool text = object->type == "text";
+  if (common.json) {
+    nlohmann::json line{{"position", value(message.position)}, {"index", value(message.index)}, {"author", header.author.hex()},
+                        {"author_name", where.name_of(header.author)}, {"recipient", header.recipient.hex()}, {"n", value(header.n)}, {"link", message.link.hex()},
+                        {"time_ms", value(header.time)}, {"type", std::string(object->type)}, {"verified", verdict == authors::verdict::verified}};
+    if (with_recipient)
+      line["recipient_name"] = where.name_of(header.recipient);
+    if (verdict != authors::verdict::verified)
+      line["problem"] = word(verdict);
+    if (!header.reply_to.is_zero())
+      line["reply_to"] = header.reply_to.hex();
+    if (!header.thread.is_zero())
+      line["thread"] = header.thread.hex();
+    if (!object->content_type.empty())
+      line["content_type"] = std::string(object->content_type);
+    if (text)
+      line["text"] = std::string(as_text(object->body));
+    else
+      line["body_base64url"] = to_base64url(object->body);
+    print(line);
+    return {};
+  }
+  const auto mark = verdict == authors::verdict::verified ? paint(colour::green, "verified") : paint(colour::yellow, word(verdict));
+  std::cout << value(message.position) << "  " << where.name_of(header.author).substr(0, 16)
+            << (with_recipient ? " to " + where.name_of(header.recipient).substr(0, 16) : "") << "  n " << value(header.n) << "  " << mark << "  "
+            << (text ? harmless(as_text(object->body)) : "(" + harmless(object->type) + ", " + std::to_string(object->body.size()) + " bytes)") << "\n";
+  return {};
+}
+
+/// Prints one Delivery, whoever it is for. False: something in it does not verify.
+bool print_delivery(bytes_view raw, const home& where, authors& judge, const common_flags& common) {
+  const auto entries = open_entries(raw);
+  if (!entries) {
+    report(entries.error(), common);
     return false;
   }
   bool good = true;
-  for (const auto& item : *items) {
-    if (auto* reference = std::get_if<delivered_reference>(&item)) {
-      if (common.json)
-        print({{"position", value(reference->position)}, {"index", value(reference->index)}, {"reference", reference->link.hex()}, {"size_bytes", reference->body_size_bytes}});
-      else
-        std::cout << value(reference->position) << "  (too large for this client: " << reference->body_size_bytes << " bytes, link " << reference->link.hex() << ")\n";
-      ++count;
+  for (const auto& entry : *entries) {
+    if (const auto* reference = std::get_if<delivered_reference>(&entry)) {
+      print_reference(*reference, common);
       continue;
     }
-    auto messages = verify_bundle(std::get<unverified_bundle>(item));
-    if (!messages) {
-      report(messages.error(), common);
+    const auto& message = std::get<delivered_message>(entry);
+    const auto verdict = judge.judge(message);
+    good = good && verdict != authors::verdict::foreign_key;
+    if (const auto printed = print_message(message, verdict, true, where, common); !printed) {
+      report(printed.error(), common);
       good = false;
-      continue;
-    }
-    for (const auto& message : *messages) {
-      ++count;
-      const auto verdict = judge.judge(message);
-      good = good && verdict != authors::verdict::foreign_key;
-      auto object = read_object(message.body);
-      if (!object) {
-        report(object.error(), common);
-        good = false;
-        continue;
-      }
-      const bool text = object->type == "text";
-      if (common.json) {
-        nlohmann::json line{{"position", value(message.position)}, {"index", value(message.index)}, {"author", message.header.author.hex()},
-                            {"author_name", where.name_of(message.header.author)}, {"n", value(message.header.n)}, {"link", message.link.hex()},
-                            {"time_ms", value(message.header.time)}, {"type", std::string(object->type)}, {"verified", verdict == authors::verdict::verified}};
-        if (verdict != authors::verdict::verified)
-          line["problem"] = word(verdict);
-        if (!message.header.reply_to.is_zero())
-          line["reply_to"] = message.header.reply_to.hex();
-        if (!message.header.thread.is_zero())
-          line["thread"] = message.header.thread.hex();
-        if (!object->content_type.empty())
-          line["content_type"] = std::string(object->content_type);
-        if (text)
-          line["text"] = std::string(as_text(object->body));
-        else
-          line["body_base64url"] = to_base64url(object->body);
-        print(line);
-      } else {
-        const auto mark = verdict == authors::verdict::verified ? paint(colour::green, "verified") : paint(colour::yellow, word(verdict));
-        std::cout << value(message.position) << "  " << where.name_of(message.header.author).substr(0, 16) << "  n " << value(message.header.n) << "  " << mark << "  "
-                  << (text ? harmless(as_text(object->body)) : "(" + harmless(object->type) + ", " + std::to_string(object->body.size()) + " bytes)") << "\n";
-      }
     }
   }
   std::cout.flush();
   return good;
 }
+
+int report_lie(const std::string& what, const common_flags& common) {
+  const std::string sentence = "the node does not tell the truth";
+  if (common.json)
+    print({{"error", "bad_delivery"}, {"message", sentence}, {"context", what}});
+  std::cerr << paint(colour::red, "signet: ", 2) << sentence << ": " << harmless(what)
+            << ". Nothing of this delivery was printed or acknowledged; ask another node with --node\n";
+  return exit_refused;
+}
+
+/// Prints one Delivery to its reader: all of it, or nothing if any of it does not hold.
+class inbox_printer {
+public:
+  inbox_printer(const home& where, client& node, reading& order, bool again, const common_flags& common)
+    : where_{where}, judge_{where, &node}, order_{order}, again_{again}, common_{common} {}
+
+  std::uint64_t printed = 0;
+  std::uint64_t came_again = 0;
+
+  /// Why an honest node cannot have delivered this.
+  std::optional<std::string> print(bytes_view raw) {
+    const auto entries = open_entries(raw);
+    if (!entries)
+      return render(entries.error());
+    std::vector<authors::verdict> verdicts;
+    for (const auto& entry : *entries) {
+      if (auto lie = order_.follow(entry))
+        return lie;
+      const auto* message = std::get_if<delivered_message>(&entry);
+      verdicts.push_back(message ? judge_.judge(*message) : authors::verdict::verified);
+      if (verdicts.back() == authors::verdict::foreign_key)
+        return "position " + to_string(message->position) + " holds a message that its author, " + message->header.author.hex() +
+               ", has not signed";
+    }
+    for (std::size_t i = 0; i < entries->size(); ++i)
+      if (const auto shown = print((*entries)[i], verdicts[i]); !shown)
+        return render(shown.error());
+    std::cout.flush();
+    return std::nullopt;
+  }
+
+private:
+  status print(const inbox_entry& entry, authors::verdict verdict) {
+    if (const auto* reference = std::get_if<delivered_reference>(&entry)) {
+      ++printed;
+      print_reference(*reference, common_);
+      return {};
+    }
+    const auto& message = std::get<delivered_message>(entry);
+    if (!again_ && order_.was_printed(message)) {
+      ++came_again;
+      return {};
+    }
+    ++printed;
+    order_.note_printed(message);
+    return print_message(message, verdict, false, where_, common_);
+  }
+  const home& where_;
+  authors judge_;
+  reading& order_;
+  bool again_;
+  const common_flags& common_;
+};
 
 /// What a flat Cap'n Proto message is, told by the size of its root struct (data words, pointers).
 enum class kind { delivery, receipt, notice, identity_answer, unknown };
@@ -193,7 +265,9 @@ int inbox(const message_flags& flags, const common_flags& common) {
   auto from = client::connect(where, *who, options_from(flags, common));
   if (!from)
     return report(from.error(), common);
-  authors judge(where, from->get());
+  auto order = reading::begin(who->who(), who->directory, (*from)->device(), (*from)->node().cluster);
+  if (!order)
+    return report(order.error(), common);
   std::vector<std::string> topics{"signet/v1/identity", "signet/v1/session"};
   if (auto subscribed = (*from)->subscribe(topics); !subscribed)
     return report(subscribed.error(), common);
@@ -207,10 +281,9 @@ int inbox(const message_flags& flags, const common_flags& common) {
   }
   if (auto subscribed = (*from)->subscribe({"signet/v1/inbox"}); !subscribed)
     return report(subscribed.error(), common);
-  std::uint64_t count = 0;
-  bool good = true;
+  inbox_printer out{where, **from, *order, flags.from > 0, common};
   const auto wait = std::chrono::milliseconds(static_cast<std::int64_t>(flags.wait_s * 1000));
-  while (flags.limit == 0 || count < flags.limit) {
+  while (flags.limit == 0 || out.printed < flags.limit) {
     auto got = (*from)->next(in(flags.follow ? std::chrono::milliseconds(3'600'000) : wait));
     if (!got)
       return report(got.error(), common);
@@ -219,23 +292,29 @@ int inbox(const message_flags& flags, const common_flags& common) {
         continue;
       break;
     }
-    if ((*got)->topic == "signet/v1/inbox")
-      good = print_delivery((*got)->payload, where, judge, common, count) && good;
-    // Acknowledged only now that it stands on the screen, or in the pipe: a crash before shows it again.
-    if (!std::cout)
-      return exit_io;
+    if ((*got)->topic == "signet/v1/inbox") {
+      if (const auto lie = out.print((*got)->payload))
+        return report_lie(*lie, common);
+      // Acknowledged only now that it stands on the screen, or in the pipe: a crash before shows it again.
+      if (!std::cout)
+        return exit_io;
+      if (auto saved = order->save(); !saved)
+        return report(saved.error(), common);
+    }
     if (auto acked = (*from)->ack(**got); !acked)
       return report(acked.error(), common);
   }
   (*from)->leave();
-  return good ? exit_good : exit_refused;
+  if (out.came_again > 0)
+    std::cerr << "signet: " << out.came_again << " messages came again and are not repeated here; all of them: signet inbox --as " << who->name
+              << " --from 1\n";
+  return exit_good;
 }
 
 int decode(const message_flags& flags, const common_flags& common) {
   const auto where = home::find(common.home);
   authors judge(where, nullptr);
   bytes buffer;
-  std::uint64_t count = 0;
   bool good = true;
   // Flat messages say how long they are, so a stream of them can be cut even though mosquitto_sub ends each with a line
   // feed: a message begins with four zero bytes, never with 0x0A.
@@ -264,7 +343,7 @@ int decode(const message_flags& flags, const common_flags& common) {
     buffer.erase(buffer.begin(), buffer.begin() + static_cast<std::ptrdiff_t>(size));
     try {
       switch (kind_of(one)) {
-        case kind::delivery: good = print_delivery(one, where, judge, common, count) && good; break;
+        case kind::delivery: good = print_delivery(one, where, judge, common) && good; break;
         case kind::receipt: good = print_receipt(one, common) && good; break;
         case kind::notice: good = print_notice(one, common) && good; break;
         case kind::identity_answer: {

@@ -1,5 +1,6 @@
 #include "tools/cli/commands.hpp"
 
+#include <cstdlib>
 #include <iostream>
 #include <nlohmann/json.hpp>
 #include <sodium.h>
@@ -12,8 +13,9 @@ void add_home(CLI::App& command, invocation& call) {
   command.add_option("--home", call.flags.home, "identity home; else SIGNET_HOME, else ~/.signet")->option_text("DIR");
 }
 void add_node(CLI::App& command, invocation& call) {
-  command.add_option("--node", call.flags.node, "mqtt://, mqtts://, ws:// or wss:// address of a node")
-    ->envname("SIGNET_NODE")->default_str("mqtt://127.0.0.1:1883")->option_text("URL");
+  // Not CLI11's envname(): all commands share the variable, so what the environment says to the others would win over the flag.
+  command.add_option("--node", call.flags.node, "mqtt://, mqtts://, ws:// or wss:// address of a node; else SIGNET_NODE, else mqtt://127.0.0.1:1883")
+    ->option_text("URL");
 }
 void add_network(CLI::App& command, invocation& call, tls_trust& trust) {
   command.add_option("--ca", trust.ca_file, "PEM file of the authority that signed the node's certificate")->option_text("FILE");
@@ -37,7 +39,8 @@ int run(int argc, char** argv) {
   const rlimit none{0, 0};
   ::setrlimit(RLIMIT_CORE, &none);
   invocation call;
-  call.flags.node = "mqtt://127.0.0.1:1883";
+  const char* node = std::getenv("SIGNET_NODE");
+  call.flags.node = node && *node ? node : "mqtt://127.0.0.1:1883";
   CLI::App app{"Signet: signed messages over MQTT, durable and in order, to people and to bots."};
   app.name("signet");
   app.set_version_flag("--version", std::string("signet ") + SIGNET_VERSION);

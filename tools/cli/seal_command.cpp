@@ -131,7 +131,9 @@ result<std::string> ask(client& node, const proof_request& what, std::uint32_t w
   for (;;) {
     if (const auto asked = node.publish(seal_topic, to_bytes(as_bytes(storage::to_text(what)))); !asked)
       return tl::make_unexpected(asked.error());
-    const auto got = node.next(in(std::chrono::seconds{10}));  // it came before the acknowledgement, if at all
+    auto got = node.next(in(std::chrono::seconds{10}));  // it came before the acknowledgement, if at all
+    while (got && *got && (*got)->topic != seal_topic)
+      got = node.next(in(std::chrono::seconds{10}));
     if (!got)
       return tl::make_unexpected(got.error());
     if (!*got)
@@ -149,6 +151,17 @@ result<std::string> ask(client& node, const proof_request& what, std::uint32_t w
   }
 }
 
+/// A good seal of something else proves nothing about what was asked for.
+status is_for(const seal& got, const message_name& asked, const cluster_id& cluster) {
+  if (asked.message && got.message != *asked.message)
+    return fail(ec::bad_signature, "the node answers with the seal of another message, " + got.message.hex());
+  if (value(got.index) != *asked.index)
+    return fail(ec::bad_signature, "the node answers with the seal of a message at index " + to_string(got.index));
+  if (got.head.cluster != cluster)
+    return fail(ec::bad_signature, "the node answers with a seal of another cluster, " + got.head.cluster.hex());
+  return {};
+}
+
 int ask_for_seal(const seal_flags& flags, const common_flags& common) {
   const auto named = read_name(flags);
   if (!named)
@@ -163,9 +176,17 @@ int ask_for_seal(const seal_flags& flags, const common_flags& common) {
   if (!made)
     return report(made.error(), common);
   (*node)->leave();
+  if (const auto right = is_for(*made, *named, (*node)->node().cluster); !right)
+    return report(right.error(), common);
   // Whom to trust is for whoever verifies it to say; here it must only hold together.
   if (const auto good = signet::verify(*made, std::span{&made->head.key, 1}); !good)
     return report(good.error(), common);
+  std::vector<public_key> known;
+  for (const auto& pin : home::find(common.home).pins())
+    known.push_back(pin.node_key);
+  if (!signet::verify(*made, known))
+    std::cerr << "signet: no node that you have logged in to vouches for this seal. Ask its operator for the key, and check it with: "
+                 "signet seal verify FILE --key KEY\n";
   print_document(storage::to_json(*made), common);
   return exit_good;
 }
@@ -188,6 +209,8 @@ int ask_for_head(const seal_flags& flags, const common_flags& common) {
   if (!grown)
     return report(grown.error(), common);
   (*node)->leave();
+  if (grown->head.cluster != (*node)->node().cluster)
+    return report({ec::bad_signature, "the node answers with a tree head of another cluster, " + grown->head.cluster.hex()}, common);
   print_document(storage::to_json(*grown), common);  // also if it does not hold: it is signed, and shows what the node says
   const auto good = signet::verify(*grown, *kept, std::span{&grown->head.key, 1});
   return good ? exit_good : report(good.error(), common);

@@ -113,6 +113,38 @@ constexpr std::size_t signed_ahead_max = 1'024;
 /// encode sees no receipts: it keeps the newest messages, so that `send` can mend a short gap.
 constexpr std::size_t encoded_kept_max = 256;
 
+/// What a node refused stands under the number of waiting message `at`, it seems. So it takes its place again, with the same bytes,
+/// and what follows is signed anew behind it.
+status make_room_for_refused(lane_file& lane, std::size_t at) {
+  const auto first = lane.waiting.begin() + static_cast<std::ptrdiff_t>(at);
+  const std::vector<lane_file::pending> behind(std::make_move_iterator(first), std::make_move_iterator(lane.waiting.end()));
+  lane.waiting.erase(first, lane.waiting.end());
+  lane.waiting.insert(lane.waiting.end(), lane.refused.begin(), lane.refused.end());
+  lane.refused.clear();
+  lane.tail = {lane.waiting.back().n, lane.waiting.back().link};
+  for (const auto& each : behind) {
+    const auto header = read_header(each.body);
+    const auto object = read_object(each.body);
+    if (!header || !object)
+      return fail(ec::corrupt, "a message that waits cannot be read");
+    message_draft draft{header->cluster, header->author, header->recipient, header->time, std::string(object->type), std::string(object->content_type),
+                        to_bytes(object->body), object->permalink, object->previous, header->thread, header->reply_to};
+    auto made = make_message(draft, lane.tail);
+    if (!made)
+      return tl::make_unexpected(made.error());
+    lane.waiting.push_back({lane.tail.n, made->link, std::move(made->body)});
+  }
+  return {};
+}
+
+/// Is this what the node has to say of these messages? Another receipt, or one that leaves some of them out, says nothing of them.
+bool is_about(const receipt& said, const built_batch& batch, std::span<const lane_file::pending> sent) {
+  if (!said.problem.empty())
+    return said.lines.empty() && (said.root.is_zero() || said.root == batch.root);
+  return said.root == batch.root && std::equal(said.lines.begin(), said.lines.end(), sent.begin(), sent.end(),
+                                               [](const auto& line, const auto& each) { return line.link.is_zero() || line.link == each.link; });
+}
+
 /// One lane, one connection: signs, publishes, reads receipts, goes back where the node lacks something.
 struct delivery_run {
   const home& where;
@@ -159,7 +191,7 @@ int delivery_run::send(std::span<const std::string> texts) {
       if (!*got)
         return report({ec::unknown_outcome, "no receipt in time; it is kept and goes first with the next: signet send"}, common);
       (void)to.ack(**got);
-      if (auto opened = open_receipt((*got)->payload); opened && (opened->root == batch->root || !opened->problem.empty()))
+      if (auto opened = open_receipt((*got)->payload); opened && is_about(*opened, *batch, std::span(lane->waiting).subspan(begin, end - begin)))
         answer = std::move(*opened);
     }
     if (!answer->problem.empty()) {
@@ -195,6 +227,23 @@ int delivery_run::send(std::span<const std::string> texts) {
         went_back = true;
         continue;
       }
+      if (const auto count = lane->take_back(refused.outcome.expected); count > 0) {
+        std::cerr << "signet: the node does not have " << count << " messages that it said it had taken; they are sent again\n";
+        begin = 0;
+        went_back = true;
+        continue;
+      }
+    }
+    if (refused.outcome.code == outcome_code::fork && !went_back && !lane->refused.empty() &&
+        lane->refused.front().n == lane->waiting[begin + good].n) {
+      if (auto made = make_room_for_refused(*lane, begin + good); !made)
+        return report(made.error(), common);
+      if (auto saved = where.save_lane(who, key.public_half(), cluster, recipient, *lane); !saved)
+        return report(saved.error(), common);
+      std::cerr << "signet: messages that a node said it had refused were accepted after all\n";
+      begin += good;
+      went_back = true;
+      continue;
     }
     if (common.json)
       print(to_json(refused.outcome, refused.link));
@@ -203,15 +252,11 @@ int delivery_run::send(std::span<const std::string> texts) {
     code = exit_refused;
     // It has no number in the lane: take it and what follows back, so that the next message gets the number.
     begin += good;
-    if (refused.outcome.code != outcome_code::gap && refused.outcome.code != outcome_code::fork) {
-      const auto first = lane->waiting[begin];
-      lane->waiting.resize(begin);
-      lane->tail.n = lane_number{value(first.n) - 1};
-      lane->tail.link = read_header(first.body) ? read_header(first.body)->previous : link{};
-    }
+    if (refused.outcome.code != outcome_code::gap && refused.outcome.code != outcome_code::fork)
+      lane->refuse(lane->waiting.size() - begin);
     break;
   }
-  lane->waiting.erase(lane->waiting.begin(), lane->waiting.begin() + static_cast<std::ptrdiff_t>(std::min(begin, lane->waiting.size())));
+  lane->take(begin);
   if (auto saved = where.save_lane(who, key.public_half(), cluster, recipient, *lane); !saved)
     return report(saved.error(), common);
   return code;

@@ -4,11 +4,14 @@ import { readFileSync } from 'node:fs'
 import { before, test } from 'node:test'
 import { decode, encode, encodeBody } from '../src/capnp.js'
 import * as crypto from '../src/crypto.js'
-import { makeBatch, makeBody, merkleRoot, readBody, readDelivery, readReceipt, rebuildRoot } from '../src/envelope.js'
+import { Directory } from '../src/directory.js'
+import { isAbout, makeBatch, makeBody, merkleRoot, readBody, readDelivery, readReceipt, rebuildRoot } from '../src/envelope.js'
 import { checkChain, checkSuccession, checkVersion, makeVersion } from '../src/identity.js'
+import { Inbox } from '../src/inbox.js'
 import { answerChallenge, makeHello } from '../src/login.js'
 import * as schema from '../src/schema.js'
-import { checkSeal } from '../src/seals.js'
+import { checkSeal, isSealOf } from '../src/seals.js'
+import { State, memoryStore } from '../src/state.js'
 
 const { hex, unhex } = crypto
 const vectors = (name) => JSON.parse(readFileSync(new URL(`../../../tests/vectors/envelope/${name}.json`, import.meta.url), 'utf8'))
@@ -180,4 +183,53 @@ test('seals hold, and all that is changed does not', () => {
   for (const seal of seals) checkSeal(seal, trusted.slice(0, 1))
   checkSeal(seals[0], trusted.slice(1))
   allRefused(refused, ({ seal }) => checkSeal(seal, trusted))
+})
+
+/** A node that answers each question about an identity with these versions. */
+async function directory (shown) {
+  const made = new Directory(await State.open(memoryStore()))
+  const publish = async (_, payload) => {
+    const { correlation } = decode(schema.identityRequest, payload)
+    made.take(encode(schema.identityAnswer, { correlation, code: 'ok', versions: shown.versions.map(unhex) }))
+    return { code: 0, reason: '' }
+  }
+  return { made, connection: { publish } }
+}
+
+test('what is well signed, and not to be believed all the same: inboxes', async () => {
+  const { reader, cluster_id: cluster, author, stories } = vectors('client')
+  for (const { why, check, deliveries } of stories) {
+    const { made, connection } = await directory({ versions: author.versions })
+    const did = { handled: 0, dropped: 0 }
+    const inbox = new Inbox(await State.open(memoryStore()), unhex(reader), made,
+      { handle: async () => { ++did.handled }, report: () => {}, isFirstDevice: true })
+    await inbox.attach({
+      ...connection, cluster: unhex(cluster), request: async () => {}, subscribeToInbox: async () => {}, drop: () => { ++did.dropped }
+    })
+    for (const each of deliveries) inbox.take(unhex(each))
+    for (let i = 0; i < 100; ++i) await new Promise(setImmediate)
+    assert.deepEqual(did, { handled: deliveries.length - (check ? 1 : 0), dropped: check ? 1 : 0 }, why)
+  }
+})
+
+test('what is well signed, and not to be believed all the same: receipts, identities, seals', async () => {
+  const { receipts, identities, seals, cluster_id: cluster } = vectors('client')
+  for (const { why, batch, receipt, holds } of receipts) {
+    const messages = decode(schema.batch, unhex(batch)).bodies.map((body) => ({ link: crypto.hash('message', body) }))
+    const sent = { root: merkleRoot(messages.map(({ link }) => link)), messages }
+    assert.equal(isAbout(readReceipt(unhex(receipt)), sent), holds, why)
+  }
+  for (const { why, check, permalink, known, shown, holds } of identities) {
+    const answer = { versions: known }
+    const { made, connection } = await directory(answer)
+    const ask = async () => {
+      if (check === 'chain') await made.fetch(connection, unhex(permalink))
+      answer.versions = shown
+      await (check === 'chain' ? made.fetch(connection, unhex(permalink)) : made.publish(connection, unhex(permalink), unhex(known.at(-1))))
+    }
+    holds ? await ask() : await assert.rejects(ask, { name: 'SignetError' }, why)
+  }
+  for (const { why, asked, seal, holds } of seals) {
+    assert.equal(isSealOf(seal, { link: asked.message, index: asked.index }, unhex(cluster)), holds, why)
+  }
 })

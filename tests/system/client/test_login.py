@@ -152,6 +152,7 @@ class Tokens(World):
         refused(issued_ms=now + 120_000)
         refused(life_s=301)
         refused(life_s=0)
+        refused(nonce=bytes(16))  # claims nothing, and would be good again and again
         refused(life_s=43_201, reusable=True)
         client = self.client(alice)
         for rubbish in ("", "x", "A" * 512, "=" * 20, "\u20ac"):
@@ -160,7 +161,7 @@ class Tokens(World):
 
 
 class WrongClocks(World):
-    def test_a_client_with_a_wrong_clock_is_refused_and_told_the_time_with_which_it_gets_in(self):
+    def test_a_client_with_a_wrong_clock_is_refused_and_told_the_time(self):
         alice = self.person()
         for hours in (-2, 2):
             client = self.client(alice)
@@ -170,7 +171,11 @@ class WrongClocks(World):
                 client.login_by_token(client.token(issued_ms=own_clock))
             self.assertEqual(refused.exception.code, 0x87)
             told = int(dict(refused.exception.props["user"])["server-time"])
-            self.assertEqual(client.login_by_token(client.token(issued_ms=told))["code"], 0)
+            self.assertLess(abs(told - time.time() * 1000), 60_000)
+            if told < own_clock:
+                self.assertEqual(client.login_by_token(client.token(issued_ms=told))["code"], 0)
+            else:  # for this client it is a time to come, for which it signs nothing: section 5 needs no clock
+                self.assertEqual(client.login()["code"], 0)
         # The operator sees which way the clock is wrong, and whose it is.
         said = {}
         deadline = time.monotonic() + 20

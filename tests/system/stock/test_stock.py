@@ -95,6 +95,24 @@ class Mosquitto(Stock):
     def test_mosquitto_5(self):
         self.run_both("mqttv5")
 
+    def test_a_long_login_stays_out_of_the_list_of_processes(self):
+        flags = ("--as", self.bob, "--reusable", "--life", "43200", "--node", self.node.url)
+        refused = self.node.signet("token", *flags, "--options", check=False)
+        self.assertNotEqual(refused.returncode, 0)
+        self.assertEqual(refused.stdout, "")
+        self.assertIn("--save", refused.stderr)
+        self.assertRegex(self.node.signet("token", *flags[:3], *flags[5:], "--options").stdout, "^-i .* -u .* -P ")
+        options = self.node.directory / self.bob
+        options.mkdir()
+        self.node.signet("token", *flags, "--save", options / "mosquitto_sub")
+        self.assertEqual((options / "mosquitto_sub").stat().st_mode & 0o777, 0o600)
+        self.node.signet("send", "--as", self.alice, "--to", self.bob, "--node", self.node.url, "kept in a file")
+        for _ in range(2):  # it is good again and again
+            done = subprocess.run(["mosquitto_sub", "-p", str(self.node.ports["mqtt"]), "-q", "0", "-t", INBOX, "-C", "1", "-W", "30", "-F", "%x"],
+                                  env={**self.node.environment(), "XDG_CONFIG_HOME": str(options)}, capture_output=True, text=True, timeout=60)
+            self.assertEqual((done.returncode, done.stderr), (0, ""))
+            self.assert_received([bytes.fromhex(done.stdout)], self.alice, ["kept in a file"])
+
     def test_a_spent_token_is_refused(self):
         t = self.token(self.bob)
         line = ["mosquitto_pub", "-h", "127.0.0.1", "-p", str(self.node.ports["mqtt"]), "-i", t["client_id"], "-u",

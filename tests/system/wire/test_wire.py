@@ -308,6 +308,17 @@ class BeforeLogin(unittest.TestCase):
             self.assertLessEqual(len(said), LIMIT, said)
             self.assertNotIn(b" 101 ", said[:20])
 
+    def test_a_page_of_a_stranger_does_not_get_in_under_a_name_that_he_lets_point_here(self):
+        for host, answer in (("evil.example", b"403"), ("127.0.0.1", b"101"), ("localhost", b"101")):
+            name = f"{host}:{self.node.ports['ws']}".encode()
+            wire = Wire(self.node.ports["ws"])
+            wire.send(b"GET /mqtt HTTP/1.1\r\nHost: " + name + b"\r\nOrigin: http://" + name + b"\r\nUpgrade: websocket\r\n"
+                      b"Connection: Upgrade\r\nSec-WebSocket-Key: MDEyMzQ1Njc4OWFiY2RlZg==\r\nSec-WebSocket-Version: 13\r\n"
+                      b"Sec-WebSocket-Protocol: mqtt\r\n\r\n")
+            wire.read(PATIENCE, lambda said: b"\r\n\r\n" in said)
+            wire.socket.close()
+            self.assertEqual(wire.said.split()[1], answer, name)
+
     def test_what_is_tried_is_named_in_the_log_and_the_node_lives(self):
         with Node() as node:
             bad_flags = enhanced(self.known).replace(b"MQTT\x05\x02", b"MQTT\x05\x03")

@@ -132,6 +132,21 @@ BOOST_AUTO_TEST_CASE(pages_of_this_machine_may_connect_to_a_node_of_this_machine
   BOOST_TEST(from("http://[::1].example.com", "127.0.0.1:8083") == 403u);
 }
 
+BOOST_AUTO_TEST_CASE(a_page_of_a_stranger_does_not_reach_this_machine_under_a_name_that_he_lets_point_here) {
+  const auto from = [](const std::string& host, const std::vector<std::string>& origins = {}) {
+    auto text = request("/mqtt", "mqtt", "Origin: http://" + host + "\r\n");
+    text.replace(text.find("example.com:8083"), 16, host);
+    return judge_request(as_bytes(text), origins, date, true).status;
+  };
+  BOOST_TEST(from("evil.example:8083") == 403u);
+  BOOST_TEST(from("localhost.evil.example:8083") == 403u);
+  BOOST_TEST(from("127.0.0.1.evil.example:8083") == 403u);
+  BOOST_TEST(from("[::1.evil.example]:8083") == 403u);
+  BOOST_TEST(from("app.example:8083", {"http://app.example:8083"}) == 101u);
+  for (const char* host : {"127.0.0.1:8083", "localhost:8083", "LOCALHOST", "[::1]:8083", "192.168.1.5:8083"})
+    BOOST_TEST(from(host) == 101u, host);
+}
+
 BOOST_AUTO_TEST_CASE(a_date_is_written_as_http_wants_it) {
   BOOST_TEST(http_date(784111777) == "Sun, 06 Nov 1994 08:49:37 GMT");
 }

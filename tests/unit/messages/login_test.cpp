@@ -100,6 +100,18 @@ BOOST_AUTO_TEST_CASE(a_token_lives_300_s_or_reusable_12_h) {
   BOOST_TEST(code_of(parse_token(to_base64url(raw))) == ec::malformed);
 }
 
+BOOST_AUTO_TEST_CASE(a_nonce_of_zeros_claims_nothing_so_no_token_for_one_use_has_it) {
+  auto claims = good_claims();
+  claims.nonce = {};
+  BOOST_TEST(code_of(make_token(device, alice, claims)) == ec::malformed);
+  claims.reusable = true;  // there nothing is claimed
+  auto raw = from_base64url(make_token(device, alice, claims).value()).value();
+  raw.resize(raw.size() - 64);
+  raw[1] = 0;
+  append(raw, device.sign(label::token, {alice.view(), raw}).view());
+  BOOST_TEST(code_of(parse_token(to_base64url(raw))) == ec::malformed);
+}
+
 BOOST_AUTO_TEST_CASE(unknown_versions_and_flags_are_refused) {
   const auto signed_with = [](std::size_t at, std::uint8_t byte) {
     auto raw = from_base64url(make_token(device, alice, good_claims()).value()).value();

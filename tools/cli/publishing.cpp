@@ -1,0 +1,50 @@
+#include "tools/cli/publishing.hpp"
+
+namespace signet::cli {
+namespace {
+
+/// How many versions of our identity stand at the node. Its chain must hold, and be the beginning of ours or go on from it.
+result<std::size_t> count_standing(const client::identity_answer& answer, const own_identity& who) {
+  if (answer.versions.empty())
+    return 0;
+  const auto chain = verify_chain(answer.versions, who.who());
+  if (!chain)
+    return fail(ec::unknown_outcome, "what the node shows as the identity " + who.name + " does not hold: " + render(chain.error()));
+  for (std::size_t k = 0; k < std::min(chain->size(), who.versions.size()); ++k)
+    if ((*chain)[k].link() != who.versions[k].link())
+      return fail(ec::version_conflict, "another version " + std::to_string(k + 1) + " of " + who.name + " is published than the one kept in " +
+                                          who.directory.string());
+  return chain->size();
+}
+
+} // namespace
+
+result<client::identity_answer> publish_missing(client& to, const own_identity& who) {
+  if (auto subscribed = to.subscribe({"signet/v1/identity"}); !subscribed)
+    return tl::make_unexpected(subscribed.error());
+  auto answer = to.lookup(who.who());
+  if (!answer)
+    return answer;
+  auto standing = count_standing(*answer, who);
+  for (auto k = standing.value_or(0); standing && k < who.versions.size(); ++k) {
+    const auto version = "version " + std::to_string(k + 1) + " of " + who.name;
+    answer = to.publish_identity(who.versions[k]);
+    if (!answer)
+      return answer;
+    if (answer->code != "ok") {
+      // Our versions are checked when they are made. Only one refusal can be right, and it can be shown.
+      if (auto shown = to.lookup(who.who()))
+        if (auto other = count_standing(*shown, who); !other)
+          return tl::make_unexpected(other.error());
+      return fail(ec::unknown_outcome, "the node answers \"" + answer->code + "\" to " + version);
+    }
+    standing = count_standing(*answer, who);
+    if (standing && *standing <= k)
+      return fail(ec::unknown_outcome, "the node says that " + version + " is published, and does not show it");
+  }
+  if (!standing)
+    return tl::make_unexpected(standing.error());
+  return answer;
+}
+
+} // namespace signet::cli

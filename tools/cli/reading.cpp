@@ -1,0 +1,118 @@
+#include "tools/cli/reading.hpp"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+namespace signet::cli {
+namespace {
+constexpr std::size_t file_bytes_max = 64 << 20;
+} // namespace
+
+result<std::vector<inbox_entry>> open_entries(bytes_view raw) {
+  auto items = open_delivery(raw);
+  if (!items)
+    return tl::make_unexpected(items.error());
+  std::vector<inbox_entry> out;
+  for (const auto& item : *items) {
+    if (const auto* reference = std::get_if<delivered_reference>(&item)) {
+      out.emplace_back(*reference);
+      continue;
+    }
+    auto messages = verify_bundle(std::get<unverified_bundle>(item));
+    if (!messages)
+      return tl::make_unexpected(messages.error());
+    std::move(messages->begin(), messages->end(), std::back_inserter(out));
+  }
+  return out;
+}
+
+result<reading> reading::begin(const permalink& reader, const std::filesystem::path& directory, const public_key& device,
+                               const cluster_id& cluster) {
+  reading out{reader, cluster, directory / "read" / (device.hex().substr(0, 16) + "-" + cluster.hex())};
+  const auto raw = read_file(out.file_, file_bytes_max);
+  if (!raw && raw.error().code == ec::not_found)
+    return out;
+  if (!raw)
+    return tl::make_unexpected(raw.error());
+  try {
+    const auto all = nlohmann::json::parse(raw->begin(), raw->end());
+    for (const auto& [key, told] : all.items()) {
+      auto& lane = out.printed_[public_key::parse(key).value()];
+      lane.newest = link::parse(told.at("newest").get<std::string>()).value();
+      for (const auto& range : told.at("printed"))
+        lane.ranges.emplace(range.at(0).get<std::uint64_t>(), range.at(1).get<std::uint64_t>());
+    }
+  } catch (const std::exception&) {
+    return fail(ec::corrupt, out.file_.string() + "; without it messages that came before are printed again");
+  }
+  return out;
+}
+
+std::optional<std::string> reading::follow(const inbox_entry& entry) {
+  if (const auto* reference = std::get_if<delivered_reference>(&entry)) {
+    left_out_.insert(reference->link);
+    return std::nullopt;
+  }
+  const auto& message = std::get<delivered_message>(entry);
+  const auto& header = message.header;
+  const auto n = value(header.n);
+  const auto at = "position " + to_string(message.position) + " holds a message ";
+  if (header.recipient != who_)
+    return at + "that " + header.author.hex() + " wrote to " + header.recipient.hex() + ", not to you";
+  if (header.cluster != cluster_)
+    return at + "of another cluster, " + header.cluster.hex();
+  const auto [last, is_first] = lanes_.try_emplace(message.signer, place{n, message.link});
+  if (is_first)
+    return std::nullopt;
+  if (n <= last->second.n)
+    return at + "that came before, number " + std::to_string(n) + " of " + header.author.hex();
+  if (!(n == last->second.n + 1 && header.previous == last->second.link) && !left_out_.contains(header.previous))
+    return at + "with number " + std::to_string(n) + " of " + header.author.hex() + ", and what follows number " +
+           std::to_string(last->second.n) + " is left out";
+  last->second = {n, message.link};
+  return std::nullopt;
+}
+
+bool reading::was_printed(const delivered_message& message) const {
+  const auto lane = printed_.find(message.signer);
+  if (lane == printed_.end())
+    return false;
+  const auto& [ranges, newest] = lane->second;
+  const auto n = value(message.header.n);
+  const auto behind = ranges.upper_bound(n);
+  if (behind == ranges.begin() || std::prev(behind)->second < n)
+    return false;
+  // An author whose home was restored from a backup may have used a number again.
+  return n != ranges.rbegin()->second || message.link == newest;
+}
+
+void reading::note_printed(const delivered_message& message) {
+  auto& [ranges, newest] = printed_[message.signer];
+  const auto n = value(message.header.n);
+  if (ranges.empty() || n >= ranges.rbegin()->second)
+    newest = message.link;
+  auto at = ranges.upper_bound(n);
+  if (at != ranges.begin() && std::prev(at)->second >= n - 1)
+    --at;
+  else
+    at = ranges.emplace(n, n).first;
+  at->second = std::max(at->second, n);
+  if (const auto behind = std::next(at); behind != ranges.end() && behind->first == at->second + 1) {
+    at->second = behind->second;
+    ranges.erase(behind);
+  }
+}
+
+status reading::save() const {
+  auto out = nlohmann::json::object();
+  for (const auto& [key, lane] : printed_) {
+    auto& told = out[key.hex()] = {{"newest", lane.newest.hex()}, {"printed", nlohmann::json::array()}};
+    for (const auto& [first, last] : lane.ranges)
+      told["printed"].push_back({first, last});
+  }
+  std::error_code problem;
+  std::filesystem::create_directories(file_.parent_path(), problem);
+  return write_file(file_, as_bytes(out.dump()), true);
+}
+
+} // namespace signet::cli

@@ -1,0 +1,50 @@
+#pragma once
+// What a reader asks of an inbox beyond signatures (docs/protocol.md, 9.1): a message is for him, follows the one before it in
+// its lane, and counts once, whatever positions a node gives it.
+
+#include "messages/envelope/delivery.hpp"
+#include "tools/cli/home.hpp"
+
+#include <map>
+#include <set>
+
+namespace signet::cli {
+
+using inbox_entry = std::variant<delivered_reference, delivered_message>;
+/// All of a delivery, signatures checked, or why it does not hold.
+result<std::vector<inbox_entry>> open_entries(bytes_view raw);
+
+/// One run of `signet inbox`. What was printed in earlier ones stands in HOME/identities/NAME/read/DEVICE-CLUSTER.
+class reading {
+public:
+  /// `directory`: of the reader's identity.
+  static result<reading> begin(const permalink& reader, const std::filesystem::path& directory, const public_key& device,
+                               const cluster_id& cluster);
+
+  /// Takes the next entry of the inbox. If an honest node cannot have delivered it here: why not.
+  std::optional<std::string> follow(const inbox_entry& entry);
+  bool was_printed(const delivered_message& message) const;
+  void note_printed(const delivered_message& message);
+  /// Durable when it returns: only then may the node be told.
+  status save() const;
+
+private:
+  struct printed {
+    std::map<std::uint64_t, std::uint64_t> ranges;  ///< first number → last number
+    signet::link newest;                            ///< link of the highest
+  };
+  struct place {
+    std::uint64_t n;
+    signet::link link;
+  };
+  reading(permalink who, cluster_id cluster, std::filesystem::path file) : who_{who}, cluster_{cluster}, file_{std::move(file)} {}
+
+  permalink who_;
+  cluster_id cluster_;
+  std::filesystem::path file_;
+  std::map<public_key, printed> printed_;   // of all runs
+  std::map<public_key, place> lanes_;       // of this run
+  std::set<signet::link> left_out_;         // too large for this client
+};
+
+} // namespace signet::cli
