@@ -2,8 +2,18 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cpp)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 file(GLOB console CONFIGURE_DEPENDS admin/console/*)
 signet_embed_texts(embedded ${console})
+# What actors decide, without actors: plain C++, which the simulator runs in virtual time (tests/simulation).
+set(decisions
+  bots/bot_core.cpp bots/stored_bot.cpp bots/turn_judge.cpp delivery/puller.cpp delivery/window.cpp fanout/news.cpp sender/lane_gate.cpp
+  session/admission.cpp session/core.cpp session/core_attached.cpp session/core_handshake.cpp session/inbound.cpp session/inbox_book.cpp
+  session/mqtt_rules.cpp session/parking.cpp session/payloads.cpp session/proof.cpp session/signatures.cpp session/state.cpp
+  session/stored_reads.cpp supervision/backoff.cpp)
+list(TRANSFORM decisions PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+list(REMOVE_ITEM sources ${decisions})
+add_library(signet_decisions OBJECT ${decisions})
+target_link_libraries(signet_decisions PUBLIC signet_storage signet_mqtt signet_bot_turn PRIVATE nlohmann_json::nlohmann_json signet_flags)
 if(sources)
-  add_library(signet_actors STATIC ${sources} ${embedded})
+  add_library(signet_actors STATIC ${sources} ${embedded} $<TARGET_OBJECTS:signet_decisions>)
   target_include_directories(signet_actors PRIVATE "${PROJECT_BINARY_DIR}")
   target_link_libraries(signet_actors PUBLIC signet_storage signet_mqtt signet_bot_turn signet_bot_echo CAF::core OpenSSL::SSL Boost::system
     spdlog::spdlog nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus PRIVATE PrometheusCore::core Seccomp::Seccomp signet_flags)

@@ -16,6 +16,7 @@
 //   vote_before_commit, _after_commit      a term or a vote is in this transaction
 //   after_send_before_commit    entries have left for the followers, and stand nowhere on this disk yet
 //   txn_before_commit, txn_after_commit
+//   snapshot_taken              the core forgets entries that are applied
 //   after_commit_before_send, after_commit_before_ack   durable; nobody has been told
 //   conf_change_before, _after  the leader appends a configuration
 //   before_vote_allowed         a member that has caught up is about to get its vote

@@ -13,6 +13,10 @@
 //   SHIP_OVER_NEWER   a range of the log that comes in replaces what stands behind it, too
 //   APPLY_NONDET      apply reads a clock
 //   DEDUP_FORGET      the first batch that a process applies leaves no lane heads
+//   ANSWER_BY_INDEX   a proposal is answered by whatever stands at its index, of whatever term
+//   BOT_EPOCH         a bot may write under an epoch that is over
+//   CHECKPOINT_OF_ONE what one voter says of the log counts as what a majority says
+//   PROMISES_FORGOTTEN a process knows nothing of what members have promised to the one before it
 //   VOTE_LOST         term and vote are written when the store is founded and never again
 //   COMMIT_BLIND      a commit that failed passes for one that worked
 //   REFUSE_MAYBE      a proposal that may have been appended before is refused as if it had not

@@ -46,6 +46,8 @@ struct replica_options {
   raft::options consensus{.trailing_entries = 1U << 20};
   /// How many applied entries a start reads for the same purpose. Larger than consensus.in_flight_entries_max.
   std::uint32_t start_tail_entries = 512;
+  /// How often the core is told that what is applied needs no replay: it then forgets all but consensus.trailing_entries.
+  std::uint64_t snapshot_every_entries = 4'096;
   /// A store of another cluster is refused; none: whichever stands there.
   std::optional<cluster_id> expected_cluster;
   /// Accepted and not yet answered; above: ec::overloaded.

@@ -1,6 +1,7 @@
 #include "actors/sender/sender.hpp"
 
 #include "actors/replica/replica.hpp"
+#include "actors/sender/applied_lanes.hpp"
 #include "actors/supervision/guard.hpp"
 #include "messages/entries.hpp"
 #include "messages/envelope/receipt.hpp"
@@ -14,27 +15,6 @@ namespace {
 using namespace std::chrono_literals;
 constexpr auto tidy_every = 60s;
 constexpr std::uint64_t idle_ms_max = 5 * 60'000;
-
-/// The applied state, through one short read transaction.
-class applied_lanes final : public lane_lookup {
-public:
-  explicit applied_lanes(const storage::read_txn& txn) : txn_{txn} {}
-  lane_tail tail(const lane_id& lane) override {
-    auto found = storage::read_lane(txn_, lane);
-    return {found.n, found.link};
-  }
-  storage::standing_message standing(const lane_id& lane, lane_number n) override {
-    return storage::find_message(txn_, lane, n).value_or(storage::standing_message{});
-  }
-  bool recipient_known(const permalink& who) override { return storage::find_identity(txn_, who).has_value(); }
-  bool fork_known(const lane_id& lane, lane_number n, const link& refused) override {
-    return storage::get<storage::table::forks>(txn_, {lane, n, refused}).has_value();
-  }
-
-private:
-  const storage::read_txn& txn_;
-};
-
 } // namespace
 
 void sender_state::start(sender_services services, const permalink& author) {

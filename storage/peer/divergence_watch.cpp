@@ -1,5 +1,7 @@
 #include "storage/peer/divergence_watch.hpp"
 
+#include "messages/hooks.hpp"
+
 #include <algorithm>
 
 namespace signet::peer {
@@ -60,6 +62,8 @@ bool divergence_watch::disputed(const at_index& votes) const {
   return votes.own && std::any_of(votes.claims.begin(), votes.claims.end(),
                                   [&](const auto& claim) { return claim.second != *votes.own; });
 }
+
+std::size_t divergence_watch::majority() const { return SIGNET_BUG("CHECKPOINT_OF_ONE") ? 1 : voters_.size() / 2 + 1; }
 
 std::optional<checkpoint> divergence_watch::majority_among(const at_index& votes, bool with_own) const {
   std::vector<checkpoint> said;

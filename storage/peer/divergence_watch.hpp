@@ -88,7 +88,7 @@ private:
     std::map<std::string, checkpoint> claims;
   };
   bool disputed(const at_index& votes) const;
-  std::size_t majority() const { return voters_.size() / 2 + 1; }
+  std::size_t majority() const;
   std::optional<checkpoint> majority_among(const at_index& votes, bool with_own) const;
   divergence judge() const;
   void tell(at_index& votes, outcome& out) const;

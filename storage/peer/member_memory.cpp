@@ -1,5 +1,7 @@
 #include "storage/peer/member_memory.hpp"
 
+#include "messages/hooks.hpp"
+
 #include <algorithm>
 
 namespace signet::peer {
@@ -42,6 +44,8 @@ std::string_view name(member_verdict x) {
 }
 
 member_memory::member_memory(const storage::read_txn& from) {
+  if (SIGNET_BUG("PROMISES_FORGOTTEN"))
+    return;
   storage::scan<members_seen>(from, {}, [&](const storage::name_key& key, const member_seen_row& row) {
     members_[key.name].row = row;
     return true;

@@ -61,7 +61,7 @@ void replica_store::state::apply_next(write_txn& to) {
   auto [first, last] = waiting.equal_range(index);
   for (auto each = first; each != last; ++each) {
     const auto& proposal = each->second;
-    if (proposal.term == e->term)
+    if (proposal.term == e->term || SIGNET_BUG("ANSWER_BY_INDEX"))
       answer(proposal.ticket, proposal.size_bytes, outcome);
     else
       answer(proposal.ticket, proposal.size_bytes, fail(ec::not_leader, "another entry stands in its place"));

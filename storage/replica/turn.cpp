@@ -14,8 +14,6 @@ namespace {
 /// How much one transaction applies of what was durable before: a long replay must not become one huge transaction.
 constexpr std::uint64_t replayed_per_transaction_max = 4'096;
 constexpr std::size_t messages_per_turn_max = 256;
-/// How often the core is told that what is applied needs no replay.
-constexpr std::uint64_t snapshot_every_entries = 4'096;
 
 event_log::new_record record_of(const raft::entry& e) {
   return {e.term, static_cast<std::uint8_t>(e.type), e.payload};
@@ -218,9 +216,10 @@ void replica_store::state::finish(steady_ms now, turn_result& out) {
     }
     if (written != raft::write_number{})
       absorb(core->persisted(std::exchange(written, {}), now), out);
-    if (value(applied.index) - value(snapshot_at) >= snapshot_every_entries && !core->installing()) {
+    if (value(applied.index) - value(snapshot_at) >= options.snapshot_every_entries && !core->installing()) {
       // Nothing is written for it: the applied state IS the snapshot, and open() begins from it.
       snapshot_at = applied.index;
+      SIGNET_FAILPOINT("snapshot_taken");
       absorb(core->snapshot_taken(applied.index, applied_term, now), out);
     }
   }

@@ -69,7 +69,7 @@ status replicator::grant_leave(const std::string& node, steady_ms now) {
     return fail(ec::configuration, "node " + node + (standing == members.end() ? " is no member" : " leads"));
   if (auto good = s.may_spare(node, now); !good)
     return good;
-  s.leave = leave_of_member{node, standing->id, standing->role, now};
+  s.leave = state::leave_of_member{node, standing->id, standing->role, now};
   return {};
 }
 

@@ -692,7 +692,7 @@ struct applier::state {
     out.identity = what.bot;
     auto bot = find_bot(*txn, what.bot);
     out.epoch = bot ? bot->epoch : 0;
-    out.code = !bot ? ec::not_found : bot->epoch != what.epoch ? ec::taken_over : ec::malformed;
+    out.code = !bot ? ec::not_found : bot->epoch != what.epoch && !SIGNET_BUG("BOT_EPOCH") ? ec::taken_over : ec::malformed;
     if (out.code != ec::malformed)
       return;
     std::optional<stored_batch> batch;

@@ -1,5 +1,6 @@
 #include "tests/simulation/cast.hpp"
 
+#include "signet/turn_json.hpp"
 #include "tests/simulation/chance.hpp"
 #include "tests/support/bot_turns.hpp"
 
@@ -23,13 +24,18 @@ cast& cast::get() {
 
 cast::cast() {
   chance random{0x5167};
+  bots::program_manifest program;
+  program.name = "echo";
+  program.attempts_max = 100;  // nothing is set aside: each message has one answer at the end
+  program.parallel = 4;
+  const auto manifest = bots::to_text(program);
   for (std::size_t i = 0; i < people + 2; ++i) {
     auto update = signing_key::generate(random), sign = signing_key::generate(random),
          encrypt = signing_key::generate(random);
     identity_draft draft;
     draft.keys = {{key_purpose::update, &update}, {key_purpose::sign, &sign}, {key_purpose::encrypt, &encrypt}};
     auto version = must(make_first_identity(draft));
-    auto entry = i == bot ? bot_deployed_entry(testing::deployment_of(version, "echo")) : identity_entry(version.serialised());
+    auto entry = i == bot ? bot_deployed_entry(testing::deployment_of(version, "echo", manifest)) : identity_entry(version.serialised());
     everybody_.push_back({std::move(update), std::move(sign), std::move(encrypt), std::move(version), std::move(entry)});
   }
 }
@@ -48,10 +54,7 @@ const built_message& cast::message(std::size_t from, std::size_t to, std::uint64
   auto& lane = lanes_[{from, to}];
   while (lane.messages.size() < n) {
     const auto number = lane.messages.size() + 1;
-    auto next = draft(from, to, "message " + std::to_string(number));
-    if (from == bot)
-      next.reply_to = message(to, bot, number).link;
-    lane.messages.push_back(must(make_message(next, lane.tail)));
+    lane.messages.push_back(must(make_message(draft(from, to, "message " + std::to_string(number)), lane.tail)));
   }
   return lane.messages[n - 1];
 }
@@ -63,18 +66,6 @@ const signed_batch& cast::batch(std::size_t from, std::size_t to, std::uint64_t 
     for (std::size_t i = 0; i < count; ++i)
       messages.push_back(message(from, to, first + i));
     auto built = must(make_batch(everybody_[from].sign, messages));
-    found->second = {std::move(built.serialised), std::move(built.links)};
-  }
-  return found->second;
-}
-
-const signed_batch& cast::answers(const answered& questions) {
-  auto [found, fresh] = answers_.try_emplace(questions);
-  if (fresh) {
-    std::vector<built_message> messages;
-    for (const auto& [who, number] : questions)
-      messages.push_back(message(bot, who, number));
-    auto built = must(make_batch(everybody_[bot].sign, messages));
     found->second = {std::move(built.serialised), std::move(built.links)};
   }
   return found->second;

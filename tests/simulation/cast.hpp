@@ -38,9 +38,6 @@ public:
   std::size_t size() const { return everybody_.size(); }
   /// Messages [first, first + count) of the lane from one to another.
   const signed_batch& batch(std::size_t from, std::size_t to, std::uint64_t first, std::size_t count);
-  /// Of the bot: to each of these people its message of that number, which answers theirs of the same number.
-  using answered = std::vector<std::pair<std::size_t, std::uint64_t>>;
-  const signed_batch& answers(const answered& questions);
   /// Another message number `n` in that lane, signed all the same.
   const signed_batch& second(std::size_t from, std::size_t to, std::uint64_t n);
 
@@ -56,7 +53,6 @@ private:
   std::deque<character> everybody_;
   std::map<std::pair<std::size_t, std::size_t>, lane> lanes_;
   std::map<std::array<std::uint64_t, 4>, signed_batch> batches_;
-  std::map<answered, signed_batch> answers_;
   std::map<std::array<std::uint64_t, 3>, signed_batch> seconds_;
 };
 

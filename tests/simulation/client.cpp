@@ -31,8 +31,12 @@ void client::next() {
   }
   if (what < 80)
     return world_.equivocates(number_) && !cheated_out_ ? cheat() : move_cursor();
+  if (what < 90 && session_ && chance_.percent(60))
+    return chance_.percent(60) ? close_session() : renew_session();
+  if (what < 89)
+    return open_session();
   if (what < 90)
-    return session_ && chance_.percent(40) ? close_session() : open_session();
+    return close_ended();
   if (what < 93)
     return open_twice();
   if (what < 97)
@@ -130,18 +134,27 @@ void client::move_cursor() {
   });
 }
 
+/// The end of a proof: mostly a long way off.
+wall_ms client::some_end() {
+  return chance_.percent(70) ? never : wall_ms{value(world_.true_time()) + chance_.between(1, chance_.percent(50) ? 30 : 2'000)};
+}
+
 void client::open_session() {
   const auto& me = cast::get().who(number_);
-  session_opening what{{me.id(), me.device(), chance_.percent(50) ? "phone" : "desk"}, never, {}, {}};
+  session_opening what{{me.id(), me.device(), chance_.percent(50) ? "phone" : "desk"}, some_end(), {}, {}};
   auto entry = session_opened_entry(what);
   auto floor = world_.judge().acknowledged();
   world_.insist({entry, false, false}, number_, [=, this](std::size_t node, const entry_result& result) {
+    if (result.code == ec::session_expired && what.expires != never) {
+      world_.count(happening::session_expired);
+      return think();
+    }
     if (result.code != ec::ok)
       throw finding("a session was refused: " + std::string{name(result.code)});
     auto seen = world_.store(node).read();
     world_.judge().acknowledged_entry(seen, entry, result.index, floor);
     auto row = find_session(seen, what.key.identity, what.key.client_id);
-    if (!row || row->epoch < result.epoch)
+    if (row ? row->epoch < result.epoch : what.expires == never)
       throw finding("a session that was opened at " + to_string(result.index) + " cannot be read");
     session_ = {what.key, result.epoch, "left"};
     think();
@@ -156,7 +169,7 @@ void client::open_twice() {
   token_claim token;
   chance{world_.seed(), 30 + number_, ++tokens_}.fill(token.nonce.raw);
   token.issued = world_.true_time();
-  token.ends = wall_ms{value(token.issued) + 60'000};
+  token.ends = wall_ms{value(token.issued) + (chance_.percent(30) ? chance_.between(1, 40) : 60'000)};
   for (const auto* id : {"left", "right"}) {
     auto entry = session_opened_entry({{me.id(), me.device(), id}, never, token, {}});
     world_.insist({entry, false, false}, number_ + 100 * (*id == 'r'), [=, this](std::size_t, const entry_result& result) {
@@ -165,6 +178,8 @@ void client::open_twice() {
       // The clock of the node may say anything.
       if (result.code != ec::ok && result.code != ec::token_spent && result.code != ec::token_expired)
         throw finding("a token was refused: " + std::string{name(result.code)});
+      if (result.code == ec::token_expired)
+        world_.count(happening::token_expired);
       if (--*left == 0)
         think();
     });
@@ -187,6 +202,40 @@ void client::say_once() {
     } else {
       world_.judge().expect_times(entry, 0, 0);
     }
+    think();
+  });
+}
+
+void client::renew_session() {
+  const session_renewal what{session_->key, session_->epoch, some_end(), {}};
+  auto entry = session_renewed_entry(what);
+  auto floor = world_.judge().acknowledged();
+  world_.insist({entry, true, false}, number_, [=, this](std::size_t node, const entry_result& result) {
+    // Its own opening, said twice, may have taken it over.
+    if (result.code != ec::ok && result.code != ec::session_expired && result.code != ec::taken_over)
+      throw finding("a renewal was refused: " + std::string{name(result.code)});
+    if (result.code == ec::session_expired)
+      world_.count(happening::session_expired);
+    world_.judge().acknowledged_entry(world_.store(node).read(), entry, result.index, floor);
+    if (result.code != ec::ok)
+      session_.reset();
+    think();
+  });
+}
+
+/// What the node does for everybody whose proof has run out.
+void client::close_ended() {
+  const auto node = chance_.below(world_.nodes());
+  auto ended = world_.up(node) ? read_ended_sessions(world_.store(node).read(), world_.true_time(), 16)
+                               : std::vector<session_closing>{};
+  if (ended.empty())
+    return think();
+  world_.insist({sessions_closed_entry(ended), true, true}, number_, [=, this](std::size_t at, const entry_result&) {
+    const auto seen = world_.store(at).read();
+    for (const auto& each : ended)
+      if (auto row = find_session(seen, each.key.identity, each.key.client_id); row && row->epoch == each.epoch)
+        throw finding("a session that was closed for its time still stands");
+    world_.count(happening::session_expired, ended.size());
     think();
   });
 }

@@ -17,9 +17,12 @@ private:
   void write(std::size_t to);
   void cheat();
   void move_cursor();
+  wall_ms some_end();
   void open_session();
   void open_twice();
+  void renew_session();
   void close_session();
+  void close_ended();
   void say_once();
   void check_messages(std::size_t node, const storage::entry_result& result, std::size_t to, std::uint64_t first,
                       const signed_batch& batch, log_index floor);

@@ -10,35 +10,8 @@ namespace signet::simulation {
 
 namespace {
 
-std::string_view name(deed what) {
-  switch (what) {
-    case deed::client: return "client";
-    case deed::equivocator: return "equivocator";
-    case deed::loss: return "loss";
-    case deed::doubling: return "doubling";
-    case deed::reordering: return "reordering";
-    case deed::delay: return "delay";
-    case deed::lost_answers: return "lost_answers";
-    case deed::drift: return "drift";
-    case deed::clock_step: return "clock_step";
-    case deed::crash: return "crash";
-    case deed::crash_in_commit: return "crash_in_commit";
-    case deed::disk_error: return "disk_error";
-    case deed::disk_slow: return "disk_slow";
-    case deed::disk_full: return "disk_full";
-    case deed::pause: return "pause";
-    case deed::isolate: return "isolate";
-    case deed::partition: return "partition";
-    case deed::one_way: return "one_way";
-    case deed::ring: return "ring";
-    case deed::bridge: return "bridge";
-    case deed::half_open: return "half_open";
-    case deed::clog: return "clog";
-    case deed::hand_over: return "hand_over";
-    case deed::lost_disk: return "lost_disk";
-  }
-  return "?";
-}
+/// Of the cast; those behind them have phones.
+constexpr std::uint64_t clients_max = 6;
 
 /// Draws the decisions of one seed.
 class drawing {
@@ -46,6 +19,19 @@ public:
   explicit drawing(std::uint64_t seed) : swarm_{seed, 1}, seed_{seed} { out_.frame.seed = seed; }
 
   schedule draw() {
+    draw_frame();
+    clients();
+    whole_run();
+    faults_of_nodes();
+    faults_of_network();
+    orders();
+    std::stable_sort(out_.decisions.begin(), out_.decisions.end(),
+                     [](const decision& l, const decision& r) { return l.at < r.at; });
+    return std::move(out_);
+  }
+
+private:
+  void draw_frame() {
     auto& f = out_.frame;
     auto size = swarm_.below(20);
     f.nodes = size < 11 ? 3 : size < 18 ? 5 : 7;
@@ -78,16 +64,28 @@ public:
       f.left_behind.clear();
     }
 
-    clients();
-    whole_run();
-    const auto node = [this](chance& how) {
-      return how.percent(storm_ ? 70 : 35) ? whoever_leads : how.below(out_.frame.nodes);
-    };
-    const auto other = [this](chance& how, std::uint64_t than) {
-      return than == whoever_leads ? how.below(out_.frame.nodes)
-                                   : (than + 1 + how.below(out_.frame.nodes - 1)) % out_.frame.nodes;
-    };
-    // Faults of nodes. The mean distance in ms; then what one of them is.
+    f.founders = f.nodes;
+    if (chance who{seed_, 50}; who.percent(5)) {
+      f.founders = 1;
+      f.nodes = 3;
+      f.left_behind.clear();
+    } else if (who.percent(25)) {
+      f.nodes += who.between(1, 2);
+    }
+    if (chance who{seed_, 51}; who.percent(50)) {
+      f.snapshot_every_entries = who.between(4, 150);
+      f.trailing_entries = f.in_flight_entries_max + 1 + static_cast<std::uint32_t>(who.below(who.percent(50) ? 8 : 80));
+    }
+  }
+
+  std::uint64_t node(chance& how) const { return how.percent(storm_ ? 70 : 35) ? whoever_leads : how.below(out_.frame.nodes); }
+  std::uint64_t other(chance& how, std::uint64_t than) const {
+    return than == whoever_leads ? how.below(out_.frame.nodes)
+                                 : (than + 1 + how.below(out_.frame.nodes - 1)) % out_.frame.nodes;
+  }
+
+  void faults_of_nodes() {
+    // The mean distance in ms; then what one of them is.
     some(deed::crash, {400, 3'000}, [&](chance& how, decision& d) {
       d.a = node(how);
       d.lasts = stretch(how, 600);
@@ -124,14 +122,14 @@ public:
     some(deed::hand_over, {400, 2'000}, [&](chance& how, decision& d) { d.a = how.below(out_.frame.nodes); });
 
     if (swarm_.percent(15)) {
-      f.left_behind.clear();  // one node less is all that a small cluster can do without
       some(deed::lost_disk, {1'000, 4'000}, [&](chance& how, decision& d) {
         d.a = node(how);
         d.lasts = stretch(how, 300);
       });
     }
+  }
 
-    // Faults of the network.
+  void faults_of_network() {
     some(deed::isolate, {600, 3'000}, [&](chance& how, decision& d) {
       d.a = node(how);
       d.x = how.between(1, 3);
@@ -156,7 +154,7 @@ public:
       d.b = other(how, d.a);
       d.lasts = stretch(how, 500);
     });
-    if (f.nodes > 3) {
+    if (out_.frame.nodes > 3) {
       some(deed::ring, {1'500, 4'000}, [&](chance& how, decision& d) {
         d.a = how.below(1'000);
         d.lasts = stretch(how, 800);
@@ -166,21 +164,36 @@ public:
         d.lasts = stretch(how, 800);
       });
     }
-    std::stable_sort(out_.decisions.begin(), out_.decisions.end(),
-                     [](const decision& l, const decision& r) { return l.at < r.at; });
-    return std::move(out_);
   }
 
-private:
+  /// What operators want.
+  void orders() {
+    const auto& f = out_.frame;
+    if (f.founders > 1 && f.nodes > f.founders) {
+      some(deed::add_member, {200, 2'000}, [&](chance& how, decision& d) {
+        d.a = how.percent(70) ? how.between(f.founders, f.nodes - 1) : how.below(f.nodes);
+        d.x = how.percent(70);
+      });
+      some(deed::remove_member, {1'000, 4'000}, [&](chance& how, decision& d) { d.a = node(how); });
+    }
+    if (chance how{seed_, 52}; how.percent(4))
+      out_.decisions.push_back({how.between(500, f.faults_end / ms) * ms, how.between(10, 300) * ms, deed::move_house});
+  }
+
   void clients() {
     chance how{seed_, 3};
-    auto count = storm_ ? 6 : how.between(1, 6);
+    auto count = storm_ ? clients_max : how.between(1, clients_max);
     for (std::uint64_t i = 0; i < count; ++i)
       out_.decisions.push_back({how.below(300) * ms, 0, deed::client, i});
     if (on())
       for (std::uint64_t i = 0; i < count; ++i)
         if (how.percent(30))
           out_.decisions.push_back({0, 0, deed::equivocator, i});
+    chance who{seed_, 53};
+    for (auto left = who.below(3); left > 0; --left)
+      out_.decisions.push_back({who.below(300) * ms, 0, deed::phone, clients_max + left - 1});
+    if (who.percent(40))
+      out_.frame.session_s = static_cast<std::uint32_t>(who.between(1, 3));
   }
   void whole_run() {
     chance how{seed_, 4};
@@ -229,6 +242,55 @@ private:
 };
 
 } // namespace
+
+std::string_view name(deed what) {
+  switch (what) {
+    case deed::client: return "client";
+    case deed::equivocator: return "equivocator";
+    case deed::loss: return "loss";
+    case deed::doubling: return "doubling";
+    case deed::reordering: return "reordering";
+    case deed::delay: return "delay";
+    case deed::lost_answers: return "lost_answers";
+    case deed::drift: return "drift";
+    case deed::clock_step: return "clock_step";
+    case deed::crash: return "crash";
+    case deed::crash_in_commit: return "crash_in_commit";
+    case deed::disk_error: return "disk_error";
+    case deed::disk_slow: return "disk_slow";
+    case deed::disk_full: return "disk_full";
+    case deed::pause: return "pause";
+    case deed::isolate: return "isolate";
+    case deed::partition: return "partition";
+    case deed::one_way: return "one_way";
+    case deed::ring: return "ring";
+    case deed::bridge: return "bridge";
+    case deed::half_open: return "half_open";
+    case deed::clog: return "clog";
+    case deed::hand_over: return "hand_over";
+    case deed::lost_disk: return "lost_disk";
+    case deed::add_member: return "add_member";
+    case deed::remove_member: return "remove_member";
+    case deed::move_house: return "move_house";
+    case deed::phone: return "phone";
+  }
+  return "?";
+}
+
+std::string_view name(happening what) {
+  switch (what) {
+    case happening::second_lost_disk: return "second_lost_disk";
+    case happening::lost_disk_while_down: return "lost_disk_while_down";
+    case happening::member_added: return "member_added";
+    case happening::member_removed: return "member_removed";
+    case happening::grown: return "grown";
+    case happening::restored: return "restored";
+    case happening::log_forgotten: return "log_forgotten";
+    case happening::session_expired: return "session_expired";
+    case happening::token_expired: return "token_expired";
+  }
+  return "?";
+}
 
 std::string to_string(const decision& d) {
   char text[160];

@@ -40,7 +40,28 @@ enum class deed : std::uint8_t {
   clog,          ///< frames from node a to node b wait until it is over
   hand_over,     ///< who leads hands over to node a
   lost_disk,     ///< node a: crashes and loses its disk; comes back by way of recovery
+  add_member,    ///< node a, which is none: is taken in; x = 1 with a vote
+  remove_member, ///< node a: is taken out and switched off; may come again with another disk
+  move_house,    ///< every node stops; all of them get new disks, restored from a backup of the one that is furthest
+  phone,         ///< a: this person is there from `at` on, with an MQTT client
 };
+inline constexpr std::size_t deeds_count = static_cast<std::size_t>(deed::phone) + 1;
+std::string_view name(deed what);
+
+/// What came of decisions and is worth a count of its own.
+enum class happening : std::uint8_t {
+  second_lost_disk,       ///< while another node was not yet what it had been before it lost its own
+  lost_disk_while_down,   ///< while another voter was down
+  member_added,           ///< and had caught up
+  member_removed,
+  grown,                  ///< from one voter to three
+  restored,               ///< all nodes, from one backup
+  log_forgotten,          ///< a core has dropped what is applied
+  session_expired,        ///< apply has refused one for its time, or it was closed for that
+  token_expired,          ///< the same of a token
+};
+inline constexpr std::size_t happenings_count = static_cast<std::size_t>(happening::token_expired) + 1;
+std::string_view name(happening what);
 
 /// As a node: the one that leads in the newest term when it happens; nothing happens if nobody does.
 inline constexpr std::uint64_t whoever_leads = 1ULL << 40;
@@ -58,15 +79,20 @@ std::string to_string(const decision& what);
 /// What does not change when decisions are left out.
 struct frame_of_run {
   std::uint64_t seed = 0;
-  std::size_t nodes = 3;
+  std::size_t nodes = 3;     ///< machines
+  std::size_t founders = 3;  ///< the first of them; the others wait. 1: the cluster grows to three voters
   micros faults_end = 0;   ///< when the world heals
   /// Of the core; small numbers make old entries travel, and be lost, one by one.
   std::uint32_t in_flight_entries_max = 64, start_tail_entries = 128;
   /// Above it the log is shipped in ranges.
   std::uint64_t ship_above_entries = 4'096;
+  /// How often a core forgets what is applied, and how much it keeps of it.
+  std::uint64_t snapshot_every_entries = 4'096;
+  std::uint32_t trailing_entries = 1U << 20;
   std::uint32_t election_timeout_ms = 300, heartbeat_ms = 50;
+  std::uint32_t session_s = 43'200;  ///< then the proof of an MQTT session has run out
   bool pre_vote = true;
-  /// Nodes that stay down when the world heals: a minority.
+  /// Nodes that stay down when the world heals, as far as the others can do without them.
   std::vector<std::size_t> left_behind;
 };
 

@@ -121,6 +121,13 @@ void model::take_turns(const committed_content& what, log_index index) {
     bot->second.conversations = before;
 }
 
+/// Whether it counts; then never again.
+bool model::take_token(const public_key& device, const token_claim& token) {
+  if (value(token.issued) == 0)
+    return true;
+  return value(token.issued) <= value(time_) + token_skew_ms && time_ < token.ends && spent_.emplace(device, token.nonce).second;
+}
+
 void model::take(log_index index, const log_record& record) {
   if (value(index) != value(upto_) + 1)
     throw finding("the model was handed record " + to_string(index) + " behind " + to_string(upto_));
@@ -146,16 +153,14 @@ void model::take(log_index index, const log_record& record) {
     }
   } else if (auto* opened = std::get_if<opened_content>(&entry->what)) {
     auto key = sign_keys_.find(opened->key.device);
-    const auto& token = opened->token;
-    bool may = key != sign_keys_.end() && key->second == opened->key.identity;
-    if (may && value(token.issued) != 0) {
-      may = value(token.issued) <= value(time_) + token_skew_ms && time_ < token.ends &&
-            !spent_.contains({opened->key.device, token.nonce});
-      if (may)
-        spent_.emplace(opened->key.device, token.nonce);
-    }
-    if (may)
-      sessions_[{opened->key.identity, opened->key.client_id}] = {opened->key.device, value(index)};
+    if (key != sign_keys_.end() && key->second == opened->key.identity && opened->expires > time_ &&
+        take_token(opened->key.device, opened->token))
+      sessions_[{opened->key.identity, opened->key.client_id}] = {opened->key.device, value(index), opened->expires};
+  } else if (auto* renewed = std::get_if<session_renewal>(&entry->what)) {
+    auto found = sessions_.find({renewed->key.identity, renewed->key.client_id});
+    if (found != sessions_.end() && found->second.epoch == renewed->epoch && found->second.device == renewed->key.device &&
+        found->second.expires > time_ && renewed->expires > time_ && take_token(renewed->key.device, renewed->token))
+      found->second.expires = renewed->expires;
   } else if (auto* closed = std::get_if<std::vector<session_closing>>(&entry->what)) {
     for (const auto& each : *closed) {
       auto found = sessions_.find({each.key.identity, each.key.client_id});
@@ -220,7 +225,7 @@ void model::compare(const read_txn& with) const {
   }
   for (const auto& [whose, session] : sessions_) {
     auto row = find_session(with, whose.first, whose.second);
-    if (!row || row->epoch != session.epoch || row->device != session.device)
+    if (!row || row->epoch != session.epoch || row->device != session.device || row->expires != session.expires)
       throw finding("session " + whose.second + " of " + name_of(whose.first) + " is not what the log gives");
   }
 }

@@ -81,7 +81,9 @@ private:
   struct session_model {
     public_key device;
     std::uint64_t epoch = 0;
+    wall_ms expires{};
   };
+  bool take_token(const public_key& device, const token_claim& token);
   bool take_batch(bytes_view batch, log_index index, const permalink* only_from);
   void take_identity(bytes_view published);
   void take_turns(const storage::committed_content& what, log_index index);
@@ -108,6 +110,8 @@ public:
   void restarted(const shown& what);
   /// Its disk is not what it was: nothing that it promised is expected of it.
   void lost_disk(std::size_t node);
+  /// All disks were lost, and restored from a log that ended in this term: what was said in later ones is forgotten.
+  void restored(signet::term last) { leaders_.erase(leaders_.upper_bound(last), leaders_.end()); }
 
   /// The highest index that any client has seen acknowledged.
   log_index acknowledged() const { return acknowledged_; }
@@ -128,6 +132,11 @@ public:
   void check_acknowledged(const storage::environment& store);
 
   log_index committed() const { return log_index{committed_.size()}; }
+  /// Whether what this node has there is committed.
+  bool committed_at(std::size_t node, log_index index) const {
+    const auto i = value(index);
+    return i > 0 && i <= committed_.size() && i <= nodes_[node].log.size() && nodes_[node].log[i - 1] == committed_[i - 1];
+  }
   std::size_t acknowledgements() const { return messages_.size() + entries_.size(); }
   std::size_t leaderships() const { return leaders_.size(); }
 

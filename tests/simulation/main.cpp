@@ -127,13 +127,29 @@ void print_line(micros at, const std::string& line) {
 }
 
 void print_frame(const frame_of_run& f) {
-  std::printf("  %zu nodes, faults until %.0f ms, %u entries in flight, starts with a tail of %u, ships above %llu, "
-              "pre-vote %s, left behind:",
-              f.nodes, static_cast<double>(f.faults_end) / 1000, f.in_flight_entries_max, f.start_tail_entries,
-              static_cast<unsigned long long>(f.ship_above_entries), f.pre_vote ? "on" : "off");
+  std::printf("  %zu nodes, founded by %zu, faults until %.0f ms, %u entries in flight, starts with a tail of %u, ships above %llu, "
+              "forgets every %llu all but %u, pre-vote %s, left behind:",
+              f.nodes, f.founders, static_cast<double>(f.faults_end) / 1000, f.in_flight_entries_max, f.start_tail_entries,
+              static_cast<unsigned long long>(f.ship_above_entries), static_cast<unsigned long long>(f.snapshot_every_entries),
+              f.trailing_entries, f.pre_vote ? "on" : "off");
   for (auto node : f.left_behind)
     std::printf(" n%zu", node);
   std::printf("\n");
+}
+
+/// What was done to the clusters, and what came of it: how often.
+void print_counts(const run_counts& all) {
+  std::string line;
+  const auto add = [&](std::string_view what, std::uint64_t times) {
+    line += (line.empty() ? "" : ", ") + std::string{what} + " " + std::to_string(times);
+  };
+  for (std::size_t i = 0; i < deeds_count; ++i)
+    if (static_cast<deed>(i) != deed::client && static_cast<deed>(i) != deed::phone)
+      add(name(static_cast<deed>(i)), all.deeds[i]);
+  std::printf("drawn, with an effect: %s\n", std::exchange(line, {}).c_str());
+  for (std::size_t i = 0; i < happenings_count; ++i)
+    add(name(static_cast<happening>(i)), all.happenings[i]);
+  std::printf("what came of it: %s\n", line.c_str());
 }
 
 /// Everything that somebody needs who wants to understand it.
@@ -324,6 +340,8 @@ int run_campaign(const arguments& how) {
               static_cast<unsigned long long>(c.leaderships), static_cast<unsigned long long>(c.committed),
               static_cast<unsigned long long>(c.acknowledged), static_cast<unsigned long long>(c.crashes),
               static_cast<double>(c.healed_in) / 1000, all.failed ? "FOUND something" : "nothing found");
+  if (!how.quiet)
+    print_counts(c);
   return all.failed ? 1 : 0;
 }
 

@@ -1,8 +1,11 @@
 #include "tests/simulation/member.hpp"
 
+#include "storage/backup.hpp"
+#include "storage/founding.hpp"
 #include "tests/simulation/cast.hpp"
 #include "tests/simulation/chance.hpp"
 
+#include <algorithm>
 #include <string>
 
 namespace signet::simulation {
@@ -28,7 +31,9 @@ replica_options options_of(const member_options& from) {
   out.consensus.in_flight_entries_max = from.frame.in_flight_entries_max;
   out.consensus.pre_vote = from.frame.pre_vote;
   out.consensus.seed = static_cast<std::uint32_t>(chance{from.frame.seed, 10, from.node * 1'000 + from.life}.next());
+  out.consensus.trailing_entries = from.frame.trailing_entries;
   out.start_tail_entries = from.frame.start_tail_entries;
+  out.snapshot_every_entries = from.frame.snapshot_every_entries;
   out.measure = from.measure;
   return out;
 }
@@ -37,7 +42,7 @@ replica_options options_of(const member_options& from) {
 
 void member::found(const member_options& options) {
   raft::configuration members;
-  for (std::size_t i = 0; i < options.frame.nodes; ++i)
+  for (std::size_t i = 0; i < options.frame.founders; ++i)
     members.push_back({founder_id(i), name_of(i), raft::member_role::voter});
   chance random{options.frame.seed, 11, options.node};
   auto how = options_of(options);
@@ -53,6 +58,61 @@ void member::make_blank(const member_options& options) {
   how.random = &random;
   if (auto done = replica_store::make_blank(how, the_cluster); !done)
     throw finding("recovering: " + render(done.error()));
+}
+
+bool member::grow(const member_options& options, const std::vector<std::string>& voters) {
+  auto done = storage::grow(options_of(options), voters);
+  if (!done && done.error().code != ec::configuration)
+    throw finding("growing: " + render(done.error()));
+  return done.has_value();
+}
+
+std::pair<signet::term, log_index> member::end_of_log(const member_options& options) {
+  const auto store = environment::open({.directory = options.directory, .read_only = true}, all_tables());
+  if (!store)
+    throw finding("a store that is not in use cannot be opened: " + render(store.error()));
+  const auto head = event_log::find_head((*store)->read());
+  return {head.term, head.index};
+}
+
+std::set<std::string> member::take_backup(const member_options& options, const std::filesystem::path& file) {
+  const auto taken = storage::take_backup({.data = options.directory, .file = file, .progress = {}, .encrypted_by = {}});
+  if (!taken && taken.error().code == ec::not_found)
+    return {};
+  if (!taken)
+    throw finding("a backup: " + render(taken.error()));
+  // The cluster begins with the last configuration in the log, whether or not that was committed.
+  auto members = taken->members;
+  const auto store = environment::open({.directory = options.directory, .read_only = true}, all_tables());
+  scan<table::log>((*store)->read(), encode_key(log_key{taken->applied}), [&](const log_key&, const log_record& record) {
+    if (record.type == static_cast<std::uint8_t>(raft::entry_type::change))
+      members = *raft::decode_configuration(record.payload);
+    return true;
+  });
+  std::set<std::string> out;
+  for (const auto& each : taken->members)
+    if (std::any_of(members.begin(), members.end(), [&](const auto& last) { return last.address == each.address; }))
+      out.insert(each.address);
+  return out;
+}
+
+void member::restore(const member_options& options, const std::filesystem::path& file) {
+  const auto from = backup_reader::open(file);
+  if (!from)
+    throw finding("a backup cannot be read: " + render(from.error()));
+  chance random{options.frame.seed, 14, options.node * 1'000 + options.life};
+  restore_options how;
+  how.data = options.directory;
+  how.node = name_of(options.node);
+  how.map_bytes = 64ULL << 20;
+  how.random = &random;
+  auto work = restoration::begin(*from, how);
+  if (!work)
+    throw finding("restoring: " + render(work.error()));
+  if (auto made = work->rebuild(); !made)
+    throw finding("restoring: " + render(made.error()));
+  if (auto done = work->publish(); !done)
+    throw finding("restoring: " + render(done.error()));
 }
 
 member::member(const member_options& options, steady_ms now, wall_ms wall) : node_{options.node} {

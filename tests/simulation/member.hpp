@@ -28,6 +28,13 @@ public:
   static void found(const member_options& options);
   /// What `signet recover` leaves where a store was lost.
   static void make_blank(const member_options& options);
+  /// Gives these nodes votes, in the log of a cluster of one that is stopped. False: its end is not applied.
+  static bool grow(const member_options& options, const std::vector<std::string>& voters);
+  /// Of a node that is down.
+  static std::pair<signet::term, log_index> end_of_log(const member_options& options);
+  /// Of a node that is down; the names of those who can be restored from it: none, if it has never applied anything.
+  static std::set<std::string> take_backup(const member_options& options, const std::filesystem::path& file);
+  static void restore(const member_options& options, const std::filesystem::path& file);
   /// Throws what the disk throws.
   member(const member_options& options, steady_ms now, wall_ms wall);
 
@@ -53,6 +60,9 @@ public:
   void order(const storage::member_order& what, steady_ms now) { (void)software_->order(what, now); }
   storage::cluster_picture cluster() const { return software_->cluster(); }
   bool joining() const { return software_->joining(); }
+  /// Not while joining: the newest configuration in its log.
+  const raft::configuration& members() const { return software_->consensus().members(); }
+  log_index members_index() const { return software_->consensus().members_index(); }
 
   shown show() const;
   bool leads_surely() const;

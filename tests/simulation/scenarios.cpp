@@ -10,7 +10,7 @@ namespace {
 schedule calm(std::size_t nodes, std::uint32_t in_flight) {
   schedule out;
   out.frame.seed = 8;
-  out.frame.nodes = nodes;
+  out.frame.nodes = out.frame.founders = nodes;
   out.frame.faults_end = 60'000 * ms;
   out.frame.in_flight_entries_max = in_flight;
   out.frame.start_tail_entries = in_flight + 64;
@@ -162,6 +162,94 @@ void rolled_back_disk(const std::filesystem::path& scratch, const trace_sink& tr
   }
 }
 
+/// The same, and the others start anew meanwhile: they remind it of what they have written down.
+void rolled_back_disk_after_restarts(const std::filesystem::path& scratch, const trace_sink& trace) {
+  for (std::uint64_t seed = 1; seed <= 6; ++seed) {
+    auto what = calm(3, 64);
+    what.frame.seed = 100 + seed;
+    stage s{what, scratch, trace};
+    auto& on = s.on;
+    s.until("somebody leads", [&] { return on.find_leader().has_value(); });
+    for (std::size_t i = 0; i < 4; ++i)
+      on.add_client(i);
+    on.run_until(on.now() + 300 * ms);
+    auto victim = (*on.find_leader() + seed) % 3;
+    on.keep_disk(victim);
+    on.run_until(on.now() + 500 * ms);
+    on.roll_back(victim);
+    for (std::size_t other = 0; other < 3; ++other)
+      if (other != victim) {
+        on.crash_node(other);
+        on.at(on.now() + 5 * ms, [&on, other] { on.start_node(other); });
+      }
+    on.run_until(on.now() + 2'000 * ms);
+    if (!on.fenced(victim))
+      throw finding("seed " + std::to_string(seed) + ": a node whose disk was put back goes on, and nobody remembers what it promised");
+    on.recover(victim);
+    on.heal_and_settle();
+  }
+}
+
+/// One member says another checkpoint than its own, and the other one is not heard: who lags behind believes neither, checks
+/// everything by itself, and goes on.
+void lying_member(const std::filesystem::path& scratch, const trace_sink& trace) {
+  stage s{calm(3, 64), scratch, trace};
+  auto& on = s.on;
+  s.until("somebody leads", [&] { return on.find_leader().has_value(); });
+  const auto liar = *on.find_leader(), late = (liar + 1) % 3;
+  on.somebody_lies = true;
+  on.tamper = [=](std::size_t from, wire_frame& frame) {
+    auto decoded = peer::decode_frame(frame);
+    auto* said = std::get_if<peer::checkpoint>(&decoded->body);
+    if (said == nullptr || from == late)
+      return true;
+    said->chain.raw[0] ^= 1;
+    frame = peer::encode(*decoded);
+    return from == liar;
+  };
+  for (std::size_t i = 0; i < 4; ++i)
+    on.add_client(i);
+  on.crash_node(late);
+  on.run_until(on.now() + 1'000 * ms);
+  on.start_node(late);
+  on.run_until(on.now() + 1'000 * ms);
+  on.tamper = nullptr;
+  on.heal_and_settle();
+}
+
+/// n0 takes n1 out, and nobody hears of it. Then n3 leads with the votes of all others, and is to take n2 out before it has committed
+/// anything: if it did, n0 and n2 could go on by themselves, and so could n1 and n3.
+void two_changes(const std::filesystem::path& scratch, const trace_sink& trace) {
+  using kind = storage::member_order::kind;
+  stage s{calm(4, 1), scratch, trace};
+  auto& on = s.on;
+  s.star(0, {1, 2, 3});
+  s.until("n0 leads and everybody has all it has", [&] {
+    for (std::size_t i = 1; i < 4; ++i)
+      if (!s.leads(0) || !on.software(0).leads_surely() || s.last(i) != s.last(0) || s.of(i).committed != s.of(0).committed)
+        return false;
+    return true;
+  });
+  const auto common = s.last(0);
+  s.star(0, {});
+  on.tell(0, {kind::remove, "n1", false});
+  s.until("n0 has appended it", [&] { return s.last(0) > common; });
+  on.crash_node(0);
+
+  s.star(3, {1, 2});
+  s.until("n3 leads", [&] { return s.leads(3); });
+  s.passes(3, 2, false);
+  on.tell(3, {kind::remove, "n2", false});
+  on.run_until(on.now() + 300 * ms);
+  on.crash_node(3);
+  on.crash_node(1);
+
+  on.start_node(0);
+  s.star(0, {2});
+  s.until("n0 leads again", [&] { return s.leads(0); });
+  on.run_until(on.now() + 500 * ms);
+}
+
 /// Whoever leads seals the log, under load, while the leader dies and another node loses its disk. Every node computes each root again:
 /// there is one for each size, and it is that of the log.
 void sealed_log(const std::filesystem::path& scratch, const trace_sink& trace) {
@@ -208,6 +296,9 @@ const std::vector<scenario>& all_scenarios() {
     {"doubled_frames", "what is proposed once stands once, though every frame arrives twice", doubled_frames},
     {"sealed_log", "one root for each size of the log, on every node", sealed_log},
     {"rolled_back_disk", "a node whose disk was put back is fenced, and nothing is lost", rolled_back_disk},
+    {"rolled_back_disk_after_restarts", "also if the others start anew meanwhile", rolled_back_disk_after_restarts},
+    {"lying_member", "what one member says of the log is believed by nobody", lying_member},
+    {"two_changes", "who has just been elected changes no members", two_changes},
   };
   return all;
 }

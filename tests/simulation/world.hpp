@@ -9,9 +9,9 @@
 //             dialed, and its first frame is never overtaken; a cut ends that link after a while at either side, or is never noticed
 //   clocks    each node has its own: another speed, and a wall clock that jumps
 //   clients   publish, sign, send again what was not answered with the identical bytes, move cursors, open and close
-//             sessions; some write two messages under one number
-//   a bot     runs where somebody leads; others believe at times that they run it too, say again what was said, and go on
-//             under epochs that are over
+//             sessions; some write two messages under one number. They ask the replica. Phones speak MQTT with session cores
+//   operators take nodes in and out, let a cluster of one grow, recover lost disks, move all of it to new machines from a backup
+//   a bot     runs where somebody leads; others believe at times that they run it too, and what was said is said again
 //
 // Two phases: faults until frame.faults_end; then everything heals at once, and within 10 seconds all nodes must be equal,
 // every client answered, the bot done, and a new entry committed through every node. A node that lost its disk may take a
@@ -23,6 +23,7 @@
 #include "tests/simulation/judge.hpp"
 #include "tests/simulation/member.hpp"
 
+#include <array>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -35,6 +36,8 @@ struct run_counts {
   std::uint64_t events = 0, turns = 0, commits = 0, frames = 0, acknowledged = 0, committed = 0, leaderships = 0, crashes = 0,
                 starts = 0;
   micros healed_in = 0;  ///< how long after the faults everything was well
+  std::array<std::uint64_t, deeds_count> deeds{};  ///< with an effect
+  std::array<std::uint64_t, happenings_count> happenings{};
   void add(const run_counts& other);
 };
 
@@ -42,6 +45,9 @@ struct run_counts {
 using trace_sink = std::function<void(micros at, const std::string& line)>;
 
 class client;
+class phone;
+class front;
+class bot_seat;
 
 class world {
 public:
@@ -68,7 +74,7 @@ public:
   void roll_back(std::size_t node);
   bool fenced(std::size_t node) const { return nodes_[node].fenced; }
   /// `signet recover` on a node that is down, and its start.
-  void recover(std::size_t node) { lose_disk(nodes_[node], 20 * ms); }
+  void recover(std::size_t node) { (void)lose_disk(nodes_[node], 20 * ms); }
   void add_client(std::size_t number) { do_deed({now_, 0, deed::client, number}); }
   void do_deed(const decision& what);
   std::optional<std::size_t> find_leader() const;
@@ -85,6 +91,11 @@ public:
   using on_done = std::function<void(std::size_t node, const storage::entry_result&)>;
   void insist(request what, std::uint64_t who, on_done then);
   const storage::environment& store(std::size_t node) const { return nodes_[node].software->store(); }
+  /// What an operator says to one node.
+  void tell(std::size_t node, const storage::member_order& what) { order(nodes_[node], what); }
+  /// May change what a node sends; false: it is lost. Then alarms are to be expected.
+  std::function<bool(std::size_t from, wire_frame& frame)> tamper;
+  bool somebody_lies = false;
   /// Heals everything and waits until all is well; throws finding if it takes longer than 10 s.
   void heal_and_settle();
 
@@ -92,6 +103,7 @@ public:
   std::size_t nodes() const { return frame_.nodes; }
   bool quiet() const { return quiet_; }
   std::uint64_t seed() const { return frame_.seed; }
+  void count(happening what, std::uint64_t times = 1) { counts_.happenings[static_cast<std::size_t>(what)] += times; }
   bool equivocates(std::size_t client) const { return equivocators_.contains(client); }
   wall_ms true_time() const;
   void say(const std::string& line) const {
@@ -99,6 +111,17 @@ public:
       trace_(now_, line);
   }
   bool traced() const { return trace_ != nullptr; }
+
+  // -- for what stands in a node beside its replica ----------------------------------------------------------------------
+  /// Null: it is down.
+  front* front_of(std::size_t node) const { return nodes_[node].people.get(); }
+  std::uint64_t next_connection() { return ++connections_; }
+  std::uint32_t session_s() const { return frame_.session_s; }
+  moment clock(std::size_t node) const { return {steady(nodes_[node]), wall(nodes_[node])}; }
+  /// When it will be this time of its steady clock.
+  micros when(std::size_t node, steady_ms at) const { return world_time(nodes_[node], at); }
+  /// As at(), but a node that pauses does it afterwards. It may be another life of it: `what` sees to that.
+  void on_node(std::size_t node, micros when, std::function<void()> what);
   std::vector<bool> published;  ///< of the cast: acknowledged somewhere
 
 private:
@@ -116,16 +139,17 @@ private:
     bool behind = false, error = false;
     micros down_for = 0;
   };
-  struct bot_runner {
-    std::uint64_t epoch = 0;  ///< the newest that it has got; 0: none in this life
-    bool waiting = false;
-    bytes said;               ///< its newest entry with turns
-    chance how;
-    explicit bot_runner(chance all) : how{all} {}
-  };
+  /// What the operators want of a machine.
+  enum class station : std::uint8_t { out, standby, voter };
   struct node {
-    explicit node(chance of_bot) : bot{of_bot} {}
     std::size_t number = 0;
+    station wanted = station::voter;
+    bool off = false;       ///< switched off, without a store: no member, and not to become one
+    bool arriving = false;  ///< it has a new disk, and does not stand yet as it is wanted
+    /// As its store says: who it is (0: nobody yet), and the newest configuration in its log.
+    raft::server_id id{};
+    log_index members_index{};
+    raft::configuration members;
     std::filesystem::path directory;
     std::unique_ptr<member> software;
     std::uint64_t life = 0, next_turn = 0;
@@ -137,10 +161,10 @@ private:
     int disk_full = 0;
     bool stays_down = false;
     bool rolled_back = false, fenced = false;
-    bool recovering = false;  ///< its disk was lost, and it does not vote again yet
     std::vector<armed_disk> armed;
     std::map<storage::proposal_ticket, asked> waiting;
-    bot_runner bot;
+    std::shared_ptr<front> people;  ///< of this life
+    std::shared_ptr<bot_seat> bot;
   };
 
   // time
@@ -155,12 +179,23 @@ private:
   void after_turn(node& x, member::turned done);
   void release(node& x, std::uint64_t life, member::turned done);
   void fell(node& x, micros down_for, const std::string& why);
-  static void on_commit(storage::commit_moment when, const std::filesystem::path& directory);
-  void bot_tick(std::size_t node);
-  void run_bot(node& x);
-  bytes bot_turns(node& x);
-  void lose_disk(node& x, micros down_for);
+  void on_commit(storage::commit_moment when);
+  void note(node& x, const shown& seen);
+  // disks
+  void put_new_disk(node& x);
+  bool lose_disk(node& x, micros down_for);
+  bool bears_loss_of(const node& x) const;
+  bool move_house(micros down_for);
+  // operators
   void operate();
+  void order(node& leader, const storage::member_order& what);
+  void hand_over_from(node& leader);
+  bool take_in(node& x, station as);
+  bool take_out(node& x);
+  void switch_off(node& x);
+  void grow();
+  bool changes_wait() const;
+  bool can_do_without(const node& x) const;
   // network
   struct link {
     std::uint64_t connection = 0;  ///< the newest; frames of older ones are lost
@@ -184,8 +219,10 @@ private:
   void lose_links_of(std::size_t node);
   void cut_groups(const std::function<bool(std::size_t, std::size_t)>& apart, micros lasts);
   void undo_after(micros lasts, std::function<void()> undo);
+  bool carry_out(const decision& what);
   void insist_again(std::shared_ptr<struct errand> what);
   bool all_well(std::string* why_not);
+  bool clock_of_log_is_right() const;
   void verify_stores();
 
   frame_of_run frame_;
@@ -199,6 +236,7 @@ private:
   std::uint64_t event_numbers_ = 0;
   std::priority_queue<event, std::vector<event>, std::greater<>> future_;
   bool healed_ = false, quiet_ = false;
+  bool grown_ = true;  ///< false: founded by one, and the others have no votes yet
   std::uint64_t unanswered_ = 0;
 
   std::deque<node> nodes_;
@@ -210,6 +248,13 @@ private:
 
   std::set<std::size_t> equivocators_;
   std::vector<std::unique_ptr<client>> clients_;
+  std::vector<std::unique_ptr<phone>> phones_;
+  std::uint64_t connections_ = 0;
 };
+
+inline std::string node_name(std::size_t node) { return "n" + std::to_string(node); }
+
+/// What a crash at a commit throws. No exception of the product, so nothing in it takes notice.
+struct power_gone {};
 
 } // namespace signet::simulation

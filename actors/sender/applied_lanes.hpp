@@ -1,0 +1,29 @@
+#pragma once
+// What the lane gate asks, answered by the views.
+
+#include "actors/sender/lane_gate.hpp"
+#include "storage/views/read.hpp"
+
+namespace signet {
+
+/// The applied state, through one short read transaction.
+class applied_lanes final : public lane_lookup {
+public:
+  explicit applied_lanes(const storage::read_txn& txn) : txn_{txn} {}
+  lane_tail tail(const lane_id& lane) override {
+    auto found = storage::read_lane(txn_, lane);
+    return {found.n, found.link};
+  }
+  storage::standing_message standing(const lane_id& lane, lane_number n) override {
+    return storage::find_message(txn_, lane, n).value_or(storage::standing_message{});
+  }
+  bool recipient_known(const permalink& who) override { return storage::find_identity(txn_, who).has_value(); }
+  bool fork_known(const lane_id& lane, lane_number n, const link& refused) override {
+    return storage::get<storage::table::forks>(txn_, {lane, n, refused}).has_value();
+  }
+
+private:
+  const storage::read_txn& txn_;
+};
+
+} // namespace signet
