@@ -1,5 +1,8 @@
 #include "storage/replica_rows.hpp"
 
+#include "storage/log/event_log.hpp"
+#include "storage/views/apply.hpp"
+
 #include "storage/level.hpp"
 
 namespace signet::storage {
@@ -61,6 +64,13 @@ std::optional<placed_configuration> find_members(const read_txn& txn) {
 std::optional<log_index> find_restored(const read_txn& txn) {
   auto raw = find_meta(txn, restored_name);
   return raw && raw->size() == 8 ? std::optional{log_index{read_u64(raw->data())}} : std::nullopt;
+}
+
+bool holds_all_that_is_committed(const read_txn& txn) {
+  const auto whose = find_identity(txn);
+  const auto members = find_members(txn);
+  return whose && members && raft::sole_voter_of(members->members) == whose->self &&
+         read_applied(txn).index == event_log::find_head(txn).index;
 }
 
 void put_format(write_txn& txn) {

@@ -33,6 +33,8 @@ std::optional<peer::store_id> find_store_id(const read_txn& txn);
 std::optional<raft::hard_state> find_hard_state(const read_txn& txn);
 std::optional<placed_configuration> find_members(const read_txn& txn);
 std::optional<log_index> find_restored(const read_txn& txn);
+/// This node votes alone, and its log is applied to the end: nobody else can have committed anything.
+bool holds_all_that_is_committed(const read_txn& txn);
 
 /// As the level of the applied state wants it.
 void put_format(write_txn& txn);

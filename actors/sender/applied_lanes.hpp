@@ -2,6 +2,7 @@
 // What the lane gate asks, answered by the views.
 
 #include "actors/sender/lane_gate.hpp"
+#include "storage/replica_rows.hpp"
 #include "storage/views/read.hpp"
 
 namespace signet {
@@ -21,9 +22,15 @@ public:
   bool fork_known(const lane_id& lane, lane_number n, const link& refused) override {
     return storage::get<storage::table::forks>(txn_, {lane, n, refused}).has_value();
   }
+  bool is_complete() override {
+    if (!complete_)
+      complete_ = storage::holds_all_that_is_committed(txn_);
+    return *complete_;
+  }
 
 private:
   const storage::read_txn& txn_;
+  std::optional<bool> complete_;
 };
 
 } // namespace signet

@@ -1,25 +1,24 @@
 #include "actors/sender/lane_gate.hpp"
 
-#include <algorithm>
-
 namespace signet {
 namespace {
 
 /// Lanes of one author with messages of which nobody knows whether they stand. Above it the oldest knowledge goes.
 constexpr std::size_t in_doubt_max = 4'096;
 
+} // namespace
+
 /// One lane within one batch.
-struct lane_here {
+struct lane_gate::lane_here {
   lane_number applied_n{};        // what the views hold
   lane_number in_flight_n{};      // and what is on its way
-  lane_number in_doubt_n{};       // and what may be
+  numbers in_doubt;               // and what may be
+  numbers fresh;                  // of this batch, what stands nowhere yet
   storage::lane_judge judge;      // begins behind what is on its way
   bool known_recipient = false;
   bool uncertain = false;         // what is on its way may not come
   bool moved = false;
 };
-
-} // namespace
 
 lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const message_view> messages,
                                     std::optional<outcome_code> barred, lane_lookup& applied) {
@@ -53,7 +52,7 @@ lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const me
         }
         last->in_flight_n = tail.n;
         if (auto doubt = in_doubt_.find(id); doubt != in_doubt_.end())
-          last->in_doubt_n = doubt->second;
+          last->in_doubt = doubt->second;
         last->judge = storage::lane_judge(tail.n, tail.link);
       }
     }
@@ -62,9 +61,10 @@ lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const me
       why = outcome_code::malformed;
     else if (header.cluster != cluster_ || !last->known_recipient)
       why = outcome_code::not_for_here;
-    out.maybe = out.maybe || (header.n > last->applied_n && header.n <= std::max(last->in_flight_n, last->in_doubt_n));
+    out.maybe = out.maybe || (header.n > last->applied_n && (header.n <= last->in_flight_n || last->in_doubt.hold(header.n)));
     if (header.n <= last->in_flight_n && header.n > last->applied_n) {
       // Stands in a batch that is not applied yet: apply will say duplicate or fork, and at which index.
+      last->fresh.add({header.n, header.n});
       out.anything_to_write = true;
       out.uncertain = out.uncertain || last->uncertain;
       said.code = outcome_code::duplicate;
@@ -75,10 +75,17 @@ lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const me
                              [&](lane_number n) { return applied.standing(id, n); });
     if (said.code == outcome_code::accepted) {
       last->moved = true;
+      last->fresh.add({header.n, header.n});
       out.anything_to_write = true;
     } else if (said.code == outcome_code::fork) {
       // The evidence belongs into the log, once.
       out.anything_to_write = out.anything_to_write || !applied.fork_known(id, header.n, message.link);
+    }
+    const bool lacks_something =
+      said.code == outcome_code::gap || (said.code == outcome_code::not_for_here && header.cluster == cluster_);
+    if (lacks_something && !applied.is_complete()) {
+      out.anything_to_write = true;
+      last->fresh.add({header.n, header.n});
     }
     // While a lane is uncertain only what stands already can be judged.
     if (last->uncertain && said.code != outcome_code::duplicate)
@@ -90,14 +97,17 @@ lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const me
   out.ticket = ++last_ticket_;
   auto& batch = batches_[out.ticket];
   batch.predicted = out.outcomes;
-  for (const auto& [recipient, here] : lanes)
-    if (here.moved) {
-      const lane_id id{signer, recipient};
-      auto& flying = in_flight_[id];
-      flying.tail = {here.judge.tail_n(), here.judge.tail_link()};
-      ++flying.batches;
-      batch.lanes.push_back(id);
-    }
+  for (const auto& [recipient, here] : lanes) {
+    if (value(here.fresh.last) == 0)
+      continue;
+    const lane_id id{signer, recipient};
+    batch.lanes.push_back({id, here.fresh, here.moved});
+    if (!here.moved)
+      continue;
+    auto& flying = in_flight_[id];
+    flying.tail = {here.judge.tail_n(), here.judge.tail_link()};
+    ++flying.batches;
+  }
   return out;
 }
 
@@ -113,22 +123,42 @@ void lane_gate::end(std::uint64_t ticket, std::span<const outcome> actual, bool 
   bool as_predicted = actual.size() == batch.predicted.size();
   for (std::size_t i = 0; as_predicted && i < actual.size(); ++i)
     as_predicted = batch.predicted[i].code != outcome_code::accepted || actual[i].good();
-  for (const auto& lane : batch.lanes) {
-    auto found = in_flight_.find(lane);
-    if (found == in_flight_.end())
-      continue;
+  for (const auto& [lane, fresh, moved] : batch.lanes) {
     if (!actual.empty()) {
       in_doubt_.erase(lane);  // what had been written before it is applied, too
     } else if (unknown) {
       if (in_doubt_.size() >= in_doubt_max)
         in_doubt_.erase(in_doubt_.begin());
-      auto& doubt = in_doubt_[lane];
-      doubt = std::max(doubt, found->second.tail.n);
+      in_doubt_[lane].add(fresh);
     }
+    auto found = in_flight_.find(lane);
+    if (!moved || found == in_flight_.end())
+      continue;
     found->second.uncertain = found->second.uncertain || !as_predicted;
     if (--found->second.batches == 0)
       in_flight_.erase(found);
   }
+}
+
+bool lane_gate::may_stand(std::uint64_t ticket, const public_key& signer, std::span<const message_view> messages,
+                          std::span<const outcome> judged, lane_lookup& applied) const {
+  for (std::size_t i = 0; i < messages.size(); ++i) {
+    const auto code = judged[i].code;
+    const bool is_new = code == outcome_code::accepted || code == outcome_code::duplicate || code == outcome_code::gap ||
+                        code == outcome_code::not_for_here;
+    if (messages[i].problem || !is_new || value(judged[i].index) != 0)
+      continue;
+    const lane_id lane{signer, messages[i].header.recipient};
+    const auto n = messages[i].header.n;
+    const auto doubt = in_doubt_.find(lane);
+    if ((doubt != in_doubt_.end() && doubt->second.hold(n)) || n <= applied.tail(lane).n)
+      return true;
+    for (const auto& [other, batch] : batches_)
+      for (const auto& each : batch.lanes)
+        if (other < ticket && each.lane == lane && each.fresh.hold(n))
+          return true;
+  }
+  return false;
 }
 
 } // namespace signet

@@ -121,13 +121,15 @@ caf::result<batch_answer> sender_state::submit(const submit_batch& request) {
         else
           promise.deliver(answer_with(root, done.outcomes, links));
       },
-      [this, promise, ticket = verdict.ticket, maybe = verdict.maybe](const caf::error& why) mutable {
+      [this, promise, ticket = verdict.ticket, signer, proven, judged = std::move(verdict.outcomes)](const caf::error& why) mutable {
         auto problem = from_caf(why);
         if (problem.code == ec::unknown_outcome)
           gate_->settled(ticket, {});
         else
           gate_->refused(ticket);
-        if (maybe)
+        const auto txn = services_.store->read();
+        applied_lanes lanes(txn);
+        if (gate_->may_stand(ticket, signer, proven->messages(), judged, lanes))
           problem.context = sent_before;
         promise.deliver(to_caf(problem));
       });

@@ -160,7 +160,7 @@ void front::act(connection& c, out::submit& what) {
   const auto& author = what.batch.author;
   if (const auto whose = judge_key(store_.read(), author, signer, key_purpose::sign); whose != ec::ok)
     throw finding("who is attached may not speak for himself: " + std::string{name(whose)});
-  const auto batch = verify(std::move(*opened));
+  auto batch = verify(std::move(*opened));
   if (!batch)
     throw finding("a batch does not verify: " + render(batch.error()));
   std::vector<link> links;
@@ -178,14 +178,24 @@ void front::act(connection& c, out::submit& what) {
     return answer(*this, ec::overloaded, {});
   if (!verdict.anything_to_write)
     return answer(*this, ec::ok, answer_with(batch->root(), verdict.outcomes, links));
-  propose(batch_entry(*what.batch.raw), false, true,
-          [author, answer, ticket = verdict.ticket, root = batch->root(), links](front& me, const entry_outcome& said) {
-            me.gates_.at(author).settled(ticket, said.answer.outcomes);
-            if (said.problem != ec::ok)
-              return answer(me, said.problem, {});
+  propose(batch_entry(*what.batch.raw), verdict.maybe, true,
+          [author, answer, number = c.number, slot = what.slot, attempt = what.attempt, ticket = verdict.ticket, signer, links,
+           sent = std::make_shared<const verified_batch>(std::move(*batch)), judged = verdict.outcomes](front& me, const entry_outcome& said) {
+            auto& gate = me.gates_.at(author);
+            if (said.problem != ec::ok) {
+              if (said.problem == ec::unknown_outcome)
+                gate.settled(ticket, {});
+              else
+                gate.refused(ticket);
+              const auto txn = me.store_.read();
+              applied_lanes lanes{txn};
+              const bool maybe = gate.may_stand(ticket, signer, sent->messages(), judged, lanes);
+              return me.post(number, in::batch_answered{slot, attempt, said.problem, {}, maybe});
+            }
+            gate.settled(ticket, said.answer.outcomes);
             if (said.answer.outcomes.size() != links.size())
               throw finding("a batch was refused: " + std::string{name(said.answer.code)});
-            answer(me, ec::ok, answer_with(root, said.answer.outcomes, links));
+            answer(me, ec::ok, answer_with(sent->root(), said.answer.outcomes, links));
           });
 }
 

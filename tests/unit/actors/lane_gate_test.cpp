@@ -38,6 +38,8 @@ struct state : lane_lookup {
   }
   bool recipient_known(const permalink& who) override { return who != nobody; }
   bool evidence_stands = false;
+  bool complete = true;
+  bool is_complete() override { return complete; }
   bool fork_known(const lane_id&, lane_number, const signet::link&) override { return evidence_stands; }
 };
 
@@ -167,6 +169,24 @@ BOOST_AUTO_TEST_CASE(what_was_refused_before_it_reached_the_log_does_not_stand) 
   BOOST_TEST(!judge({message(bob, 1)}).maybe);
 }
 
+BOOST_AUTO_TEST_CASE(a_refusal_holds_unless_an_earlier_sending_of_the_same_message_may_stand) {
+  const std::vector<message_view> one{message(bob, 1)}, two{message(bob, 2)};
+  const auto first = judge(one), second = judge(two), repeat = judge(one);
+  const auto may_stand = [&](const auto& batch, const auto& verdict) {
+    return gate.may_stand(verdict.ticket, key, batch, verdict.outcomes, applied);
+  };
+  gate.refused(repeat.ticket);
+  BOOST_TEST(may_stand(one, repeat));  // the first one is on its way
+  gate.refused(first.ticket);
+  BOOST_TEST(!may_stand(one, first));
+  BOOST_TEST(!may_stand(one, repeat));  // that another message is on its way says nothing
+  gate.settled(second.ticket, {});
+  BOOST_TEST(may_stand(two, second));
+  BOOST_TEST(!may_stand(one, repeat));
+  applied.lanes[bob] = 1;
+  BOOST_TEST(may_stand(one, repeat));  // somebody else has sent it
+}
+
 BOOST_AUTO_TEST_CASE(answered_lanes_are_forgotten) {
   auto first = judge({message(bob, 1)});
   auto second = judge({message(bob, 2)});
@@ -184,6 +204,19 @@ BOOST_AUTO_TEST_CASE(foreign_authors_unknown_recipients_and_other_clusters_are_r
   auto elsewhere = message(carol, 1);
   elsewhere.header.cluster = numbered<cluster_id>(8);
   BOOST_TEST(said(judge({foreign, elsewhere, message(nobody, 1)})) == "malformed not_for_here not_for_here answer");
+}
+
+BOOST_AUTO_TEST_CASE(what_may_only_be_missing_here_is_left_to_the_log) {
+  applied.complete = false;
+  applied.lanes[bob] = 3;
+  BOOST_TEST(said(judge({message(bob, 5)})) == "gap(4) write");
+  BOOST_TEST(said(judge({message(nobody, 1)})) == "not_for_here write");
+  // What stands here stands everywhere, and another cluster is another cluster.
+  BOOST_TEST(said(judge({message(bob, 3)})) == "duplicate answer");
+  auto elsewhere = message(carol, 1);
+  elsewhere.header.cluster = numbered<cluster_id>(8);
+  BOOST_TEST(said(judge({elsewhere})) == "not_for_here answer");
+  BOOST_TEST(said(judge({message(bob, 4)}, outcome_code::revoked_key)) == "revoked_key answer");
 }
 
 BOOST_AUTO_TEST_CASE(a_revoked_key_sends_nothing_new_but_is_told_what_stands) {
