@@ -28,6 +28,7 @@ SIGNET_MESSAGE(wake_flag)
 SIGNET_MESSAGE(inbox_advanced)
 SIGNET_MESSAGE(identity_changed)
 SIGNET_MESSAGE(cursor_moved)
+SIGNET_MESSAGE(cursor_asked)
 SIGNET_MESSAGE(security_event_seen)
 SIGNET_MESSAGE(status_asked)
 SIGNET_MESSAGE(error)
@@ -47,6 +48,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::peer_frame_arrived)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::peer_link_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::hand_over_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::operator_asked)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::cursor_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::entry_answer)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::log_advanced)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::leadership)
@@ -82,6 +84,9 @@ using replica_actor = caf::typed_actor<
   caf::reacts_to<peer_frame_arrived>,       // LINKS: between up and down of its node
   caf::replies_to<hand_over_asked>::with<caf::unit_t>,  // NODE. Error: not_leader, configuration
   caf::replies_to<operator_asked>::with<std::string>,   // ADMIN: the leader's answer, as JSON. Error: see operator_desk
+  // SESSION: what this device has acknowledged at other nodes. Reply: applied here, as far as they answer
+  caf::replies_to<cursor_asked>::with<caf::unit_t>,
+  caf::reacts_to<drain_atom, caf::actor>,   // CURSORS: ask me to write when another node is asked about a cursor
   caf::reacts_to<follow_atom, caf::actor>,  // NODE: tell this FAN-OUT how far the log is applied
   caf::reacts_to<watch_atom, caf::actor>,   // BOT, SESSION REGISTRY: tell me leadership, now and at every change
   caf::reacts_to<turn_atom>,  // INTERNAL: everything that arrived before this belongs to one turn
@@ -100,7 +105,8 @@ using fanout_actor = caf::typed_actor<
 /// CURSORS: gathers acknowledged positions and writes them in batches.
 using cursors_actor = caf::typed_actor<
   caf::reacts_to<cursor_moved>,                          // SESSION
-  caf::replies_to<drain_atom>::with<caf::unit_t>,        // SESSION, NODE: write what is gathered. Reply: durable
+  caf::replies_to<cursor_asked>::with<caf::unit_t>,      // SESSION, REPLICA: write what this device has acknowledged. Reply: done
+  caf::replies_to<drain_atom>::with<caf::unit_t>,        // NODE: write what is gathered. Reply: durable
   caf::reacts_to<tick_atom>,
   caf::replies_to<status_asked>::with<std::string>>;
 

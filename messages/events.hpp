@@ -129,6 +129,12 @@ struct cursor_moved {
   inbox_position position{};
 };
 
+/// SESSION → CURSORS, REPLICA: the cursor of this device is about to be read. REPLICA → CURSORS: at another node.
+struct cursor_asked {
+  permalink identity;
+  public_key device;
+};
+
 /// ANYBODY → SECURITY: somebody tried something. Counted and written to the log in batches.
 struct security_event_seen {
   std::string kind;          ///< docs/security-events.md

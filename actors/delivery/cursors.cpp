@@ -16,10 +16,12 @@ constexpr std::size_t cursors_per_entry_max = 4'096;
 void cursors_state::start(replica_actor replica) {
   supervision::guard(self_);
   replica_ = std::move(replica);
+  self_->send(replica_, drain_atom_v, caf::actor_cast<caf::actor>(self_));
 }
 
 cursors_actor::behavior_type cursors_state::make_behavior() {
-  return {[this](const cursor_moved& to) { moved(to); }, [this](drain_atom) { return drain(); },
+  return {[this](const cursor_moved& to) { moved(to); }, [this](const cursor_asked& whose) { return ask(whose); },
+          [this](drain_atom) { return drain(); },
           [this](tick_atom) { tick(); }, [this](status_asked) { return status(); }};
 }
 
@@ -37,6 +39,11 @@ void cursors_state::arm() {
 void cursors_state::tick() {
   tick_pending_ = false;
   write();
+}
+
+caf::result<caf::unit_t> cursors_state::ask(const cursor_asked& whose) {
+  const device which{whose.identity, whose.device};
+  return pending_.contains(which) || written_now_.contains(which) ? drain() : caf::result<caf::unit_t>{caf::unit};
 }
 
 caf::result<caf::unit_t> cursors_state::drain() {
@@ -59,6 +66,7 @@ void cursors_state::write() {
   while (!pending_.empty() && moves->size() < cursors_per_entry_max) {
     auto node = pending_.extract(pending_.begin());
     moves->push_back({node.key().first, node.key().second, node.mapped()});
+    written_now_.insert(node.key());
   }
   // Who waits now waits for this entry, if it takes all that is pending, and never for what comes later.
   auto waiting = std::make_shared<std::vector<caf::typed_response_promise<caf::unit_t>>>();
@@ -68,6 +76,7 @@ void cursors_state::write() {
     .then(
       [this, moves, waiting](const entry_answer&) {
         writing_ = false;
+        written_now_.clear();
         written_ += moves->size();
         ++entries_;
         for (auto& promise : *waiting)
@@ -80,6 +89,7 @@ void cursors_state::write() {
       [this, moves, waiting](const caf::error&) {
         // A cursor never goes back, so proposing it again is safe whatever became of this entry.
         writing_ = false;
+        written_now_.clear();
         for (const auto& move : *moves) {
           auto& position = pending_[{move.identity, move.device}];
           position = std::max(position, move.position);

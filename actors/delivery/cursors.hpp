@@ -8,6 +8,7 @@
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
 #include <map>
+#include <set>
 
 namespace signet {
 
@@ -19,6 +20,7 @@ public:
   cursors_actor::behavior_type make_behavior();
 
   void moved(const cursor_moved& to);
+  caf::result<caf::unit_t> ask(const cursor_asked& whose);
   caf::result<caf::unit_t> drain();
   void tick();
   std::string status() const;
@@ -31,6 +33,7 @@ private:
   cursors_actor::pointer self_;
   replica_actor replica_;
   std::map<device, inbox_position> pending_;
+  std::set<device> written_now_;  // in the entry that is on its way
   bool tick_pending_ = false, writing_ = false;
   std::uint64_t written_ = 0, entries_ = 0;
   std::vector<caf::typed_response_promise<caf::unit_t>> drained_;  // wait for all that is pending now

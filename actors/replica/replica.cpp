@@ -19,6 +19,8 @@ using namespace std::chrono_literals;
 constexpr auto tick_after_min = 5ms;
 constexpr auto tick_after_max = 1s;
 constexpr std::uint64_t secret_asked_again_ms = 5'000;
+// Whoever asks waits for less.
+constexpr auto cursors_patience = 1s;
 
 std::string_view name_of(raft::member_role role) {
   switch (role) {
@@ -65,6 +67,8 @@ void replica_state::start(replica_services services) {
   std::array<std::uint8_t, 8> drawn;
   system_random().fill(drawn);
   desk_.emplace(*services_.replicator, read_u64(drawn.data()));
+  system_random().fill(drawn);
+  rounds_.emplace(*services_.replicator, read_u64(drawn.data()));
   has_secret_ = services_.keys.path.empty() || load_cluster_secret(services_.keys).has_value();
   told_ = leads_now();
   tell_role();
@@ -77,6 +81,8 @@ replica_actor::behavior_type replica_state::make_behavior() {
           [this](const peer_frame_arrived& what) { guarded([&] { frame_arrived(what); }); },
           [this](const hand_over_asked& request) { return guarded([&] { return hand_over(request); }); },
           [this](const operator_asked& request) { return guarded([&] { return operate(request); }); },
+          [this](const cursor_asked& whose) { return guarded([&] { return ask_cursor(whose); }); },
+          [this](drain_atom, const caf::actor& cursors) { guarded([&] { write_cursors_with(cursors); }); },
           [this](follow_atom, const caf::actor& fanout) { guarded([&] { follow(fanout); }); },
           [this](watch_atom, const caf::actor& watcher) { guarded([&] { watch(watcher); }); },
           [this](turn_atom) { guarded([&] { turn(); }); },
@@ -158,6 +164,40 @@ void replica_state::answer_operators() {
   }
 }
 
+caf::result<caf::unit_t> replica_state::ask_cursor(const cursor_asked& whose) {
+  const auto round = rounds_->begin(whose, services_.clock->steady());
+  auto promise = self_->make_response_promise<caf::unit_t>();
+  readers_.emplace(round, promise);
+  answer_readers();  // at once, if there is nobody to ask
+  if (readers_.contains(round))
+    ask_for_turn();
+  return promise;
+}
+
+void replica_state::answer_readers() {
+  for (const auto round : rounds_->finished(services_.clock->steady()))
+    if (auto node = readers_.extract(round))
+      node.mapped().deliver(caf::unit);
+}
+
+void replica_state::write_cursors_with(const caf::actor& cursors) { cursors_ = caf::actor_cast<cursors_actor>(cursors); }
+
+void replica_state::take_request(const storage::peer_request& what) {
+  if (const auto whose = cursor_rounds::question(what)) {
+    const auto answer = [this, what] {
+      rounds_->answer(what);
+      ask_for_turn();
+    };
+    if (cursors_)
+      self_->request(cursors_, cursors_patience, *whose).then([=](caf::unit_t) { answer(); }, [=](const caf::error&) { answer(); });
+    else
+      answer();
+  } else if (!rounds_->receive(what)) {
+    desk_->receive(what, services_.clock->steady());
+    share_secret(what);
+  }
+}
+
 /// The first founder has made the secret of the cluster; a node that has a link belongs to it, so it is given on request.
 void replica_state::ask_for_secret(const std::string& node) {
   if (has_secret_)
@@ -234,10 +274,9 @@ void replica_state::turn() {
   }
   for (const auto& refused : done.refused)
     spdlog::warn("peer_message_refused reason=\"{}\"", refused);
-  for (const auto& each : done.requests) {
-    desk_->receive(each, services_.clock->steady());
-    share_secret(each);
-  }
+  for (const auto& each : done.requests)
+    take_request(each);
+  answer_readers();
   for (const auto& each : done.changes) {
     desk_->note(each);
     spdlog::info("members_changed order={} node={} outcome=\"{}\"", storage::name(each.order.what), each.order.node,
@@ -301,6 +340,7 @@ void replica_state::tick() {
   if (services_.replicator->next_timeout() <= now)
     turn();
   answer_operators();
+  answer_readers();
   if (!has_secret_ && value(now) > value(secret_asked_) + secret_asked_again_ms)
     for (const auto& each : services_.replicator->cluster().members)
       if (each.linked)

@@ -9,6 +9,7 @@
 // node to stop (exit 71; 72 when the node must not go on because of what others know). What had been answered is
 // durable; what had not has an unknown outcome.
 
+#include "actors/replica/cursor_rounds.hpp"
 #include "actors/replica/operator_desk.hpp"
 #include "messages/actors.hpp"
 #include "messages/envelope/key_folder.hpp"
@@ -49,6 +50,8 @@ public:
   void frame_arrived(const peer_frame_arrived& what);
   caf::result<caf::unit_t> hand_over(const hand_over_asked& request);
   caf::result<std::string> operate(const operator_asked& request);
+  caf::result<caf::unit_t> ask_cursor(const cursor_asked& whose);
+  void write_cursors_with(const caf::actor& cursors);
   void follow(const caf::actor& fanout);
   void watch(const caf::actor& watcher);
   void turn();
@@ -71,6 +74,8 @@ private:
   std::vector<caf::actor> watchers_;  // until they end
   leadership told_;
   void answer_operators();
+  void answer_readers();
+  void take_request(const storage::peer_request& what);
   void ask_for_secret(const std::string& node);
   void share_secret(const storage::peer_request& what);
 
@@ -81,6 +86,9 @@ private:
   std::unordered_map<std::uint64_t, waiting_proposal> waiting_;  // by ticket
   std::optional<operator_desk> desk_;
   std::unordered_map<std::uint64_t, caf::typed_response_promise<std::string>> operators_;  // by number of the desk
+  std::optional<cursor_rounds> rounds_;
+  std::unordered_map<std::uint64_t, caf::typed_response_promise<caf::unit_t>> readers_;  // by round
+  cursors_actor cursors_;
   latency_histogram commit_seconds_{latency_bounds};
   count_histogram turn_entries_{count_bounds};
   std::vector<std::shared_ptr<const void>> credits_;  // of frames that the next turn takes

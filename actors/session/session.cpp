@@ -22,6 +22,8 @@ using std::chrono::milliseconds;
 
 // Deadlines closer than this get a timer of their own; the others wait for the registry's ticker.
 constexpr std::uint64_t own_timer_ms_max = 150;
+// For what other nodes know of a cursor: they answer within some ms, or not at all.
+constexpr milliseconds cursor_patience{300};
 // The inbox of a device could not be taken now: there is no majority.
 constexpr milliseconds ask_again_after{500};
 
@@ -106,6 +108,8 @@ private:
 
   template <class Answer>
   void propose(propose_entry what, Answer answer);
+  template <class Next>
+  void before_reading(Next go_on);
 
   caf::event_based_actor* self_;
   session_services_ptr services_;
@@ -314,11 +318,28 @@ void session_state::give_up_late() {
   }
 }
 
+/// What this device has acknowledged on another connection, here or at another node, is read from the store: it has to be
+/// there first.
+template <class Next>
+void session_state::before_reading(Next go_on) {
+  const cursor_asked whose{core_->key().identity, core_->key().device};
+  const auto ask_others = [=, this] {
+    self_->request(services_->replica, cursor_patience, whose)
+      .then([=](caf::unit_t) { go_on(); }, [=](const caf::error&) { go_on(); });
+  };
+  self_->request(services_->cursors, milliseconds{services_->settings.entry_timeout_ms}, whose)
+    .then([=](caf::unit_t) { ask_others(); }, [=](const caf::error&) { ask_others(); });
+}
+
 void session_state::act(out::attach& what) {
   // Longer than the old connection may take to stop.
   self_->request(services_->registry, milliseconds{services_->settings.entry_timeout_ms},
                  attach_asked{what.key, what.epoch, what.replaced_epoch, what.clean_start, me()})
-    .then([=, this](const attach_answered& answer) { step(in::attached{answer.accepted, answer.state}); },
+    .then([=, this](const attach_answered& answer) {
+            if (!answer.accepted)
+              return step(in::attached{});
+            before_reading([=, this] { step(in::attached{true, answer.state}); });
+          },
           [=, this](const caf::error&) { step(in::attached{}); });
 }
 
@@ -337,10 +358,7 @@ void session_state::act(out::ask_inbox&) {
           return self_->delayed_send(self_, ask_again_after, follow_atom_v);
         if (!answer.yours)
           return step(in::inbox_answered{});
-        // What another connection of this device has acknowledged is read from the store: it has to be there first.
-        const auto go_on = [=, this] { step(in::inbox_answered{true}); };
-        self_->request(services_->cursors, milliseconds{services_->settings.entry_timeout_ms}, drain_atom_v)
-          .then([=](caf::unit_t) { go_on(); }, [=](const caf::error&) { go_on(); });
+        before_reading([=, this] { step(in::inbox_answered{true}); });
       },
       [=, this](const caf::error&) { self_->delayed_send(self_, ask_again_after, follow_atom_v); });
 }

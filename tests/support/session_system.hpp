@@ -106,6 +106,7 @@ struct played_replica {
   played_clock* clock = nullptr;
   fanout_actor fanout;
   leadership leads{true, 1, true};
+  std::function<void(const cursor_asked&)> others_write;  ///< what they had gathered, when this node asks for it
   ec refuse = ec::ok;          ///< answers this instead, and does nothing
   std::uint64_t entries = 0;
 };
@@ -133,6 +134,12 @@ inline replica_actor::behavior_type play_replica(replica_actor::pointer, played_
           [](const peer_frame_arrived&) {},
           [](const hand_over_asked&) { return caf::unit; },
           [](const operator_asked&) { return std::string{"{}"}; },
+          [play](const cursor_asked& whose) {
+            if (play->others_write)
+              play->others_write(whose);
+            return caf::unit;
+          },
+          [](drain_atom, const caf::actor&) {},
           [](follow_atom, const caf::actor&) {},
           [play](watch_atom, const caf::actor& watcher) { caf::anon_send(watcher, play->leads); },
           [](turn_atom) {},

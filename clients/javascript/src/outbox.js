@@ -3,7 +3,7 @@ import { base64, hash, hex, unbase64, unhex } from './crypto.js'
 import { batchMessagesMax, bodyBytesMax, isTooLong, makeBatch, makeBody } from './envelope.js'
 import { SignetError } from './errors.js'
 
-/** A recipient that was published at another node a moment ago may be unknown once (docs/protocol.md, 6.4). */
+/** To a node of an older version a recipient may be unknown once, if it was published at another node a moment ago. */
 const secondTryMs = 500
 /** Nothing of the batch was taken, or nobody knows: the same bytes again, later. */
 const temporary = ['rate_limited', 'overloaded', 'disk_full', 'no_quorum', 'not_leader', 'unknown_outcome']

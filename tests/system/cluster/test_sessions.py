@@ -148,7 +148,6 @@ class Takeover(Sessions):
         self.cluster.signet("send", "--as", "ann", "--to", "ben", "one", "--node", self.b.url)
         until("PUBLISH")
         until("PUBACK")
-        time.sleep(0.5)  # its cursor is written
         second = subprocess.run(["mosquitto_sub", "-V", "5", *self.stock("ben", self.c, "sub"), "-t", INBOX, "-F", "%x",
                                  "-C", "1", "-W", "2"], capture_output=True, text=True)
         self.assertEqual(second.stdout, "")  # nothing is behind the cursor
@@ -224,8 +223,9 @@ class Reading(Sessions):
         for at, member in enumerate([self.b, self.c, self.a, self.c, self.b]):
             self.send(sender, lane, f"{at} one", f"{at} two")
             reader = self.attach(member, bob, "phone", login={"clean": False, "session_expiry": 600})
+            self.assertEqual(reader.cursor(), 2 * at)
             self.assertEqual([m["content"].decode() for m in reader.messages(2)], [f"{at} one", f"{at} two"])
-            reader.drain(0.3)
+            reader.cursor()  # its answer comes after what was acknowledged before has been read
             reader.close()
 
     def test_an_inbox_filled_while_its_node_is_dead_is_read_elsewhere_in_order(self):
@@ -248,12 +248,8 @@ class Reading(Sessions):
         lane = clients[0].lane(bob.permalink)
         for at in range(30):
             batch = Batch(alice.devices[0], [lane.next(b"%d" % at)])
-            # A node may not have seen yet what went through another: then it says so, and the same bytes go again.
-            def sent():
-                receipt, _ = clients[at % 3].send(batch)
-                self.assertIn(receipt["outcomes"][0]["code"], ("accepted", "gap", "notForHere"))
-                return receipt["outcomes"][0]["code"] == "accepted"
-            wait_for("the message is taken", sent)
+            receipt, _ = clients[at % 3].send(batch)
+            self.assertEqual(receipt["outcomes"][0]["code"], "accepted")  # whatever that node has seen of the others
         reader = self.attach(self.b, bob, "phone")
         self.assertEqual([int(m["content"]) for m in reader.messages(30)], list(range(30)))
 

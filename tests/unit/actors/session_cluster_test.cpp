@@ -343,6 +343,40 @@ BOOST_AUTO_TEST_CASE(what_enters_at_one_node_reaches_a_client_of_the_other_and_i
   BOOST_TEST((positions_of(back.published(topic_role::inbox)[0]) == std::vector<std::uint64_t>{6}));
 }
 
+BOOST_AUTO_TEST_CASE(what_a_device_has_acknowledged_at_one_node_a_moment_ago_is_not_given_to_it_at_the_next) {
+  auto& reader = attach(clients, a, bob, "phone");
+  reader.subscribe(topic_role::inbox);
+  settle();
+  propose(b, batch_entry(next_batch(3)));
+  reader.ack(reader.published(topic_role::inbox).at(0).id);
+  reader.say(mqtt::disconnect{});
+  settle();
+  BOOST_TEST(cursor_of(a, bob) == 0U);  // gathered, and not written yet
+  b.play.others_write = [&](const cursor_asked& whose) {
+    BOOST_TEST((whose.identity == bob.id() && whose.device == bob.device()));
+    const cursor_moved to{bob.id(), bob.device(), inbox_position{3}};
+    log.entries.emplace_back(cursors_entry({&to, 1}), a.clock.wall());
+    b.play.catch_up();
+  };
+  auto& next = attach(clients, b, bob, "phone");
+  next.subscribe(topic_role::inbox);
+  settle();
+  BOOST_TEST(next.published(topic_role::inbox).empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_node_that_lags_tells_an_author_of_no_gap) {
+  auto& at_a = attach(clients, a, alice, "desk");
+  auto& at_b = attach(clients, b, alice, "lap");
+  b.play.lags = true;
+  const auto first = next_batch(), second = next_batch();
+  at_a.publish(topic_role::outbox, 1, first);
+  settle();
+  at_b.publish(topic_role::outbox, 1, second);
+  settle();
+  BOOST_TEST_REQUIRE(at_b.all<mqtt::puback>().size() == 1U);
+  BOOST_TEST((at_b.all<mqtt::puback>()[0].code == reason_code::success));
+}
+
 BOOST_AUTO_TEST_CASE(one_lane_may_be_written_through_one_node_and_then_through_the_other) {
   auto& at_a = attach(clients, a, alice, "desk");
   auto& at_b = attach(clients, b, alice, "lap");
