@@ -14,18 +14,23 @@ std::string told(const testing::world_answer* answer) {
   return answer == nullptr ? "nothing" : answer->outcome ? "written" : std::string{name(answer->outcome.error().code)};
 }
 
-/// The leader appends what a follower hands in, its answer is lost, and its disk has run low when it is asked again.
-std::string lose_an_answer_and_fill_the_disk(std::uint64_t free_bytes) {
+/// The leader appends what a follower hands in, its answer is lost, and no majority has room when it is asked again.
+std::string lose_an_answer_and_fill_the_disks(std::uint64_t free_bytes) {
   replicator_world w(11);
   const auto leader = w.wait_for_leader();
   const auto follower = w.another(leader);
   w.lose = [&](const std::string& from, const outgoing_frame& frame) {
-    return from == leader && frame.to == follower && std::holds_alternative<peer::proposals_answered>(frame.what.body) &&
-           w.disk_free_bytes.emplace(leader, free_bytes).second;
+    if (!w.disk_free_bytes.empty() || from != leader || frame.to != follower ||
+        !std::holds_alternative<peer::proposals_answered>(frame.what.body))
+      return false;
+    for (const auto& [name, node] : w.nodes)
+      if (name != follower)
+        w.disk_free_bytes[name] = free_bytes;
+    return true;
   };
   BOOST_REQUIRE(w.propose(follower, 1, true).has_value());
   BOOST_TEST(w.run_until([&] { return w.answer_of(1) != nullptr; }, 9'000));
-  BOOST_TEST(w.disk_free_bytes.size() == 1u);
+  BOOST_TEST(w.disk_free_bytes.size() == 2u);
   BOOST_TEST(w.notes(follower)[1] >= 1u);
   return told(w.answer_of(1));
 }
@@ -34,9 +39,9 @@ std::string lose_an_answer_and_fill_the_disk(std::uint64_t free_bytes) {
 
 BOOST_AUTO_TEST_SUITE(refusals)
 
-BOOST_AUTO_TEST_CASE(what_a_leader_has_appended_is_not_refused_when_its_disk_runs_low_before_it_is_asked_again) {
-  BOOST_TEST(lose_an_answer_and_fill_the_disk(low) == "written");
-  BOOST_TEST(lose_an_answer_and_fill_the_disk(full) == "unknown_outcome");
+BOOST_AUTO_TEST_CASE(what_a_leader_has_appended_is_not_refused_when_disks_run_low_before_it_is_asked_again) {
+  BOOST_TEST(lose_an_answer_and_fill_the_disks(low) == "written");
+  BOOST_TEST(lose_an_answer_and_fill_the_disks(full) == "unknown_outcome");
 }
 
 BOOST_AUTO_TEST_CASE(what_a_lost_leader_has_appended_is_not_refused_by_the_next_one_whose_disk_is_low) {
