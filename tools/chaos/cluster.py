@@ -74,6 +74,7 @@ class Node:
         self.clock_file.write_text("+0")
         self.process = None
         self.paused = False
+        self.program = None             # another release than SIGNET_BINARY
 
     @property
     def conf(self):
@@ -132,7 +133,7 @@ class Node:
         out = open(self.directory / "node.out", "ab")
         log = open(self.directory / "node.log", "ab")
         self.process = subprocess.Popen(
-            [*self.host.enter_command(), binary(), "node", "--config", self.conf, "--name", self.name, "--json"],
+            [*self.host.enter_command(), self.program or binary(), "node", "--config", self.conf, "--name", self.name, "--json"],
             env=self.environment(faked), cwd=self.directory, stdout=out, stderr=log, stdin=subprocess.DEVNULL,
             preexec_fn=sandbox.die_with_parent)
         out.close()
