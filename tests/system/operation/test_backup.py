@@ -239,15 +239,11 @@ class BackupOfACluster(unittest.TestCase):
         for each in cluster.members:
             each.start()
         leader = cluster.leader()
-        # Her next message would follow one that is gone: she is told, and goes on with new keys.
-        words = ("send", "--as", "alice", "--to", "bob", "--node", leader.url, "again")
-        told = cluster.signet(*words, check=False)
-        self.assertEqual(told.returncode, 1)
-        self.assertRegex(told.stderr, "number 2, .*restored from a backup.*signet id rotate")
-        cluster.signet("id", "rotate", "alice", "--node", leader.url)
-        cluster.signet(*words)
+        # Her next message follows one that is gone, and still stands with her: it goes first.
+        again = cluster.signet("send", "--as", "alice", "--to", "bob", "--node", leader.url, "again")
+        self.assertIn("the node does not have 1 messages that it said it had taken", again.stderr)
         read = cluster.signet("inbox", "--as", "bob", "--node", leader.url, "--json").stdout
-        self.assertEqual([json.loads(line)["text"] for line in read.splitlines()], ["hello", "again"])
+        self.assertEqual([json.loads(line)["text"] for line in read.splitlines()], ["hello", "after the backup", "again"])
         cluster.wait_until_all_follow()
         for each in cluster.members:
             each.kill()
