@@ -66,7 +66,7 @@ def main():
     cells = [(client, step, lie) for client, step in rows for lie in wanted]
     if not (chosen.all or chosen.client or chosen.step or chosen.lie):
         cells = [(client, step, lie) for i, (client, step, lie) in enumerate(cells)
-                 if (i + i // len(wanted) + chosen.seed) % chosen.part == 0 or (client.name, step, lie) in ALWAYS]
+                 if (i + chosen.seed) % chosen.part == 0 or (client.name, step, lie) in ALWAYS]
     checks = list(weakened.CHECKS)
     if not chosen.all:
         checks = [] if len(cells) < len(ALWAYS) else [checks[chosen.seed % len(checks)]]
