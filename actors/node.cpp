@@ -440,15 +440,15 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
 }
 
 void node::state::watch() {
-  caf::scoped_actor self(*system);
-  self->monitor(root);
-  bool ended = false;
-  while (!ended)
-    self->receive([&](const caf::down_msg&) { ended = true; }, caf::after(node_table_period) >> [&] {
-      if (peers)
-        peers->reread_if_changed();
-      correct_log();
-    });
+  // Not as a blocking actor: those wait by the clock of the machine, and would wait for a day when it was set back by one.
+  const auto ended = std::make_shared<std::promise<void>>();
+  const auto over = ended->get_future();
+  caf::actor_cast<caf::actor>(root)->attach_functor([ended] { ended->set_value(); });
+  while (over.wait_for(node_table_period) == std::future_status::timeout) {
+    if (peers)
+      peers->reread_if_changed();
+    correct_log();
+  }
   if (!stopping) {
     gave_up = true;
     ::kill(::getpid(), SIGTERM);  // wakes wait()

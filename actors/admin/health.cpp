@@ -118,6 +118,7 @@ std::string span(double seconds) {
   return s < 120 ? rounded(s) + " s" : s < 7'200 ? rounded(s / 60) + " min" : s < 172'800 ? rounded(s / 3'600) + " h" : rounded(s / 86'400) + " days";
 }
 std::string away(double seconds) { return span(seconds) + (seconds < 0 ? " behind" : " ahead"); }
+std::string away_from(double seconds) { return away(seconds) + (seconds < 0 ? " " : " of "); }
 
 void judge_clock(const json& status, problems& out) {
   const auto& clock = part(status, "clock");
@@ -125,10 +126,10 @@ void judge_clock(const json& status, problems& out) {
   const auto by = clock.value("machine_ahead_s", 0.0);
   const auto& past = part(clock, "last_jump");
   if (by != 0 && clock.value("asks", false))
-    out.urgent("the clock of " + node + " is " + away(by) + " of what this node goes by: nothing ends or is due by it before you say which is right",
+    out.urgent("the clock of " + node + " is " + away_from(by) + "what this node goes by: nothing ends or is due by it before you say which is right",
                "is `date` right on this machine? Then signet clock accept; else set it: timedatectl");
   else if (by != 0)
-    out.notice("the clock of " + node + " jumped " + span(clock.value("since_s", 0.0)) + " ago and is " + away(by) + "; the node does not follow it" +
+    out.notice("the clock of " + node + " is " + away(by) + ", since a jump " + span(clock.value("since_s", 0.0)) + " ago; the node does not follow it" +
                  (clock.value("alone", true) ? " before it has stood for 10 min" : ", since the clocks of the others say something else"),
                "set it right: timedatectl");
   else if (past.contains("by_s") && past.value("ended_s_ago", 0.0) < jump_told_s)
@@ -137,7 +138,7 @@ void judge_clock(const json& status, problems& out) {
                "who sets it? timedatectl; another jump is met in the same way");
   for (const auto& other : list(clock, "others"))
     if (const auto ahead = other.value("machine_ahead_s", 0.0); std::abs(ahead) > other_clock_s_max)
-      out.notice("the clock of " + text(other, "node") + " is " + away(ahead) + " of this cluster's time",
+      out.notice("the clock of " + text(other, "node") + " is " + away_from(ahead) + "this cluster's time",
                  "set it right on that machine: timedatectl");
 }
 

@@ -156,7 +156,7 @@ nlohmann::json node_clock::picture() const {
   const std::lock_guard lock{mutex_};
   const auto now = running_now();
   const auto time = signed_ms(judged_.at(now)), machine = signed_ms(system_clock().wall());
-  nlohmann::json out{{"time_ms", time}, {"machine_ms", machine}, {"machine_ahead_s", seconds(near(time, machine) ? 0 : machine - time)},
+  nlohmann::json out{{"time_ms", time}, {"machine_ms", machine}, {"machine_ahead_s", seconds(judged_.machine() ? machine - time : 0)},
                      {"synchronised", synchronised_}, {"alone", alone_}, {"asks", judged_.asks()}, {"others", nlohmann::json::array()}};
   if (const auto& gap = judged_.machine())
     out["since_s"] = (signed_ms(now) - signed_ms(gap->since)) / 1'000;

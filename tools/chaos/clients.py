@@ -161,6 +161,17 @@ class Canary:
             self.authors[node.name] = load.Author(spec, self.history)
         return self.authors[node.name]
 
+    def to(self, recipient):
+        """An author who writes to somebody else, through any node. recipient: permalink in hex."""
+        identity = envelope.Identity()
+        author = load.Author({"name": "to", "seed": 0, "patience_s": 3, "pause_s": 0, "cluster": self.cluster.hex(),
+                              "nodes": [{"name": node.name, "address": node.address, "node_key": node.node_key} for node in self.nodes()],
+                              "recipients": [recipient],
+                              "identity": {"permalink": identity.permalink.hex(), "version": identity.versions[0].hex(),
+                                           "devices": [key.seed.hex() for key in identity.devices]}}, self.history)
+        self.authors["to " + recipient] = author
+        return author
+
     def write(self, node, timeout=3):
         """One message through this node, or the one that is still unanswered. Returns the log index, or None."""
         return self.send(self.author(node), node.name, timeout)

@@ -43,8 +43,12 @@ class FakedNode(Node):
         return json.loads(self.signet("status", "--data", self.data, "--json").stdout)
 
     def machine_is_ahead(self, seconds):
-        """Waits until the node sees the clock that was set."""
-        return wait_for("the clock of the node", lambda: abs(self.status()["clock"]["machine_ahead_s"] - seconds) < 60 and self.status())
+        """Waits until the node has seen the clock that was set. Its status then."""
+        def seen():
+            status = self.status()
+            clock = status["clock"]
+            return abs(clock["machine_ahead_s"] - seconds) < 60 and ("since_s" in clock) == (seconds != 0) and status
+        return wait_for("the clock of the node", seen)
 
     def newest_time(self):
         """How far the newest entry of the log is ahead."""
@@ -56,9 +60,10 @@ class Clock(unittest.TestCase):
         with FakedNode() as node:
             alice, bob = Identity(), Identity()
             for person in (alice, bob):
-                Client(node.address, person).login()
-            attached = Client(node.address, bob)
-            attached.login()
+                attached = Client(node.address, person)
+                self.addCleanup(attached.close)
+                attached.login()
+            attached.subscribe()
 
             def get_in(within_s=0):
                 deadline = time.monotonic() + within_s
@@ -66,8 +71,10 @@ class Clock(unittest.TestCase):
                     client = Client(node.address, alice)
                     client.cluster = node.cluster
                     try:
-                        return client.login_by_token(client.token(issued_ms=int(time.time() * 1000)))
+                        client.login_by_token(client.token(issued_ms=int(time.time() * 1000)))
+                        return client.disconnect()
                     except LoginRefused:
+                        client.close()
                         if time.monotonic() > deadline:
                             raise
                         time.sleep(0.2)
@@ -92,8 +99,9 @@ class Clock(unittest.TestCase):
             get_in()
             self.assertLess(abs(node.newest_time()), 60)
             self.assertIn("signet clock accept", node.status()["problems"][0]["next"])
-            doctor = node.signet("doctor", "--data", node.data, check=False)
-            self.assertIn("400 days ahead", doctor.stdout)
+            node.settings = {"node.data": node.data}
+            self.assertIn("400 days ahead", node.signet("doctor", check=False).stdout)
+            node.settings = {}
             node.signet("clock", "accept", "--data", node.data)
             self.assertEqual(node.status()["clock"]["machine_ahead_s"], 0)
             # That was wrong. Nobody has to wait until the clock gets there again.
@@ -103,7 +111,7 @@ class Clock(unittest.TestCase):
             node.signet("clock", "accept", "--data", node.data)
             get_in(within_s=5)
             self.assertLess(abs(node.newest_time()), 60)
-            for line in ("clock_jumped node=dev by_s=34560000", "clock_in_doubt", "clock_right_again", "log_clock_set"):
+            for line in ("clock_jumped node=node-1 by_s=34560000", "clock_in_doubt", "clock_right_again", "log_clock_set"):
                 self.assertIn(line, node.logfile.read_text())
             node.stop()
             self.assertEqual(node.verify(), "verify OK")

@@ -114,7 +114,7 @@ BOOST_AUTO_TEST_CASE(a_clock_that_jumps_is_named_with_its_node_and_its_jump) {
   BOOST_TEST(has(wide, "next", "signet clock accept"));
   const auto one_of_three = clock_says({{"machine_ahead_s", -7'200.0}, {"since_s", 6}, {"asks", false}, {"alone", false}});
   BOOST_TEST(one_of_three["urgent"] == false);
-  BOOST_TEST(has(one_of_three, "what", "the clock of a jumped 6 s ago and is 2 h behind"));
+  BOOST_TEST(has(one_of_three, "what", "the clock of a is 2 h behind, since a jump 6 s ago"));
   json right_again{{"machine_ahead_s", 0}, {"asks", false}, {"last_jump", {{"by_s", 600}, {"for_s", 6}, {"ended_s_ago", 20}}}};
   BOOST_TEST(has(clock_says(right_again), "what", "the clock of a was 10 min ahead for 6 s, until 20 s ago"));
   BOOST_TEST(has(clock_says({{"others", {{{"node", "b"}, {"machine_ahead_s", 3'600}}, {{"node", "c"}, {"machine_ahead_s", 0.4}}}}}), "what",
