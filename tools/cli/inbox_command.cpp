@@ -14,6 +14,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 #include <set>
+#include <thread>
 #include <unistd.h>
 
 namespace signet::cli {
@@ -24,6 +25,7 @@ class authors {
 public:
   authors(const home& where, client* ask) : where_{where}, ask_{ask} {}
 
+  static constexpr int tries_when_busy = 50;
   enum class verdict { verified, unknown_author, foreign_key };
   verdict judge(const delivered_message& message) {
     const auto& author = message.header.author;
@@ -40,9 +42,14 @@ public:
 private:
   std::set<public_key> fetch(const permalink& who) {
     std::set<public_key> out;
-    if (ask_)
-      if (auto answer = ask_->lookup(who); answer && answer->code == "ok")
+    for (int i = 0; ask_ && i < tries_when_busy; ++i) {
+      const auto answer = ask_->lookup(who);
+      if (answer && answer->code == "ok")
         (void)where_.save_contact(who, answer->versions);
+      if (!answer || (answer->code != "rate_limited" && answer->code != "overloaded"))
+        break;
+      std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    }
     if (auto chain = where_.load_chain(who))
       for (const auto& version : *chain)
         for (const auto& key : version.keys())
@@ -161,6 +168,9 @@ public:
         return lie;
       const auto* message = std::get_if<delivered_message>(&entry);
       verdicts.push_back(message ? judge_.judge(*message) : authors::verdict::verified);
+      // Whoever has written to somebody here is published here.
+      if (verdicts.back() == authors::verdict::unknown_author)
+        return "position " + to_string(message->position) + " holds a message by " + message->header.author.hex() + ", and the node does not prove who that is";
       if (verdicts.back() == authors::verdict::foreign_key)
         return "position " + to_string(message->position) + " holds a message that its author, " + message->header.author.hex() +
                ", has not signed";

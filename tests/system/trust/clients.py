@@ -14,8 +14,8 @@ from signet_client import capnp, envelope
 from signet_client.client import ROLES, Client
 from signet_client.person import PROBLEMS, Person
 
-# Errors of the JavaScript client that say no more than: later.
-DELAYS = ("disconnected", "unreachable", "delayed", "not_found")
+# Errors that say no more than: later.
+DELAYS = ("disconnected", "unreachable", "delayed", "not_found", "io", "session_expired")
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 
 
@@ -149,7 +149,7 @@ class Command:
         if code == 0:
             return "truth", wrong
         named = next((line["error"] for line in said if "error" in line), None) or next((line["outcome"] for line in said if "outcome" in line), None)
-        return named or ("refused" if complaint else "?"), wrong + ([] if complaint else ["it ended without a word"])
+        return "delay" if named in DELAYS else named or "refused", wrong + ([] if complaint else ["it ended without a word"])
 
     def send(self, friend, who, signet, wrong, cell):
         first = signet("send", "--as", "me", "--to", friend.permalink.hex(), "one", "--patience", "4")
