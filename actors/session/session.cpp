@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <functional>
 
 namespace signet {
 namespace {
@@ -108,8 +109,8 @@ private:
 
   template <class Answer>
   void propose(propose_entry what, Answer answer);
-  template <class Next>
-  void before_reading(Next go_on);
+  void ask_others(const session_key& key);
+  void before_reading(std::function<void()> go_on);
 
   caf::event_based_actor* self_;
   session_services_ptr services_;
@@ -129,6 +130,8 @@ private:
     std::uint64_t slot = 0;
     std::uint32_t attempt = 0;
   };
+  bool others_asked_ = false;               // about our cursor, and not answered yet
+  std::function<void()> when_answered_;
   std::deque<submitted> submitted_;  // batches not answered yet, oldest first: all wait equally long
 };
 
@@ -252,6 +255,7 @@ void session_state::act(out::verify& what) {
 }
 
 void session_state::act(out::open_session& what) {
+  ask_others(what.opening.key);  // they answer while the opening is committed
   // Who is known may log in while the disk is nearly full: reading and acknowledging go on then. Newcomers wait.
   const bool known = what.opening.identity.empty();
   propose({share(session_opened_entry(what.opening)), known},
@@ -318,17 +322,29 @@ void session_state::give_up_late() {
   }
 }
 
-/// What this device has acknowledged on another connection, here or at another node, is read from the store: it has to be
-/// there first.
-template <class Next>
-void session_state::before_reading(Next go_on) {
-  const cursor_asked whose{core_->key().identity, core_->key().device};
-  const auto ask_others = [=, this] {
-    self_->request(services_->replica, cursor_patience, whose)
-      .then([=](caf::unit_t) { go_on(); }, [=](const caf::error&) { go_on(); });
+/// To write what this device has acknowledged at other nodes, before its cursor is read.
+void session_state::ask_others(const session_key& key) {
+  others_asked_ = true;
+  const auto answered = [this] {
+    others_asked_ = false;
+    if (const auto next = std::exchange(when_answered_, nullptr))
+      next();
   };
-  self_->request(services_->cursors, milliseconds{services_->settings.entry_timeout_ms}, whose)
-    .then([=](caf::unit_t) { ask_others(); }, [=](const caf::error&) { ask_others(); });
+  self_->request(services_->replica, cursor_patience, cursor_asked{key.identity, key.device})
+    .then([=](caf::unit_t) { answered(); }, [=](const caf::error&) { answered(); });
+}
+
+/// What it has acknowledged on another connection of this node has to be written, too; and all of it applied.
+void session_state::before_reading(std::function<void()> go_on) {
+  const auto next = [this, go_on = std::move(go_on)] {
+    if (others_asked_)
+      when_answered_ = go_on;
+    else
+      go_on();
+  };
+  const auto& key = core_->key();
+  self_->request(services_->cursors, milliseconds{services_->settings.entry_timeout_ms}, cursor_asked{key.identity, key.device})
+    .then([=](caf::unit_t) { next(); }, [=](const caf::error&) { next(); });
 }
 
 void session_state::act(out::attach& what) {
@@ -358,7 +374,8 @@ void session_state::act(out::ask_inbox&) {
           return self_->delayed_send(self_, ask_again_after, follow_atom_v);
         if (!answer.yours)
           return step(in::inbox_answered{});
-        before_reading([=, this] { step(in::inbox_answered{true}); });
+        ask_others(core_->key());
+        before_reading([this] { step(in::inbox_answered{true}); });
       },
       [=, this](const caf::error&) { self_->delayed_send(self_, ask_again_after, follow_atom_v); });
 }

@@ -180,7 +180,8 @@ void front::act(connection& c, out::submit& what) {
     return answer(*this, ec::ok, answer_with(batch->root(), verdict.outcomes, links));
   propose(batch_entry(*what.batch.raw), verdict.maybe, true,
           [author, answer, number = c.number, slot = what.slot, attempt = what.attempt, ticket = verdict.ticket, signer, links,
-           sent = std::make_shared<const verified_batch>(std::move(*batch)), judged = verdict.outcomes](front& me, const entry_outcome& said) {
+           sent = std::make_shared<const verified_batch>(std::move(*batch)),
+           judged = verdict.outcomes](front& me, const entry_outcome& said) {
             auto& gate = me.gates_.at(author);
             if (said.problem != ec::ok) {
               if (said.problem == ec::unknown_outcome)
