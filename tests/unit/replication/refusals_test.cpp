@@ -70,6 +70,61 @@ BOOST_AUTO_TEST_CASE(what_a_lost_leader_has_appended_is_not_refused_by_the_next_
   BOOST_TEST_MESSAGE(written << " written, " << unknown << " unknown, " << refused << " refused");
 }
 
+/// Frames are lost, nodes killed and cut off, disks run low and get room again, while every node proposes.
+BOOST_AUTO_TEST_CASE(what_is_refused_never_stands_and_what_is_answered_does_whatever_happens) {
+  std::size_t written = 0, unknown = 0, refused = 0;
+  for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+    replicator_world w(seed);
+    w.wait_for_leader();
+    const auto any = [&] { return std::next(w.nodes.begin(), static_cast<std::ptrdiff_t>(w.random() % 3))->first; };
+    const auto start_all = [&] {
+      for (const auto& [name, node] : w.nodes)
+        if (!node.running)
+          w.start(name);
+    };
+    w.lose = [&](const std::string&, const outgoing_frame&) { return w.random() % 20 == 0; };
+    std::uint64_t number = 0;
+    std::set<std::uint64_t> refused_at_once;
+    for (int round = 0; round < 80; ++round) {
+      for (const auto& [name, node] : w.nodes)
+        if (node.running && !w.propose(name, ++number, number % 2 == 0))
+          refused_at_once.insert(number);
+      switch (w.random() % 16) {
+        case 0: start_all(), w.kill(any()); break;
+        case 1: start_all(); break;
+        case 2: w.heal(), w.cut(any()); break;
+        case 3: w.heal(); break;
+        case 4: w.disk_free_bytes[any()] = low; break;
+        case 5: w.disk_free_bytes[any()] = full; break;
+        case 6: w.disk_free_bytes.clear(); break;
+        default: break;
+      }
+      w.run(w.random() % 100);
+    }
+    w.lose = nullptr;
+    w.disk_free_bytes.clear();
+    w.heal();
+    start_all();
+    w.run(9'000);
+    w.check_agreement();
+    auto notes = w.notes("a");
+    refused += refused_at_once.size();
+    for (const auto note : refused_at_once)
+      BOOST_TEST(notes[note] == 0u, "seed " << seed << ", note " << note);
+    for (const auto& each : w.answers) {
+      const auto what = told(&each);
+      const auto times = notes[each.note];
+      const bool is_true = what == "written" ? times > 0 : what == "unknown_outcome" || times == 0;
+      BOOST_TEST(is_true, "seed " << seed << ", note " << each.note << ": " << what << ", and it stands " << times << " times");
+      BOOST_TEST((times <= 1 || each.note % 2 == 0), "seed " << seed << ": note " << each.note << " is doubled");
+      ++(what == "written" ? written : what == "unknown_outcome" ? unknown : refused);
+    }
+  }
+  BOOST_TEST(written > 0u);
+  BOOST_TEST(unknown > 0u);
+  BOOST_TEST(refused > 0u);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 } // namespace signet::storage
