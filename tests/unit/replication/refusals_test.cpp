@@ -86,9 +86,13 @@ BOOST_AUTO_TEST_CASE(what_is_refused_never_stands_and_what_is_answered_does_what
     std::uint64_t number = 0;
     std::set<std::uint64_t> refused_at_once;
     for (int round = 0; round < 80; ++round) {
-      for (const auto& [name, node] : w.nodes)
-        if (node.running && !w.propose(name, ++number, number % 2 == 0))
+      for (const auto& [name, node] : w.nodes) {
+        if (!node.running)
+          continue;
+        ++number;
+        if (!w.propose(name, number, number % 2 == 0))
           refused_at_once.insert(number);
+      }
       switch (w.random() % 16) {
         case 0: start_all(), w.kill(any()); break;
         case 1: start_all(); break;
