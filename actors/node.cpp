@@ -63,7 +63,9 @@ constexpr auto hand_over_patience = 2s;
 
 [[noreturn]] void stop_process(int code, const std::string& why) {
   // Nothing may be committed after a failed write or sync, so nothing is tidied up either.
-  if (code == 72)
+  if (storage::begins_anew())
+    spdlog::error("store_damage_met reason=\"{}\" next=\"this process begins anew by itself and heals\"", why);
+  else if (code == 72)
     spdlog::critical("fenced reason=\"{}\" exit=72 next=\"keep the data directory for whoever looks into it, then: signet recover "
                      "--config FILE --name NODE; the other nodes go on\"", why);
   else

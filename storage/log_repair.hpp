@@ -14,10 +14,11 @@ std::optional<log_index> find_damaged_record(const std::string& failure);
 /// The stored value of a record, to be given to a node that asks for it; nothing: not here.
 std::optional<bytes> read_record(const read_txn& txn, log_index index);
 
-/// Puts back these records of a store that nobody has open. `fetch` asks another node for a stored value. All of it is durable when it
-/// returns, or nothing has changed. corrupt: more is damaged than these; not_found: not a record that another one names; the
-/// errors of `fetch` and of environment::open.
-status repair_records(const replica_options& options, const std::vector<log_index>& which,
-                      const std::function<result<bytes>(log_index)>& fetch);
+/// Puts back these records of a store that nobody has open, and others that turn out to be damaged near them or near the end, where a
+/// start reads. `fetch` asks another node for a stored value. Returns all of them, in order; they are durable then, or nothing has
+/// changed. corrupt: more is damaged than records; not_found: not a record that another one names; bad_signature: the other
+/// node holds something else; the errors of `fetch` and of environment::open.
+result<std::vector<log_index>> repair_records(const replica_options& options, const std::vector<log_index>& which,
+                                              const std::function<result<bytes>(log_index)>& fetch);
 
 } // namespace signet::storage

@@ -16,6 +16,7 @@
 #include <set>
 #include <spdlog/spdlog.h>
 #include <thread>
+#include <utility>
 
 namespace signet {
 namespace {
@@ -141,31 +142,29 @@ result<bytes> fetch_record(leader_asked& others, log_index index, std::string& f
   }
 }
 
-/// False: more is damaged than log records, or nobody could give them.
-bool repair_log(const node_settings& settings, const std::vector<storage::damage_note>& notes, const std::string& damage,
-                leader_asked& others) {
+/// Why not: more is damaged than log records, or nobody could give them.
+status repair_log(const node_settings& settings, const std::vector<storage::damage_note>& notes, const std::string& damage,
+                  leader_asked& others) {
   std::set<log_index> which;
   for (const auto& each : notes) {
     const auto index = storage::find_damaged_record(each.what);
     if (!index)
-      return false;
+      return fail(ec::corrupt, "more is damaged than log records");
     which.insert(*index);
   }
   std::string from;
   const auto done = storage::repair_records(replica_options_from(settings), {which.begin(), which.end()},
                                             [&](log_index index) { return fetch_record(others, index, from); });
-  if (!done) {
-    spdlog::warn("log_not_repaired reason=\"{}\"", render(done.error()));
-    return false;
-  }
-  std::string what = which.size() == 1 ? "log record" : "log records";
-  for (const auto index : which)
+  if (!done)
+    return tl::make_unexpected(done.error());
+  std::string what = done->size() == 1 ? "log record" : "log records";
+  for (const auto index : *done)
     what += " " + to_string(index);
   (void)remember(settings.data, {{"time_ms", value(system_clock().wall())}, {"damage", damage}, {"healed", what}, {"from", from},
                                  {"set_aside", ""}});
   storage::forget_damage(settings.data);
   spdlog::warn("log_repaired records=\"{}\" from={} next=\"look at the disk (dmesg, smartctl)\"", what, from);
-  return true;
+  return {};
 }
 
 } // namespace
@@ -203,35 +202,43 @@ result<healing> heal_store(const node_settings& settings, bool unusable) {
   auto leader = leader_asked::open(settings, *cluster_id::parse(settings.cluster));
   if (!leader)
     return cannot(render(leader.error()));
-  if (repair_log(settings, notes, damage, **leader))
-    return healing::repaired;
+  // Of the whole store; records come back as often as it takes.
+  std::string limited;
   if (const auto last = newest_replacement(settings.data); last && now_s >= *last / 1'000 &&
       now_s - *last / 1'000 < static_cast<std::uint64_t>(settings.storage.heal_every_s))
-    return cannot("it was replaced " + std::to_string((now_s - *last / 1'000) / 60) + " minutes ago, and storage.heal_every_s is " +
-                  std::to_string(settings.storage.heal_every_s) + ". Next: another disk, then signet recover --config FILE --name " +
-                  settings.name);
-
+    limited = "it was replaced " + std::to_string((now_s - *last / 1'000) / 60) + " minutes ago, and storage.heal_every_s is " +
+              std::to_string(settings.storage.heal_every_s) + ". Next: another disk, then signet recover --config FILE --name " +
+              settings.name;
   const auto question = json{{"do", "leave"}, {"node", settings.name}}.dump();
   const auto until = steady::now() + (unusable ? steady::duration{ask_max_unusable} : steady::duration{ask_max});
   std::string why;
+  const auto waits = [&](const std::string& reason, const std::string& said_by) {
+    if (std::exchange(why, reason) != reason)
+      spdlog::warn("store_waits_for_others reason=\"{}\" said_by={}", reason, said_by.empty() ? "nobody" : said_by);
+  };
   while (steady::now() < until) {
     manager.alive();
-    const auto asked = steady::now();
-    const auto answer = (*leader)->ask(question, answer_max);
     if (stop_asked())
       return healing::stopped;
+    const auto repaired = repair_log(settings, notes, damage, **leader);
+    if (repaired)
+      return healing::repaired;
+    if (!limited.empty()) {
+      waits(render(repaired.error()) + "; " + limited, settings.name);
+      std::this_thread::sleep_for(300ms);
+      continue;
+    }
+    const auto asked = steady::now();
+    const auto answer = (*leader)->ask(question, answer_max);
     if (answer.what && steady::now() - asked < leave_max) {
       if (auto done = replace(settings, damage, answer.node); !done)
         return tl::make_unexpected(done.error());
       return healing::replaced;
     }
-    if (!answer.what && why != answer.what.error().context) {
-      why = answer.what.error().context;
-      spdlog::warn("store_waits_for_others reason=\"{}\" said_by={}", why, answer.node.empty() ? "nobody" : answer.node);
-    }
-    if (answer.node.empty())
-      continue;
-    std::this_thread::sleep_for(300ms);
+    if (!answer.what)
+      waits(answer.what.error().context, answer.node);
+    if (!answer.node.empty())
+      std::this_thread::sleep_for(300ms);
   }
   return cannot(why);
 }

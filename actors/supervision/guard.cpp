@@ -74,9 +74,12 @@ void stop_if_storage_failed(const std::exception_ptr& failure) {
   try {
     std::rethrow_exception(failure);
   } catch (const storage::storage_failure& why) {
-    spdlog::critical("storage_failed reason=\"{}\" exit=71 next=\"stop using this disk or file: signet verify DATA names what is wrong\"",
-                     cut(why.what()));
     storage::note_damage(why);
+    if (storage::begins_anew())
+      spdlog::error("store_damage_met reason=\"{}\" next=\"this process begins anew by itself and heals\"", cut(why.what()));
+    else
+      spdlog::critical("storage_failed reason=\"{}\" exit=71 next=\"stop using this disk or file: signet verify DATA names what is wrong\"",
+                       cut(why.what()));
     spdlog::shutdown();
     storage::leave_process(71);
   } catch (...) {

@@ -1,5 +1,6 @@
 #include "storage/lmdb/damage.hpp"
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <charconv>
@@ -78,12 +79,15 @@ void end_on_damage() { prepared = false; }
 bool is_damage(ec code) { return code == ec::corrupt; }
 
 void note_damage(const storage_failure& why) {
+  const auto& what = why.why().context;
   if (prepared && is_damage(why.code()))
-    append_note(why.why().context.data(), why.why().context.size());
+    append_note(what.data(), std::min(what.size(), what.find(". Next: ")));  // this process does it
 }
 
+bool begins_anew() { return prepared && noted; }
+
 void leave_process(int code) {
-  if (prepared && noted) {
+  if (begins_anew()) {
     sigset_t faults;
     ::sigemptyset(&faults);
     for (const int each : {SIGBUS, SIGSEGV, SIGABRT})

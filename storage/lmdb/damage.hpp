@@ -25,6 +25,8 @@ void end_on_damage();
 bool is_damage(ec code);
 /// To be called by whoever catches a storage_failure and ends the process for it. Any thread.
 void note_damage(const storage_failure& why);
+/// Whether leave_process() will begin this process anew.
+bool begins_anew();
 /// Ends this process: begins it anew if damage was noted, else with this exit code. Nothing is tidied up, no destructor runs. Safe in
 /// a signal handler.
 [[noreturn]] void leave_process(int code);

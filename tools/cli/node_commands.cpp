@@ -31,23 +31,21 @@ result<std::unique_ptr<node>> start_whole(const node_settings& settings, const n
   if (!heals_itself(settings))
     return node::start(settings, options);
   storage::begin_anew_on_damage(settings.data);
-  auto healed = heal_store(settings);
-  stopped = healed && *healed == healing::stopped;
-  if (!healed || stopped)
-    return tl::make_unexpected(healed ? error{ec::ok, {}} : healed.error());
-  auto started = node::start(settings, options);
-  if (started || !storage::is_damage(started.error().code))
-    return started;
-  // Only if it is the store: nothing else may cost it.
-  const auto store = storage::replica_store::open(replica_options_from(settings), system_clock().steady(), system_clock().wall());
-  if (store || !storage::is_damage(store.error().code))
-    return started;
-  storage::note_damage({store.error().code, store.error().context});
-  healed = heal_store(settings, true);
-  stopped = healed && *healed == healing::stopped;
-  if (!healed || stopped)
-    return tl::make_unexpected(healed ? error{ec::ok, {}} : healed.error());
-  return node::start(settings, options);
+  for (int tries = 0;; ++tries) {
+    constexpr int tries_max = 5;
+    const auto healed = heal_store(settings, tries > 0);
+    stopped = healed && *healed == healing::stopped;
+    if (!healed || stopped)
+      return tl::make_unexpected(healed ? error{ec::ok, {}} : healed.error());
+    auto started = node::start(settings, options);
+    if (started || !storage::is_damage(started.error().code) || tries == tries_max)
+      return started;
+    // Only if it is the store: nothing else may cost it.
+    const auto store = storage::replica_store::open(replica_options_from(settings), system_clock().steady(), system_clock().wall());
+    if (store || !storage::is_damage(store.error().code))
+      return started;
+    storage::note_damage({store.error().code, store.error().context});
+  }
 }
 
 int run_node(const node_settings& settings, const node_options& options, const common_flags& flags, bool dev) {

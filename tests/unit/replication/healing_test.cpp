@@ -117,9 +117,9 @@ BOOST_AUTO_TEST_CASE(damaged_log_records_come_back_from_another_node_and_only_th
   const auto wrong = repair_records(options, hit, [&](log_index index) { return from_other(next(index)); });
   BOOST_TEST((wrong.error().code == ec::bad_signature));
   BOOST_TEST((repair_records(options, {last}, from_other).error().code == ec::not_found));
-  BOOST_TEST(!repair_records(options, {hit[0]}, from_other).has_value());  // its neighbour is damaged, too
-  const auto done = repair_records(options, hit, from_other);
+  const auto done = repair_records(options, {hit[0]}, from_other);  // the others are met on the way
   BOOST_REQUIRE_MESSAGE(done.has_value(), (done ? "" : render(done.error())));
+  BOOST_TEST((*done == hit));
   w.start(damaged);
   w.run(2'000);
   BOOST_TEST(w.notes(damaged).size() == 30U);

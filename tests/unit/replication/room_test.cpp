@@ -59,16 +59,21 @@ BOOST_AUTO_TEST_CASE(a_follower_whose_map_is_full_stays_a_member_and_catches_up_
   BOOST_TEST(value(held.last) > 20U);
   BOOST_TEST(value(held.last) < 300U);
 
-  // It comes back as it was, and votes: with it the rest of the cluster has a majority.
+  // It comes back as it was, and votes. With one of the others gone its vote makes a leader, who says why nothing can be written.
   w.kill(small);
   w.start(small);
   w.run(1'500);
   BOOST_TEST((w.nodes.at(small).running->picture().last == held.last));
   leader = w.wait_for_leader();
   w.kill(leader);
-  auto next = w.wait_for_leader();
-  BOOST_TEST(next != small);
-  BOOST_TEST((w.nodes.at(small).running->consensus().current_term() == w.nodes.at(next).running->consensus().current_term()));
+  const auto next = w.another(small);
+  BOOST_REQUIRE(w.run_until([&] { return w.nodes.at(next).running->picture().role == raft::role::leader; }, 20'000));
+  w.run(100);
+  BOOST_TEST((w.nodes.at(small).running->consensus().leader() == w.nodes.at(next).running->picture().self));
+  const auto refused = w.propose(next, number, true);
+  BOOST_REQUIRE(!refused);
+  BOOST_TEST((refused.error().code == ec::disk_full));
+  BOOST_TEST(refused.error().context.find("node " + small + " is full") != std::string::npos, refused.error().context);
   w.start(leader);
   w.run(1'500);
 

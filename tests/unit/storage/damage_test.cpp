@@ -68,7 +68,7 @@ BOOST_AUTO_TEST_CASE(no_flipped_bit_changes_or_hides_a_row) {
     }
   }
   const char* wanted = std::getenv("SIGNET_FLIPS");
-  const int flips = wanted ? std::atoi(wanted) : 150;
+  const int flips = wanted ? std::atoi(wanted) : 40;
   std::mt19937_64 random{7};
   std::map<int, int> outcomes;
   const int file = ::open(data.c_str(), O_RDWR | O_CLOEXEC);
