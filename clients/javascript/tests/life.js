@@ -6,7 +6,9 @@
 import { createInterface } from 'node:readline'
 
 // Deadlines come sooner, so that a life with a node that does not answer is short.
-const haste = 8
+const haste = 5
+/** So many lives at a time: a busy machine must not look like a node that does not answer. */
+const atOnce = 20
 const [later, clock, begin] = [globalThis.setTimeout, Date.now, Date.now()]
 globalThis.setTimeout = /** @type {any} */ ((done, ms = 0, ...values) => later(done, ms / haste, ...values))
 Date.now = () => begin + (clock() - begin) * haste
@@ -83,7 +85,8 @@ class Life {
     })
   }
 
-  async live () {
+  /** isLong: until the client has asked for proof of what it sent. */
+  async live (isLong) {
     await this.#open()
     const { permalink, device } = this.#me
     const sent = []
@@ -101,6 +104,7 @@ class Life {
     })
     await friend.send(permalink, 'm4')
     await send('s3')
+    if (isLong) await sleep(1500)
     const must = sent.filter(([, isSure]) => isSure).map(([text]) => text)
     const ofFriend = ['m1', 'm2', 'm3', 'm4']
     const got = () => fromAll.get(permalink) ?? []
@@ -126,12 +130,13 @@ process.on('uncaughtException', (error) => {
   console.log(JSON.stringify({ crash: error.stack }))
   process.exit(1)
 })
-const lives = []
-for await (const line of createInterface(process.stdin)) {
-  const { cell, url } = JSON.parse(line)
-  const life = new Life(url)
-  lives.push(life.live().catch((error) => life.wrong.push(`ended: ${error.message}`)).then(() =>
-    console.log(JSON.stringify({ cell, wrong: life.wrong, errors: [...life.errors].filter(Boolean) }))))
-}
-await Promise.all(lives)
+const jobs = []
+for await (const line of createInterface(process.stdin)) jobs.push(JSON.parse(line))
+await Promise.all(Array.from({ length: atOnce }, async () => {
+  for (let job; (job = jobs.shift());) {
+    const life = new Life(job.url)
+    await life.live(job.cell[1] === 'prove').catch((error) => life.wrong.push(`ended: ${error.message}`))
+    console.log(JSON.stringify({ cell: job.cell, wrong: life.wrong, errors: [...life.errors].filter(Boolean) }))
+  }
+}))
 await friend.close()

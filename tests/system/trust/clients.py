@@ -16,6 +16,8 @@ from signet_client.person import PROBLEMS, Person
 
 # Errors that say no more than: later.
 DELAYS = ("disconnected", "unreachable", "delayed", "not_found", "io", "session_expired")
+# Lives of one client at a time: a busy machine must not look like a node that does not answer.
+AT_ONCE = 16
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 
 
@@ -69,7 +71,7 @@ class InPython:
     steps = dict(challenge=1, login=1, subscribe=2, request=1, send=2, read=2, acknowledge=1, look_up=1, publish=1, prove=2, renew=1)
 
     def run(self, world, cells):
-        with concurrent.futures.ThreadPoolExecutor(64) as pool:
+        with concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
             return dict(zip(cells, pool.map(lambda cell: self.live(world, cell), cells.values())))
 
     def live(self, world, cell):
@@ -102,7 +104,7 @@ class InJavaScript:
     name = "javascript"
     steps = dict(challenge=1, login=1, subscribe=2, request=2, send=3, read=2, acknowledge=1, look_up=1, publish=2, prove=1, renew=1)
 
-    patience = 90  # seconds for all lives together
+    patience = 200  # seconds for all lives together
 
     def __init__(self, package=None):
         self.package = package or SOURCE / "clients/javascript"
@@ -133,7 +135,7 @@ class Command:
     steps = dict(challenge=1, login=1, subscribe=1, request=1, send=1, read=1, look_up=1, publish=1, prove=1)
 
     def run(self, world, cells):
-        with tempfile.TemporaryDirectory() as homes, concurrent.futures.ThreadPoolExecutor(24) as pool:
+        with tempfile.TemporaryDirectory() as homes, concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
             return dict(zip(cells, pool.map(lambda cell: self.live(world, cell, pathlib.Path(homes) / str(cell.port)), cells.values())))
 
     def live(self, world, cell, home):

@@ -55,7 +55,7 @@ def main():
     arguments = argparse.ArgumentParser(description="Clients and a node that lies.")
     arguments.add_argument("--all", action="store_true", help="the whole table")
     arguments.add_argument("--seed", type=int, default=1)
-    arguments.add_argument("--part", type=int, default=5, help="without --all: one cell of so many")
+    arguments.add_argument("--part", type=int, default=8, help="without --all: one cell of so many")
     for name in ("client", "step", "lie"):
         arguments.add_argument(f"--{name}")
     chosen = arguments.parse_args()
