@@ -147,8 +147,8 @@ int id_rotate(const identity_flags& flags, const common_flags& common) {
 
 int token(const identity_flags& flags, const common_flags& common) {
   if (flags.options && flags.save.empty() && flags.life_s > token_life_s_max)
-    return report({ec::configuration, "a login of " + std::to_string(flags.life_s) + " s does not belong on a command line, where everybody on this machine can "
-                                      "read it. Add --save DIR/mosquitto_sub, and start the client with: XDG_CONFIG_HOME=DIR mosquitto_sub …"}, common);
+    std::cerr << "signet: warning: on a command line everybody on this machine can read this login, and use it for " << flags.life_s
+              << " s. Instead of --options say --save DIR/mosquitto_sub, and start the client with: XDG_CONFIG_HOME=DIR mosquitto_sub …\n";
   const auto where = home::find(common.home);
   auto who = where.load(flags.as);
   if (!who)
@@ -257,7 +257,7 @@ void add_identity_commands(CLI::App& app, invocation& call) {
   tokens->add_option("--client-id", flags->client_id, "the client identifier it is bound to; else one is drawn")->option_text("ID");
   tokens->add_option("--life", flags->life_s, "seconds: at most 300, reusable at most 43200")->capture_default_str()->option_text("S");
   tokens->add_flag("--reusable", flags->reusable, "for clients that reconnect by themselves; only over TLS or loopback");
-  tokens->add_flag("--options", flags->options, "print -i, -u and -P for mosquitto_pub and mosquitto_sub; for a life of at most 300 s");
+  tokens->add_flag("--options", flags->options, "print -i, -u and -P for mosquitto_pub and mosquitto_sub; above a life of 300 s use --save");
   tokens->add_option("--save", flags->save, "write these options into a file that only you can read: mosquitto_sub reads XDG_CONFIG_HOME/mosquitto_sub")
     ->option_text("FILE");
   add_home(*tokens, call);

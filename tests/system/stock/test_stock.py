@@ -97,11 +97,10 @@ class Mosquitto(Stock):
 
     def test_a_long_login_stays_out_of_the_list_of_processes(self):
         flags = ("--as", self.bob, "--reusable", "--life", "43200", "--node", self.node.url)
-        refused = self.node.signet("token", *flags, "--options", check=False)
-        self.assertNotEqual(refused.returncode, 0)
-        self.assertEqual(refused.stdout, "")
-        self.assertIn("--save", refused.stderr)
-        self.assertRegex(self.node.signet("token", *flags[:3], *flags[5:], "--options").stdout, "^-i .* -u .* -P ")
+        warned = self.node.signet("token", *flags, "--options")
+        self.assertRegex(warned.stdout, "^-i .* -u .* -P ")  # scripts go on working
+        self.assertIn("--save", warned.stderr)
+        self.assertEqual(self.node.signet("token", *flags[:3], *flags[5:], "--options").stderr, "")
         options = self.node.directory / self.bob
         options.mkdir()
         self.node.signet("token", *flags, "--save", options / "mosquitto_sub")
