@@ -111,6 +111,16 @@ lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const me
   return out;
 }
 
+bool lane_gate::came_too_early(std::uint64_t ticket, std::span<const outcome> actual) const {
+  const auto found = batches_.find(ticket);
+  if (found == batches_.end() || found->second.predicted.size() != actual.size())
+    return false;
+  for (std::size_t i = 0; i < actual.size(); ++i)
+    if (actual[i].code == outcome_code::gap && found->second.predicted[i].good())
+      return true;
+  return false;
+}
+
 void lane_gate::settled(std::uint64_t ticket, std::span<const outcome> actual) { end(ticket, actual, actual.empty()); }
 
 void lane_gate::refused(std::uint64_t ticket) { end(ticket, {}, false); }

@@ -57,6 +57,9 @@ public:
   /// `barred`: why this key may not send new messages (revoked_key, wrong_key_purpose); what stands is a duplicate even so.
   verdict judge(const public_key& signer, std::span<const message_view> messages,
                 std::optional<outcome_code> barred, lane_lookup& applied);
+  /// Before settled(): whether it came to the log ahead of a batch that was proposed before it, as happens when a leader or a frame is
+  /// lost. Its author has left no gap, so it is to be submitted again.
+  bool came_too_early(std::uint64_t ticket, std::span<const outcome> actual) const;
   /// The batch of that ticket has been answered. Empty `actual`: the outcome is unknown.
   void settled(std::uint64_t ticket, std::span<const outcome> actual);
   /// It was refused before it reached the log: nothing of it has happened.

@@ -115,8 +115,11 @@ caf::result<batch_answer> sender_state::submit(const submit_batch& request) {
     .then(
       [this, promise, ticket = verdict.ticket, root,
        links = std::move(links)](const entry_answer& done) mutable {
+        const bool early = gate_->came_too_early(ticket, done.outcomes);
         gate_->settled(ticket, done.outcomes);
-        if (done.outcomes.size() != links.size())
+        if (early)
+          promise.deliver(to_caf({ec::unknown_outcome, "it has overtaken an earlier batch of its lane"}));
+        else if (done.outcomes.size() != links.size())
           promise.deliver(refuse(done.code == ec::ok ? ec::internal : done.code, root));
         else
           promise.deliver(answer_with(root, done.outcomes, links));

@@ -219,6 +219,17 @@ BOOST_AUTO_TEST_CASE(what_may_only_be_missing_here_is_left_to_the_log) {
   BOOST_TEST(said(judge({message(bob, 4)}, outcome_code::revoked_key)) == "revoked_key answer");
 }
 
+BOOST_AUTO_TEST_CASE(a_gap_that_the_cluster_has_made_is_told_from_one_that_the_author_has_left) {
+  applied.complete = false;
+  outcome gap;
+  gap.code = outcome_code::gap;
+  (void)judge({message(bob, 1)});
+  const auto in_order = judge({message(bob, 2)}), skipped = judge({message(bob, 9)});
+  BOOST_TEST(gate.came_too_early(in_order.ticket, {&gap, 1}));
+  BOOST_TEST(!gate.came_too_early(in_order.ticket, in_order.outcomes));
+  BOOST_TEST(!gate.came_too_early(skipped.ticket, {&gap, 1}));
+}
+
 BOOST_AUTO_TEST_CASE(a_revoked_key_sends_nothing_new_but_is_told_what_stands) {
   applied.lanes[bob] = 2;
   BOOST_TEST(said(judge({message(bob, 2), message(bob, 3)}, outcome_code::revoked_key)) == "duplicate revoked_key answer");
