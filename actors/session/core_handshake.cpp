@@ -177,8 +177,9 @@ void session_core::on(in::attached& answer) {
     delivery_.start(cursor, facts_.receive_maximum);
   }
   phase_ = phase::attached;
+  // Of a new session its client has never heard. Told later that it is present, it would count on subscriptions made elsewhere.
   if (lost_)
-    return leave("link_lost", true);
+    return leave("link_lost", present);
   around_.gate.authenticated();
   life_.proved(now_, expires_);
   life_.keep_alive(now_.steady, facts_.keep_alive_s);
