@@ -72,7 +72,7 @@ constexpr auto hand_over_patience = 2s;
     spdlog::critical("{} reason=\"{}\" exit={} next=\"{}, then start the node again; what was acknowledged is durable\"",
                      code == 71 ? "storage_failed" : "defect", why, code,
                      code == 71 ? "check the disk" : "keep and report the lines above");
-  spdlog::shutdown();
+  spdlog::default_logger_raw()->flush();  // it stays: other threads may be writing
   storage::leave_process(code);
 }
 [[noreturn]] void fail_stop(const std::string& why) { stop_process(71, why); }
@@ -579,6 +579,7 @@ void node::state::correct_log() {
   try {
     log_time = storage::read_applied(store->store().read()).last_time;
   } catch (const storage::storage_failure& why) {
+    storage::note_damage(why);
     fail_stop(why.what());
   }
   if (!clock->corrects(log_time))

@@ -115,7 +115,7 @@ void judge_peers(const json& status, problems& out) {
 std::string span(double seconds) {
   const auto s = std::abs(seconds);
   const auto rounded = [](double count) { return std::to_string(std::llround(count)); };
-  return s < 120 ? rounded(s) + " s" : s < 7'200 ? rounded(s / 60) + " min" : s < 172'800 ? rounded(s / 3'600) + " h" : rounded(s / 86'400) + " days";
+  return s < 120 ? rounded(s) + " s" : s < 7'170 ? rounded(s / 60) + " min" : s < 172'800 ? rounded(s / 3'600) + " h" : rounded(s / 86'400) + " days";
 }
 std::string away(double seconds) { return span(seconds) + (seconds < 0 ? " behind" : " ahead"); }
 std::string away_from(double seconds) { return away(seconds) + (seconds < 0 ? " " : " of "); }

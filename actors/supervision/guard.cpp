@@ -80,7 +80,7 @@ void stop_if_storage_failed(const std::exception_ptr& failure) {
     else
       spdlog::critical("storage_failed reason=\"{}\" exit=71 next=\"stop using this disk or file: signet verify DATA names what is wrong\"",
                        cut(why.what()));
-    spdlog::shutdown();
+    spdlog::default_logger_raw()->flush();  // it stays: other threads may be writing
     storage::leave_process(71);
   } catch (...) {
   }

@@ -37,7 +37,15 @@ result<std::unique_ptr<node>> start_whole(const node_settings& settings, const n
     stopped = healed && *healed == healing::stopped;
     if (!healed || stopped)
       return tl::make_unexpected(healed ? error{ec::ok, {}} : healed.error());
-    auto started = node::start(settings, options);
+    result<std::unique_ptr<node>> started;
+    try {
+      started = node::start(settings, options);
+    } catch (const storage::storage_failure& why) {  // in a row that opening the store does not read
+      storage::note_damage(why);
+      if (storage::begins_anew())
+        storage::leave_process(71);
+      throw;
+    }
     if (started || !storage::is_damage(started.error().code) || tries == tries_max)
       return started;
     // Only if it is the store: nothing else may cost it.
