@@ -483,8 +483,18 @@ static enum shim_answer receive_vote(struct shim* s, uint64_t now, struct raft_e
   struct raft_server* self = (struct raft_server*)self_in_configuration(s);
   int role;
   /* W7: who has a vote is the candidate's configuration's business. */
-  if (!WORKAROUND(s, 7) || s->raft.state != RAFT_FOLLOWER || self == NULL)
+  if (!WORKAROUND(s, 7) || s->raft.state != RAFT_FOLLOWER)
     return step(s, now, event, out);
+  if (self == NULL) { /* its log ends before the entry that took it in: a cluster that has grown too early needs its vote all the same */
+    const struct raft_configuration own = s->raft.configuration;
+    struct raft_server both[2] = {{.id = s->raft.id, .address = s->raft.address, .role = RAFT_VOTER},
+                                  {.id = event->receive.message->server_id, .address = s->raft.address, .role = RAFT_VOTER}};
+    s->raft.configuration.servers = both;
+    s->raft.configuration.n = 2;
+    answer = step(s, now, event, out);
+    s->raft.configuration = own;
+    return answer;
+  }
   role = self->role;
   self->role = RAFT_VOTER;
   answer = step(s, now, event, out);
