@@ -362,6 +362,18 @@ bytes clock_set_entry() {
   return build(64, [](auto& entry) { entry.setClockSet(); });
 }
 
+bytes member_ordered_entry(const member_ordered& what) {
+  return build(256, [&](auto& entry) {
+    auto out = entry.initMemberOrdered();
+    out.setNode(what.order.node);
+    out.setWhat(static_cast<schema::MemberOrdered::What>(what.order.what));
+    out.setVotes(what.order.votes);
+    if (!what.store.is_zero())
+      out.setStore(octets(what.store.view()));
+    out.setOver(what.over);
+  });
+}
+
 status set_entry_time(std::span<std::uint8_t> entry, wall_ms time) {
   if (!has_time(entry))
     return fail(ec::malformed, "not a log entry of one segment");

@@ -3,6 +3,7 @@
 // the replica sets it when it appends (set_entry_time).
 
 #include "messages/events.hpp"
+#include "messages/member_order.hpp"
 
 #include <optional>
 #include <span>
@@ -203,6 +204,7 @@ bytes tree_head_entry(const tree_head& what);
 bytes watch_granted_entry(const watch_grant& what);
 bytes level_raised_entry(std::uint32_t level);
 bytes clock_set_entry();
+bytes member_ordered_entry(const member_ordered& what);
 
 /// Writes timeMs into a serialised LogEntry in place. `malformed`: this is no LogEntry that a builder above made.
 status set_entry_time(std::span<std::uint8_t> entry, wall_ms time);

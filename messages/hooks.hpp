@@ -17,6 +17,9 @@
 //   BOT_EPOCH         a bot may write under an epoch that is over
 //   CHECKPOINT_OF_ONE what one voter says of the log counts as what a majority says
 //   PROMISES_FORGOTTEN a process knows nothing of what members have promised to the one before it
+//   CHANGE_EARLY      a leader changes the members before it has committed an entry of its own term
+//   RECOVER_OLD_ID    a node that lost its disk is given the id under which it has made promises
+//   ORDERS_FORGOTTEN  orders about members are known to the leader alone
 //   VOTE_LOST         term and vote are written when the store is founded and never again
 //   COMMIT_BLIND      a commit that failed passes for one that worked
 //   REFUSE_MAYBE      a proposal that may have been appended before is refused as if it had not

@@ -203,6 +203,12 @@ struct describer {
   }
   void operator()(const level_content& what) const { out["level"] = what.level; }
   void operator()(const clock_content&) const {}
+  void operator()(const member_ordered& what) const {
+    out["order"] = name(what.order.what);
+    out["node"] = what.order.node;
+    out["votes"] = what.order.votes;
+    out["over"] = what.over;
+  }
   void operator()(const watch_grant& what) const {
     out["watcher"] = what.watcher.hex();
     out["ends_ms"] = value(what.ends) == 0 ? json(nullptr) : json(value(what.ends));

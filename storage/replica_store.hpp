@@ -23,6 +23,7 @@
 #include "storage/peer/log_shipper.hpp"
 #include "storage/raft/core.hpp"
 #include "storage/views/apply.hpp"
+#include "storage/views/member_orders.hpp"
 
 #include <functional>
 #include <memory>
@@ -205,7 +206,8 @@ public:
   peer::store_id name_of_store() const;
   /// Of the applied state: see storage/level.hpp.
   std::uint32_t level() const;
-  /// What it will be when the whole log is applied.
+  const standing_orders& orders() const;
+  /// What the level will be when the whole log is applied.
   std::uint32_t level_in_log() const;
   /// Has no server id and no consensus() yet.
   bool joining() const;

@@ -140,6 +140,9 @@ void replicator::state::dispatch(steady_ms now, replicator_turn& out) {
 
 /// Answers of the store to whoever they belong to: clients of this node, or other nodes, which only need to know where.
 void replicator::state::tell_proposers(turn_result& done, steady_ms now, replicator_turn& out) {
+  const auto is_level = [this](const auto& each) { return each.ticket == level_ticket; };
+  if (level_proposed != 0 && (std::ranges::any_of(done.appended, is_level) || std::ranges::any_of(done.answers, is_level)))
+    level_proposed = 0;
   std::map<std::string, peer::proposals_answered> told;
   for (const auto& each : done.appended)
     if (auto found = foreigners.find(static_cast<std::uint64_t>(each.ticket)); found != foreigners.end()) {
@@ -351,6 +354,8 @@ cluster_picture replicator::cluster() const {
   out.leader = s.leader_name().value_or("");
   out.members_index = core.members_index();
   out.level = s.store->level();
+  for (const auto& [node, each] : s.store->orders())
+    out.orders.push_back(each.order);
   for (const auto& member : core.members()) {
     member_picture each;
     each.node = member.address;

@@ -104,6 +104,7 @@ struct cluster_picture {
   std::vector<member_picture> members;
   std::uint32_t level = level_first;         ///< of the log: see storage/level.hpp
   std::vector<std::string> waiting_to_join;  ///< linked nodes with a blank store
+  std::vector<member_order> orders;          ///< that stand in the log and are not done
   std::optional<member_changes::picture> change;  ///< leader only: what is under way
 };
 

@@ -17,14 +17,10 @@
 
 #include "messages/envelope/identity.hpp"
 #include "messages/envelope/token.hpp"
+#include "messages/member_order.hpp"
 #include "storage/bot_rows.hpp"
 #include "storage/row_parts.hpp"
 #include "storage/seal_rows.hpp"
-
-namespace signet::peer {
-/// As in storage/peer/frame.hpp: the name of one store of one node.
-using store_id = id<struct store_id_tag, 16>;
-} // namespace signet::peer
 
 namespace signet::storage {
 
@@ -333,6 +329,7 @@ struct log {
 };
 /// "applied" (applied_row): written with every entry, last. "cluster" (16 bytes): written once, by Founded. "level" (u32; none:
 /// 1): written by LevelRaised. "clock" (index u64 ‖ time u64): the newest ClockSet that has set the time back.
+/// "order NODE": see views/member_orders.hpp.
 struct state {
   static constexpr table_ref ref{2, "state"};
   using key = name_key;

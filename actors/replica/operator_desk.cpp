@@ -32,7 +32,7 @@ error as_error(const std::string& text) {
   return {static_cast<ec>(code), said.value("context", json()).is_string() ? said["context"].get<std::string>() : ""};
 }
 
-json as_json(const storage::member_order& order) {
+json as_json(const member_order& order) {
   return {{"what", name(order.what)}, {"node", order.node}, {"votes", order.votes}};
 }
 } // namespace
@@ -113,15 +113,15 @@ result<std::string> operator_desk::answer_here(const std::string& text, steady_m
       return tl::make_unexpected(asked_for.error());
     return json{{"begun", true}}.dump();
   }
-  storage::member_order order;
+  member_order order;
   order.node = node;
   order.votes = asked.is_object() && asked.contains("votes") && asked["votes"].is_boolean() && asked["votes"].get<bool>();
   if (what == "add")
-    order.what = storage::member_order::kind::add;
+    order.what = member_order::kind::add;
   else if (what == "promote")
-    order.what = storage::member_order::kind::promote;
+    order.what = member_order::kind::promote;
   else if (what == "remove")
-    order.what = storage::member_order::kind::remove;
+    order.what = member_order::kind::remove;
   else
     return fail(ec::configuration, "there are status, add, promote, remove and transfer");
   if (node.empty() || node.size() > peer::node_name_bytes_max)
@@ -172,6 +172,9 @@ json operator_desk::status(steady_ms now) const {
     one["outcome"] = each.outcome;
     over.push_back(std::move(one));
   }
+  json orders = json::array();
+  for (const auto& each : picture.orders)
+    orders.push_back(as_json(each));
   json change;
   if (picture.change) {
     change = as_json(picture.change->order);
@@ -189,6 +192,7 @@ json operator_desk::status(steady_ms now) const {
           {"level", picture.level},
           {"members", members},
           {"waiting_to_join", picture.waiting_to_join},
+          {"orders", orders},
           {"change", change},
           {"ended", over}};
 }

@@ -56,7 +56,7 @@ private:
   std::vector<answered> ready_;
   struct ended {
     std::uint64_t number = 0;
-    storage::member_order order;
+    member_order order;
     std::string outcome;  // "done", or why not
   };
   std::deque<ended> ended_;

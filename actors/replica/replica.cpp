@@ -279,7 +279,7 @@ void replica_state::turn() {
   answer_readers();
   for (const auto& each : done.changes) {
     desk_->note(each);
-    spdlog::info("members_changed order={} node={} outcome=\"{}\"", storage::name(each.order.what), each.order.node,
+    spdlog::info("members_changed order={} node={} outcome=\"{}\"", signet::name(each.order.what), each.order.node,
                  each.outcome ? "done" : render(each.outcome.error()));
   }
   answer_operators();

@@ -28,6 +28,7 @@ struct LogEntry {
     watchGranted @17 :WatchGranted;
     levelRaised @18 :LevelRaised;
     clockSet @19 :Void;                # The time of this entry is right, however far the log had got.
+    memberOrdered @20 :MemberOrdered;
   }
 }
 
@@ -246,4 +247,14 @@ struct LevelRaised {
   # All members read this level: from here on the log may hold what it adds (storage/level.hpp), and a node that does not
   # read it can take part no more.
   level @0 :UInt32;
+}
+
+struct MemberOrdered {
+  # What is to become of a node. It stands, in place of an earlier order about that node, until an entry says `over`.
+  node @0 :Text;       # 1 to 64 bytes
+  what @1 :What;
+  votes @2 :Bool;
+  store @3 :Data;      # 16 bytes: the store that the node had then. Empty: unknown.
+  over @4 :Bool;       # Done, or refused for good.
+  enum What { add @0; promote @1; remove @2; recover @3; }
 }

@@ -15,6 +15,7 @@
 // ec::malformed, too_large above frame_bytes_max. How Cap'n Proto lays a frame out is not judged. What needs the state to be judged (terms that jump, configurations, who may send what) is not judged
 // here: that is the business of raft::core and the replicator.
 
+#include "messages/member_order.hpp"
 #include "storage/raft/types.hpp"
 
 #include <array>
@@ -27,11 +28,8 @@ inline constexpr std::size_t frame_bytes_max = 4U << 20;
 inline constexpr std::size_t payload_bytes_max = 1U << 20;
 /// In one append, one proposals frame, one proposals_answered frame.
 inline constexpr std::size_t items_max = 4'096;
-inline constexpr std::size_t node_name_bytes_max = 64;
 inline constexpr std::size_t text_bytes_max = 64U << 10;
 
-/// Names a store: drawn when the store is made, kept as long as it is. A node that lost its disk has a new one.
-using store_id = id<struct store_id_tag, 16>;
 /// Names a process: drawn at each start. Two at a time under one node name are a node and its twin.
 using process_id = id<struct process_id_tag, 16>;
 

@@ -662,7 +662,7 @@ result<update> core::change(const configuration& next, steady_ms now) {
   if (std::min(before, after) == 1 && std::max(before, after) == 2)
     return fail(ec::configuration, "from one to two voters or back only while the cluster stands still");
 
-  if (!leads_surely())
+  if (!leads_surely() && !SIGNET_BUG("CHANGE_EARLY"))
     return fail(ec::overloaded, "no entry of this leadership is committed yet");
   if (s.newest_index > commit_index() || shim_pending_change(s.engine.get()) != 0)
     return fail(ec::overloaded, "the last change is not committed yet");

@@ -42,6 +42,8 @@ void replica_store::state::apply_next(write_txn& to) {
   if (e->type == entry_type::command) {
     outcome = apply.apply(to, index, e->payload, verified);
     founded = founded || (outcome.kind == entry_kind::founded && outcome.code == ec::ok);
+    if (outcome.kind == entry_kind::member_ordered)
+      orders = read_member_orders(to);
     if (outcome.kind == entry_kind::level_raised && outcome.code == ec::ok) {
       level = find_level(to);
       if (rises && rises->index <= index)

@@ -40,6 +40,7 @@ result<std::optional<raft::boot>> replica_store::state::read_store() {
     return fail(ec::corrupt, "applied up to " + to_string(applied.index) + ", but the log ends at " + to_string(head.index));
   founded = get<table::state>(from, {"cluster"}).has_value();
   level = find_level(from);
+  orders = read_member_orders(from);
   state_hashes.assign(1, {applied.index, applied.state_hash});
   std::optional<raft::snapshot_meta> snapshot;
   if (applied.index != log_index{}) {

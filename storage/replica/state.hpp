@@ -30,7 +30,8 @@ struct replica_store::state {
   log_index snapshot_at{};     ///< what the core was told last
   bool founded = false;        ///< Founded is applied
   std::uint32_t level = level_first;  ///< of the applied state
-  /// The newest entry that raises it and is not applied yet.
+  standing_orders orders;             ///< likewise
+  /// The newest entry that raises the level and is not applied yet.
   struct level_ahead {
     log_index index{};
     std::uint32_t level = 0;

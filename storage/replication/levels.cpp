@@ -6,11 +6,7 @@
 
 namespace signet::storage {
 
-std::uint32_t replicator::state::level_wanted() const {
-  const auto in_log = store->level_in_log();
-  const bool under_way = leads() && level_term == store->consensus().current_term();
-  return under_way ? std::max(in_log, level_proposed) : in_log;
-}
+std::uint32_t replicator::state::level_wanted() const { return std::max(store->level_in_log(), level_proposed); }
 
 bool replicator::state::may_get_log(const std::string& node) const {
   const auto level = level_wanted();
@@ -38,10 +34,12 @@ void replicator::state::raise_level(replicator_turn& out) {
       const auto found = known.all().find(member.address);
       all_read = std::min(all_read, found != known.all().end() && found->second.linked ? found->second.reads : 0);
     }
-  if (all_read <= level_wanted() || !store->propose(level_raised_entry(all_read), true))
+  if (all_read <= level_wanted())
     return;
-  level_proposed = all_read;
-  level_term = core.current_term();
+  if (const auto ticket = store->propose(level_raised_entry(all_read), true)) {
+    level_proposed = all_read;
+    level_ticket = *ticket;
+  }
 }
 
 void replicator::state::tell_vitals(steady_ms now, replicator_turn& out) {

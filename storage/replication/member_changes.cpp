@@ -1,8 +1,10 @@
 #include "storage/replication/member_changes.hpp"
 
 #include "messages/failpoints.hpp"
+#include "messages/hooks.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace signet::storage {
 
@@ -23,17 +25,10 @@ const member* find_member(const raft::configuration& members, raft::server_id id
   return found == members.end() ? nullptr : &*found;
 }
 
-} // namespace
+/// not_leader: a hand-over is under way, which may come to nothing.
+bool is_for_now(const error& refusal) { return refusal.code == ec::overloaded || refusal.code == ec::not_leader; }
 
-std::string_view name(member_order::kind what) {
-  switch (what) {
-    case member_order::kind::add: return "add";
-    case member_order::kind::promote: return "promote";
-    case member_order::kind::remove: return "remove";
-    case member_order::kind::recover: return "recover";
-  }
-  return "?";
-}
+} // namespace
 
 result<std::uint64_t> member_changes::begin(const member_order& order, const leader_view& view, steady_ms now) {
   using kind = member_order::kind;
@@ -41,88 +36,141 @@ result<std::uint64_t> member_changes::begin(const member_order& order, const lea
     return fail(ec::overloaded, "node " + current_->order.node + " is being changed (" +
                                   std::string{name(current_->order.what)} + "); wait until that is done");
   const auto* standing = find_member(view.core.members(), order.node);
-  auto who = view.find(order.node);
-  order_under_way next;
-  next.order = order;
-  switch (order.what) {
-    case kind::add:
-      if (standing == nullptr && !(who.linked && who.joining))
-        return fail(ec::not_found, "node " + order.node + " is not linked with a blank store; on it: signet node init, "
-                                   "then start it");
-      next.votes = order.votes;
-      if (standing == nullptr)
-        next.at = stage::take_in;
-      else if (who.joining)
-        next.at = stage::take_out;  // it was never told its id
-      else if (order.votes && standing->role != member_role::voter)
-        next.at = stage::catch_up;
-      else
-        next.at = stage::done;
-      break;
-    case kind::promote:
-      if (standing == nullptr)
-        return fail(ec::not_found, "node " + order.node + " is not a member; add it first");
-      next.votes = true;
-      next.at = standing->role == member_role::voter ? stage::done : stage::catch_up;
-      break;
-    case kind::remove:
-      if (standing != nullptr && standing->id == view.core.leader())
-        return fail(ec::configuration, "node " + order.node + " leads; hand leadership over first: signet cluster transfer");
-      next.at = standing == nullptr ? stage::done : stage::take_out;
-      break;
-    case kind::recover:
-      if (standing == nullptr || !(who.linked && who.joining))
-        return fail(ec::not_found, "node " + order.node + " is not a member whose store is blank");
-      next.votes = standing->role == member_role::voter;
-      next.at = stage::take_out;
-      recovered_[order.node] = now;
-      break;
-  }
-  if (standing != nullptr)
-    next.id = standing->id;
-  next.store = who.store;
-  next.moved = now;
-  next.number = ++numbers_;
-  current_ = std::move(next);
+  const bool blank = view.find(order.node).joining;
+  if (order.what == kind::add && standing == nullptr && !blank)
+    return fail(ec::not_found, "node " + order.node + " is not linked with a blank store; on it: signet node init, then start it");
+  if (order.what == kind::promote && standing == nullptr)
+    return fail(ec::not_found, "node " + order.node + " is not a member; add it first");
+  if (order.what == kind::remove && standing != nullptr && standing->id == view.core.leader())
+    return fail(ec::configuration, "node " + order.node + " leads; hand leadership over first: signet cluster transfer");
+  if (order.what == kind::recover && (standing == nullptr || !blank))
+    return fail(ec::not_found, "node " + order.node + " is not a member whose store is blank");
+  const bool votes = order.what == kind::recover ? standing->role == member_role::voter : order.votes || order.what == kind::promote;
+  take_up({order.what, order.node, votes}, view, now);
   return current_->number;
 }
 
-void member_changes::look_for_lost(const std::vector<std::string>& linked, const leader_view& view, steady_ms now) {
-  if (current_)
+void member_changes::look_for_work(const std::vector<std::string>& blank, const leader_view& view, steady_ms now) {
+  if (!current_)
+    return find_work(blank, view, now);
+  // The majority that a removal waits for may be that of nodes which have to be taken in first.
+  if (current_->order.what != member_order::kind::remove || current_->submitted || current_->last_refusal.empty())
     return;
-  for (const auto& node : linked) {
-    if (find_member(view.core.members(), node) == nullptr || !view.find(node).joining)
-      continue;
-    auto before = recovered_.find(node);
-    if (before != recovered_.end() && later(before->second, limits_.recover_again_after_ms) > now)
-      continue;
-    if (begin({member_order::kind::recover, node, false}, view, now))
-      return;
+  put_off_.swap(current_);
+  find_work(blank, view, now);
+  if (!current_)
+    put_off_.swap(current_);
+}
+
+void member_changes::find_work(const std::vector<std::string>& blank, const leader_view& view, steady_ms now) {
+  const auto is_free = [&](const std::string& node) { return !rests_.contains(node) && !(put_off_ && put_off_->order.node == node); };
+  std::erase_if(rests_, [now](const auto& each) { return each.second <= now; });
+  const auto& members = view.core.members();
+  for (const auto& [node, each] : view.orders) {
+    const auto who = view.find(node);
+    const auto* standing = find_member(members, node);
+    const bool may_go_on = each.order.what == member_order::kind::remove
+                             ? !put_off_
+                             : who.joining || (standing != nullptr && (who.linked || standing->role == member_role::voter));
+    if (may_go_on && is_free(node))
+      return take_up(each.order, view, now);
   }
+  for (const auto& node : blank)
+    if (is_free(node) && !view.orders.contains(node) && begin({member_order::kind::recover, node, false}, view, now))
+      return;
+}
+
+void member_changes::take_up(member_order order, const leader_view& view, steady_ms now) {
+  current_ = order_under_way{};
+  current_->number = ++numbers_;
+  current_->order = std::move(order);
+  current_->linked = now;
+  plan(*current_, view, now);
+}
+
+/// What is left to do, by the members and by the store that the node has now.
+void member_changes::plan(order_under_way& each, const leader_view& view, steady_ms now) {
+  const auto* standing = find_member(view.core.members(), each.order.node);
+  const auto who = view.find(each.order.node);
+  each.id = standing != nullptr ? standing->id : raft::server_id{};
+  if (each.order.what == member_order::kind::remove)
+    return enter(each, standing == nullptr ? stage::done : stage::take_out, now);
+  each.store = who.store;
+  if (standing == nullptr)
+    return enter(each, stage::take_in, now);
+  if (!who.joining)
+    return enter(each, each.order.votes && standing->role != member_role::voter ? stage::catch_up : stage::done, now);
+  // An id that was made for this very store may be on its way to it, from the leader before.
+  const auto ordered = view.orders.find(each.order.node);
+  const bool its_own = ordered != view.orders.end() && ordered->second.store == who.store && standing->role != member_role::voter &&
+                       value(standing->id) > added_ids_from + value(ordered->second.since);
+  enter(each, its_own || SIGNET_BUG("RECOVER_OLD_ID") ? stage::assign : stage::take_out, now);
+}
+
+/// Whether the order stands in the log, or, when it is done, no longer does. If not, that is proposed.
+bool member_changes::log_agrees(order_under_way& each, const leader_view& view, steady_ms now) {
+  const bool over = each.at == stage::done;
+  const auto found = view.orders.find(each.order.node);
+  const bool stands = found != view.orders.end();
+  if (!view.write || (over ? !stands : stands && found->second.order == each.order && found->second.store == each.store)) {
+    each.written = {};
+    return true;
+  }
+  if (each.written == steady_ms{} || later(each.written, limits_.push_every_ms) <= now) {
+    each.written = now;
+    if (auto proposed = view.write({each.order, each.store, over}); !proposed)
+      each.last_refusal = proposed.error().context;
+  }
+  return false;
 }
 
 std::optional<member_changes::finished> member_changes::step(const leader_view& view, steady_ms now) {
   if (!current_)
     return std::nullopt;
   auto& each = *current_;
-  auto moved = advance(each, view, now);
-  bool over = each.at == stage::done;
-  if (moved && !over && later(each.moved, limits_.patience_ms) <= now)
+  const auto finish = [&](status outcome) {
+    finished out{each.number, each.order, std::move(outcome)};
+    current_ = std::exchange(put_off_, std::nullopt);
+    if (current_)
+      current_->moved = now;
+    return out;
+  };
+  const bool comes = each.order.what != member_order::kind::remove && each.at != stage::done;
+  const bool stays = comes && view.orders.contains(each.order.node);
+  const auto stands_on = "; the order stands and goes on by itself. To take it back: signet cluster remove " + each.order.node;
+  if (const auto who = view.find(each.order.node); comes && who.linked) {
+    each.linked = now;
+    // Its disk was lost once more; or it has its id after all.
+    if (who.joining ? who.store != each.store : each.at == stage::take_out && !each.submitted && who.speaks_as == each.id)
+      plan(each, view, now);
+  } else if (stays && later(each.linked, limits_.absent_ms) <= now) {
+    return finish(fail(ec::overloaded, "node " + each.order.node + " is not linked" + stands_on));
+  }
+
+  auto moved = log_agrees(each, view, now) ? advance(each, view, now) : status{};
+  if (moved && later(each.moved, limits_.patience_ms) <= now) {
     moved = fail(ec::overloaded, "nothing has moved for " + std::to_string(limits_.patience_ms / 1'000) + " s" +
-                                   (each.last_refusal.empty() ? "" : ": " + each.last_refusal));
-  if (moved && !over)
-    return std::nullopt;
-  finished out{each.number, each.order, std::move(moved)};
-  current_.reset();
-  return out;
+                                   (each.last_refusal.empty() ? "" : ": " + each.last_refusal) + (stays ? stands_on : ""));
+  }
+  if (!moved) {
+    rests_[each.order.node] = later(now, limits_.rest_ms);
+    if (each.at == stage::done || (stays && moved.error().code != ec::configuration))
+      return finish(std::move(moved));
+    each.outcome = std::move(moved);
+    enter(each, stage::done, now);
+  }
+  if (each.at == stage::done && log_agrees(each, view, now))
+    return finish(each.outcome);
+  return std::nullopt;
 }
 
 std::optional<member_changes::finished> member_changes::leadership_lost() {
+  rests_.clear();
+  put_off_.reset();
   if (!current_)
     return std::nullopt;
   finished out{current_->number, current_->order,
-               fail(ec::not_leader, "leadership was lost on the way; look at signet cluster status and say it again")};
-  recovered_.erase(current_->order.node);  // nothing was wrong with the node: whoever leads next begins again at once
+               fail(ec::not_leader, "leadership was lost on the way; signet cluster status shows whether the next leader goes on with it")};
   current_.reset();
   return out;
 }
@@ -144,7 +192,7 @@ status member_changes::submit(order_under_way& each, const leader_view& view, co
     each.moved = now;
     return {};
   }
-  if (done.error().code != ec::overloaded)
+  if (!is_for_now(done.error()))
     return done;
   each.last_refusal = done.error().context;
   return {};
@@ -161,6 +209,13 @@ status member_changes::advance(order_under_way& each, const leader_view& view, s
       if (standing == nullptr) {
         if (committed)
           enter(each, each.order.what == member_order::kind::remove ? stage::done : stage::take_in, now);
+        return {};
+      }
+      if (standing->id == core.leader()) {  // it was elected after the order was given
+        if (later(each.pushed, limits_.push_every_ms) <= now) {
+          each.pushed = now;
+          view.hand_over();
+        }
         return {};
       }
       auto next = members;
@@ -188,8 +243,8 @@ status member_changes::advance(order_under_way& each, const leader_view& view, s
     case stage::assign: {
       auto who = view.find(each.order.node);
       if (who.linked && !who.joining && who.speaks_as == each.id) {
-        enter(each, each.votes ? stage::catch_up : stage::done, now);
-      } else if (who.linked && who.joining && (each.told == steady_ms{} || later(each.told, limits_.tell_every_ms) <= now)) {
+        enter(each, each.order.votes ? stage::catch_up : stage::done, now);
+      } else if (who.joining && committed && (each.told == steady_ms{} || later(each.told, limits_.tell_every_ms) <= now)) {
         each.told = now;
         view.tell(each.order.node, {view.cluster, each.id, each.store});
       }
@@ -214,7 +269,7 @@ status member_changes::advance(order_under_way& each, const leader_view& view, s
         return {};
       each.pushed = now;
       auto begun = view.catch_up(each.id);
-      if (!begun && begun.error().code != ec::overloaded)
+      if (!begun && !is_for_now(begun.error()))
         return begun;
       if (!begun)
         each.last_refusal = begun.error().context;

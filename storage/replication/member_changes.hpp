@@ -8,18 +8,20 @@
 //   recover  a member whose store is blank again: its old id is removed, then as add, with the role it had. The leader
 //            does that by itself as soon as such a node is linked.
 //
-// Each step is one committed configuration; between two of them everything is safe, so a leader that is lost in the middle
-// leaves a sound cluster and an order half done. The next leader does not know the order: the operator looks at
-// `signet cluster status` and repeats it, which goes on where it stood. A node that was added but never told its id is
-// recovered, under yet another id. Server ids are 1000 + the log index of the entry that adds them: never used twice.
+// An order is written into the log before its first step, and struck out behind its last one (views/member_orders.hpp). Each step
+// is one committed configuration, and between two of them everything is safe. So the next leader reads from the order and the
+// members what is left to do. A log at level 1 holds no orders: there the operator repeats one that was lost with its leader.
+// Server ids are 1000 + the log index of the entry that adds them, and each is told to one store alone.
 //
-// What raft::core refuses as a step that must never happen online (between one and two voters) ends the order; what it
-// refuses for now is tried again, until nothing has moved for patience_ms.
+// What raft::core refuses as a step that must never happen online (between one and two voters) ends the order; what it refuses for
+// now is tried again, until nothing has moved for patience_ms. Then a removal is refused for good, so that it surprises nobody days
+// later. Any other order stands, makes way for others, and goes on when its node is there.
 //
 // Decides only. Belongs to one thread.
 
 #include "storage/peer/frame.hpp"
 #include "storage/raft/core.hpp"
+#include "storage/views/member_orders.hpp"
 
 #include <functional>
 #include <map>
@@ -27,15 +29,6 @@
 namespace signet::storage {
 
 inline constexpr std::uint64_t added_ids_from = 1'000;
-
-struct member_order {
-  enum class kind : std::uint8_t { add, promote, remove, recover };
-  kind what = kind::add;
-  std::string node;
-  bool votes = false;  ///< add: promote it, too
-  bool operator==(const member_order&) const = default;
-};
-std::string_view name(member_order::kind what);
 
 /// What the leader knows of the node that an order is about.
 struct candidate {
@@ -50,8 +43,9 @@ public:
   struct limits {
     std::uint32_t patience_ms = 60'000;       ///< without any progress
     std::uint32_t tell_every_ms = 200;        ///< the id, until the node has it
-    std::uint32_t recover_again_after_ms = 30'000;
-    std::uint32_t push_every_ms = 500;        ///< a catch-up that waits for something to be appended
+    std::uint32_t absent_ms = 5'000;          ///< an order waits so long for its node to be linked again
+    std::uint32_t rest_ms = 30'000;           ///< before one that got stuck is taken up again unasked
+    std::uint32_t push_every_ms = 500;        ///< a catch-up, an entry or a hand-over that has not come about
     std::uint64_t nearly_there_entries = 1'000;  ///< behind by so much at most: worth a catch-up
   };
   member_changes() = default;
@@ -65,6 +59,9 @@ public:
     std::function<status(const raft::configuration&)> change;
     std::function<status(raft::server_id)> catch_up;
     std::function<void(const std::string&, peer::member_assigned)> tell;
+    std::function<status(const member_ordered&)> write;  ///< empty: the log holds no orders yet
+    std::function<void()> hand_over;
+    const standing_orders& orders;
     cluster_id cluster;
   };
 
@@ -79,8 +76,8 @@ public:
   std::optional<finished> step(const leader_view& view, steady_ms now);
   /// No leader any more.
   std::optional<finished> leadership_lost();
-  /// Begins a recovery if one of these nodes needs it.
-  void look_for_lost(const std::vector<std::string>& linked, const leader_view& view, steady_ms now);
+  /// Goes on with an order that stands, or begins a recovery if one of these nodes with a blank store needs it.
+  void look_for_work(const std::vector<std::string>& blank, const leader_view& view, steady_ms now);
 
   steady_ms next_timeout(steady_ms now) const;
   struct picture {
@@ -95,16 +92,21 @@ private:
     std::uint64_t number = 0;
     member_order order;
     stage at = stage::take_in;
-    bool votes = false;
+    status outcome;              ///< when it is done
     bool submitted = false;      ///< the change of this stage stands in the log
     raft::server_id id{};        ///< of the node, once it has one
     peer::store_id store;
     steady_ms moved{};           ///< when something moved last
-    steady_ms told{}, pushed{};
+    steady_ms told{}, pushed{}, written{};
+    steady_ms linked{};          ///< when its node was last
     log_index match{};
     std::string last_refusal;
   };
 
+  void find_work(const std::vector<std::string>& blank, const leader_view& view, steady_ms now);
+  void take_up(member_order order, const leader_view& view, steady_ms now);
+  void plan(order_under_way& each, const leader_view& view, steady_ms now);
+  bool log_agrees(order_under_way& each, const leader_view& view, steady_ms now);
   status advance(order_under_way& each, const leader_view& view, steady_ms now);
   status submit(order_under_way& each, const leader_view& view, const raft::configuration& next, steady_ms now);
   void enter(order_under_way& each, stage next, steady_ms now);
@@ -112,7 +114,8 @@ private:
   limits limits_;
   std::uint64_t numbers_ = 0;
   std::optional<order_under_way> current_;
-  std::map<std::string, steady_ms> recovered_;  ///< when a recovery of this node began last
+  std::optional<order_under_way> put_off_;  ///< a removal that goes on after current_
+  std::map<std::string, steady_ms> rests_;  ///< until when nothing is begun unasked for a node
 };
 
 } // namespace signet::storage

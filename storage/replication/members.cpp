@@ -1,5 +1,6 @@
 // Changing the members, as far as it needs the store and the links.
 
+#include "messages/hooks.hpp"
 #include "storage/replication/state.hpp"
 
 #include <algorithm>
@@ -7,6 +8,9 @@
 namespace signet::storage {
 
 member_changes::leader_view replicator::state::leader_view(steady_ms now) {
+  std::function<status(const member_ordered&)> write;
+  if (store->level() >= level_of(entry_kind::member_ordered) && !SIGNET_BUG("ORDERS_FORGOTTEN"))
+    write = [this](const member_ordered& what) { return store->propose(member_ordered_entry(what), true).map([](proposal_ticket) {}); };
   return {store->consensus(),
           [this](const std::string& node) {
             candidate out;
@@ -22,6 +26,9 @@ member_changes::leader_view replicator::state::leader_view(steady_ms now) {
           [this, now](const raft::configuration& next) { return store->change_members(next, now); },
           [this, now](raft::server_id learner) { return store->catch_up(learner, now); },
           [this](const std::string& node, peer::member_assigned what) { outbox.emplace_back(node, std::move(what)); },
+          std::move(write),
+          [this, now] { (void)store->hand_over({}, now); },
+          store->orders(),
           store->picture().cluster};
 }
 
@@ -36,13 +43,12 @@ void replicator::state::change_members(steady_ms now, replicator_turn& out) {
           known[node].position.reset();
     }
     auto view = leader_view(now);
-    if (view.core.leads_surely()) {
-      std::vector<std::string> linked;
+    if (view.core.leads_surely() && store->applied() >= view.core.commit_index()) {
+      std::vector<std::string> blank;
       for (const auto& [node, each] : known.all())
         if (each.linked && each.position && each.position->joining)
-          linked.push_back(node);
-      if (!linked.empty())
-        changes.look_for_lost(linked, view, now);
+          blank.push_back(node);
+      changes.look_for_work(blank, view, now);
     }
     done = changes.step(view, now);
   } else {
@@ -84,7 +90,7 @@ void replicator::state::take_removal(const std::string& from, const peer::member
 
 result<std::uint64_t> replicator::order(const member_order& what, steady_ms now) {
   auto& s = *state_;
-  if (!s.leads() || !s.store->consensus().leads_surely())
+  if (!s.leads() || (!s.store->consensus().leads_surely() && !SIGNET_BUG("CHANGE_EARLY")))
     return fail(ec::not_leader, "only the leader changes the members");
   return s.changes.begin(what, s.leader_view(now), now);
 }

@@ -37,6 +37,7 @@ private:
 struct known_peer {
   bool linked = false;
   raft::server_id id{};                    ///< last one it has spoken under; 0: none yet
+  std::optional<peer::process_id> process_with_id;  ///< the last one of its processes that had one
   std::optional<peer::position> position;  ///< what it told last over this link
   std::uint32_t reads = 0;                 ///< the highest level of a log that it reads; 0: not told over this link
   std::optional<peer::vitals> vitals;      ///< what it told last over this link, if it reads level 2…

@@ -69,9 +69,9 @@ struct replicator::state {
   steady_ms turned{};  ///< when the last turn was
   wall_ms wall{};
   wall_ms machine_clock{};  ///< 0: it was not told
-  /// What this leader has proposed, and in which term.
+  /// What this leader has proposed, until the store has appended or refused it; else 0.
   std::uint32_t level_proposed = 0;
-  signet::term level_term{};
+  proposal_ticket level_ticket{};
   std::optional<steady_ms> vitals_told;
   peer::room room_told{};
   signet::term blanks_of{};  ///< leadership in which blank nodes were last asked again

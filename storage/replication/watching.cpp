@@ -18,6 +18,8 @@ void replicator::state::alarm(replicator_turn& out, std::string what) {
 
 void replicator::state::take_position(const std::string& from, const peer::frame& what, const peer::position& said,
                                       replicator_turn& out) {
+  if (said.joining && known[from].process_with_id == said.process)
+    return;  // said before it got its id, and overtaken
   auto judged = memory.judge(from, what.from, what.sender_term, said, wall);
   auto& who = known[from];
   who.reads = said.reads;
@@ -32,6 +34,8 @@ void replicator::state::take_position(const std::string& from, const peer::frame
   }
   who.position = said;
   who.id = what.from;
+  if (!said.joining)
+    who.process_with_id = said.process;
   begin_shipment(from, what.sender_term, said, out);
   if (!store->joining())
     for (const auto& checkpoint : watch.newest(store->applied(), own_checkpoints()))

@@ -8,6 +8,7 @@
 #include "storage/tables.hpp"
 #include "storage/views/bots.hpp"
 #include "storage/views/entry.hpp"
+#include "storage/views/member_orders.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/watchers.hpp"
 
@@ -800,6 +801,7 @@ struct applier::state {
       void operator()(const sealing_key_claim& what) const { self.apply_sealing_key(what, out); }
       void operator()(const tree_head& what) const { self.apply_tree_head(what, out); }
       void operator()(const watch_grant& what) const { self.apply_grant(what, out); }
+      void operator()(const member_ordered& what) const { out.code = take_member_order(*self.txn, self.index, what); }
       void operator()(const clock_content&) const { self.apply_clock_set(out); }
       void operator()(const level_content& what) const { out.code = raise_level(*self.txn, what.level); }
     };

@@ -45,7 +45,7 @@ inline constexpr std::size_t nonces_dropped_per_entry = 4;
 enum class entry_kind : std::uint8_t {
   founded, identity_published, session_opened, session_renewed, sessions_closed, batch_accepted, cursors_advanced,
   security_events, bot_deployed, bot_committed, bot_ordered, bot_started, inbox_taken, program_stored, sealing_key_named,
-  tree_head_signed, watch_granted, level_raised, clock_set,
+  tree_head_signed, watch_granted, level_raised, clock_set, member_ordered,
   unreadable,  ///< no LogEntry at all
 };
 std::string_view name(entry_kind kind);

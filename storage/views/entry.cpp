@@ -326,6 +326,15 @@ result<entry_content> read_content(schema::LogEntry::Reader in) {
       out.what = level_content{level};
       break;
     }
+    case schema::LogEntry::MEMBER_ORDERED: {
+      const auto ordered = in.getMemberOrdered();
+      out.kind = entry_kind::member_ordered;
+      fields.good = ordered.getWhat() <= schema::MemberOrdered::What::RECOVER && ordered.getNode().size() > 0;
+      out.what = member_ordered{{static_cast<member_order::kind>(ordered.getWhat()),
+                                 fields.text(ordered.getNode(), peer::node_name_bytes_max), ordered.getVotes()},
+                                fields.as_or_none<peer::store_id>(ordered.getStore()), ordered.getOver()};
+      break;
+    }
     case schema::LogEntry::CLOCK_SET:
       out.kind = entry_kind::clock_set;
       out.what = clock_content{};
@@ -361,6 +370,7 @@ std::string_view name(entry_kind kind) {
     case entry_kind::watch_granted: return "watch_granted";
     case entry_kind::level_raised: return "level_raised";
     case entry_kind::clock_set: return "clock_set";
+    case entry_kind::member_ordered: return "member_ordered";
     case entry_kind::unreadable: return "unreadable";
   }
   return "unreadable";

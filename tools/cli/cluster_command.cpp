@@ -41,6 +41,14 @@ const json* find_member(const json& status, const std::string& node) {
   return nullptr;
 }
 
+/// What stands in the log about this node and is not done; empty: nothing.
+std::string order_about(const json& status, const std::string& node) {
+  for (const auto& each : status.value("orders", json::array()))
+    if (each.value("node", "") == node)
+      return each.value("what", "");
+  return {};
+}
+
 std::string contact(const json& member) {
   if (!member.contains("heard_ms_ago"))
     return member.value("linked", false) ? "" : "never heard";
@@ -98,6 +106,8 @@ int show(const cluster_flags& flags, const common_flags& common) {
   if (const auto change = status->value("change", json()); change.is_object())
     std::cout << "  under way: " << change.value("what", "") << " " << harmless(change.value("node", "")) << ", "
               << change.value("step", "") << "\n";
+  for (const auto& each : status->value("orders", json::array()))
+    std::cout << "  ordered, and not done yet: " << harmless(each.value("what", "")) << " " << harmless(each.value("node", "")) << "\n";
   const auto zones = status->value("zones", json::array());
   if (zones.size() > 1) {
     std::cout << "  any one " << (status->value("zones_named", false) ? "zone" : "node") << " may fail: "
@@ -147,7 +157,8 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
     }
     if (begun && begun->first == leader)
       for (const auto& each : status->value("ended", json::array()))
-        if (each.value("number", 0ULL) == begun->second && each.value("outcome", "") != "done")
+        if (each.value("number", 0ULL) == begun->second && each.value("outcome", "") != "done" &&
+            !each.value("outcome", "").starts_with(name(ec::not_leader)))
           return report({ec::unknown_outcome, each.value("outcome", "")}, common);
     const auto request = next(*status);
     if (!request) {
@@ -183,7 +194,7 @@ int add(const cluster_flags& flags, const common_flags& common) {
     const auto* standing = find_member(status, flags.node);
     const auto waiting = status.value("waiting_to_join", std::vector<std::string>{});
     const bool blank = std::find(waiting.begin(), waiting.end(), flags.node) != waiting.end();
-    if (standing && !blank && (!votes || standing->value("role", "") == "voter")) {
+    if (standing && !blank && order_about(status, flags.node) != "remove" && (!votes || standing->value("role", "") == "voter")) {
       if (!common.json) {
         std::cout << flags.node << " is a " << standing->value("role", "") << " with id " << standing->value("id", 0ULL) << "\n";
         if (grows && standing->value("role", "") != "voter")
@@ -200,9 +211,9 @@ int add(const cluster_flags& flags, const common_flags& common) {
 int remove(const cluster_flags& flags, const common_flags& common) {
   return pursue(flags, common, flags.node + " is no member", [&](const json& status) -> std::optional<json> {
     const auto* standing = find_member(status, flags.node);
-    if (!standing)
+    if (!standing && order_about(status, flags.node).empty())
       return std::nullopt;
-    if (standing->value("leader", false))
+    if (standing && standing->value("leader", false))
       return json{{"do", "transfer"}, {"node", ""}};  // a leader is not removed: another one first
     return json{{"do", "remove"}, {"node", flags.node}};
   });

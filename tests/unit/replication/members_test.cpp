@@ -26,6 +26,8 @@ std::size_t voters(replicator_world& w) {
   return out;
 }
 
+std::size_t orders(replicator_world& w) { return w.nodes.at(w.leader()).running->cluster().orders.size(); }
+
 } // namespace
 
 BOOST_AUTO_TEST_SUITE(members_of_a_cluster)
@@ -270,7 +272,7 @@ BOOST_AUTO_TEST_CASE(two_of_five_that_are_gone_for_good_are_removed_in_any_order
   BOOST_TEST(voters(w) == 3);
 }
 
-BOOST_AUTO_TEST_CASE(a_leader_that_is_lost_in_the_middle_leaves_a_sound_cluster_and_the_order_can_be_repeated) {
+BOOST_AUTO_TEST_CASE(the_next_leader_goes_on_with_an_order) {
   for (std::uint64_t seed = 1; seed <= 12; ++seed) {
     replicator_world w(seed);
     auto leader = w.wait_for_leader();
@@ -278,22 +280,75 @@ BOOST_AUTO_TEST_CASE(a_leader_that_is_lost_in_the_middle_leaves_a_sound_cluster_
     w.start_blank("d");
     w.run(100);
     BOOST_REQUIRE(w.nodes[leader].running->order({kind::add, "d", true}, steady_ms{w.now}).has_value());
-    w.run(3 * seed);
+    BOOST_REQUIRE(w.run_until([&] { return orders(w) == 1; }, 1'000));
+    w.run(5 * seed);
     w.kill(leader);
     auto next = w.wait_for_leader();
     w.start(leader);
     write_notes(w, next, 30, 40);
-    // Whatever had been done of it: the order repeated ends with a fourth voter.
-    for (int i = 0; i < 10; ++i) {
-      w.run_until([&] { return !w.leader().empty() && !w.nodes[w.leader()].running->cluster().change; }, 20'000);
-      if (w.order({kind::add, "d", true}).has_value())
-        break;
-    }
+    w.run(3'000);
     BOOST_TEST(voters(w) == 4, "seed " << seed);
     w.run(1'000);
     w.check_agreement();
     BOOST_TEST(w.notes("d").size() == 39);
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_recovery_is_finished_wherever_its_leader_dies) {
+  for (std::uint64_t seed = 0; seed < 16; ++seed) {
+    replicator_world w(seed);
+    const auto leader = w.wait_for_leader(), lost = w.another(leader);
+    write_notes(w, leader, 1, 10);
+    w.kill(lost);
+    w.start_blank(lost);
+    BOOST_REQUIRE(w.run_until([&] { return !w.member(lost); }, 5'000));
+    w.run(4 * seed);
+    w.kill(leader);
+    w.run(50);
+    w.start(leader);
+    BOOST_TEST(w.run_until([&] { return !w.leader().empty() && voters(w) == 3 && orders(w) == 0; }, 10'000), "seed " << seed);
+    w.run(500);
+    w.check_agreement();
+    BOOST_TEST(w.notes(lost).size() == 9);
+    BOOST_TEST(w.alarms.empty());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(an_order_waits_for_its_node_holds_up_no_other_and_can_be_taken_back) {
+  replicator_world w(19);
+  const auto leader = w.wait_for_leader();
+  for (const auto* node : {"d", "e"}) {
+    w.start_blank(node);
+    w.run(200);
+    BOOST_REQUIRE(w.nodes[leader].running->order({kind::add, node, true}, steady_ms{w.now}).has_value());
+    w.kill(node);
+    w.run(6'000);
+    BOOST_TEST(text(w.changes.back().outcome).find("the order stands") != std::string::npos);
+  }
+  BOOST_TEST(orders(w) == 2);
+  BOOST_TEST(w.order({kind::remove, "e", false}).has_value());
+  w.start_blank("d");  // with yet another disk
+  w.start("e");
+  w.run(3'000);
+  BOOST_TEST(orders(w) == 0);
+  BOOST_TEST(voters(w) == 4);
+  BOOST_TEST(!w.member("e").has_value());
+}
+
+BOOST_AUTO_TEST_CASE(a_disk_is_replaced_while_another_node_is_off_for_maintenance) {
+  replicator_world w(9, {"a", "b", "c", "d", "e"});
+  const auto first = w.wait_for_leader();
+  w.run(500);
+  w.kill(w.another(first));
+  w.kill(first);
+  w.run(3'000);
+  w.start(first);
+  const auto lost = w.another(w.wait_for_leader());
+  w.kill(lost);
+  w.start_blank(lost);
+  BOOST_REQUIRE(w.run_until([&] { return !w.changes.empty(); }, 10'000));
+  BOOST_TEST(w.changes.back().outcome.has_value(), text(w.changes.back().outcome));
+  BOOST_TEST(voters(w) == 5);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
@@ -342,6 +397,24 @@ BOOST_AUTO_TEST_CASE(one_node_and_two_standbys_become_three_voters_and_nothing_i
   w.run(2'000);
   w.check_agreement();
   BOOST_TEST(w.notes("a").size() == 89);
+}
+
+BOOST_AUTO_TEST_CASE(a_cluster_that_grows_before_its_standbys_have_any_of_the_log_finds_a_leader) {
+  replicator_world w(2, {"a"});
+  write_notes(w, w.wait_for_leader(), 1, 10);
+  w.lose = [](const std::string&, const outgoing_frame& frame) { return std::holds_alternative<peer::consensus>(frame.what.body); };
+  for (const auto* node : {"b", "c"}) {
+    w.start_blank(node);
+    w.run(100);
+    BOOST_REQUIRE(w.order({kind::add, node, false}).has_value());
+  }
+  w.kill("a");
+  w.lose = nullptr;
+  BOOST_REQUIRE(grow_a(w).has_value());
+  w.start("a");
+  write_notes(w, w.wait_for_leader(), 10, 20);
+  w.run(1'000);
+  w.check_agreement();
 }
 
 BOOST_AUTO_TEST_CASE(kills_at_any_step_of_it_lose_nothing) {
