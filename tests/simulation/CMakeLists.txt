@@ -16,24 +16,16 @@ endif()
 add_test(NAME simulation_seeds COMMAND simulation --seeds 1..${seeds})
 # Each of these has once found something: a proposal appended twice, a member fenced for a term that it had never shown, a
 # position or an assignment lost for ever, an alarm about a leadership that was over, one by a leadership that was over, a
-# leader that fell silent while a change of the members waited for a hand-over.
-add_test(NAME simulation_kept_seeds COMMAND simulation --list 5,15,32,60,89,143,445,1111,10543,201178)
+# leader that fell silent while a change of the members waited for a hand-over, a batch that overtook another, a level that never
+# rose, a cluster that grew too early, a session that was present and had no subscriptions, a member that had room again and was sent
+# nothing, a removal that held up the recoveries it was waiting for.
+add_test(NAME simulation_kept_seeds COMMAND simulation --list 5,15,32,60,89,143,202,255,445,552,1111,1755,7054,9130,10543,201178)
 add_test(NAME simulation_a_run_is_a_function_of_its_seed COMMAND simulation --same 1..${same})
 add_test(NAME simulation_scenarios COMMAND simulation --scenarios)
 set_tests_properties(simulation_seeds simulation_kept_seeds simulation_a_run_is_a_function_of_its_seed simulation_scenarios PROPERTIES TIMEOUT 600)
 
-# A harness that cannot catch a known bug is broken. Each with a range of seeds that is known to be enough.
-function(signet_known_bug name first last)
-  add_test(NAME simulation_catches_${name} COMMAND simulation --bug ${name} --quiet --seeds ${first}..${last})
-  set_tests_properties(simulation_catches_${name} PROPERTIES WILL_FAIL ON TIMEOUT 600)
-endfunction()
+# A harness that cannot catch a known bug is broken.
 if(NOT SIGNET_SANITIZE)
-  signet_known_bug(VOTE_LOST 1 5)
-  signet_known_bug(ELECT_UNPERSISTED 1 20)
-  signet_known_bug(TRUNC_COMMITTED 1 60)
-  signet_known_bug(SHIP_OVER_NEWER 1 60)
-  signet_known_bug(DEDUP_FORGET 1 5)
-  signet_known_bug(APPLY_NONDET 1 5)
-  add_test(NAME simulation_catches_FIG8 COMMAND simulation --bug FIG8 --scenarios figure_8)
-  set_tests_properties(simulation_catches_FIG8 PROPERTIES WILL_FAIL ON)
+  add_test(NAME simulation_catches_known_bugs COMMAND simulation --known-bugs)
+  set_tests_properties(simulation_catches_known_bugs PROPERTIES TIMEOUT 900)
 endif()

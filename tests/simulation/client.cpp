@@ -193,12 +193,14 @@ void client::say_once() {
   what.what.detail = "client " + std::to_string(number_) + ", only once: " + std::to_string(++said_);
   auto entry = security_events_entry({&what, 1});
   auto floor = world_.judge().acknowledged();
-  world_.ask(chance_.below(world_.nodes()), {entry, false, false}, [=, this](std::size_t node, result<entry_result> said) {
+  const bool idempotent = chance_.percent(50);  // then its node may say it again
+  const std::uint64_t most = idempotent ? UINT64_MAX : 1;
+  world_.ask(chance_.below(world_.nodes()), {entry, false, idempotent}, [=, this](std::size_t node, result<entry_result> said) {
     if (said) {
       world_.judge().acknowledged_entry(world_.store(node).read(), entry, said->index, floor);
-      world_.judge().expect_times(entry, 1, 1);
+      world_.judge().expect_times(entry, 1, most);
     } else if (said.error().code == ec::unknown_outcome || said.error().code == ec::io) {
-      world_.judge().expect_times(entry, 0, 1);
+      world_.judge().expect_times(entry, 0, most);
     } else {
       world_.judge().expect_times(entry, 0, 0);
     }

@@ -72,6 +72,7 @@ private:
     } else if (who.percent(25)) {
       f.nodes += who.between(1, 2);
     }
+    f.begins_older = f.founders > 1 && chance{seed_, 54}.percent(15);
     if (chance who{seed_, 51}; who.percent(50)) {
       f.snapshot_every_entries = who.between(4, 150);
       f.trailing_entries = f.in_flight_entries_max + 1 + static_cast<std::uint32_t>(who.below(who.percent(50) ? 8 : 80));
@@ -109,6 +110,12 @@ private:
     some(deed::disk_full, {1'000, 4'000}, [&](chance& how, decision& d) {
       d.a = node(how);
       d.lasts = stretch(how, 500);
+      d.x = how.below(2);
+    });
+    some(deed::disk_fills, {2'000, 6'000}, [&](chance& how, decision& d) {
+      d.a = node(how);
+      d.x = how.between(140, 220) << 10;
+      d.lasts = stretch(how, 1'500);
     });
     some(deed::pause, {500, 3'000}, [&](chance& how, decision& d) {
       d.a = node(how);
@@ -122,7 +129,7 @@ private:
     some(deed::hand_over, {400, 2'000}, [&](chance& how, decision& d) { d.a = how.below(out_.frame.nodes); });
 
     if (swarm_.percent(15)) {
-      some(deed::lost_disk, {1'000, 4'000}, [&](chance& how, decision& d) {
+      some(deed::lost_disk, {400, 3'000}, [&](chance& how, decision& d) {
         d.a = node(how);
         d.lasts = stretch(how, 300);
       });
@@ -175,6 +182,10 @@ private:
         d.x = how.percent(70);
       });
       some(deed::remove_member, {1'000, 4'000}, [&](chance& how, decision& d) { d.a = node(how); });
+    }
+    if (f.begins_older) {
+      some(deed::upgrade, {100, 600}, [&](chance& how, decision& d) { d.a = node(how); });
+      some(deed::downgrade, {400, 2'000}, [&](chance& how, decision& d) { d.a = node(how); });
     }
     if (chance how{seed_, 52}; how.percent(4))
       out_.decisions.push_back({how.between(500, f.faults_end / ms) * ms, how.between(10, 300) * ms, deed::move_house});
@@ -272,6 +283,9 @@ std::string_view name(deed what) {
     case deed::add_member: return "add_member";
     case deed::remove_member: return "remove_member";
     case deed::move_house: return "move_house";
+    case deed::disk_fills: return "disk_fills";
+    case deed::upgrade: return "upgrade";
+    case deed::downgrade: return "downgrade";
     case deed::phone: return "phone";
   }
   return "?";
@@ -286,6 +300,9 @@ std::string_view name(happening what) {
     case happening::grown: return "grown";
     case happening::restored: return "restored";
     case happening::log_forgotten: return "log_forgotten";
+    case happening::ran_out_of_room: return "ran_out_of_room";
+    case happening::level_raised: return "level_raised";
+    case happening::order_inherited: return "order_inherited";
     case happening::session_expired: return "session_expired";
     case happening::token_expired: return "token_expired";
   }

@@ -29,7 +29,7 @@ enum class deed : std::uint8_t {
   crash_in_commit,  ///< node a: stops at its next commit but x: before it (y = 0) or behind it (y = 1)
   disk_error,    ///< node a: its next commit but x fails with EIO
   disk_slow,     ///< node a: every commit takes x µs
-  disk_full,     ///< node a: the disk guard sees no room
+  disk_full,     ///< node a: the disk guard sees little room (x = 1) or none
   pause,         ///< node a: does nothing
   isolate,       ///< node a: alone; x = 1 nothing comes in, 2 nothing goes out, 3 both
   partition,     ///< bit mask a: these nodes against the others
@@ -43,6 +43,9 @@ enum class deed : std::uint8_t {
   add_member,    ///< node a, which is none: is taken in; x = 1 with a vote
   remove_member, ///< node a: is taken out and switched off; may come again with another disk
   move_house,    ///< every node stops; all of them get new disks, restored from a backup of the one that is furthest
+  disk_fills,    ///< node a: its data file may grow by x bytes, and then the disk is at its end
+  upgrade,       ///< node a: is started with this release instead of the one before
+  downgrade,     ///< node a: the other way round, while another voter has not been upgraded
   phone,         ///< a: this person is there from `at` on, with an MQTT client
 };
 inline constexpr std::size_t deeds_count = static_cast<std::size_t>(deed::phone) + 1;
@@ -57,6 +60,9 @@ enum class happening : std::uint8_t {
   grown,                  ///< from one voter to three
   restored,               ///< all nodes, from one backup
   log_forgotten,          ///< a core has dropped what is applied
+  ran_out_of_room,        ///< a node has filled its disk by itself
+  level_raised,           ///< in a cluster that began with the release before
+  order_inherited,        ///< a new leader has found one in the log
   session_expired,        ///< apply has refused one for its time, or it was closed for that
   token_expired,          ///< the same of a token
 };
@@ -92,6 +98,7 @@ struct frame_of_run {
   std::uint32_t election_timeout_ms = 300, heartbeat_ms = 50;
   std::uint32_t session_s = 43'200;  ///< then the proof of an MQTT session has run out
   bool pre_vote = true;
+  bool begins_older = false;  ///< the founders run the release before: they read level 1, and go by the clocks of their machines
   /// Nodes that stay down when the world heals, as far as the others can do without them.
   std::vector<std::size_t> left_behind;
 };

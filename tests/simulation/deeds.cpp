@@ -60,10 +60,23 @@ bool world::carry_out(const decision& d) {
       x->slow_commit = d.x;
       undo_after(d.lasts, [x] { x->slow_commit = 0; });
       break;
-    case deed::disk_full:
-      ++x->disk_full;
-      undo_after(d.lasts, [x] { --x->disk_full; });
+    case deed::disk_full: {
+      auto* faults = d.x == 1 ? &x->disk_low : &x->disk_full;
+      ++*faults;
+      room_was_short_ = true;
+      undo_after(d.lasts, [faults] { --*faults; });
       break;
+    }
+    case deed::disk_fills:
+      if (!x->software || x->disk_ends_at)
+        return false;
+      x->disk_ends_at = stored_bytes(*x) + d.x;
+      x->ran_out = false;
+      room_was_short_ = true;
+      undo_after(d.lasts, [x] { x->disk_ends_at.reset(); });
+      break;
+    case deed::upgrade: return install(*x, false);
+    case deed::downgrade: return install(*x, true);
     case deed::pause: x->paused_until = std::max(x->paused_until, now_ + d.lasts); break;
     case deed::isolate:
       cut_groups([&](auto i, auto j) { return (d.x & 1 && j == d.a) || (d.x & 2 && i == d.a); }, d.lasts);

@@ -193,7 +193,10 @@ void front::act(connection& c, out::submit& what) {
               const bool maybe = gate.may_stand(ticket, signer, sent->messages(), judged, lanes);
               return me.post(number, in::batch_answered{slot, attempt, said.problem, {}, maybe});
             }
+            const bool early = gate.came_too_early(ticket, said.answer.outcomes);
             gate.settled(ticket, said.answer.outcomes);
+            if (early)
+              return answer(me, ec::unknown_outcome, {});
             if (said.answer.outcomes.size() != links.size())
               throw finding("a batch was refused: " + std::string{name(said.answer.code)});
             answer(me, ec::ok, answer_with(sent->root(), said.answer.outcomes, links));

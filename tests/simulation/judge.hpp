@@ -111,7 +111,10 @@ public:
   /// Its disk is not what it was: nothing that it promised is expected of it.
   void lost_disk(std::size_t node);
   /// All disks were lost, and restored from a log that ended in this term: what was said in later ones is forgotten.
-  void restored(signet::term last) { leaders_.erase(leaders_.upper_bound(last), leaders_.end()); }
+  void restored(signet::term last) {
+    leaders_.erase(leaders_.upper_bound(last), leaders_.end());
+    std::erase_if(records_, [last](const auto& each) { return each.first.second > value(last); });
+  }
 
   /// The highest index that any client has seen acknowledged.
   log_index acknowledged() const { return acknowledged_; }

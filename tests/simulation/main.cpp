@@ -35,10 +35,14 @@ struct arguments {
 struct known_bug {
   const char* name;
   std::uint64_t seeds_max;
+  const char* scenario = nullptr;  ///< that finds it, where chance would take too long
 };
 constexpr known_bug known_bugs[] = {
-  {"FIG8", 2'000},          {"VOTE_LOST", 2'000},       {"ELECT_UNPERSISTED", 5'000}, {"TRUNC_COMMITTED", 2'000},
-  {"DEDUP_FORGET", 2'000},  {"SHIP_OVER_NEWER", 2'000}, {"APPLY_NONDET", 500},
+  {"REFUSE_MAYBE", 5'000},  {"VOTE_LOST", 2'000},       {"ELECT_UNPERSISTED", 5'000}, {"TRUNC_COMMITTED", 2'000},
+  {"DEDUP_FORGET", 2'000},  {"SHIP_OVER_NEWER", 2'000}, {"APPLY_NONDET", 500},        {"ANSWER_BY_INDEX", 2'000},
+  {"BOT_EPOCH", 2'000},     {"RECOVER_OLD_ID", 2'000},  {"ORDERS_FORGOTTEN", 2'000},
+  {"FIG8", 0, "figure_8"},  {"CHANGE_EARLY", 0, "two_changes"}, {"CHECKPOINT_OF_ONE", 0, "lying_member"},
+  {"PROMISES_FORGOTTEN", 0, "rolled_back_disk_after_restarts"},
 };
 
 double clock_seconds() {
@@ -355,7 +359,8 @@ int run_known_bugs(const arguments& how, const char* program) {
     auto begun = clock_seconds();
     auto child = ::fork();
     if (child == 0) {
-      ::execl(program, program, "--bug", bug.name, "--quiet", "--seeds", ("1.." + std::to_string(bug.seeds_max)).c_str(),
+      const auto seeds = "1.." + std::to_string(bug.seeds_max);
+      ::execl(program, program, "--bug", bug.name, "--quiet", bug.scenario ? "--scenarios" : "--seeds", bug.scenario ? bug.scenario : seeds.c_str(),
               static_cast<char*>(nullptr));
       ::_exit(70);
     }

@@ -25,6 +25,7 @@ replica_options options_of(const member_options& from) {
   out.directory = from.directory;
   out.map_bytes = 64ULL << 20;
   out.readers_max = 8;
+  out.reserve_bytes = 2ULL << 20;
   out.expected_cluster = the_cluster;
   out.consensus.election_timeout_ms = from.frame.election_timeout_ms;
   out.consensus.heartbeat_ms = from.frame.heartbeat_ms;
@@ -115,11 +116,12 @@ void member::restore(const member_options& options, const std::filesystem::path&
     throw finding("restoring: " + render(done.error()));
 }
 
-member::member(const member_options& options, steady_ms now, wall_ms wall) : node_{options.node} {
+member::member(const member_options& options, steady_ms now, wall_ms wall) : node_{options.node}, older_{options.older} {
   chance random{options.frame.seed, 12, options.node * 1'000 + options.life};
   replicator_options how;
   how.store = options_of(options);
   how.node = name_of(node_);
+  how.reads = older_ ? level_first : level_newest;
   how.ship_above_entries = options.frame.ship_above_entries;
   random.fill(how.process.raw);
   how.first_forward = random.next();
@@ -136,6 +138,8 @@ void member::receive(std::size_t from, const wire_frame& frame) {
   auto decoded = peer::decode_frame(frame);
   if (!decoded)
     throw finding("a frame of a node cannot be read: " + render(decoded.error()));
+  if (older_ && std::holds_alternative<peer::vitals>(decoded->body))
+    throw finding("a node of the release before is sent a frame that it does not know");
   software_->receive(name_of(from), std::move(*decoded));
 }
 void member::link_up(std::size_t peer, steady_ms now) { software_->link_up(name_of(peer), now); }
@@ -151,6 +155,7 @@ member::turned member::turn(steady_ms now, wall_ms wall, const std::function<voi
   out.answers = std::move(done.answers);
   out.refused = std::move(done.refused);
   out.alarms = std::move(done.alarms);
+  out.changes = std::move(done.changes);
   out.fenced = std::move(done.fenced);
   out.commits = done.commits;
   out.more = done.more;

@@ -19,6 +19,7 @@ struct member_options {
   std::size_t node = 0;   ///< 0…; its server id as a founder is one more
   std::uint64_t life = 0; ///< how often it has started
   frame_of_run frame;
+  bool older = false;
   std::function<storage::space()> measure;
 };
 
@@ -48,6 +49,7 @@ public:
     std::vector<storage::proposal_answer> answers;
     std::vector<sent_frame> frames;
     std::vector<std::string> refused, alarms;
+    std::vector<storage::member_changes::finished> changes;
     std::optional<error> fenced;
     std::size_t commits = 0;
     bool more = false;
@@ -57,8 +59,13 @@ public:
   steady_ms next_timeout() const;
 
   /// What an operator does whose node is not what it should be: adds it, or makes it vote.
-  void order(const storage::member_order& what, steady_ms now) { (void)software_->order(what, now); }
+  void order(const member_order& what, steady_ms now) { (void)software_->order(what, now); }
   storage::cluster_picture cluster() const { return software_->cluster(); }
+  peer::room room() const { return software_->room(); }
+  storage::voters_clocks exchange_clocks(wall_ms machine, steady_ms now) {
+    software_->machine_shows(machine);
+    return software_->clocks(now);
+  }
   bool joining() const { return software_->joining(); }
   /// Not while joining: the newest configuration in its log.
   const raft::configuration& members() const { return software_->consensus().members(); }
@@ -70,6 +77,7 @@ public:
 
 private:
   std::size_t node_;
+  bool older_;
   std::unique_ptr<storage::replicator> software_;
 };
 

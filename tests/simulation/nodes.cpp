@@ -24,10 +24,12 @@ member_options world::options_of(const node& x) {
   out.node = x.number;
   out.life = x.life;
   out.frame = frame_;
-  const auto* full = &x.disk_full;
-  out.measure = [full] {
-    constexpr std::uint64_t gib = 1ULL << 30;
-    return space{16 * gib, 0, 100 * gib, *full > 0 ? 1ULL << 20 : 50 * gib};
+  out.older = x.older;
+  out.measure = [&x] {
+    constexpr std::uint64_t mib = 1ULL << 20, gib = 1ULL << 30;
+    if (x.disk_ends_at)
+      return space{16 * gib, 0, 16 * mib, *x.disk_ends_at - std::min(*x.disk_ends_at, stored_bytes(x))};
+    return space{16 * gib, 0, 100 * gib, x.disk_full > 0 ? mib : x.disk_low > 0 ? 100 * mib : 50 * gib};
   };
   return out;
 }
@@ -143,6 +145,7 @@ void world::turn(node& x) {
   x.turns_in = now_ / (100 * ms);
   if (++x.turns_there > spinning_turns)
     throw finding(node_name(x.number) + " takes turn after turn without an end");
+  look_at_clocks(x);
   member::turned done;
   auto at_once = [&](sent_frame what) { send(x.number, std::move(what)); };
   if (inside(x, [&] { done = x.software->turn(steady(x), wall(x), at_once); }))
@@ -174,6 +177,16 @@ bool world::inside(node& x, const std::function<void()>& what) {
   return true;
 }
 
+bool world::is_expected(const node& x, const std::string& alarm) const {
+  const auto says = [&](const char* words) { return alarm.find(words) != std::string::npos; };
+  const auto some_node = [&](auto is) { return std::any_of(nodes_.begin(), nodes_.end(), is); };
+  return somebody_lies || some_node([](const node& each) { return each.rolled_back; }) ||
+         (says("the disk or the map") && room_was_short_) ||
+         // Who was taken out is there until somebody switches it off.
+         (says("is no member since") && (x.wanted == station::out || (x.arriving && !x.ordered))) ||
+         (says("runs an older release") && frame_.begins_older);
+}
+
 void world::after_turn(node& x, member::turned done) {
   counts_.commits += done.commits;
   auto seen = x.software->show();
@@ -185,14 +198,15 @@ void world::after_turn(node& x, member::turned done) {
   judge_.after_turn(seen);
   if (!done.refused.empty())
     throw finding(node_name(x.number) + " refuses what an honest node has sent: " + done.refused.front());
-  const bool somebody_forgot = std::any_of(nodes_.begin(), nodes_.end(), [](const node& each) { return each.rolled_back; });
   if (done.fenced && x.rolled_back) {
     x.fenced = true;
     return fell(x, 0, "fences itself: " + render(*done.fenced));
   }
-  // Who was taken out is told so until somebody switches it off.
-  if (!done.alarms.empty() && !somebody_forgot && !somebody_lies && x.wanted != station::out)
-    throw finding(node_name(x.number) + " gives an alarm: " + done.alarms.front());
+  for (const auto& alarm : done.alarms)
+    if (!is_expected(x, alarm))
+      throw finding(node_name(x.number) + " gives an alarm: " + alarm);
+  check_room(x);
+  note_orders(x, seen, done);
   if (done.fenced)
     throw finding(node_name(x.number) + " fences itself: " + render(*done.fenced));
   auto more = done.more;
@@ -231,11 +245,24 @@ void world::release(node& x, std::uint64_t life, member::turned done) {
 
 // ---- disks -----------------------------------------------------------------------------------------------------------
 
+std::uint64_t world::stored_bytes(const node& x) { return std::filesystem::file_size(x.directory / "data.mdb"); }
+
+/// A real disk would have failed the write, and the node would end at every start.
+void world::check_room(node& x) {
+  if (!x.disk_ends_at)
+    return;
+  if (stored_bytes(x) > *x.disk_ends_at)
+    throw finding(node_name(x.number) + " writes beyond the end of its disk");
+  if (x.software->room() == peer::room::full && !std::exchange(x.ran_out, true))
+    count(happening::ran_out_of_room);
+}
+
 /// An empty one, with a store that waits to be taken in: what `signet recover` and `signet node init` leave.
 void world::put_new_disk(node& x) {
   std::filesystem::remove_all(x.directory);
   judge_.lost_disk(x.number);
-  x.rolled_back = x.fenced = false;
+  x.rolled_back = x.fenced = x.older = false;
+  x.disk_ends_at.reset();
   x.id = {};
   x.members_index = {};
   x.members.clear();
@@ -269,8 +296,8 @@ bool world::bears_loss_of(const node& lost) const {
 
 /// False: that would be one too many.
 bool world::lose_disk(node& x, micros down_for) {
-  const bool another = std::any_of(nodes_.begin(), nodes_.end(), [](const node& each) { return each.arriving; });
-  if (x.off || another || !bears_loss_of(x))
+  const bool another = std::any_of(nodes_.begin(), nodes_.end(), [&](const node& each) { return each.arriving && &each != &x; });
+  if (x.off || !bears_loss_of(x))
     return false;
   if (another)
     count(happening::second_lost_disk);
@@ -280,6 +307,8 @@ bool world::lose_disk(node& x, micros down_for) {
     count(happening::lost_disk_while_down);
   if (x.software)
     fell(x, down_for, "loses its disk");
+  if (!x.arriving && x.wanted != station::out)
+    x.ordered = risen_;  // the cluster recovers it unasked
   put_new_disk(x);
   at(now_ + down_for, [this, number = x.number] { start_node(number); });
   return true;
@@ -335,6 +364,7 @@ bool world::move_house(micros down_for) {
     if (x.off)
       continue;
     const bool arrived = !x.arriving;
+    x.ordered = false;
     put_new_disk(x);
     if (there.contains(node_name(x.number))) {
       std::filesystem::remove_all(x.directory);

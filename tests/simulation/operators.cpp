@@ -11,7 +11,7 @@ using namespace storage;
 bool world::take_in(node& x, station as) {
   if (!x.off)
     return false;
-  x.off = false;
+  x.off = x.ordered = false;
   x.wanted = as;
   put_new_disk(x);
   start_node(x.number);
@@ -20,10 +20,11 @@ bool world::take_in(node& x, station as) {
 
 /// Of three voters none goes: two are no better than one.
 bool world::take_out(node& x) {
-  const auto voters = std::count_if(nodes_.begin(), nodes_.end(), [](const node& each) { return each.wanted == station::voter; });
+  const auto voters = std::count_if(nodes_.begin(), nodes_.end(), [](const node& each) { return each.wanted == station::voter && !each.arriving; });
   if (x.wanted == station::out || !grown_ || (x.wanted == station::voter && voters <= 3))
     return false;
   x.wanted = station::out;
+  x.ordered = false;
   return true;
 }
 
@@ -68,7 +69,44 @@ void world::hand_over_from(node& leader) {
     }
 }
 
-/// One thing at a time; what was lost with a leader is said again.
+bool world::install(node& x, bool older) {
+  const bool held_back = std::any_of(nodes_.begin(), nodes_.end(), [](const node& each) { return each.older && each.wanted == station::voter; });
+  if (x.off || x.older == older || (older && (!held_back || changes_wait())))
+    return false;
+  if (x.software)
+    fell(x, 20 * ms, older ? "goes back to the release before" : "is upgraded");
+  x.older = older;
+  for (const auto& other : nodes_) {  // nothing that the other program has said, or was to hear, outlives its connections
+    ++between(x.number, other.number).connection;
+    lose_link(other.number, x.number);
+  }
+  return true;
+}
+
+/// What operators see of their orders in `signet cluster status`.
+void world::note_orders(node& x, const shown& seen, const member::turned& done) {
+  if (!x.software->leads_surely())
+    return;
+  const bool elected = std::exchange(x.led, seen.term) != seen.term;
+  if (risen_ && !changes_wait())
+    return;
+  const auto picture = x.software->cluster();
+  if (picture.level == level_newest && !std::exchange(risen_, true) && frame_.begins_older)
+    count(happening::level_raised);
+  if (elected && !picture.orders.empty())
+    count(happening::order_inherited);
+  for (auto& each : nodes_) {
+    for (const auto& order : picture.orders)
+      if (order.node == node_name(each.number) && seen.applied == judge_.committed() &&
+          each.wanted == (order.what == member_order::kind::remove ? station::out : order.votes ? station::voter : station::standby))
+        each.ordered = true;
+    for (const auto& ended : done.changes)
+      if (ended.order.node == node_name(each.number) && !ended.outcome && ended.outcome.error().code == ec::configuration)
+        each.ordered = false;  // refused by name
+  }
+}
+
+/// One thing at a time. An order is said again only if it has never reached the log.
 void world::operate() {
   const auto leader = find_leader();
   if (!leader || nodes_[*leader].paused_until > now_)
@@ -87,19 +125,23 @@ void world::operate() {
     if (x.wanted == station::out) {
       if (x.off)
         continue;
-      if (!listed && stands)
+      const bool pending = std::any_of(picture.orders.begin(), picture.orders.end(),
+                                       [&](const member_order& each) { return each.node == node_name(x.number); });
+      if (!listed && stands && !pending && !picture.change && picture.self.applied == judge_.committed())
         switch_off(x);
+      else if (x.ordered)
+        continue;
       else if (listed && x.number == *leader)
         return hand_over_from(at_work);
-      else if (listed && !picture.change)
-        return order(at_work, {member_order::kind::remove, place->node, false});
+      else if (!picture.change)
+        return order(at_work, {member_order::kind::remove, node_name(x.number), false});
       continue;
     }
     if (!x.arriving || !x.software)
       continue;
     const bool member_now = listed && !x.software->joining() && x.software->show().id == place->id;
     if (member_now && (place->role == raft::member_role::voter || x.wanted == station::standby || !grown_)) {
-      if (grown_ && (place->match > picture.self.applied || place->match == picture.self.last)) {
+      if (grown_ && stands && (place->match > picture.self.applied || place->match == picture.self.last)) {
         x.arriving = false;
         count(happening::member_added);
       }
@@ -110,6 +152,8 @@ void world::operate() {
         say("an order is under way for " + picture.change->order.node + ": " + picture.change->step);
       continue;
     }
+    if (x.ordered)
+      continue;
     if (member_now)
       return order(at_work, {member_order::kind::promote, place->node, false});
     if (listed)

@@ -67,6 +67,7 @@ void phone::connect() {
   mqtt::connect packet;
   packet.version = number_ % 2 == 0 ? mqtt::protocol_version::v5 : mqtt::protocol_version::v311;
   packet.clean_start = chance_.percent(30);
+  subscribed_ = subscribed_ && std::exchange(answered_, false);  // a CONNECT without an answer may have begun a new session
   packet.keep_alive_s = 60;
   packet.client_id = claims.client_id;
   packet.user_name = me.id().hex();
@@ -112,14 +113,18 @@ void phone::hear(std::uint64_t connection, const mqtt::packet& packet) {
   if (connection != connection_)
     return;
   heard_ = world_.now();
+  if (world_.traced())
+    world_.say("phone " + std::to_string(number_) + " hears packet " + std::to_string(packet.index()) + " from " + node_name(node_) + "; has read " +
+               std::to_string(inbox_.size()) + ", waits for " + std::to_string(out_.size()));
   std::visit([this](const auto& what) { take(what); }, packet);
 }
 
 void phone::take(const mqtt::connack& packet) {
   if (mqtt::is_refusal(packet.code))
     return;  // it hangs up, too
-  attached_ = true;
-  if (!packet.session_present) {
+  attached_ = answered_ = true;
+  subscribed_ = subscribed_ && packet.session_present;
+  if (!subscribed_) {
     mqtt::subscribe wanted;
     wanted.id = ++last_id_;
     for (const auto role : {topic_role::inbox, topic_role::receipts, topic_role::session})

@@ -47,6 +47,7 @@ private:
   void take(const mqtt::publish& packet);
   void take(const mqtt::puback& packet);
   void take(const mqtt::disconnect& packet);
+  void take(const mqtt::suback&) { subscribed_ = true; }
   template <class Other>
   void take(const Other&) {}
   void read_inbox(const mqtt::publish& packet);
@@ -57,7 +58,7 @@ private:
   std::uint64_t connection_ = 0, tokens_ = 0, tries_ = 0;
   micros heard_ = 0;  ///< something of that connection
   std::size_t node_ = 0;
-  bool attached_ = false;
+  bool attached_ = false, answered_ = false, subscribed_ = false;
   mqtt::packet_id last_id_ = 0;
   std::map<permalink, lane_tail> tails_;
   std::deque<sent> out_;                      ///< not acknowledged, oldest first

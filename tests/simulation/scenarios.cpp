@@ -220,8 +220,10 @@ void lying_member(const std::filesystem::path& scratch, const trace_sink& trace)
 /// n0 takes n1 out, and nobody hears of it. Then n3 leads with the votes of all others, and is to take n2 out before it has committed
 /// anything: if it did, n0 and n2 could go on by themselves, and so could n1 and n3.
 void two_changes(const std::filesystem::path& scratch, const trace_sink& trace) {
-  using kind = storage::member_order::kind;
-  stage s{calm(4, 1), scratch, trace};
+  using kind = member_order::kind;
+  auto what = calm(4, 1);
+  what.frame.begins_older = true;  // at level 1 no entry goes before a change
+  stage s{what, scratch, trace};
   auto& on = s.on;
   s.star(0, {1, 2, 3});
   s.until("n0 leads and everybody has all it has", [&] {

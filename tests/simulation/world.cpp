@@ -80,6 +80,8 @@ world::world(schedule what, std::filesystem::path scratch, trace_sink trace)
   for (std::size_t i = 0; i < frame_.nodes; ++i) {
     auto& x = nodes_.emplace_back();
     x.number = i;
+    x.time.emplace(running_ms{value(steady(x))}, noon, false);
+    x.older = frame_.begins_older && i < frame_.founders;
     x.directory = scratch_ / node_name(i);
     std::filesystem::remove_all(x.directory);
     if (i < frame_.founders) {
@@ -108,11 +110,17 @@ void world::at(micros when, std::function<void()> what) {
 
 void world::on_node(std::size_t node, micros when, std::function<void()> what) {
   at(when, [=, this, what = std::move(what)] {
-    if (auto until = nodes_[node].paused_until; until > now_)
-      on_node(node, until, what);
-    else
-      what();
+    nodes_[node].held.push_back(what);
+    run_held(nodes_[node]);
   });
+}
+
+/// In the order in which it came, however pauses follow each other.
+void world::run_held(node& x) {
+  if (x.paused_until > now_)
+    return at(x.paused_until, [this, &x] { run_held(x); });
+  for (const auto& each : std::exchange(x.held, {}))
+    each();
 }
 
 void world::run_until(micros end) {
@@ -130,7 +138,15 @@ void world::run_until(micros end) {
 steady_ms world::steady(const node& x) const {
   return steady_ms{1'000 + static_cast<std::uint64_t>(static_cast<double>(now_) * x.speed / 1000)};
 }
-wall_ms world::wall(const node& x) const {
+wall_ms world::wall(const node& x) const { return x.older ? machine_clock(x) : x.time->at(running_ms{value(steady(x))}); }
+void world::look_at_clocks(node& x) {
+  const auto heard = x.software->exchange_clocks(machine_clock(x), steady(x));
+  clock_sight sight{running_ms{value(steady(x))}, machine_clock(x), false, heard.all};
+  for (const auto& each : heard.others)
+    sight.others.push_back({each.machine, each.judged});
+  x.time->step(sight);
+}
+wall_ms world::machine_clock(const node& x) const {
   auto passed = static_cast<std::int64_t>(static_cast<double>(now_) * x.speed / 1000);
   return wall_ms{static_cast<std::uint64_t>(static_cast<std::int64_t>(value(noon)) + passed + x.wall_step_ms)};
 }
@@ -261,13 +277,17 @@ bool world::all_well(std::string* why_not) {
   }
   if (!read_users_waiting(nodes_[*leader].software->store().read(), cast::get().who(cast::bot).id(), {}, 1).empty())
     return no("the bot has not answered everybody");
+  if (!frame_.begins_older && !clock_of_log_is_right())
+    return no("a clock has led the time of the log away");
+  if (!risen_ && std::none_of(nodes_.begin(), nodes_.end(), [](const node& x) { return x.older || x.stays_down; }))
+    return no("the level has not risen");
   for (const auto& each : phones_)
     if (clock_of_log_is_right() && !each->content(nodes_[*leader].software->store()))
       return no("a phone has something to say, or to read");
   return true;
 }
 
-/// A clock that was ahead by more than a token lives has taken the time of the log with it: nobody can log in until that time has come.
+/// The release before lets a clock that is ahead take the time of the log with it: then nobody can log in.
 bool world::clock_of_log_is_right() const {
   const auto leader = find_leader();
   return leader && value(read_applied(store(*leader).read()).last_time) < value(true_time()) + 50'000;
@@ -287,7 +307,8 @@ void world::heal_and_settle() {
   for (auto& x : nodes_) {
     x.armed.clear();
     x.slow_commit = 0;
-    x.disk_full = 0;
+    x.disk_low = x.disk_full = 0;
+    x.disk_ends_at.reset();
     x.paused_until = 0;
     x.wall_step_ms = 0;
     x.speed = std::clamp(x.speed, 0.95, 1.05);

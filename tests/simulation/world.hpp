@@ -7,16 +7,18 @@
 //             them and behind them. (What a power cut leaves of a commit is tests/system/crash.)
 //   network   frames may be lost, doubled, late, overtaken, or held. Each node dials each other one and sends on what it has
 //             dialed, and its first frame is never overtaken; a cut ends that link after a while at either side, or is never noticed
-//   clocks    each node has its own: another speed, and a wall clock that jumps
+//   clocks    each node has its own: another speed, and a wall clock that jumps. The product judges by which time it goes
 //   clients   publish, sign, send again what was not answered with the identical bytes, move cursors, open and close
 //             sessions; some write two messages under one number. They ask the replica. Phones speak MQTT with session cores
-//   operators take nodes in and out, let a cluster of one grow, recover lost disks, move all of it to new machines from a backup
+//   operators take nodes in and out, let a cluster of one grow, recover lost disks, move all of it to new machines from a backup,
+//             upgrade. What stands in the log they never say again
 //   a bot     runs where somebody leads; others believe at times that they run it too, and what was said is said again
 //
 // Two phases: faults until frame.faults_end; then everything heals at once, and within 10 seconds all nodes must be equal,
 // every client answered, the bot done, and a new entry committed through every node. A node that lost its disk may take a
 // minute to come back, for which no entry waits.
 
+#include "actors/clock/judged_clock.hpp"
 #include "tests/simulation/cast.hpp"
 #include "tests/simulation/chance.hpp"
 #include "tests/simulation/decisions.hpp"
@@ -92,7 +94,7 @@ public:
   void insist(request what, std::uint64_t who, on_done then);
   const storage::environment& store(std::size_t node) const { return nodes_[node].software->store(); }
   /// What an operator says to one node.
-  void tell(std::size_t node, const storage::member_order& what) { order(nodes_[node], what); }
+  void tell(std::size_t node, const member_order& what) { order(nodes_[node], what); }
   /// May change what a node sends; false: it is lost. Then alarms are to be expected.
   std::function<bool(std::size_t from, wire_frame& frame)> tamper;
   bool somebody_lies = false;
@@ -158,10 +160,17 @@ private:
     double speed = 1;
     std::int64_t wall_step_ms = 0;
     micros slow_commit = 0;
-    int disk_full = 0;
+    std::optional<judged_clock> time;  ///< by which it goes; outlives its processes, as DATA/clock does
+    int disk_low = 0, disk_full = 0;
+    std::optional<std::uint64_t> disk_ends_at;  ///< size of the data file
+    bool ran_out = false;
+    bool older = false;    ///< it runs the release before
+    bool ordered = false;  ///< the cluster knows what is wanted of it: nobody says that again
+    signet::term led{};
     bool stays_down = false;
     bool rolled_back = false, fenced = false;
     std::vector<armed_disk> armed;
+    std::vector<std::function<void()>> held;  ///< by a pause
     std::map<storage::proposal_ticket, asked> waiting;
     std::shared_ptr<front> people;  ///< of this life
     std::shared_ptr<bot_seat> bot;
@@ -169,30 +178,38 @@ private:
 
   // time
   steady_ms steady(const node& x) const;
+  wall_ms machine_clock(const node& x) const;
   wall_ms wall(const node& x) const;
+  void look_at_clocks(node& x);
   micros world_time(const node& x, steady_ms at) const;
   // nodes
   member_options options_of(const node& x);
   void wake(node& x, micros when);
+  void run_held(node& x);
   void turn(node& x);
   bool inside(node& x, const std::function<void()>& what);
   void after_turn(node& x, member::turned done);
   void release(node& x, std::uint64_t life, member::turned done);
   void fell(node& x, micros down_for, const std::string& why);
   void on_commit(storage::commit_moment when);
+  bool is_expected(const node& x, const std::string& alarm) const;
   void note(node& x, const shown& seen);
   // disks
+  static std::uint64_t stored_bytes(const node& x);
+  void check_room(node& x);
   void put_new_disk(node& x);
   bool lose_disk(node& x, micros down_for);
   bool bears_loss_of(const node& x) const;
   bool move_house(micros down_for);
   // operators
   void operate();
-  void order(node& leader, const storage::member_order& what);
+  void order(node& leader, const member_order& what);
   void hand_over_from(node& leader);
   bool take_in(node& x, station as);
   bool take_out(node& x);
   void switch_off(node& x);
+  bool install(node& x, bool older);
+  void note_orders(node& x, const shown& seen, const member::turned& done);
   void grow();
   bool changes_wait() const;
   bool can_do_without(const node& x) const;
@@ -235,7 +252,8 @@ private:
   micros now_ = 0;
   std::uint64_t event_numbers_ = 0;
   std::priority_queue<event, std::vector<event>, std::greater<>> future_;
-  bool healed_ = false, quiet_ = false;
+  bool healed_ = false, quiet_ = false, room_was_short_ = false;
+  bool risen_ = false;  ///< the log is at the newest level
   bool grown_ = true;  ///< false: founded by one, and the others have no votes yet
   std::uint64_t unanswered_ = 0;
 
