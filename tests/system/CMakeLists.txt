@@ -61,11 +61,16 @@ set_tests_properties(javascript system_javascript system_javascript_cluster syst
 signet_python_test(trust lies 240)
 set_tests_properties(system_lies PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
+# What earlier releases have stored.
+signet_python_test(released released 120)
+set_tests_properties(system_released PROPERTIES FIXTURES_REQUIRED javascript_packages)
+
 # Bytes before login, on raw sockets.
 signet_python_test(wire wire 240)
 
 # Three nodes in processes of their own.
 signet_python_test(cluster cluster 300)
+signet_python_test(cluster damage 200)
 signet_python_test(cluster sessions 400)
 signet_python_test(cluster cluster_watching 200)
 

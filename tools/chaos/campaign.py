@@ -35,6 +35,7 @@ def offered(cluster_size, wanted, has_recover):
         names += [name for name in groups.get(word, [word]) if name not in names]
     have = {"clock", "disk", "namespaces", "cuts", "proxies"} if sandbox.has_namespaces() else {"cuts", "proxies"}
     have |= {"cluster", "healing"} if cluster_size >= 3 else set()
+    have |= {"five"} if cluster_size >= 5 else set()
     have |= {"recover"} if has_recover else set()
     have |= {"spoil"} if os.access(os.environ.get("SIGNET_SPOIL", ""), os.X_OK) else set()
     lacking = {name: sorted(faults.NEEDS[name] - have) for name in names if faults.NEEDS[name] - have}

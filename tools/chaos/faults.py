@@ -15,7 +15,7 @@ import types
 
 ALL = {}            # name -> function
 NEEDS = {}          # name -> set of: cluster (three nodes or more), namespaces, cuts (by these or by proxies), proxies,
-                    # disk, clock, recover, spoil (SIGNET_SPOIL names chaos_spoil), healing
+                    # disk, clock, recover, spoil (SIGNET_SPOIL names chaos_spoil), healing, five (nodes or more)
 
 
 def fault(*needs):
@@ -447,6 +447,28 @@ def lost_disk(run, draw):
     yield draw.uniform(0, 1)
     recovered(run, node)
     return shown("entries lost with the disk", before, limit_s=60)
+
+
+@fault("five", "recover")
+def two_lost_disks(run, draw):
+    """Two stores are gone, every other time that of the leader among them. They are recovered in any order, together or not."""
+    first = (draw.random() < 0.5 and run.cluster.leader()) or draw.choice(run.cluster.nodes)
+    lost = [first, draw.choice([node for node in run.cluster.nodes if node is not first])]
+    for node in lost:
+        killed(run, node)
+        for path in node.data.glob("*.mdb"):
+            path.unlink()
+    yield draw.uniform(0, 2)
+    for node in draw.sample(lost, 2):
+        recovered(run, node)
+        time.sleep(draw.choice((0, 0.1, 1)))
+    deadline = time.monotonic() + 60
+    while not all(sum(member["voter"] and member["alive"] for member in node.replica().get("members", [])) == len(run.cluster.nodes)
+                  for node in run.cluster.nodes):
+        if time.monotonic() > deadline:
+            raise RuntimeError("not all nodes have got their votes back")
+        time.sleep(0.1)
+    return shown("disks lost", 2, 2, limit_s=60)
 
 
 def flip_bits(draw, path, count):
