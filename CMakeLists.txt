@@ -50,7 +50,7 @@ add_subdirectory(storage)
 add_subdirectory(actors)
 add_subdirectory(tools/cli)
 
-add_executable(signet actors/main.cpp)
+add_executable(signet tools/cli/main.cpp)
 target_link_libraries(signet PRIVATE signet_cli signet_actors signet_flags)
 install(TARGETS signet RUNTIME)
 include(InstallSdk)

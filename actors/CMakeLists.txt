@@ -1,5 +1,4 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cpp)
-list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 file(GLOB console CONFIGURE_DEPENDS admin/console/*)
 signet_embed_texts(embedded ${console})
 # What actors decide, without actors: plain C++, which the simulator runs in virtual time (tests/simulation).
@@ -16,6 +15,6 @@ target_link_libraries(signet_decisions PUBLIC signet_storage signet_mqtt signet_
 if(sources)
   add_library(signet_actors STATIC ${sources} ${embedded} $<TARGET_OBJECTS:signet_decisions>)
   target_include_directories(signet_actors PRIVATE "${PROJECT_BINARY_DIR}")
-  target_link_libraries(signet_actors PUBLIC signet_storage signet_mqtt signet_bot_turn signet_bot_echo CAF::core OpenSSL::SSL Boost::system
-    spdlog::spdlog nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus PRIVATE PrometheusCore::core Seccomp::Seccomp signet_flags)
+  target_link_libraries(signet_actors PUBLIC signet_setup signet_mqtt signet_bot_turn signet_bot_echo CAF::core OpenSSL::SSL Boost::system
+    spdlog::spdlog nlohmann_json::nlohmann_json PRIVATE PrometheusCore::core Seccomp::Seccomp signet_flags)
 endif()

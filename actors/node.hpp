@@ -1,8 +1,8 @@
 #pragma once
 // NODE: the wiring, in data-path order. Owns the store, the actors and the listeners of one process.
 
-#include "actors/settings.hpp"
 #include "messages/ids.hpp"
+#include "storage/setup/settings.hpp"
 
 #include <memory>
 

@@ -20,7 +20,7 @@
 //   after_commit_before_send, after_commit_before_ack   durable; nobody has been told
 //   conf_change_before, _after  the leader appends a configuration
 //   before_vote_allowed         a member that has caught up is about to get its vote
-// While a stopped node's data is encrypted or decrypted (storage/rewriting.cpp, actors/encryption.cpp):
+// While a stopped node's data is encrypted or decrypted (storage/upkeep/rewriting.cpp, storage/setup/encryption.cpp):
 //   rewriting_begun, _copied, _compared    a new store stands beside the old one: empty, written, found to be the same
 //   data_key_made, seed_encrypted          encrypting; the old store still stands
 //   rewriting_before_swap, _after_swap     the new store takes its name

@@ -1,5 +1,9 @@
-file(GLOB sources CONFIGURE_DEPENDS *.cpp lmdb/*.cpp log/*.cpp views/*.cpp raft/*.cpp raft/*.c peer/*.cpp replica/*.cpp replication/*.cpp seals/*.cpp)
-if(sources)
-  add_library(signet_storage STATIC ${sources})
-  target_link_libraries(signet_storage PUBLIC signet_messages nlohmann_json::nlohmann_json PRIVATE Lmdb::Lmdb Raft::Raft signet_flags)
-endif()
+file(GLOB sources CONFIGURE_DEPENDS */*.cpp */*.c)
+file(GLOB setup CONFIGURE_DEPENDS setup/*.cpp)
+list(REMOVE_ITEM sources ${setup})
+add_library(signet_storage STATIC ${sources})
+target_link_libraries(signet_storage PUBLIC signet_messages nlohmann_json::nlohmann_json PRIVATE Lmdb::Lmdb Raft::Raft signet_flags)
+
+# What happens before a node runs.
+add_library(signet_setup STATIC ${setup})
+target_link_libraries(signet_setup PUBLIC signet_storage spdlog::spdlog tomlplusplus::tomlplusplus PRIVATE signet_flags)

@@ -1,8 +1,8 @@
 #include "actors/admin/admin_server.hpp"
 
 #include "actors/admin/console.hpp"
-#include "actors/host_names.hpp"
-#include "actors/settings.hpp"
+#include "actors/bridge/host_names.hpp"
+#include "storage/setup/settings.hpp"
 
 #include <atomic>
 #include <boost/asio/io_context.hpp>

@@ -9,7 +9,7 @@
 //   GET  /readyz *   200 while clients are served, else 503; the body says why
 //   GET  /metrics *  Prometheus text; no identities
 //   POST /cluster    {"do": "status" | "add" | "remove" | "transfer", "node": NAME}: JSON, or 409 {"error", "context"}
-//   POST /bots       JSON of actors/bots/bot_desk.hpp, likewise
+//   POST /bots       JSON of actors/admin/bot_desk.hpp, likewise
 //   POST /watchers   JSON of actors/admin/watch_desk.hpp, likewise
 //   POST /backup     a backup was taken (`signet backup`): answered when the log says so
 //   POST /clock      {"do": "accept"}: the clock of this machine is right; likewise

@@ -6,8 +6,8 @@
 #include "messages/events.hpp"
 #include "messages/seams.hpp"
 #include "signet/turn.hpp"
-#include "storage/bot_rows.hpp"
-#include "storage/seal_rows.hpp"
+#include "storage/tables/bot_rows.hpp"
+#include "storage/tables/seal_rows.hpp"
 
 #include <optional>
 #include <string>

@@ -4,12 +4,12 @@
 // point and started again it claims the bot anew and goes on from what the log says.
 
 #include "actors/bots/bot_core.hpp"
-#include "actors/bots/bot_keys.hpp"
 #include "actors/bots/host.hpp"
 #include "actors/bots/stored_bot.hpp"
 #include "actors/supervision/supervisor.hpp"
 #include "messages/actors.hpp"
 #include "storage/lmdb/environment.hpp"
+#include "storage/setup/cluster_keys.hpp"
 
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>

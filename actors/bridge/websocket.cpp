@@ -1,6 +1,6 @@
 #include "actors/bridge/websocket.hpp"
 
-#include "actors/host_names.hpp"
+#include "actors/bridge/host_names.hpp"
 
 #include <boost/asio/buffer.hpp>
 #include <boost/beast/core/string.hpp>

@@ -1,8 +1,8 @@
 #include "actors/healing/ask_leader.hpp"
 
-#include "actors/founding.hpp"
 #include "messages/seams.hpp"
 #include "storage/peer/frame.hpp"
+#include "storage/setup/founding.hpp"
 
 #include <nlohmann/json.hpp>
 

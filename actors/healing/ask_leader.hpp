@@ -3,7 +3,7 @@
 // takes no part in anything else.
 
 #include "actors/links/links.hpp"
-#include "actors/settings.hpp"
+#include "storage/setup/settings.hpp"
 
 #include <condition_variable>
 #include <map>

@@ -1,13 +1,13 @@
 #include "actors/healing/healing.hpp"
 
-#include "actors/founding.hpp"
 #include "actors/healing/ask_leader.hpp"
 #include "actors/replica/operator_desk.hpp"
 #include "actors/supervision/service_manager.hpp"
 #include "messages/seams.hpp"
 #include "storage/lmdb/damage.hpp"
-#include "storage/log_repair.hpp"
 #include "storage/replica/disk_reserve.hpp"
+#include "storage/setup/founding.hpp"
+#include "storage/upkeep/log_repair.hpp"
 
 #include <algorithm>
 #include <csignal>

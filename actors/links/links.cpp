@@ -3,7 +3,7 @@
 #include "actors/bridge/door.hpp"
 #include "actors/links/account.hpp"
 #include "actors/links/connection.hpp"
-#include "actors/settings.hpp"
+#include "storage/setup/settings.hpp"
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>

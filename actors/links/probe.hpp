@@ -3,7 +3,7 @@
 // other node writes nothing down, unless it does not know the key.
 
 #include "actors/links/tls.hpp"
-#include "actors/settings.hpp"
+#include "storage/setup/settings.hpp"
 
 #include <chrono>
 

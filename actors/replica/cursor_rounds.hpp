@@ -10,7 +10,7 @@
 // Decides nothing else; one thread.
 
 #include "messages/events.hpp"
-#include "storage/replicator.hpp"
+#include "storage/cluster/replicator.hpp"
 
 #include <map>
 #include <set>

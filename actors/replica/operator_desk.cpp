@@ -1,6 +1,6 @@
 #include "actors/replica/operator_desk.hpp"
 
-#include "storage/log_repair.hpp"
+#include "storage/upkeep/log_repair.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -13,7 +13,7 @@
 //
 // Whoever has a link may ask: the node table names him, and his key is pinned. Decides nothing itself; one thread.
 
-#include "storage/replicator.hpp"
+#include "storage/cluster/replicator.hpp"
 
 #include <deque>
 #include <map>

@@ -1,10 +1,10 @@
 #include "actors/replica/replica.hpp"
 
 #include "actors/admin/metrics.hpp"
-#include "actors/bots/bot_keys.hpp"
 #include "actors/links/links.hpp"
 #include "actors/supervision/guard.hpp"
 #include "storage/lmdb/damage.hpp"
+#include "storage/setup/cluster_keys.hpp"
 
 #include <caf/actor_cast.hpp>
 #include <caf/make_message.hpp>

@@ -15,7 +15,7 @@
 #include "messages/envelope/key_folder.hpp"
 #include "messages/histogram.hpp"
 #include "messages/seams.hpp"
-#include "storage/replicator.hpp"
+#include "storage/cluster/replicator.hpp"
 
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>

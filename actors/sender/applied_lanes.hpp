@@ -2,7 +2,7 @@
 // What the lane gate asks, answered by the views.
 
 #include "actors/sender/lane_gate.hpp"
-#include "storage/replica_rows.hpp"
+#include "storage/replica/rows.hpp"
 #include "storage/views/read.hpp"
 
 namespace signet {

@@ -1,6 +1,6 @@
 #include "actors/session/admission.hpp"
 
-#include "actors/settings.hpp"
+#include "storage/setup/settings.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>

@@ -1,6 +1,6 @@
 #include "actors/session/settings.hpp"
 
-#include "actors/settings.hpp"
+#include "storage/setup/settings.hpp"
 
 #include <algorithm>
 

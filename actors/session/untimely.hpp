@@ -3,7 +3,7 @@
 // proofs by as much as it was wrong, so they have ended. Looked for only when the time of the log has stepped back, and at a start.
 
 #include "messages/entries.hpp"
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 
 #include <optional>
 #include <vector>

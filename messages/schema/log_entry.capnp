@@ -244,7 +244,7 @@ struct WatchGranted {
 const maxGrantMs :UInt64 = 31622400000;  # 366 days
 
 struct LevelRaised {
-  # All members read this level: from here on the log may hold what it adds (storage/level.hpp), and a node that does not
+  # All members read this level: from here on the log may hold what it adds (storage/views/level.hpp), and a node that does not
   # read it can take part no more.
   level @0 :UInt32;
 }

@@ -98,7 +98,7 @@ struct PeerPosition {
   applied @5 :LogIndex;    # not above last; 0 if and only if appliedTerm is 0 and appliedChain is empty
   appliedTerm @6 :Term;
   appliedChain @7 :Digest;
-  reads @8 :UInt32;        # the highest level of a log that the sender reads (storage/level.hpp); 0: 1
+  reads @8 :UInt32;        # the highest level of a log that the sender reads (storage/views/level.hpp); 0: 1
 }
 enum PeerRoom {
   fine @0;

@@ -12,10 +12,10 @@
 // Failures: opening returns a result. After that every failure throws storage_failure, and the process must stop:
 // after a failed fdatasync LMDB goes on as if nothing had happened, so nobody may commit again.
 
-#include "messages/histogram.hpp"
 #include "messages/bytes.hpp"
 #include "messages/envelope/data_key.hpp"
 #include "messages/errors.hpp"
+#include "messages/histogram.hpp"
 
 #include <cstdint>
 #include <filesystem>
@@ -39,7 +39,7 @@ private:
   error error_;
 };
 
-/// A table: its slot among the open tables, and its name on disk. All of them stand in storage/tables.hpp.
+/// A table: its slot among the open tables, and its name on disk. All of them stand in storage/tables/tables.hpp.
 struct table_ref {
   std::uint8_t slot;
   std::string_view name;

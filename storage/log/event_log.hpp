@@ -2,7 +2,7 @@
 // The event log: entries 1, 2, 3… without gaps, each naming the hash of the one before. It is what the product
 // remembers: views are computed from it, and two nodes that disagree about a hash have found a fault.
 //
-// Grammar (table "log" of storage/tables.hpp; integers big-endian; the row check of storage/lmdb/ not shown):
+// Grammar (table "log" of storage/tables/tables.hpp; integers big-endian; the row check of storage/lmdb/ not shown):
 //   key     = group u16 (0) ‖ index u64
 //   value   = term u64 ‖ type u8 ‖ previous 32 ‖ payload
 //   hash(i) = BLAKE2b-256("signet/v1/log-record" 00 ‖ index u64 ‖ value)
@@ -19,7 +19,7 @@
 // transaction until its next write). Nothing here is cached, so a crash at any point leaves nothing to repair. Every
 // function throws storage_failure: corrupt for a record that breaks the chain, internal for a call that breaks a rule.
 
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 
 #include <functional>
 #include <vector>

@@ -3,7 +3,7 @@
 #include "messages/entries.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/raft/types.hpp"
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 
 namespace signet::storage {
 namespace {

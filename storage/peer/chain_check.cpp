@@ -1,6 +1,6 @@
 #include "storage/peer/chain_check.hpp"
 
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 
 namespace signet::peer {
 namespace {

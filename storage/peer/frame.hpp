@@ -22,7 +22,7 @@
 
 namespace signet::peer {
 
-/// Of the frames below. Nodes that share none are refused at hello; what was added since, a level tells (storage/level.hpp).
+/// Of the frames below. Nodes that share none are refused at hello; what was added since, a level tells (storage/views/level.hpp).
 inline constexpr std::uint32_t protocol_version = 1;
 inline constexpr std::size_t frame_bytes_max = 4U << 20;
 inline constexpr std::size_t payload_bytes_max = 1U << 20;

@@ -25,7 +25,7 @@
 // Rows stand in table::members_seen, which is local. Belongs to one thread. Throws what the store throws.
 
 #include "storage/peer/frame.hpp"
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 
 #include <deque>
 #include <map>

@@ -4,10 +4,10 @@
 #include "messages/entries.hpp"
 #include "messages/failpoints.hpp"
 #include "messages/hooks.hpp"
-#include "storage/level.hpp"
 #include "storage/log/event_log.hpp"
-#include "storage/replica_rows.hpp"
-#include "storage/replica_store.hpp"
+#include "storage/replica/rows.hpp"
+#include "storage/replica/store.hpp"
+#include "storage/views/level.hpp"
 
 #include <deque>
 #include <map>

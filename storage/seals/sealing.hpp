@@ -6,7 +6,7 @@
 #include "messages/envelope/seal.hpp"
 #include "messages/outcome.hpp"
 #include "storage/seals/stored_tree.hpp"
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 
 #include <span>
 

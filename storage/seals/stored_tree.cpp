@@ -1,6 +1,6 @@
 #include "storage/seals/stored_tree.hpp"
 
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 #include "storage/views/entry.hpp"
 
 #include <algorithm>

@@ -5,7 +5,7 @@
 
 #include "messages/envelope/seal.hpp"
 #include "storage/lmdb/environment.hpp"
-#include "storage/row_parts.hpp"
+#include "storage/tables/row_parts.hpp"
 
 #include <map>
 #include <optional>

@@ -16,7 +16,7 @@
 #include "messages/entries.hpp"
 #include "messages/envelope/identity.hpp"
 #include "messages/errors.hpp"
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 
 #include <span>
 

@@ -2,8 +2,8 @@
 
 #include "messages/envelope/canonical.hpp"
 #include "messages/schema/log_entry.capnp.h"
-#include "storage/level.hpp"
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
+#include "storage/views/level.hpp"
 
 #include <algorithm>
 

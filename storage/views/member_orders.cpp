@@ -1,6 +1,6 @@
 #include "storage/views/member_orders.hpp"
 
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 
 namespace signet::storage {
 namespace {

@@ -3,7 +3,7 @@
 // write_txn will do. Nothing here keeps state. All throw storage_failure for a row that is not what was written.
 
 #include "messages/security_events.hpp"
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 #include "storage/views/apply.hpp"
 #include "storage/views/entry.hpp"
 #include "storage/views/lane_judge.hpp"

@@ -1,5 +1,5 @@
 // Backups that somebody hands on: what can be read comes back the same when it is written, and nothing is believed that is not whole.
-#include "storage/backup_archive.hpp"
+#include "storage/upkeep/backup_archive.hpp"
 
 #include <algorithm>
 #include <cstdlib>

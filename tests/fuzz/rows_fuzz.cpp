@@ -1,6 +1,6 @@
 // Rows of every table: what decodes is exactly what encoding would write, and nothing else decodes.
 // Input: table u8 ‖ key size u8 ‖ key ‖ value.
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 
 #include <cstdlib>
 

@@ -25,8 +25,6 @@ text = {f: (root / f).read_text(errors="replace") for f in files if (root / f).s
 rank = {"messages": 0, "bots": 1, "storage": 1, "actors": 2, "tools": 3}
 sdk_has = {"messages/bytes.hpp", "messages/ids.hpp"}  # bots are built where nothing else of messages/ is installed
 for f in code:
-    if f == "actors/main.cpp":
-        continue  # the one program: it holds everything together
     here = f.split("/")[0]
     for target in re.findall(r'#include "([^"]+)"', text[f]):
         there = target.split("/")[0]
@@ -92,7 +90,7 @@ if not statements or len(set(statements)) != len(statements):
     problems.append("docs/mqtt-conformance.md: a statement stands twice, or none at all")
 
 # 6. Every source is built by a target: sources live where a CMakeLists.txt globs them.
-built = re.compile(r"^(messages/(envelope/|mqtt/)?[^/]+|storage/(lmdb/|log/|views/|raft/|peer/|replica/|replication/|seals/)?[^/]+|actors/.+|bots/.+|tools/(cli|bench)/[^/]+"
+built = re.compile(r"^(messages/(envelope/|mqtt/)?[^/]+|storage/[^/]+/[^/]+|actors/.+|bots/.+|tools/(cli|bench)/.+"
                    r"|tests/(unit/[^/]+|fuzz|simulation|support|vectors|system/.+)/[^/]+)\.(cpp|c)$")
 for f in code:
     if f.endswith((".cpp", ".c")) and not built.match(f):

@@ -16,7 +16,7 @@
 
 #include "storage/log/event_log.hpp"
 #include "storage/raft/types.hpp"
-#include "storage/replica_store.hpp"
+#include "storage/replica/store.hpp"
 #include "storage/views/read.hpp"
 
 #include <deque>

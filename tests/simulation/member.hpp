@@ -2,7 +2,7 @@
 // MEMBER: the product in one node, from a start to its end. The only part of the simulator that knows how the product is
 // driven.
 
-#include "storage/replicator.hpp"
+#include "storage/cluster/replicator.hpp"
 #include "tests/simulation/decisions.hpp"
 #include "tests/simulation/judge.hpp"
 

@@ -1,7 +1,7 @@
 #include "tests/simulation/world.hpp"
 
-#include "storage/verify.hpp"
 #include "messages/failpoints.hpp"
+#include "storage/upkeep/verify.hpp"
 #include "tests/simulation/bots.hpp"
 #include "tests/simulation/client.hpp"
 #include "tests/simulation/front.hpp"

@@ -4,9 +4,9 @@
 
 #include "messages/entries.hpp"
 #include "messages/failpoints.hpp"
+#include "storage/cluster/replicator.hpp"
 #include "storage/log/event_log.hpp"
-#include "storage/replica_rows.hpp"
-#include "storage/replicator.hpp"
+#include "storage/replica/rows.hpp"
 #include "storage/views/read.hpp"
 #include "tests/support/scratch_directory.hpp"
 

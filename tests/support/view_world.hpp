@@ -6,7 +6,7 @@
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/identity.hpp"
 #include "storage/log/event_log.hpp"
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 #include "storage/views/apply.hpp"
 #include "storage/views/read.hpp"
 #include "tests/support/scratch_directory.hpp"

@@ -6,9 +6,9 @@
 //
 // Usage: bench_catch_up [entries] [directory, default: the system's for temporary files]
 
-#include "storage/entry_proofs.hpp"
+#include "storage/cluster/replicator.hpp"
+#include "storage/log/entry_proofs.hpp"
 #include "storage/peer/frame.hpp"
-#include "storage/replicator.hpp"
 #include "tests/support/view_world.hpp"
 
 #include <chrono>

@@ -2,7 +2,7 @@
 //   bench_commit DIRECTORY      prints JSON
 
 #include "storage/lmdb/environment.hpp"
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,11 +1,11 @@
 // signet backup, signet restore
 
 #include "actors/admin/admin_server.hpp"
-#include "actors/encryption.hpp"
-#include "actors/founding.hpp"
-#include "actors/kept_keys.hpp"
-#include "storage/backup.hpp"
 #include "storage/lmdb/map_fault.hpp"
+#include "storage/setup/encryption.hpp"
+#include "storage/setup/founding.hpp"
+#include "storage/setup/kept_keys.hpp"
+#include "storage/upkeep/backup.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/heads.hpp"
 #include "tools/cli/unlocking.hpp"

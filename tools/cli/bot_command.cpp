@@ -2,7 +2,7 @@
 
 #include "messages/entries.hpp"
 #include "signet/turn_json.hpp"
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 #include "storage/views/read.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/bot_commands.hpp"

@@ -1,12 +1,12 @@
 // signet log, signet verify, signet status
 
 #include "actors/admin/admin_server.hpp"
-#include "storage/describe.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/seals/seal_json.hpp"
-#include "storage/tables.hpp"
-#include "storage/verify.hpp"
+#include "storage/tables/tables.hpp"
+#include "storage/upkeep/describe.hpp"
+#include "storage/upkeep/verify.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/heads.hpp"
 #include "tools/cli/home.hpp"

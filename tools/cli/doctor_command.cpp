@@ -1,11 +1,11 @@
 // signet doctor
 
 #include "actors/bots/sandbox.hpp"
-#include "actors/doctor/facts.hpp"
-#include "actors/encryption.hpp"
 #include "storage/lmdb/map_fault.hpp"
+#include "storage/setup/encryption.hpp"
 #include "tools/cli/bot_program.hpp"
 #include "tools/cli/commands.hpp"
+#include "tools/cli/doctor/facts.hpp"
 #include "tools/cli/home.hpp"
 #include "tools/cli/unlocking.hpp"
 

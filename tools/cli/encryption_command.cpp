@@ -1,7 +1,7 @@
 // signet encryption on, off, change-key, new-key
 
-#include "actors/encryption.hpp"
 #include "storage/lmdb/map_fault.hpp"
+#include "storage/setup/encryption.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/unlocking.hpp"
 

@@ -1,14 +1,14 @@
 // signet dev, signet node, signet node init, signet config check
 
 #include "actors/admin/admin_server.hpp"
-#include "actors/founding.hpp"
 #include "actors/healing/healing.hpp"
 #include "actors/node.hpp"
-#include "actors/settings.hpp"
 #include "messages/envelope/keys.hpp"
 #include "messages/seams.hpp"
 #include "storage/lmdb/damage.hpp"
 #include "storage/lmdb/map_fault.hpp"
+#include "storage/setup/founding.hpp"
+#include "storage/setup/settings.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/home.hpp"
 #include "tools/cli/unlocking.hpp"

@@ -6,7 +6,7 @@
 #include "actors/bots/turn_judge.hpp"
 #include "signet/difference.hpp"
 #include "signet/turn_json.hpp"
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 #include "storage/views/read.hpp"
 #include "tools/cli/bot_program.hpp"
 #include "tools/cli/commands.hpp"

@@ -1,8 +1,8 @@
 #include "tools/cli/unlocking.hpp"
 
-#include "actors/encryption.hpp"
 #include "messages/descriptor.hpp"
-#include "storage/tables.hpp"
+#include "storage/setup/encryption.hpp"
+#include "storage/tables/tables.hpp"
 
 #include <algorithm>
 #include <cerrno>

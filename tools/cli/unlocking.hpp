@@ -2,9 +2,9 @@
 // Encrypted data directories and locked backups, for every command that reads one: what opens them comes from a file or a terminal, never
 // from an argument or the environment.
 
-#include "actors/settings.hpp"
 #include "messages/envelope/operator_key.hpp"
 #include "storage/lmdb/environment.hpp"
+#include "storage/setup/settings.hpp"
 #include "tools/cli/output.hpp"
 
 #include <filesystem>

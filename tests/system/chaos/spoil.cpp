@@ -3,7 +3,7 @@
 // installed.
 
 #include "storage/lmdb/environment.hpp"
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 
 #include <iostream>
 

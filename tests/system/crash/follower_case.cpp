@@ -6,7 +6,7 @@
 
 #include "messages/entries.hpp"
 #include "storage/log/event_log.hpp"
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 #include "storage/views/read.hpp"
 #include "tests/system/crash/replica_parts.hpp"
 

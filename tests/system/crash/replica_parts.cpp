@@ -1,7 +1,7 @@
 #include "tests/system/crash/replica_parts.hpp"
 
 #include "storage/log/event_log.hpp"
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 #include "tests/system/crash/promises.hpp"
 
 namespace signet::crash {

@@ -3,7 +3,7 @@
 
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/identity.hpp"
-#include "storage/replica_store.hpp"
+#include "storage/replica/store.hpp"
 #include "tests/system/crash/crash_store.hpp"
 
 namespace signet::crash {

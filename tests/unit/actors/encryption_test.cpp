@@ -1,10 +1,10 @@
 // A data directory is encrypted, gets another lock, and is decrypted again, killed at every step on the way.
-#include "actors/encryption.hpp"
+#include "storage/setup/encryption.hpp"
 
-#include "actors/founding.hpp"
-#include "actors/kept_keys.hpp"
 #include "messages/failpoints.hpp"
-#include "storage/tables.hpp"
+#include "storage/setup/founding.hpp"
+#include "storage/setup/kept_keys.hpp"
+#include "storage/tables/tables.hpp"
 #include "tests/support/scratch_directory.hpp"
 
 #include <boost/test/unit_test.hpp>

@@ -1,6 +1,6 @@
-#include "actors/founding.hpp"
 #include "storage/log/event_log.hpp"
-#include "storage/tables.hpp"
+#include "storage/setup/founding.hpp"
+#include "storage/tables/tables.hpp"
 #include "tests/support/scratch_directory.hpp"
 
 #include <boost/test/unit_test.hpp>

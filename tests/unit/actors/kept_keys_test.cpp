@@ -1,4 +1,4 @@
-#include "actors/kept_keys.hpp"
+#include "storage/setup/kept_keys.hpp"
 
 #include "messages/envelope/keys.hpp"
 #include "tests/support/scratch_directory.hpp"

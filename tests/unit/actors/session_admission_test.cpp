@@ -2,8 +2,8 @@
 
 #include "actors/session/admission.hpp"
 #include "actors/session/parking.hpp"
-#include "actors/settings.hpp"
 #include "messages/security_events.hpp"
+#include "storage/setup/settings.hpp"
 
 #include <boost/test/unit_test.hpp>
 #include <fstream>

@@ -1,4 +1,4 @@
-#include "actors/settings.hpp"
+#include "storage/setup/settings.hpp"
 
 #include <algorithm>
 #include <boost/test/unit_test.hpp>

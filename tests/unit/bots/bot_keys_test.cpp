@@ -1,4 +1,4 @@
-#include "actors/bots/bot_keys.hpp"
+#include "storage/setup/cluster_keys.hpp"
 #include "tests/support/scratch_directory.hpp"
 
 #include <boost/test/unit_test.hpp>

@@ -3,9 +3,9 @@
 // any order, loses answers, lets time pass, kills processes and nodes.
 
 #include "actors/bots/bot_core.hpp"
-#include "actors/bots/bot_keys.hpp"
 #include "actors/bots/stored_bot.hpp"
 #include "signet/turn_json.hpp"
+#include "storage/setup/cluster_keys.hpp"
 #include "tests/support/view_world.hpp"
 
 #include <deque>

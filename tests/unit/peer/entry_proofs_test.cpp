@@ -1,4 +1,4 @@
-#include "storage/entry_proofs.hpp"
+#include "storage/log/entry_proofs.hpp"
 
 #include "tests/support/bot_turns.hpp"
 #include "tests/support/view_world.hpp"

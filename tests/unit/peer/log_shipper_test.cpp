@@ -1,7 +1,7 @@
 #include "storage/peer/log_shipper.hpp"
 
 #include "storage/peer/chain_check.hpp"
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 
 #include <boost/test/unit_test.hpp>
 #include <random>

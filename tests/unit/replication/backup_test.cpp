@@ -1,8 +1,8 @@
 // Backups of stores, what is refused of damaged and forged ones, and clusters that begin again from one.
-#include "storage/backup.hpp"
+#include "storage/upkeep/backup.hpp"
 
 #include "messages/envelope/batch.hpp"
-#include "storage/founding.hpp"
+#include "storage/replica/founding.hpp"
 #include "tests/support/replicator_world.hpp"
 #include "tests/support/view_world.hpp"
 

@@ -1,6 +1,6 @@
 // A member whose store is damaged asks before it puts it aside.
 
-#include "storage/log_repair.hpp"
+#include "storage/upkeep/log_repair.hpp"
 #include "tests/support/replicator_world.hpp"
 
 #include <fstream>

@@ -1,4 +1,4 @@
-#include "storage/founding.hpp"
+#include "storage/replica/founding.hpp"
 #include "tests/support/replicator_world.hpp"
 
 namespace signet::storage {

@@ -1,6 +1,6 @@
 // Bringing up who is far behind, and not believing who is not right.
 
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 #include "tests/support/replicator_world.hpp"
 #include "tests/support/view_world.hpp"
 

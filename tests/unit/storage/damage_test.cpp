@@ -2,8 +2,8 @@
 
 #include "storage/lmdb/damage.hpp"
 #include "storage/lmdb/map_fault.hpp"
-#include "storage/patrol.hpp"
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
+#include "storage/upkeep/patrol.hpp"
 #include "tests/support/scratch_directory.hpp"
 
 #include <boost/test/unit_test.hpp>

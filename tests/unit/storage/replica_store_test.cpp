@@ -1,8 +1,8 @@
-#include "storage/replica_store.hpp"
+#include "storage/replica/store.hpp"
 
 #include "messages/entries.hpp"
 #include "storage/log/event_log.hpp"
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 #include "storage/views/entry.hpp"
 #include "storage/views/read.hpp"
 #include "tests/support/scratch_directory.hpp"

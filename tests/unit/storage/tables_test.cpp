@@ -1,4 +1,4 @@
-#include "storage/tables.hpp"
+#include "storage/tables/tables.hpp"
 
 #include <boost/test/unit_test.hpp>
 #include <rapidcheck.h>

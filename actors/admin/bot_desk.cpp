@@ -1,0 +1,392 @@
+#include "actors/admin/bot_desk.hpp"
+
+#include "actors/bots/bot_runner.hpp"
+#include "actors/replica/propose_and_wait.hpp"
+#include "signet/turn_json.hpp"
+#include "storage/setup/cluster_keys.hpp"
+#include "storage/views/read.hpp"
+
+#include <caf/scoped_actor.hpp>
+#include <nlohmann/json.hpp>
+
+namespace signet {
+namespace {
+using namespace std::chrono_literals;
+using nlohmann::json;
+
+constexpr auto patience = 2s;
+constexpr std::size_t letters_at_once = 100;
+constexpr auto glance_patience = 500ms;
+constexpr std::size_t users_waiting_shown_max = 100;  // whoever looks every second shall not count a long queue each time
+
+json or_null(const auto& id) { return id.is_zero() ? json(nullptr) : json(id.hex()); }
+
+json describe(const bot_cause& cause) {
+  switch (cause.what) {
+    case bot_cause::kind::message: return {{"message", value(cause.position)}};
+    case bot_cause::kind::timer: return {{"timer", cause.timer}, {"due_ms", value(cause.due)}};
+    case bot_cause::kind::online: return {{"presence", "online"}};
+    case bot_cause::kind::offline: return {{"presence", "offline"}};
+    case bot_cause::kind::sealed: return {{"sealed", value(cause.seal.index)}, {"leaf", cause.seal.leaf}};
+  }
+  return nullptr;
+}
+
+class answering {
+public:
+  answering(const bot_desk& desk, const json& asked) : desk_{desk}, asked_{asked}, txn_{desk.store->read()} {}
+
+  result<json> answer() {
+    const auto what = text("do");
+    if (what == "list")
+      return list();
+    if (what == "store")
+      return store_part();
+    if (what == "deploy")
+      return deploy();
+    const auto bot = storage::find_bot_named(txn_, text("bot"));
+    if (!bot)
+      return fail(ec::not_found, "no bot " + text("bot") + "; signet bot list names them");
+    who_ = *bot;
+    if (what == "show")
+      return show(who_, *storage::find_bot(txn_, who_));
+    if (what == "releases")
+      return releases();
+    if (what == "tail")
+      return tail();
+    if (what == "conversation")
+      return conversation();
+    if (what == "dead-letters")
+      return dead_letters();
+    if (what == "release")
+      return release();
+    return order(what);
+  }
+
+private:
+  std::string text(const char* key) const { return asked_.value(key, std::string{}); }
+  std::uint64_t number(const char* key) const { return asked_.value(key, std::uint64_t{0}); }
+  template <class Id>
+  Id id(const char* key) const {
+    return Id::parse(text(key)).value_or(Id{});
+  }
+
+  json list() {
+    auto out = json::array();
+    for (const auto& bot : storage::read_bots(txn_))
+      out.push_back(show(bot.bot, bot.row));
+    return out;
+  }
+
+  json show(const permalink& who, const storage::bot_row& row) {
+    json out{{"name", row.name},         {"bot", who.hex()},          {"release", value(row.release)}, {"paused", row.paused},
+             {"turns", row.turns},       {"failures", row.failures},  {"dead_letters", row.dead_letters}, {"epoch", row.epoch}};
+    const auto charter = storage::read_charter(txn_, who);
+    out["owner"] = or_null(charter.owner);
+    out["step"] = charter.steps;
+    out["letters_dropped"] = charter.letters_dropped;
+    out["before"] = value(release_before(who, row.release));
+    if (auto release = storage::find_release(txn_, who, row.release)) {
+      out["program"] = or_null(release->program);
+      out["signer"] = or_null(release->signer);
+      out["manifest"] = json::parse(release->manifest, nullptr, false);
+    }
+    if (auto said = ask_runner(row.name, status_asked{}))
+      out["here"] = json::parse(*said, nullptr, false);
+    return out;
+  }
+
+  json releases() {
+    auto out = json::array();
+    const auto runs = storage::find_bot(txn_, who_)->release;
+    for (const auto& each : storage::read_releases(txn_, who_))
+      out.push_back({{"release", value(each.index)},
+                     {"runs", each.index == runs},
+                     {"time_ms", value(each.row.time)},
+                     {"program", or_null(each.row.program)},
+                     {"signer", or_null(each.row.signer)},
+                     {"manifest", json::parse(each.row.manifest, nullptr, false)}});
+    return out;
+  }
+
+  result<json> tail() {
+    const auto said = ask_runner(text("bot"), bot_log_asked{});
+    const auto status = ask_runner(text("bot"), status_asked{});
+    if (!said || !status)
+      return fail(ec::not_found, "the bot does not run on this node yet");
+    auto lines = json::parse(*said, nullptr, false);
+    for (auto each = lines.begin(); each != lines.end();)
+      each = each->value("number", std::uint64_t{0}) <= number("after") ? lines.erase(each) : each + 1;
+    return json{{"lines", lines}, {"runs_here", json::parse(*status, nullptr, false).value("phase", "") == "working"}};
+  }
+
+  result<json> conversation() {
+    const auto user = id<permalink>("user");
+    const auto row = storage::read_conversation(txn_, who_, user);
+    const auto memory = storage::find_bot_memory(txn_, who_, user);
+    const auto waiting = storage::read_bot_queue(txn_, who_, user, row.handled, 1'000);
+    json out{{"user", user.hex()},
+             {"turn", row.turn},
+             {"status", storage::name(row.status)},
+             {"attempts", row.attempts},
+             {"waiting", waiting.size()},
+             {"state", nullptr},
+             {"timers", json::array()}};
+    if (row.letter != 0)
+      out["letter"] = row.letter;
+    if (memory && memory->json) {
+      out["state"] = json::parse(as_text(memory->data), nullptr, false);
+    } else if (memory) {
+      out["state"] = {{"$bytes", to_base64url(memory->data)}};
+      if (const auto* within = find_trusted())
+        out["shown"] = json::parse(within->show_state(memory->data), nullptr, false);
+    }
+    storage::scan<storage::table::bot_timer_names>(
+      txn_, storage::encode_key(storage::bot_user_key{who_, user}), [&](const storage::bot_timer_name_key& key, const storage::due_row& due) {
+        if (key.bot != who_ || key.user != user)
+          return false;
+        out["timers"].push_back({{"name", key.name}, {"due_ms", value(due.due)}});
+        return out["timers"].size() < 100;
+      });
+    return out;
+  }
+
+  /// Null: its program runs in a process of its own, or not on this node.
+  const trusted_bot* find_trusted() {
+    const auto bot = storage::find_bot(txn_, who_);
+    const auto release = storage::find_release(txn_, who_, bot->release);
+    const auto found = desk_.trusted->find(bot->name);
+    return release && release->program.is_zero() && found != desk_.trusted->end() ? &found->second : nullptr;
+  }
+
+  json dead_letters() {
+    auto out = json::array();
+    for (const auto& each : storage::read_dead_letters(txn_, who_, number("from"), letters_at_once))
+      out.push_back({{"letter", each.number},
+                     {"user", each.row.user.hex()},
+                     {"time_ms", value(each.row.time)},
+                     {"attempts", each.row.attempts},
+                     {"cause", describe(each.row.cause)},
+                     {"error", each.row.error},
+                     {"trace", each.row.trace}});
+    return out;
+  }
+
+  // -- orders ----------------------------------------------------------------------------------------------------------
+
+  result<json> order(const std::string& what) {
+    using kind = bot_order_given::kind;
+    bot_order_given given;
+    given.bot = who_;
+    given.user = id<permalink>("user");
+    given.number = number("letter");
+    if (given.user.is_zero() && !text("user").empty())
+      return fail(ec::configuration, "'" + text("user") + "' is no permalink; nothing was done");
+    if (what == "pause" || what == "resume")
+      given.what = what == "pause" ? kind::pause : kind::resume;
+    else if (what == "hand-over")
+      given.what = kind::hand_over;
+    else if ((what == "retry" || what == "drop") && given.number != 0)
+      given.what = what == "retry" ? kind::retry : kind::drop;
+    else
+      return fail(ec::configuration, "unknown request '" + what + "', or without its letter");
+    return propose(bot_ordered_entry(given), given.number != 0    ? "dead letter " + std::to_string(given.number)
+                                             : given.user.is_zero() ? "the bot"
+                                                                    : "this user");
+  }
+
+  /// 0: there is none.
+  log_index release_before(const permalink& who, log_index runs) const {
+    log_index out{};
+    for (const auto& each : storage::read_releases(txn_, who))
+      if (each.index < runs)
+        out = each.index;
+    return out;
+  }
+
+  result<json> release() {
+    const auto index = number("index") != 0 ? log_index{number("index")} : release_before(who_, storage::find_bot(txn_, who_)->release);
+    if (value(index) == 0)
+      return fail(ec::not_found, "this is the first release of the bot; there is none before it");
+    const auto name = text("bot");
+    bot_order_given order{who_, bot_order_given::kind::release, value(index), {}};
+    const auto signed_by = sign(order, name, [&](const cluster_id& cluster) { return rollback_content(cluster, name, order.step, index); });
+    if (!signed_by)
+      return tl::make_unexpected(signed_by.error());
+    auto done = say(bot_ordered_entry(order), "release " + to_string(index));
+    if (done)
+      (*done)["release"] = value(index);
+    return done;
+  }
+
+  /// As the request says; else with the key that only nodes have.
+  template <class What, class Content>
+  status sign(What& what, const std::string& name, const Content& content) const {
+    what.step = number("step");
+    what.signer = id<public_key>("signer");
+    what.signature = id<signature>("signature");
+    if (!what.signer.is_zero())
+      return {};
+    const auto cluster = storage::find_cluster(txn_);
+    if (!cluster)
+      return fail(ec::not_leader, "no cluster is founded yet");
+    const auto bot = find_bot_identity(desk_.keys, name);
+    if (!bot)
+      return tl::make_unexpected(bot.error());
+    what.step = storage::read_charter(txn_, bot->who).steps + 1;
+    what.signer = bot->keys.sign.public_half();
+    what.signature = bot->keys.sign.sign(label::deployment, content(*cluster));
+    return {};
+  }
+
+  /// What the bot runs from now on. A refusal tells who owns it, and what to do.
+  result<json> say(bytes entry, const std::string& about) {
+    auto done = propose(std::move(entry), about);
+    if (done)
+      return done;
+    const auto name = text("bot");
+    const auto bot = storage::find_bot_named(txn_, name);
+    const auto owner = bot ? storage::read_charter(txn_, *bot).owner : permalink{};
+    switch (done.error().code) {
+      case ec::not_authorized:
+        return fail(ec::already_exists, name + " belongs to " +
+                                          (owner == bot ? "those who run the cluster: leave --as out" : "identity " + owner.hex() + ": add --as OWNER") +
+                                          "; or hand it over first: signet bot hand-over " + name + " --to NAME");
+      case ec::unknown_identity:
+        return fail(ec::unknown_identity, "who signs must be known to the cluster; next: signet id publish NAME");
+      case ec::version_conflict:
+        return fail(ec::version_conflict, "somebody else has just changed what " + name + " runs; look at signet bot releases " + name +
+                                            ", then give the same command again");
+      default: return done;
+    }
+  }
+
+  result<json> store_part() {
+    program_part part;
+    part.program = id<digest>("program");
+    part.size_bytes = number("size");
+    part.part = static_cast<std::uint32_t>(number("part"));
+    auto data = from_base64url(text("data"));
+    if (!data || part.program.is_zero())
+      return fail(ec::configuration, "a part of a program needs its program and its data");
+    part.data = std::move(*data);
+    return propose(program_stored_entry(part), "the program");
+  }
+
+  result<json> deploy() {
+    bot_deployment what;
+    what.name = text("bot");
+    what.program = id<digest>("program");
+    what.manifest = text("manifest");
+    try {
+      const auto manifest = bots::read_manifest(what.manifest);
+      if (manifest.name != what.name)
+        return fail(ec::configuration, "the program calls itself " + manifest.name);
+      if (manifest.network && !asked_.value("allow_network", false))
+        return fail(ec::configuration, "this program asks for the network; if it shall have it: signet bot deploy --allow-network");
+    } catch (const std::invalid_argument& why) {
+      return fail(ec::configuration, why.what());
+    }
+    auto bot = find_bot_identity(desk_.keys, what.name);
+    if (!bot)
+      return tl::make_unexpected(bot.error());
+    what.bot = bot->who;
+    what.identity = to_bytes(bot->first.serialised());
+    if (const auto signed_by = sign(what, what.name, [&](const cluster_id& cluster) { return deployment_content(cluster, what); }); !signed_by)
+      return tl::make_unexpected(signed_by.error());
+    auto done = say(bot_deployed_entry(what), "the program, or its signature");
+    if (done) {
+      (*done)["bot"] = what.bot.hex();
+      (*done)["release"] = (*done)["epoch"];
+    }
+    return done;
+  }
+
+  result<json> propose(bytes entry, const std::string& about) {
+    const auto answer = propose_and_wait(*desk_.system, desk_.replica, std::move(entry));
+    if (!answer)
+      return tl::make_unexpected(answer.error());
+    if (answer->code != ec::ok)
+      return fail(answer->code, about);
+    return json{{"index", value(answer->index)}, {"epoch", answer->epoch}};
+  }
+
+  template <class Question>
+  std::optional<std::string> ask_runner(const std::string& name, const Question& question) {
+    if (!desk_.supervisor)
+      return std::nullopt;
+    caf::scoped_actor self{*desk_.system};
+    bot_actor runner;
+    self->request(desk_.supervisor, patience, supervision::find_child{name})
+      .receive([&](const caf::actor& found) { runner = caf::actor_cast<bot_actor>(found); }, [](const caf::error&) {});
+    std::optional<std::string> out;
+    if (runner)
+      self->request(runner, patience, question)
+        .receive([&](const std::string& said) { out = said; }, [](const caf::error&) {});
+    return out;
+  }
+
+  const bot_desk& desk_;
+  const json& asked_;
+  storage::read_txn txn_;
+  permalink who_;
+};
+
+} // namespace
+
+json bot_desk::overview() const {
+  auto out = json::array();
+  {
+    const auto txn = store->read();
+    for (const auto& [bot, row] : storage::read_bots(txn))
+      out.push_back({{"bot", bot.hex()},
+                     {"name", row.name},
+                     {"paused", row.paused},
+                     {"turns", row.turns},
+                     {"failures", row.failures},
+                     {"dead_letters", row.dead_letters},
+                     {"users_waiting", storage::read_users_waiting(txn, bot, {}, users_waiting_shown_max).size()},
+                     {"here", nullptr}});
+  }
+  if (!supervisor)
+    return out;
+  // All are asked before the first is waited for: together they take no longer than the slowest.
+  caf::scoped_actor self{*system};
+  const auto find = [&](const json& bot) {
+    return self->request(supervisor, glance_patience, supervision::find_child{bot["name"].get<std::string>()});
+  };
+  const auto ask = [&](const bot_actor& runner) { return self->request(runner, glance_patience, status_asked{}); };
+  std::vector<decltype(find(out))> found;
+  std::vector<std::pair<json*, decltype(ask({}))>> asked;
+  for (const auto& bot : out)
+    found.push_back(find(bot));
+  for (std::size_t i = 0; i < found.size(); ++i)
+    found[i].receive([&](const caf::actor& runner) { asked.emplace_back(&out[i], ask(caf::actor_cast<bot_actor>(runner))); },
+                     [](const caf::error&) {});
+  for (auto& [bot, answer] : asked)
+    answer.receive(
+      [here = &(*bot)["here"]](const std::string& text) {
+        const auto said = json::parse(text, nullptr, false);
+        for (const char* key : {"phase", "host", "running", "backing_off", "hosts_lost", "last_cause"})
+          if (said.contains(key))
+            (*here)[key] = said[key];
+      },
+      [](const caf::error&) {});
+  return out;
+}
+
+result<std::string> bot_desk::answer(const std::string& request) const {
+  const auto asked = json::parse(request, nullptr, false);
+  if (!asked.is_object())
+    return fail(ec::configuration, "the request is no JSON object");
+  try {
+    auto out = answering{*this, asked}.answer();
+    if (!out)
+      return tl::make_unexpected(out.error());
+    return out->dump(-1, ' ', false, json::error_handler_t::replace);
+  } catch (const json::exception&) {
+    return fail(ec::configuration, "a field of the request has the wrong type");
+  }
+}
+
+} // namespace signet

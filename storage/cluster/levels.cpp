@@ -1,0 +1,59 @@
+// At which level the log is, who reads it, and how members are.
+
+#include "storage/cluster/state.hpp"
+
+#include <algorithm>
+
+namespace signet::storage {
+
+std::uint32_t replicator::state::level_wanted() const { return std::max(store->level_in_log(), level_proposed); }
+
+bool replicator::state::may_get_log(const std::string& node) const {
+  const auto level = level_wanted();
+  if (level == level_first)
+    return true;  // every release reads that, also before it has said so
+  const auto found = known.all().find(node);
+  return found != known.all().end() && found->second.reads >= level;
+}
+
+/// Only between two changes of the members, and in the turn that appends it: so whoever is a member then has been asked.
+void replicator::state::raise_level(replicator_turn& out) {
+  const auto& core = store->consensus();
+  if (!core.leads_surely())
+    return;
+  for (const auto& [node, each] : known.all())
+    if (each.linked && each.reads != 0 && each.reads < level_wanted())
+      alarm(out, "node " + node + " runs an older release, which reads logs up to level " + std::to_string(each.reads) +
+                   ", and this cluster is at " + std::to_string(level_wanted()) +
+                   ": it is sent nothing. Next: install the release of the other nodes there");
+  if (level_wanted() >= options.reads || core.members_index() > store->applied())
+    return;
+  auto all_read = options.reads;
+  for (const auto& member : core.members())
+    if (member.id != self()) {
+      const auto found = known.all().find(member.address);
+      all_read = std::min(all_read, found != known.all().end() && found->second.linked ? found->second.reads : 0);
+    }
+  if (all_read <= level_wanted())
+    return;
+  if (const auto ticket = store->propose(level_raised_entry(all_read), true)) {
+    level_proposed = all_read;
+    level_ticket = *ticket;
+  }
+}
+
+void replicator::state::tell_vitals(steady_ms now, replicator_turn& out) {
+  if (store->joining() || options.reads < 2)
+    return;
+  const peer::vitals here{value(machine_clock) != 0 ? machine_clock : wall, store->room(), wall};
+  // The leader must know of a disk that is full before the next second.
+  if (vitals_told && *vitals_told + tell_vitals_every_ms > now && here.room == room_told)
+    return;
+  vitals_told = now;
+  room_told = here.room;
+  for (const auto& [node, each] : known.all())
+    if (each.linked && each.reads >= 2)
+      send(out, node, {}, here);
+}
+
+} // namespace signet::storage

@@ -1,0 +1,98 @@
+// Changing the members, as far as it needs the store and the links.
+
+#include "messages/hooks.hpp"
+#include "storage/cluster/state.hpp"
+
+#include <algorithm>
+
+namespace signet::storage {
+
+member_changes::leader_view replicator::state::leader_view(steady_ms now) {
+  std::function<status(const member_ordered&)> write;
+  if (store->level() >= level_of(entry_kind::member_ordered) && !SIGNET_BUG("ORDERS_FORGOTTEN"))
+    write = [this](const member_ordered& what) { return store->propose(member_ordered_entry(what), true).map([](proposal_ticket) {}); };
+  return {store->consensus(),
+          [this](const std::string& node) {
+            candidate out;
+            auto found = known.all().find(node);
+            if (found == known.all().end() || !found->second.linked || !found->second.position || !may_get_log(node))
+              return out;
+            out.linked = true;
+            out.joining = found->second.position->joining;
+            out.store = found->second.position->store;
+            out.speaks_as = found->second.id;
+            return out;
+          },
+          [this, now](const raft::configuration& next) { return store->change_members(next, now); },
+          [this, now](raft::server_id learner) { return store->catch_up(learner, now); },
+          [this](const std::string& node, peer::member_assigned what) { outbox.emplace_back(node, std::move(what)); },
+          std::move(write),
+          [this, now] { (void)store->hand_over({}, now); },
+          store->orders(),
+          store->picture().cluster};
+}
+
+void replicator::state::change_members(steady_ms now, replicator_turn& out) {
+  std::optional<member_changes::finished> done;
+  if (leads()) {
+    // What a blank node said in an earlier leadership may be old: it may have been taken in since. Asked again.
+    if (auto term = store->consensus().current_term(); term != blanks_of) {
+      blanks_of = term;
+      for (const auto& [node, each] : known.all())
+        if (each.position && each.position->joining)
+          known[node].position.reset();
+    }
+    auto view = leader_view(now);
+    if (view.core.leads_surely() && store->applied() >= view.core.commit_index()) {
+      std::vector<std::string> blank;
+      for (const auto& [node, each] : known.all())
+        if (each.linked && each.position && each.position->joining)
+          blank.push_back(node);
+      changes.look_for_work(blank, view, now);
+    }
+    done = changes.step(view, now);
+  } else {
+    done = changes.leadership_lost();
+  }
+  if (done)
+    out.changes.push_back(std::move(*done));
+}
+
+/// Its part of the log ends with the configuration that still names it, because nobody sends it more: alone it would look
+/// for a majority for ever.
+void replicator::state::tell_removed(steady_ms now, replicator_turn& out) {
+  if (!leads())
+    return;
+  const auto& core = store->consensus();
+  if (!core.leads_surely() || core.members_index() > core.commit_index())
+    return;
+  for (const auto& [node, each] : known.all()) {
+    if (!each.linked || !each.position || each.position->joining || each.id == raft::server_id{} ||
+        value(each.told_removed) + tell_removed_every_ms > value(now))
+      continue;
+    const auto is_it = [&id = each.id](const auto& member) { return member.id == id; };
+    if (std::any_of(core.members().begin(), core.members().end(), is_it))
+      continue;
+    known[node].told_removed = now;
+    send(out, node, each.id, peer::member_removed{core.members_index()});
+  }
+}
+
+void replicator::state::take_removal(const std::string& from, const peer::member_removed& said, replicator_turn& out) {
+  // A configuration that we have ourselves says it better, and may be newer.
+  if (store->joining() || store->consensus().members_index() >= said.index)
+    return;
+  alarm(out, "node " + from + " leads, and this node is no member since log index " + to_string(said.index) +
+               ": it learns nothing new and takes no messages. Next: stop it and take it out of the node table; to take "
+               "it in again: signet recover --config FILE --name " + options.node + ", start it, and signet cluster add " +
+               options.node);
+}
+
+result<std::uint64_t> replicator::order(const member_order& what, steady_ms now) {
+  auto& s = *state_;
+  if (!s.leads() || (!s.store->consensus().leads_surely() && !SIGNET_BUG("CHANGE_EARLY")))
+    return fail(ec::not_leader, "only the leader changes the members");
+  return s.changes.begin(what, s.leader_view(now), now);
+}
+
+} // namespace signet::storage

@@ -1,0 +1,92 @@
+#include "storage/setup/cluster_keys.hpp"
+
+#include <algorithm>
+
+namespace signet {
+namespace {
+
+constexpr std::string_view secret_file = "cluster.seed";
+// What a derived key is for; never reused for anything else.
+constexpr std::uint8_t purpose_update = 1, purpose_sign = 2;
+
+status check_name(std::string_view name) {
+  if (!is_bot_name(name))
+    return fail(ec::configuration, "bot name: 1 to 64 of a-z 0-9 - _");
+  return {};
+}
+
+identity_draft draft_of(const bot_keys& keys, std::string_view bot_name) {
+  identity_draft draft;
+  draft.keys = {{key_purpose::update, &keys.update}, {key_purpose::sign, &keys.sign}};
+  draft.profile = to_bytes(as_bytes(bot_name));
+  return draft;
+}
+
+status make_directory(const std::filesystem::path& directory) {
+  std::error_code failed;
+  if (std::filesystem::create_directories(directory, failed))
+    std::filesystem::permissions(directory, std::filesystem::perms::owner_all, failed);
+  return failed ? fail(ec::io, directory.string() + ": " + failed.message()) : status{};
+}
+
+bool same(const root_secret& one, const root_secret& other) {
+  return one.derive(0, {}).public_half() == other.derive(0, {}).public_half();
+}
+
+} // namespace
+
+bool is_bot_name(std::string_view name) {
+  return !name.empty() && name.size() <= 64 && std::all_of(name.begin(), name.end(), [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_';
+  });
+}
+
+result<root_secret> load_cluster_secret(const key_folder& folder) {
+  return root_secret::load(folder.path / secret_file, folder.encrypted_by.get());
+}
+
+status keep_cluster_secret(const key_folder& folder, const root_secret& secret) {
+  if (auto made = make_directory(folder.path); !made)
+    return made;
+  auto saved = secret.save(folder.path / secret_file, folder.encrypted_by.get());
+  if (saved || saved.error().code != ec::already_exists)
+    return saved;
+  auto standing = load_cluster_secret(folder);
+  if (!standing)
+    return tl::make_unexpected(standing.error());
+  return same(*standing, secret) ? status{} : saved;
+}
+
+result<root_secret> load_or_make_cluster_secret(const key_folder& folder, random_source& random) {
+  if (auto made = make_directory(folder.path); !made)
+    return tl::make_unexpected(made.error());
+  if (auto seed = signing_key::load_or_make(folder.path / secret_file, random, folder.encrypted_by.get()); !seed)
+    return tl::make_unexpected(seed.error());
+  return load_cluster_secret(folder);
+}
+
+result<bot_keys> derive_bot_keys(const root_secret& secret, std::string_view bot_name) {
+  if (auto good = check_name(bot_name); !good)
+    return tl::make_unexpected(good.error());
+  return bot_keys{secret.derive(purpose_update, bot_name), secret.derive(purpose_sign, bot_name)};
+}
+
+result<identity_version> first_bot_identity(const bot_keys& keys, std::string_view bot_name) {
+  return make_first_identity(draft_of(keys, bot_name));
+}
+
+result<bot_identity> find_bot_identity(const key_folder& folder, std::string_view bot_name) {
+  auto secret = load_cluster_secret(folder);
+  if (!secret)
+    return tl::make_unexpected(secret.error());
+  auto keys = derive_bot_keys(*secret, bot_name);
+  if (!keys)
+    return tl::make_unexpected(keys.error());
+  auto first = first_bot_identity(*keys, bot_name);
+  if (!first)
+    return tl::make_unexpected(first.error());
+  const auto who = first->permalink();
+  return bot_identity{who, std::move(*keys), std::move(*first)};
+}
+
+} // namespace signet

@@ -1,0 +1,312 @@
+#include "storage/upkeep/describe.hpp"
+
+#include "messages/envelope/identity.hpp"
+#include "storage/seals/stored_tree.hpp"
+#include "storage/upkeep/verify.hpp"
+#include "storage/views/entry.hpp"
+#include "storage/views/read.hpp"
+
+#include <nlohmann/json.hpp>
+
+namespace signet::storage {
+namespace {
+
+using json = nlohmann::json;
+
+json or_null(const auto& id) { return id.is_zero() ? json(nullptr) : json(id.hex()); }
+
+json describe_version(bytes_view published, const describe_options& options) {
+  json out{{"size_bytes", published.size()}};
+  auto version = identity_version::open_stored(published);
+  if (!version) {
+    out["problem"] = name(version.error().code);
+    return out;
+  }
+  out["permalink"] = version->permalink().hex();
+  out["version"] = version->version();
+  out["link"] = version->link().hex();
+  out["previous"] = or_null(version->previous());
+  out["keys"] = json::array();
+  for (const auto& key : version->keys())
+    out["keys"].push_back({{"purpose", name(key.purpose)}, {"key", key.key.hex()}});
+  out["profile_size_bytes"] = version->profile().size();
+  if (options.with_content)
+    out["profile"] = to_hex(version->profile());
+  return out;
+}
+
+json describe_batch(bytes_view raw, const describe_options& options) {
+  json out{{"size_bytes", raw.size()}};
+  auto batch = stored_batch::view(raw);
+  if (!batch) {
+    out["problem"] = name(batch.error().code);
+    return out;
+  }
+  out["signing_key"] = batch->signer().hex();
+  out["root"] = batch->tree().root().hex();
+  out["messages"] = json::array();
+  for (std::uint32_t leaf = 0; leaf < batch->size(); ++leaf) {
+    const auto message = batch->message(leaf);
+    json one{{"leaf", leaf}, {"link", message.link.hex()}, {"size_bytes", message.body.size()}};
+    if (message.problem) {
+      one["problem"] = name(*message.problem);
+    } else {
+      const auto& header = message.header;
+      one["author"] = header.author.hex();
+      one["recipient"] = header.recipient.hex();
+      one["n"] = value(header.n);
+      one["previous"] = or_null(header.previous);
+      if (!header.thread.is_zero())
+        one["thread"] = header.thread.hex();
+      if (!header.reply_to.is_zero())
+        one["reply_to"] = header.reply_to.hex();
+      if (auto object = read_object(message.body); object && options.with_content) {
+        one["type"] = object->type;
+        one["content_type"] = object->content_type;
+        one["body"] = to_hex(object->body);
+      }
+    }
+    out["messages"].push_back(std::move(one));
+  }
+  return out;
+}
+
+json describe_key(const signet::session_key& key) {
+  return {{"identity", key.identity.hex()}, {"device_key", key.device.hex()}, {"client_id", key.client_id}};
+}
+void add_token(json& out, const token_claim& token) {
+  if (value(token.issued) == 0)
+    return;
+  out["token"] = {{"issued_ms", value(token.issued)},
+                  {"ends_ms", value(token.ends)},
+                  {"single_use", !token.nonce.is_zero()}};
+}
+
+json describe_turn(const bot_turn& turn, const describe_options& options) {
+  static constexpr std::string_view causes[] = {"message", "timer", "online", "offline", "sealed"};
+  static constexpr std::string_view outcomes[] = {"done", "failed", "set_aside"};
+  json out{{"user", turn.user.hex()}, {"number", turn.number}, {"attempt", turn.attempt},
+           {"cause", causes[static_cast<std::size_t>(turn.cause.what)]},
+           {"outcome", outcomes[static_cast<std::size_t>(turn.what)]}};
+  if (turn.cause.what == bot_cause::kind::message)
+    out["input"] = value(turn.cause.position);
+  if (turn.cause.what == bot_cause::kind::timer)
+    out["timer"] = {{"name", turn.cause.timer}, {"due_ms", value(turn.cause.due)}};
+  if (turn.cause.change != 0)
+    out["change"] = turn.cause.change;
+  if (turn.cause.what == bot_cause::kind::sealed)
+    out["sealed"] = {{"index", value(turn.cause.seal.index)}, {"leaf", turn.cause.seal.leaf}};
+  if (turn.cause.letter != 0)
+    out["letter"] = turn.cause.letter;
+  if (turn.what == bot_turn::outcome::done)
+    out["messages"] = turn.messages;
+  if (!turn.seals.empty())
+    out["seals"] = turn.seals;
+  out["outside_calls"] = turn.outside.size();
+  if (options.with_content && !turn.error.empty())
+    out["error"] = turn.error;
+  if (options.with_content && turn.state)
+    out["state"] = turn.state->json ? json::parse(as_text(turn.state->data), nullptr, false) : json(to_hex(turn.state->data));
+  return out;
+}
+
+/// Adds the fields of one kind.
+struct describer {
+  json& out;
+  const describe_options& options;
+
+  void operator()(std::monostate) const {}
+  void operator()(const founded_content& what) const { out["cluster"] = what.cluster.hex(); }
+  void operator()(const identity_content& what) const { out["identity"] = describe_version(what.published, options); }
+  void operator()(const opened_content& what) const {
+    out["session"] = describe_key(what.key);
+    out["expires_ms"] = value(what.expires);
+    add_token(out, what.token);
+    if (!what.identity.empty())
+      out["identity"] = describe_version(what.identity, options);
+  }
+  void operator()(const session_renewal& what) const {
+    out["session"] = describe_key(what.key);
+    out["epoch"] = what.epoch;
+    out["expires_ms"] = value(what.expires);
+    add_token(out, what.token);
+  }
+  void operator()(const std::vector<session_closing>& what) const {
+    out["sessions"] = json::array();
+    for (const auto& each : what) {
+      auto one = describe_key(each.key);
+      one["epoch"] = each.epoch;
+      one["reason"] = each.reason;
+      out["sessions"].push_back(std::move(one));
+    }
+  }
+  void operator()(const inbox_taking& what) const {
+    out["session"] = describe_key(what.key);
+    out["epoch"] = what.epoch;
+  }
+  void operator()(const batch_content& what) const { out["batch"] = describe_batch(what.batch, options); }
+  void operator()(const std::vector<cursor_moved>& what) const {
+    out["cursors"] = json::array();
+    for (const auto& each : what)
+      out["cursors"].push_back({{"identity", each.identity.hex()},
+                                {"device_key", each.device.hex()},
+                                {"position", value(each.position)}});
+  }
+  void operator()(const std::vector<security_event>& what) const { out["reported"] = what.size(); }
+  void operator()(const program_content& what) const {
+    out["program"] = what.program.hex();
+    out["size_bytes"] = what.size_bytes;
+    out["part"] = what.part;
+  }
+  void operator()(const bot_deployment& what) const {
+    out["bot"] = what.bot.hex();
+    out["name"] = what.name;
+    out["program"] = or_null(what.program);
+    out["signer"] = or_null(what.signer);
+    out["step"] = what.step;
+    out["manifest"] = json::parse(what.manifest, nullptr, false);
+    out["identity"] = describe_version(what.identity, options);
+  }
+  void operator()(const started_content& what) const { out["bot"] = what.bot.hex(); }
+  void operator()(const committed_content& what) const {
+    out["bot"] = what.bot.hex();
+    out["epoch"] = what.epoch;
+    out["turns"] = json::array();
+    for (const auto& turn : what.turns)
+      out["turns"].push_back(describe_turn(turn, options));
+    if (!what.batch.empty())
+      out["batch"] = describe_batch(what.batch, options);
+  }
+  void operator()(const bot_order_given& what) const {
+    static constexpr std::string_view orders[] = {"pause", "resume", "retry", "drop", "release", "hand_over"};
+    out["bot"] = what.bot.hex();
+    out["order"] = orders[static_cast<std::size_t>(what.what)];
+    if (what.number != 0)
+      out["number"] = what.number;
+    if (!what.user.is_zero())
+      out["user"] = what.user.hex();
+    if (!what.signer.is_zero()) {
+      out["signer"] = what.signer.hex();
+      out["step"] = what.step;
+    }
+  }
+  void operator()(const sealing_key_claim& what) const {
+    out["key"] = what.key.hex();
+    out["node_key"] = what.node.hex();
+  }
+  void operator()(const tree_head& what) const {
+    out["size"] = what.size;
+    out["root"] = what.root.hex();
+    out["head_time_ms"] = value(what.time);
+    out["key"] = what.key.hex();
+    out["signature"] = what.proof.hex();
+  }
+  void operator()(const level_content& what) const { out["level"] = what.level; }
+  void operator()(const clock_content&) const {}
+  void operator()(const member_ordered& what) const {
+    out["order"] = name(what.order.what);
+    out["node"] = what.order.node;
+    out["votes"] = what.order.votes;
+    out["over"] = what.over;
+  }
+  void operator()(const watch_grant& what) const {
+    out["watcher"] = what.watcher.hex();
+    out["ends_ms"] = value(what.ends) == 0 ? json(nullptr) : json(value(what.ends));
+    out["step"] = what.step;
+    out["node_key"] = what.node.hex();
+    out["signature"] = what.signature.hex();
+  }
+};
+
+bool is_message_placed(const read_txn& txn, log_index index, const stored_batch& batch, std::uint32_t leaf) {
+  const auto header = batch.message(leaf).header;
+  return is_placed(txn, index, {batch.signer(), header.recipient}, header.n, leaf);
+}
+
+json describe_event(const event_row& event) {
+  json out{{"kind", event.kind}, {"count", event.count}};
+  if (!event.subject.empty())
+    out["subject"] = to_hex(event.subject);
+  if (!event.object.empty())
+    out["object"] = to_hex(event.object);
+  if (!event.detail.empty())
+    out["detail"] = event.detail;
+  if (!event.source.empty())
+    out["source"] = event.source;
+  return out;
+}
+
+std::string_view type_name(std::uint8_t type) {
+  switch (type) {
+    case 1: return "command";
+    case 2: return "barrier";
+    case 3: return "members";
+    default: return "unknown";
+  }
+}
+
+} // namespace
+
+json describe_entry(bytes_view entry, const describe_options& options) {
+  const aligned_bytes copy{entry};
+  auto content = read_entry(copy.view());
+  if (!content)
+    return {{"kind", name(entry_kind::unreadable)}, {"problem", name(content.error().code)}, {"size_bytes", entry.size()}};
+  json out{{"time_ms", value(content->time)}, {"kind", name(content->kind)}};
+  std::visit(describer{out, options}, content->what);
+  return out;
+}
+
+json describe_record(const read_txn& txn, log_index index, const describe_options& options) {
+  auto record = get<table::log>(txn, {index});
+  if (!record)
+    return nullptr;
+  json out{{"index", value(index)},
+           {"term", value(record->term)},
+           {"type", type_name(record->type)},
+           {"hash", record_hash(index, *record).hex()},
+           {"previous", or_null(record->previous)},
+           {"applied", index <= read_applied(txn).index},
+           {"events", json::array()}};
+  if (record->type == 1) {
+    out["entry"] = describe_entry(record->payload, options);
+    if (auto loaded = load_batch(record->payload))
+      for (auto& each : out["entry"]["batch"]["messages"])
+        if (!each.contains("problem")) {
+          const auto leaf = each["leaf"].get<std::uint32_t>();
+          each["accepted"] = is_message_placed(txn, index, loaded->batch, leaf);
+        }
+  }
+  scan<table::security_events>(txn, encode_key(event_key{index, 0}), [&](const event_key& key, const event_row& event) {
+    if (key.index != index)
+      return false;
+    out["events"].push_back(describe_event(event));
+    return true;
+  });
+  return out;
+}
+
+json to_json(const verify_report& report) {
+  json findings = json::array();
+  for (const auto& each : report.findings)
+    findings.push_back({{"level", name(each.level)},
+                        {"kind", each.kind},
+                        {"table", each.table},
+                        {"key", each.key},
+                        {"what", each.what}});
+  return {{"level", name(report.level)},
+          {"exit_code", static_cast<int>(report.level)},
+          {"findings", std::move(findings)},
+          {"findings_total", report.findings_total},
+          {"records", report.records},
+          {"signatures", report.signatures},
+          {"rows", report.rows},
+          {"head", value(report.head)},
+          {"head_hash", report.head_hash.hex()},
+          {"head_term", value(report.head_term)},
+          {"applied", value(report.applied)},
+          {"state_hash", report.state_hash.hex()},
+          {"cluster", report.cluster}};
+}
+
+} // namespace signet::storage
