@@ -38,7 +38,7 @@ public:
     rest_ = {};
     return out;
   }
-  std::string text() { return std::string{as_text(rest())}; }
+  void insist(bool holds) { good_ = good_ && holds; }
   bool good() const { return good_; }
   /// Nothing missing and nothing left over.
   bool done() const { return good_ && rest_.empty(); }
@@ -66,6 +66,5 @@ inline void append_field(bytes& out, bytes_view field) {
   append(out, field);
 }
 inline std::string text_field(reader& in) { return std::string{as_text(in.raw(in.u16()))}; }
-inline bytes bytes_field(reader& in) { return to_bytes(in.raw(in.u16())); }
 
 } // namespace signet::storage
