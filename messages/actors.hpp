@@ -20,7 +20,7 @@ SIGNET_MESSAGE(peer_frame_arrived)
 SIGNET_MESSAGE(peer_link_changed)
 SIGNET_MESSAGE(hand_over_asked)
 SIGNET_MESSAGE(operator_asked)
-SIGNET_MESSAGE(entry_answer)
+SIGNET_MESSAGE(entry_result)
 SIGNET_MESSAGE(log_advanced)
 SIGNET_MESSAGE(leadership)
 SIGNET_MESSAGE(sessions_changed)
@@ -49,7 +49,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::peer_link_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::hand_over_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::operator_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::cursor_asked)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::entry_answer)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::entry_result)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::log_advanced)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::leadership)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::sessions_changed)
@@ -77,9 +77,9 @@ using senders_actor = caf::typed_actor<
 
 /// REPLICA: the only writer; a thread of its own. Its failure stops the node.
 using replica_actor = caf::typed_actor<
-  // ANYBODY: append. Reply: committed and applied at this index; entry_answer.code tells what apply decided.
+  // ANYBODY: append. Reply: committed and applied at this index; entry_result.code tells what apply decided.
   // Error: overloaded, disk_full (nothing happened), unknown_outcome, not_leader.
-  caf::replies_to<propose_entry>::with<entry_answer>,
+  caf::replies_to<propose_entry>::with<entry_result>,
   caf::reacts_to<peer_link_changed>,        // LINKS
   caf::reacts_to<peer_frame_arrived>,       // LINKS: between up and down of its node
   caf::replies_to<hand_over_asked>::with<caf::unit_t>,  // NODE. Error: not_leader, configuration

@@ -55,6 +55,9 @@ struct security_event {
 // ---- bots ------------------------------------------------------------------------------------------------------------
 
 inline constexpr std::size_t program_part_bytes = 524'288;
+constexpr std::uint32_t program_parts_of(std::uint64_t size_bytes) {
+  return static_cast<std::uint32_t>((size_bytes + program_part_bytes - 1) / program_part_bytes);
+}
 inline constexpr std::uint64_t program_bytes_max = 67'108'864;
 inline constexpr std::size_t bot_name_bytes_max = 64;
 inline constexpr std::size_t bot_manifest_bytes_max = 4'096;
@@ -202,6 +205,11 @@ bytes sealing_key_entry(const sealing_key_claim& what);
 /// Its cluster is that of the log.
 bytes tree_head_entry(const tree_head& what);
 bytes watch_granted_entry(const watch_grant& what);
+
+/// Levels of a log: see storage/views/level.hpp.
+inline constexpr std::uint32_t level_first = 1;
+/// The highest one that this program reads, and what it says of itself.
+inline constexpr std::uint32_t level_newest = 2;
 bytes level_raised_entry(std::uint32_t level);
 bytes clock_set_entry();
 bytes member_ordered_entry(const member_ordered& what);

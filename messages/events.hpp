@@ -2,6 +2,7 @@
 // What actors say to each other, as plain structs. Noun-like or past: the verbs are the actors' members.
 // Large payloads are shared and immutable: handing one on costs a pointer.
 
+#include "messages/entry_result.hpp"
 #include "messages/errors.hpp"
 #include "messages/ids.hpp"
 #include "messages/outcome.hpp"
@@ -32,18 +33,6 @@ struct batch_answer {
   ec problem = ec::ok;    ///< the batch as a whole was refused: malformed, bad_signature, too_large, rate_limited…
   bool all_good = false;  ///< every message accepted or duplicate
   shared_bytes receipt;   ///< serialised Receipt for signet/v1/receipts; always there
-};
-
-/// What apply says of one entry; see storage/views/apply.hpp for the meaning of each field by entry kind.
-struct entry_answer {
-  log_index index{};
-  ec code = ec::ok;
-  std::vector<outcome> outcomes;  ///< batches: one for each message
-  std::uint64_t epoch = 0;        ///< sessions, bots
-  std::uint64_t replaced_epoch = 0;  ///< session opened: the connection that lost this client id; 0: none
-  link standing;                  ///< identity published, session opened: the newest version that stands
-  permalink identity;             ///< whom it is about
-  log_index published{};          ///< identity published: the entry that published this version
 };
 
 /// ANYBODY → REPLICA: append this entry. Answered when committed and applied, never before.

@@ -250,7 +250,7 @@ void bot_core::written() {
     let_go(user);
 }
 
-void bot_core::refused(const entry_answer& answer) {
+void bot_core::refused(const entry_result& answer) {
   if (phase_ == phase::working && answer.code != ec::taken_over && answer.code != ec::version_conflict) {
     // Apply names the first message that it refuses by the code; the others did not count for that reason alone.
     const auto bad = std::find_if(answer.outcomes.begin(), answer.outcomes.end(), [](const outcome& each) {

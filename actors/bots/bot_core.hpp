@@ -135,7 +135,7 @@ private:
   void in_doubt();
   void write_what_has_ended();
   void written();
-  void refused(const entry_answer& answer);
+  void refused(const entry_result& answer);
   void take_back(std::size_t at, const std::string& why);
   void displace(const std::string& why);
   void begin_working();

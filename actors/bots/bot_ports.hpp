@@ -75,7 +75,7 @@ struct bot_changed {}; ///< the operator has said something, or another program 
 /// Of the proposal of that number. Errors: unknown_outcome, overloaded, disk_full, not_leader.
 struct bot_answered {
   std::uint64_t number = 0;
-  result<entry_answer> answer;
+  result<entry_result> answer;
 };
 struct bot_host_ready { std::uint64_t host = 0; };
 struct bot_host_ended {

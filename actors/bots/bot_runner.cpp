@@ -146,7 +146,7 @@ void bot_state::row_is_bad(const storage::storage_failure& why) {
 
 void bot_state::carry_out(const propose_for_bot& order) {
   self_->request(services_.replica, services_.propose_timeout, propose_entry{order.entry})
-    .then([this, number = order.number](const entry_answer& answer) { feed(bot_answered{number, answer}); },
+    .then([this, number = order.number](const entry_result& answer) { feed(bot_answered{number, answer}); },
           [this, number = order.number](const caf::error& why) {
             feed(bot_answered{number, tl::make_unexpected(from_caf(why))});
           });

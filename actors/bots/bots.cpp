@@ -101,7 +101,7 @@ private:
     what.signer = here->keys.sign.public_half();
     what.signature = here->keys.sign.sign(label::deployment, deployment_content(*cluster, what));
     self_->request(services_.replica, services_.propose_timeout, propose_entry{share(bot_deployed_entry(what))})
-      .then([name](const entry_answer& answer) {
+      .then([name](const entry_result& answer) {
               if (answer.code != ec::ok)
                 spdlog::warn("bot_not_deployed bot={} reason={}", name, signet::name(answer.code));
             },

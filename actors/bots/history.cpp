@@ -4,7 +4,7 @@
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/labels.hpp"
 #include "storage/log/event_log.hpp"
-#include "storage/views/entry.hpp"
+#include "messages/entry_reader.hpp"
 #include "storage/views/read.hpp"
 
 #include <map>
@@ -22,10 +22,10 @@ public:
     : store_{store}, stored_{store, bot, {}}, bot_{bot}, user_{user}, visit_{visit} {}
 
   /// False: the visitor has had enough.
-  bool take(log_index index, const storage::entry_content& entry) {
-    if (const auto* started = std::get_if<storage::started_content>(&entry.what); started && started->bot == bot_)
+  bool take(log_index index, const entry_content& entry) {
+    if (const auto* started = std::get_if<started_content>(&entry.what); started && started->bot == bot_)
       epoch_ = value(index);
-    const auto* committed = std::get_if<storage::committed_content>(&entry.what);
+    const auto* committed = std::get_if<committed_content>(&entry.what);
     if (!committed || committed->bot != bot_ || committed->epoch != epoch_)
       return true;
     std::uint32_t first_message = 0;
@@ -148,7 +148,7 @@ namespace {
 
 /// Entries up to `end`, as visit(index, entry); false: `visit` has had enough.
 bool visit_log(const storage::environment& store, log_index first, log_index end,
-               const std::function<bool(log_index, const storage::entry_content&)>& visit) {
+               const std::function<bool(log_index, const entry_content&)>& visit) {
   for (auto at = first; at <= end;) {
     const auto txn = store.read();
     for (std::uint64_t n = 0; n < entries_per_transaction && at <= end; ++n, at = next(at)) {
@@ -156,7 +156,7 @@ bool visit_log(const storage::environment& store, log_index first, log_index end
       if (!record)
         continue;
       const aligned_bytes raw{record->payload};
-      const auto entry = storage::read_entry(raw.view());
+      const auto entry = read_entry(raw.view());
       if (entry && !visit(at, *entry))
         return false;
       txn.forget_rows();
@@ -169,12 +169,12 @@ bool visit_log(const storage::environment& store, log_index first, log_index end
 std::shared_ptr<const bytes> find_in_log(const storage::environment& store, const digest& program, log_index end) {
   std::map<std::uint32_t, bytes> parts;
   std::shared_ptr<const bytes> out;
-  visit_log(store, log_index{1}, end, [&](log_index, const storage::entry_content& entry) {
-    const auto* stored = std::get_if<storage::program_content>(&entry.what);
+  visit_log(store, log_index{1}, end, [&](log_index, const entry_content& entry) {
+    const auto* stored = std::get_if<program_content>(&entry.what);
     if (!stored || stored->program != program)
       return true;
     parts.emplace(stored->part, to_bytes(stored->data));
-    if (parts.size() < storage::program_row::parts_of(stored->size_bytes))
+    if (parts.size() < program_parts_of(stored->size_bytes))
       return true;
     bytes whole;
     for (const auto& [part, data] : std::exchange(parts, {}))
@@ -198,7 +198,7 @@ void visit_conversation(const storage::environment& store, const permalink& bot,
 
 std::optional<past_release> find_past_release(const storage::environment& store, log_index release) {
   std::optional<bot_deployment> what;
-  visit_log(store, release, release, [&](log_index, const storage::entry_content& entry) {
+  visit_log(store, release, release, [&](log_index, const entry_content& entry) {
     if (const auto* deployed = std::get_if<bot_deployment>(&entry.what))
       what = *deployed;
     return true;

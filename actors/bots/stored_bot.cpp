@@ -95,7 +95,7 @@ lane_tail stored_bot::lane(const permalink& recipient) {
   return {lane.n, lane.link};
 }
 
-const storage::loaded_batch& stored_bot::batch(const storage::read_txn& txn, log_index index) {
+const loaded_batch& stored_bot::batch(const storage::read_txn& txn, log_index index) {
   if (const auto known = batches_at_.find(value(index)); known != batches_at_.end()) {
     batches_.splice(batches_.begin(), batches_, known->second);
     return batches_.front().second;

@@ -4,7 +4,7 @@
 #include "actors/bots/bot_ports.hpp"
 #include "storage/lmdb/environment.hpp"
 #include "storage/seals/stored_tree.hpp"
-#include "storage/views/entry.hpp"
+#include "messages/entry_reader.hpp"
 
 #include <list>
 #include <unordered_map>
@@ -36,7 +36,7 @@ public:
   bots::turn_request request_for(const run_bot_turn& order);
 
 private:
-  const storage::loaded_batch& batch(const storage::read_txn& txn, log_index index);
+  const loaded_batch& batch(const storage::read_txn& txn, log_index index);
   bots::message_arrived message(const storage::read_txn& txn, inbox_position position);
   bots::message_sealed sealed(const storage::read_txn& txn, const sealed_place& place);
 
@@ -44,7 +44,7 @@ private:
   permalink who_;
   public_key signs_;
   /// Batches whose messages are being handled, the one used last first: each is read and checked once, not for each message.
-  std::list<std::pair<log_index, storage::loaded_batch>> batches_;
+  std::list<std::pair<log_index, loaded_batch>> batches_;
   std::unordered_map<std::uint64_t, decltype(batches_)::iterator> batches_at_;
   std::size_t batches_bytes_ = 0;
   storage::stored_tree tree_;

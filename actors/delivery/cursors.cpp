@@ -74,7 +74,7 @@ void cursors_state::write() {
     waiting->swap(drained_);
   self_->request(replica_, propose_timeout, propose_entry{share(cursors_entry(*moves)), true, true})
     .then(
-      [this, moves, waiting](const entry_answer&) {
+      [this, moves, waiting](const entry_result&) {
         writing_ = false;
         written_now_.clear();
         written_ += moves->size();

@@ -27,7 +27,7 @@ bool goes_whole_into_the_next(const stored_batch& batch, std::uint32_t leaf, std
 std::optional<pulled_delivery> pull_inbox(const storage::read_txn& txn, const permalink& who, inbox_position first,
                                           inbox_position last, std::size_t payload_bytes_max) {
   delivery_builder builder{payload_bytes_max};
-  std::deque<storage::loaded_batch> batches;  // must not move until finish()
+  std::deque<loaded_batch> batches;  // must not move until finish()
   bool full = false;
   auto position = first;
   while (!full && position <= last) {

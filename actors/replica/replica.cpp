@@ -33,19 +33,6 @@ std::string_view name_of(raft::member_role role) {
   }
   return "?";
 }
-
-entry_answer to_answer(storage::entry_result&& from) {
-  entry_answer out;
-  out.index = from.index;
-  out.code = from.code;
-  out.outcomes = std::move(from.outcomes);
-  out.epoch = from.epoch;
-  out.replaced_epoch = from.replaced_epoch;
-  out.standing = from.standing;
-  out.identity = from.identity;
-  out.published = from.published;
-  return out;
-}
 } // namespace
 
 caf::error to_caf(const error& what) {
@@ -104,14 +91,14 @@ auto replica_state::guarded(Verb&& verb) -> decltype(verb()) {
   std::abort();  // fail_stop does not return
 }
 
-caf::result<entry_answer> replica_state::propose(const propose_entry& request) {
+caf::result<entry_result> replica_state::propose(const propose_entry& request) {
   auto ticket = services_.replicator->propose({request.entry, request.from_reserve, request.idempotent, request.verified},
                                               services_.clock->steady());
   if (!ticket) {
     ++refused_;
     return to_caf(ticket.error());
   }
-  auto promise = self_->make_response_promise<entry_answer>();
+  auto promise = self_->make_response_promise<entry_result>();
   waiting_.emplace(static_cast<std::uint64_t>(*ticket), waiting_proposal{promise, std::chrono::steady_clock::now()});
   ask_for_turn();
   return promise;
@@ -267,7 +254,7 @@ void replica_state::turn() {
     ++answers_;
     commit_seconds_.observe(now - found->second.since);
     if (answer.outcome)
-      found->second.promise.deliver(to_answer(std::move(*answer.outcome)));
+      found->second.promise.deliver(std::move(*answer.outcome));
     else
       found->second.promise.deliver(to_caf(answer.outcome.error()));
     waiting_.erase(found);

@@ -45,7 +45,7 @@ public:
   void start(replica_services services);
   replica_actor::behavior_type make_behavior();
 
-  caf::result<entry_answer> propose(const propose_entry& request);
+  caf::result<entry_result> propose(const propose_entry& request);
   void link_changed(const peer_link_changed& what);
   void frame_arrived(const peer_frame_arrived& what);
   caf::result<caf::unit_t> hand_over(const hand_over_asked& request);
@@ -80,7 +80,7 @@ private:
   void share_secret(const storage::peer_request& what);
 
   struct waiting_proposal {
-    caf::typed_response_promise<entry_answer> promise;
+    caf::typed_response_promise<entry_result> promise;
     std::chrono::steady_clock::time_point since;
   };
   std::unordered_map<std::uint64_t, waiting_proposal> waiting_;  // by ticket

@@ -76,7 +76,7 @@ void sealer_state::propose(bytes entry) {
   // Said twice it is refused once.
   self_->request(services_.replica, propose_timeout, propose_entry{share(std::move(entry)), true, true})
     .then(
-      [this](const entry_answer& answer) {
+      [this](const entry_result& answer) {
         proposing_ = false;
         if (answer.code == ec::ok || answer.code == ec::version_conflict)  // another node has sealed as much meanwhile
           return;

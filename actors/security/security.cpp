@@ -52,7 +52,7 @@ void security_state::write() {
   writing_ = true;
   auto events = std::make_shared<std::vector<security_event>>(counter_.take(events_per_entry_max));
   self_->request(replica_, propose_timeout, propose_entry{share(security_events_entry(*events)), true})
-    .then([this](const entry_answer&) { written(); },
+    .then([this](const entry_result&) { written(); },
           [this, events](const caf::error&) {
             // Not written, or not known: counting twice is better than not at all. The next tick tries again.
             counter_.give_back(*events);

@@ -114,7 +114,7 @@ caf::result<batch_answer> sender_state::submit(const submit_batch& request) {
                  propose_entry{share(batch_entry(*request.raw)), verdict.maybe, true, proven})
     .then(
       [this, promise, ticket = verdict.ticket, root,
-       links = std::move(links)](const entry_answer& done) mutable {
+       links = std::move(links)](const entry_result& done) mutable {
         const bool early = gate_->came_too_early(ticket, done.outcomes);
         gate_->settled(ticket, done.outcomes);
         if (early)

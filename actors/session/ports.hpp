@@ -74,7 +74,7 @@ public:
 /// error).
 struct entry_outcome {
   ec problem = ec::ok;   ///< no answer of apply: overloaded, disk_full, not_leader, unknown_outcome
-  entry_answer answer;   ///< if there is no problem
+  entry_result answer;   ///< if there is no problem
 };
 
 namespace in {

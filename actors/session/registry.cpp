@@ -377,7 +377,7 @@ caf::result<inbox_granted> registry_state::ask_inbox(const inbox_asked& request)
   inboxes_.claim(which, epoch);
   self_->request(services_.replica, close_patience, propose_entry{share(inbox_taken_entry({key, epoch})), true})
     .then(
-      [=, this](const entry_answer& done) mutable {
+      [=, this](const entry_result& done) mutable {
         inbox_book::verdict verdict;
         if (done.code == ec::ok && names_.contains(session))
           verdict = inboxes_.claimed(which, epoch, done.index);
@@ -485,7 +485,7 @@ void registry_state::write_closings() {
   writing_ = true;
   self_->request(services_.replica, close_patience, propose_entry{share(sessions_closed_entry(some)), true, true})
     .then(
-      [this, count](const entry_answer&) {
+      [this, count](const entry_result&) {
         writing_ = false;
         closings_.erase(closings_.begin(), closings_.begin() + static_cast<std::ptrdiff_t>(count));
         write_closings();

@@ -238,7 +238,7 @@ void session_state::arm() {
 template <class Answer>
 void session_state::propose(propose_entry what, Answer answer) {
   self_->request(services_->replica, milliseconds{services_->settings.entry_timeout_ms}, std::move(what))
-    .then([=](const entry_answer& applied) { answer(entry_outcome{ec::ok, applied}); },
+    .then([=](const entry_result& applied) { answer(entry_outcome{ec::ok, applied}); },
           [=](const caf::error& why) { answer(entry_outcome{code_of(why), {}}); });
 }
 

@@ -122,6 +122,25 @@ result<message_object> read_object(bytes_view body) {
     });
 }
 
+std::vector<permalink> recipients_of(bytes_view aligned) {
+  std::vector<permalink> out;
+  public_key signer;
+  signature proof;
+  (void)read_batch(aligned, signer, proof, [](std::size_t) {}, [&](bytes_view body) {
+    const kj::ArrayPtr<const capnp::word> segment{reinterpret_cast<const capnp::word*>(body.data()), body.size() / sizeof(capnp::word)};
+    try {
+      capnp::SegmentArrayMessageReader reader{{&segment, 1}};
+      const auto who = permalink::from(view_of(reader.getRoot<schema::MessageBody>().getRecipient()));
+      // Nearly always the one before: batches go to one recipient, or to a few in turns.
+      if (who && std::find(out.rbegin(), out.rend(), *who) == out.rend())
+        out.push_back(*who);
+    } catch (const kj::Exception&) {
+      // No message. Those behind it may be.
+    }
+  });
+  return out;
+}
+
 result<unverified_batch> unverified_batch::open(bytes_view raw) {
   if (raw.size() > batch_bytes_max)
     return fail(ec::too_large, std::to_string(raw.size()) + " bytes, limit " + std::to_string(batch_bytes_max));

@@ -60,6 +60,8 @@ struct message_view {
 result<message_header> read_header(bytes_view body);
 /// The object inside. Call it on bodies that read_header() has accepted; the views point into `body`.
 result<message_object> read_object(bytes_view body);
+/// Whom the messages of a serialised Batch name, each once. Nothing else is looked at, so some of them may get nothing.
+std::vector<permalink> recipients_of(bytes_view aligned);
 
 /// What both kinds of batch from outside let one see. Move-only; moving does not invalidate views.
 class opened_batch {

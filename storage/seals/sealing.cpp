@@ -1,7 +1,7 @@
 #include "storage/seals/sealing.hpp"
 
 #include "storage/log/times.hpp"
-#include "storage/views/entry.hpp"
+#include "messages/entry_reader.hpp"
 #include "storage/views/read.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #include "storage/seals/stored_tree.hpp"
 
 #include "storage/tables/tables.hpp"
-#include "storage/views/entry.hpp"
+#include "messages/entry_reader.hpp"
 
 #include <algorithm>
 

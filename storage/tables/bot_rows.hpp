@@ -124,12 +124,9 @@ struct presence_row {
 /// size u64 ‖ parts stored u32
 struct program_row {
   std::uint64_t size_bytes = 0;
-  std::uint32_t parts = 0;  ///< of parts_of(size_bytes)
+  std::uint32_t parts = 0;  ///< of program_parts_of(size_bytes)
   bool operator==(const program_row&) const = default;
-  bool complete() const { return parts == parts_of(size_bytes); }
-  static std::uint32_t parts_of(std::uint64_t size_bytes) {
-    return static_cast<std::uint32_t>((size_bytes + program_part_bytes - 1) / program_part_bytes);
-  }
+  bool complete() const { return parts == program_parts_of(size_bytes); }
   void encode(bytes& out) const;
   static std::optional<program_row> decode(bytes_view raw);
 };

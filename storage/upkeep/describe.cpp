@@ -3,7 +3,7 @@
 #include "messages/envelope/identity.hpp"
 #include "storage/seals/stored_tree.hpp"
 #include "storage/upkeep/verify.hpp"
-#include "storage/views/entry.hpp"
+#include "messages/entry_reader.hpp"
 #include "storage/views/read.hpp"
 
 #include <nlohmann/json.hpp>

@@ -6,7 +6,7 @@
 #include "storage/seals/sealing.hpp"
 #include "storage/tables/tables.hpp"
 #include "storage/views/bots.hpp"
-#include "storage/views/entry.hpp"
+#include "messages/entry_reader.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/member_orders.hpp"
 #include "storage/views/read.hpp"
@@ -136,10 +136,6 @@ ec code_of(outcome_code code) {
 }
 
 } // namespace
-
-bool entry_result::all_good() const {
-  return code == ec::ok && std::all_of(outcomes.begin(), outcomes.end(), [](const auto& each) { return each.good(); });
-}
 
 /// Scratch memory, and one entry at a time.
 struct applier::state {

@@ -166,7 +166,7 @@ bool is_what_its_name_says(const read_txn& txn, const digest& program, std::uint
 }
 
 void forget_program(write_txn& txn, const digest& program, std::uint64_t size_bytes) {
-  for (std::uint32_t part = 0; part < program_row::parts_of(size_bytes); ++part)
+  for (std::uint32_t part = 0; part < program_parts_of(size_bytes); ++part)
     erase<table::program_parts>(txn, {program, part});
   erase<table::programs>(txn, {program});
 }

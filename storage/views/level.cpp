@@ -3,7 +3,7 @@
 #include "messages/entries.hpp"
 #include "messages/envelope/aligned.hpp"
 #include "storage/tables/tables.hpp"
-#include "storage/views/entry.hpp"
+#include "messages/entry_reader.hpp"
 
 namespace signet::storage {
 

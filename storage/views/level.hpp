@@ -14,15 +14,10 @@
 //
 // A store whose log is at level n has format n + 1 (tables.hpp), so an older program refuses it, and its backups, by name.
 
-#include "messages/errors.hpp"
+#include "messages/entries.hpp"
 #include "storage/lmdb/environment.hpp"
-#include "storage/views/apply.hpp"
 
 namespace signet::storage {
-
-inline constexpr std::uint32_t level_first = 1;
-/// The highest one that this program reads, and what it says of itself.
-inline constexpr std::uint32_t level_newest = 2;
 
 /// From which level on entries of this kind may be written.
 std::uint32_t level_of(entry_kind kind);

@@ -430,4 +430,13 @@ std::vector<table_count> count_rows(const read_txn& txn) {
   return out;
 }
 
+loaded_batch load_batch(const read_txn& txn, log_index index) {
+  auto record = get<table::log>(txn, {index});
+  auto found = record && record->type == 1 ? load_batch(record->payload) : std::nullopt;
+  if (!found)
+    throw storage_failure(ec::corrupt, "views refer to a batch in log record " + to_string(index) +
+                                         ", which holds none; run: signet verify DATA");
+  return std::move(*found);
+}
+
 } // namespace signet::storage

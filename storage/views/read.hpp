@@ -5,7 +5,7 @@
 #include "messages/security_events.hpp"
 #include "storage/tables/tables.hpp"
 #include "storage/views/apply.hpp"
-#include "storage/views/entry.hpp"
+#include "messages/entry_reader.hpp"
 #include "storage/views/lane_judge.hpp"
 
 namespace signet::storage {
@@ -179,5 +179,9 @@ struct table_count {
   std::uint64_t rows = 0;
 };
 std::vector<table_count> count_rows(const read_txn& txn);
+
+/// The batch at an index that a view refers to. Throws storage_failure (corrupt) if there is none.
+loaded_batch load_batch(const read_txn& txn, log_index index);
+using signet::load_batch;
 
 } // namespace signet::storage

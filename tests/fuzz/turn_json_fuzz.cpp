@@ -3,7 +3,7 @@
 // becomes of it is an entry that can be read: a bot must never stop its node.
 #include "actors/bots/turn_judge.hpp"
 #include "signet/turn_json.hpp"
-#include "storage/views/entry.hpp"
+#include "messages/entry_reader.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -88,10 +88,10 @@ void commit(const turn_result& result) {
   const auto batch = turn.messages > 0 ? batch_of(result.messages) : bytes{};
   const auto entry = bot_committed_entry(asked().bot, 1, std::span{&turn, 1}, batch);
   const aligned_bytes copy{entry};
-  const auto content = storage::read_entry(copy.view());
+  const auto content = read_entry(copy.view());
   insist(content.has_value());
-  insist(std::get<storage::committed_content>(content->what).turns == std::vector{turn});
-  const auto loaded = storage::load_batch(entry);
+  insist(std::get<committed_content>(content->what).turns == std::vector{turn});
+  const auto loaded = load_batch(entry);
   insist((loaded ? loaded->batch.size() : 0) == turn.messages);
   for (std::uint32_t leaf = 0; leaf < turn.messages; ++leaf)
     insist(!loaded->batch.message(leaf).problem);

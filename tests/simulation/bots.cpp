@@ -80,17 +80,8 @@ void bot_seat::feed_later(micros after, bot_event event) {
 void bot_seat::carry_out(const propose_for_bot& order) {
   said_ = order.entry;
   world_.ask(node_, {*order.entry}, [me = weak_from_this(), number = order.number](std::size_t, const result<entry_result>& said) {
-    auto self = me.lock();
-    if (!self)
-      return;
-    if (!said)
-      return self->feed(bot_answered{number, tl::make_unexpected(said.error())});
-    entry_answer answer;
-    answer.index = said->index;
-    answer.code = said->code;
-    answer.outcomes = said->outcomes;
-    answer.epoch = said->epoch;
-    self->feed(bot_answered{number, std::move(answer)});
+    if (auto self = me.lock())
+      self->feed(bot_answered{number, said});
   });
 }
 

@@ -24,7 +24,7 @@ private:
   void close_session();
   void close_ended();
   void say_once();
-  void check_messages(std::size_t node, const storage::entry_result& result, std::size_t to, std::uint64_t first,
+  void check_messages(std::size_t node, const entry_result& result, std::size_t to, std::uint64_t first,
                       const signed_batch& batch, log_index floor);
 
   world& world_;

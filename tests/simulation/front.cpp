@@ -27,16 +27,7 @@ client_name name_of(const session_key& key) { return {key.identity, key.client_i
 entry_outcome outcome_of(const result<entry_result>& said) {
   if (!said)
     return {said.error().code, {}};
-  entry_answer out;
-  out.index = said->index;
-  out.code = said->code;
-  out.outcomes = said->outcomes;
-  out.epoch = said->epoch;
-  out.replaced_epoch = said->replaced_epoch;
-  out.standing = said->standing;
-  out.identity = said->identity;
-  out.published = said->published;
-  return {ec::ok, std::move(out)};
+  return {ec::ok, *said};
 }
 
 batch_answer answer_with(const digest& root, std::span<const outcome> outcomes, std::span<const link> links) {

@@ -86,7 +86,7 @@ private:
   bool take_token(const public_key& device, const token_claim& token);
   bool take_batch(bytes_view batch, log_index index, const permalink* only_from);
   void take_identity(bytes_view published);
-  void take_turns(const storage::committed_content& what, log_index index);
+  void take_turns(const committed_content& what, log_index index);
 
   log_index upto_{};
   wall_ms time_{};

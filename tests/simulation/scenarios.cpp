@@ -87,7 +87,7 @@ void figure_8(const std::filesystem::path& scratch, const trace_sink& trace) {
 
   // (a) One entry reaches n1 alone.
   s.star(0, {1});
-  on.ask(0, {some_entry("figure 8")}, [&](std::size_t, result<storage::entry_result> said) { answered = said.has_value(); });
+  on.ask(0, {some_entry("figure 8")}, [&](std::size_t, result<entry_result> said) { answered = said.has_value(); });
   s.until("n1 has the entry", [&] { return s.last(1) > common; });
   auto disputed = next(common);
   on.crash_node(0);
@@ -131,7 +131,7 @@ void doubled_frames(const std::filesystem::path& scratch, const trace_sink& trac
   for (std::size_t i = 0; i < 12; ++i) {
     auto entry = some_entry("once " + std::to_string(i));
     on.judge().expect_times(entry, 1, 1);
-    on.ask(i % 3, {entry}, [&](std::size_t, result<storage::entry_result> said) { answered += said.has_value(); });
+    on.ask(i % 3, {entry}, [&](std::size_t, result<entry_result> said) { answered += said.has_value(); });
   }
   s.until("all are answered", [&] { return answered == 12; });
   on.heal_and_settle();
@@ -270,10 +270,10 @@ void sealed_log(const std::filesystem::path& scratch, const trace_sink& trace) {
       continue;
     const auto log = storage::read_sealing(on.store(*leader).read(), sealer.key.public_half());
     if (!log.cluster.is_zero() && !log.key_stands)
-      on.ask(*leader, {sealer.name(log.cluster)}, [](std::size_t, const result<storage::entry_result>&) {});
+      on.ask(*leader, {sealer.name(log.cluster)}, [](std::size_t, const result<entry_result>&) {});
     else if (log.waits_since)
       on.ask(*leader, {tree_head_entry(sealer.head(on.store(*leader)))},
-             [&](std::size_t, const result<storage::entry_result>& said) { taken += said && said->code == ec::ok; });
+             [&](std::size_t, const result<entry_result>& said) { taken += said && said->code == ec::ok; });
     if (round == 12) {
       on.crash_node(*leader);
       on.at(on.now() + 500 * ms, [&on, node = *leader] { on.start_node(node); });

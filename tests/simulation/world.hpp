@@ -83,14 +83,14 @@ public:
   const member& software(std::size_t node) const { return *nodes_[node].software; }
   class judge& judge() { return judge_; }
   /// What the node's people ask of it; the answer comes when it leaves the node. Not reachable: ec::io.
-  using on_answer = std::function<void(std::size_t node, result<storage::entry_result>)>;
+  using on_answer = std::function<void(std::size_t node, result<entry_result>)>;
   struct request {
     bytes entry;
     bool from_reserve = false, idempotent = false;
   };
   void ask(std::size_t node, const request& what, on_answer then);
   /// Asked again and again, everywhere, with the identical bytes, until there is an answer.
-  using on_done = std::function<void(std::size_t node, const storage::entry_result&)>;
+  using on_done = std::function<void(std::size_t node, const entry_result&)>;
   void insist(request what, std::uint64_t who, on_done then);
   const storage::environment& store(std::size_t node) const { return nodes_[node].software->store(); }
   /// What an operator says to one node.

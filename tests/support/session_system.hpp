@@ -90,8 +90,8 @@ struct played_replica {
   std::vector<played_replica*> others;
   bool lags = false;               ///< does not hear of what the others append until it proposes itself, or catch_up()
   /// Applies what it has not applied yet; what the last entry answers.
-  storage::entry_result catch_up() {
-    storage::entry_result out;
+  entry_result catch_up() {
+    entry_result out;
     if (applied == log->entries.size())
       return out;
     while (applied < log->entries.size()) {
@@ -111,7 +111,7 @@ struct played_replica {
   std::uint64_t entries = 0;
 };
 inline replica_actor::behavior_type play_replica(replica_actor::pointer, played_replica* play) {
-  return {[play](const propose_entry& request) -> caf::result<entry_answer> {
+  return {[play](const propose_entry& request) -> caf::result<entry_result> {
             if (play->refuse != ec::ok)
               return to_caf(error{play->refuse, {}});
             play->log->entries.emplace_back(*request.entry, play->clock->wall());
@@ -120,15 +120,7 @@ inline replica_actor::behavior_type play_replica(replica_actor::pointer, played_
             for (auto* other : play->others)
               if (!other->lags)
                 other->catch_up();
-            entry_answer out;
-            out.index = applied.index;
-            out.code = applied.code;
-            out.outcomes = applied.outcomes;
-            out.epoch = applied.epoch;
-            out.replaced_epoch = applied.replaced_epoch;
-            out.standing = applied.standing;
-            out.identity = applied.identity;
-            return out;
+            return applied;
           },
           [](const peer_link_changed&) {},
           [](const peer_frame_arrived&) {},

@@ -148,6 +148,7 @@ public:
   /// What apply would say to an opening, and its effects.
   entry_outcome apply(const session_opening& what) {
     entry_outcome out;
+    out.answer.code = ec::ok;
     out.answer.index = log_index{++last_index};
     if (!what.identity.empty()) {
       const auto version = identity_version::open(what.identity);
@@ -176,6 +177,7 @@ public:
   }
   entry_outcome apply(const session_renewal& what) {
     entry_outcome out;
+    out.answer.code = ec::ok;
     const auto found = sessions.find({what.key.identity, what.key.client_id});
     if (found == sessions.end())
       out.answer.code = ec::session_expired;

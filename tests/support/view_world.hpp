@@ -100,16 +100,16 @@ public:
   }
 
   /// Appends and applies, at a time one millisecond later than the last, unless told otherwise.
-  storage::entry_result apply(bytes entry) {
+  entry_result apply(bytes entry) {
     now = wall_ms{value(now) + 1};
     return apply_at(std::move(entry), now);
   }
-  storage::entry_result apply_at(bytes entry, wall_ms time) {
+  entry_result apply_at(bytes entry, wall_ms time) {
     if (auto set = set_entry_time(entry, time); !set)
       throw std::runtime_error(render(set.error()));
     return apply_raw(entry);
   }
-  storage::entry_result apply_raw(bytes_view entry, const verified_batch* verified = nullptr) {
+  entry_result apply_raw(bytes_view entry, const verified_batch* verified = nullptr) {
     head_ = storage::event_log::append(*txn_, head_, {term{1}, 1, entry});
     return applier.apply(*txn_, head_.index, entry, verified);
   }

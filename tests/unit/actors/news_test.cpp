@@ -62,7 +62,7 @@ BOOST_AUTO_TEST_CASE(a_deployment_is_news_for_who_runs_bots_and_an_order_for_its
 }
 
 BOOST_AUTO_TEST_CASE(a_grant_is_news_for_its_watcher) {
-  const auto found = news_of(watch_granted_entry({numbered(3), {}, 2, {}, {}}));
+  const auto found = news_of(watch_granted_entry({numbered(3), {}, 2, public_key{{1}}, signature{{1}}}));
   BOOST_TEST((found.identities == std::vector{numbered(3)}));
   BOOST_TEST(found.inboxes.empty());
 }

@@ -893,7 +893,9 @@ BOOST_AUTO_TEST_CASE(an_identity_is_published_and_answered_with_its_chain) {
   BOOST_TEST((identity_version::open(client.publications[0].version)->permalink() == bob.who));
   BOOST_TEST(client.sent.empty());
   world.publish(bob);
-  client.step(in::identity_answered{client.publications[0].slot, {}});
+  entry_outcome published;
+  published.answer.code = ec::ok;
+  client.step(in::identity_answered{client.publications[0].slot, published});
   BOOST_TEST(client.published(topic_role::identity).size() == 1U);
   BOOST_TEST((puback_codes(client) == codes{reason_code::success}));
 }

@@ -965,7 +965,7 @@ BOOST_AUTO_TEST_CASE(what_an_older_epoch_proposes_changes_nothing) {
   const auto answer = s.world.apply(*late.entry);
   s.world.commit();
   BOOST_TEST((answer.code == ec::taken_over));
-  entry_answer told;
+  entry_result told;
   told.code = answer.code;
   BOOST_TEST(older->step(bot_answered{late.number, told}, s.now).size() == 1U);  // to wake up later
   BOOST_TEST(older->picture().phase == "displaced");

@@ -107,8 +107,8 @@ struct node_of_a_test {
     world.settle();
   }
 
-  entry_answer propose(bytes entry) {
-    auto answer = world.ask<entry_answer>(writer, propose_entry{share(std::move(entry))});
+  entry_result propose(bytes entry) {
+    auto answer = world.ask<entry_result>(writer, propose_entry{share(std::move(entry))});
     if (!answer)
       throw std::runtime_error("no answer to a proposal");
     return *answer;

@@ -118,7 +118,7 @@ struct stage {
     const auto proposal = std::move(proposals.front());
     proposals.pop_front();
     auto answer = write(*proposal.entry);
-    feed(bot_answered{proposal.number, lose_answer ? result<entry_answer>{fail(ec::unknown_outcome, "lost")} : std::move(answer)});
+    feed(bot_answered{proposal.number, lose_answer ? result<entry_result>{fail(ec::unknown_outcome, "lost")} : std::move(answer)});
     return true;
   }
   bool run_one(std::uint64_t host) {
@@ -180,16 +180,11 @@ struct stage {
   }
 
 private:
-  entry_answer write(bytes entry) {
+  entry_result write(bytes entry) {
     ++entries;
     const auto from = world.apply(std::move(entry));
     world.commit();
-    entry_answer out;
-    out.index = from.index;
-    out.code = from.code;
-    out.outcomes = from.outcomes;
-    out.epoch = from.epoch;
-    return out;
+    return from;
   }
   void pass(std::uint64_t ms) {
     now.steady = now.steady + ms;

@@ -3,7 +3,7 @@
 #include "messages/entries.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/tables/tables.hpp"
-#include "storage/views/entry.hpp"
+#include "messages/entry_reader.hpp"
 #include "storage/views/read.hpp"
 #include "tests/support/scratch_directory.hpp"
 

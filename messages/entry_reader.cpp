@@ -1,13 +1,13 @@
-#include "storage/views/entry.hpp"
+#include "messages/entry_reader.hpp"
 
 #include "messages/envelope/canonical.hpp"
+#include "messages/envelope/identity.hpp"
+#include "messages/envelope/token.hpp"
 #include "messages/schema/log_entry.capnp.h"
-#include "storage/tables/tables.hpp"
-#include "storage/views/level.hpp"
 
 #include <algorithm>
 
-namespace signet::storage {
+namespace signet {
 namespace {
 
 constexpr std::size_t event_id_bytes_max = 64;
@@ -65,7 +65,7 @@ std::vector<Out> read_list(List list, Read&& read) {
 }
 
 bool is_part(const program_content& what) {
-  const auto parts = program_row::parts_of(what.size_bytes);
+  const auto parts = program_parts_of(what.size_bytes);
   return what.size_bytes > 0 && what.size_bytes <= program_bytes_max && what.part < parts &&
          what.data.size() == (what.part + 1 < parts ? program_part_bytes : what.size_bytes - (parts - 1) * program_part_bytes);
 }
@@ -380,6 +380,12 @@ result<entry_content> read_entry(bytes_view aligned) {
   return read_outer_aligned<schema::LogEntry>(aligned, entry_bytes_max, read_content);
 }
 
+bytes_view batch_in_entry(bytes_view aligned) {
+  return read_outer_aligned<schema::LogEntry>(aligned, entry_bytes_max, [](schema::LogEntry::Reader in) -> result<bytes_view> {
+    return in.isBatchAccepted() ? view_of(in.getBatchAccepted()) : in.isBotCommitted() ? view_of(in.getBotCommitted().getBatch()) : bytes_view{};
+  }).value_or(bytes_view{});
+}
+
 std::optional<loaded_batch> load_batch(bytes_view payload) {
   aligned_bytes raw{payload};
   auto entry = read_entry(raw.view());
@@ -398,13 +404,4 @@ std::optional<loaded_batch> load_batch(bytes_view payload) {
   return loaded_batch{std::move(raw), std::move(*opened)};
 }
 
-loaded_batch load_batch(const read_txn& txn, log_index index) {
-  auto record = get<table::log>(txn, {index});
-  auto found = record && record->type == 1 ? load_batch(record->payload) : std::nullopt;
-  if (!found)
-    throw storage_failure(ec::corrupt, "views refer to a batch in log record " + to_string(index) +
-                                         ", which holds none; run: signet verify DATA");
-  return std::move(*found);
-}
-
-} // namespace signet::storage
+} // namespace signet

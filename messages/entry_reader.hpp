@@ -5,13 +5,11 @@
 #include "messages/entries.hpp"
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/seal.hpp"
-#include "storage/lmdb/environment.hpp"
-#include "storage/views/apply.hpp"
 
 #include <optional>
 #include <variant>
 
-namespace signet::storage {
+namespace signet {
 
 /// Of one serialised LogEntry: a whole batch and room for what stands around it.
 inline constexpr std::size_t entry_bytes_max = batch_bytes_max + 65536;
@@ -59,6 +57,9 @@ struct entry_content {
 /// or rules for bots, that this version does not know.
 result<entry_content> read_entry(bytes_view aligned);
 
+/// Only the batch of an entry, of an author or of a bot. Empty: it has none.
+bytes_view batch_in_entry(bytes_view aligned);
+
 /// The batch of one entry, and the memory it lives in.
 struct loaded_batch {
   aligned_bytes raw;
@@ -66,7 +67,5 @@ struct loaded_batch {
 };
 /// From the payload of a record; nothing: the entry holds no batch, or none that can be read.
 std::optional<loaded_batch> load_batch(bytes_view payload);
-/// The batch at an index that a view refers to. Throws storage_failure (corrupt) if there is none.
-loaded_batch load_batch(const read_txn& txn, log_index index);
 
-} // namespace signet::storage
+} // namespace signet
