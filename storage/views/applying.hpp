@@ -1,0 +1,58 @@
+#pragma once
+// One entry while it is applied, and what each subject does with it. For the files of apply alone.
+
+#include "messages/entry_reader.hpp"
+#include "messages/security_events.hpp"
+#include "storage/views/read.hpp"
+
+namespace signet::storage {
+
+class batch_plan;
+
+struct applying {
+  write_txn& txn;
+  log_index index;
+  wall_ms now;
+  batch_plan& batches;
+  const verified_batch* verified;  ///< see applier::apply
+  std::uint32_t event_ordinal = 0;
+  /// Whose sessions this entry changes, and whether there were any. Of nobody, while no bot wants to know.
+  std::vector<std::pair<permalink, bool>> moved{};
+
+  void write_event(event_row event);
+  void note(security_kind kind, bytes_view subject, bytes_view object = {}, std::string_view detail = {}, std::uint32_t count = 1);
+};
+
+// -- apply_identities.cpp
+/// A version that may be published, and what that changes. Nothing is written before all of an entry is judged.
+struct publication {
+  identity_version version;
+  std::vector<public_key> fresh;    ///< keys that get a row
+  std::vector<public_key> revoked;  ///< keys of the version before that are missing
+  bool repeated = false;            ///< it stands already
+};
+std::optional<publication> judge_publication(applying& at, bytes_view published, entry_result& out);
+void write_publication(applying& at, const publication& what, entry_result& out);
+void take_entry(applying& at, const identity_content& what, entry_result& out);
+
+// -- apply_sessions.cpp
+void take_entry(applying& at, const opened_content& what, entry_result& out);
+void take_entry(applying& at, const session_renewal& what, entry_result& out);
+void take_entry(applying& at, const std::vector<session_closing>& what, entry_result& out);
+void take_entry(applying& at, const inbox_taking& what, entry_result& out);
+void take_entry(applying& at, const std::vector<cursor_moved>& what, entry_result& out);
+void erase_session(applying& at, const session_row_key& key, const session_row& row);
+void tell_bots(applying& at);
+void drop_nonces(applying& at);
+
+// -- batch_plan.cpp
+void take_entry(applying& at, const batch_content& what, entry_result& out);
+
+// -- apply_bots.cpp
+void take_entry(applying& at, const program_content& what, entry_result& out);
+void take_entry(applying& at, const bot_deployment& what, entry_result& out);
+void take_entry(applying& at, const started_content& what, entry_result& out);
+void take_entry(applying& at, const bot_order_given& what, entry_result& out);
+void take_entry(applying& at, const committed_content& what, entry_result& out);
+
+} // namespace signet::storage

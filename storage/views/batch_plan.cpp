@@ -1,0 +1,157 @@
+#include "storage/views/batch_plan.hpp"
+
+#include "messages/hooks.hpp"
+#include "storage/views/bots.hpp"
+
+#include <algorithm>
+
+namespace signet::storage {
+
+/// The message that stands at `n`, which may be one that this very batch has just placed.
+standing_message batch_plan::find_standing(applying& at, const stored_batch& batch, const lane_plan& plan, lane_number n) {
+  if (value(plan.first) != 0 && n >= plan.first)
+    return {batch.link(plan.leaves.at(value(n) - value(plan.first))), at.index};
+  if (n == plan.stored.n)
+    return {plan.stored.link, plan.stored.index};
+  const lane_id lane{batch.signer(), plan.recipient};
+  auto found = at.txn.at_or_after(table::lanes::ref, encode_key(lane_run_key{lane, n}));
+  if (found) {
+    auto key = decode_key<table::lanes>(*found);
+    auto run = decode_value<table::lanes>(*found);
+    if (key.lane == lane && n >= run.first && n <= key.last) {
+      if (n == key.last)
+        return {run.last_link, run.index};
+      if (!earlier_ || earlier_index_ != run.index) {
+        earlier_ = load_batch(at.txn, run.index);
+        earlier_index_ = run.index;
+      }
+      auto leaf = run.leaves.at(value(n) - value(run.first));
+      if (leaf < earlier_->batch.size())
+        return {earlier_->batch.link(leaf), run.index};
+    }
+  }
+  throw storage_failure(ec::corrupt, "lane " + lane.signer.hex() + " to " + lane.recipient.hex() + " lacks n = " +
+                                       to_string(n) + "; run: signet verify DATA");
+}
+
+/// Fills the plans and one outcome for each message; writes nothing.
+void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_result& out) {
+  plans_.clear();
+  earlier_.reset();
+  forks_.clear();
+  out.outcomes.assign(batch.size(), outcome{});
+  const auto cluster = find_cluster(at.txn);
+  const auto signer = find_key(at.txn, batch.signer());
+  std::optional<outcome_code> barred;
+  if (signer && signer->purpose != key_purpose::sign)
+    barred = outcome_code::wrong_key_purpose;
+  else if (signer && !signer->stands())
+    barred = outcome_code::revoked_key;
+  if (signer)
+    out.identity = signer->identity;
+
+  for (std::uint32_t leaf = 0; leaf < batch.size(); ++leaf) {
+    const auto message = batch.message(leaf);
+    auto& verdict = out.outcomes[leaf];
+    if (message.problem) {
+      verdict.code = *message.problem;
+      continue;
+    }
+    if (!signer || message.header.author != signer->identity) {
+      verdict.code = outcome_code::bad_signature;
+      continue;
+    }
+    if (!cluster || message.header.cluster != *cluster) {
+      verdict.code = outcome_code::not_for_here;
+      continue;
+    }
+    const auto [place, is_new] = plans_.find_or_add(message.header.recipient);
+    auto& plan = plans_.all()[place];
+    if (is_new) {
+      plan.stored = read_lane(at.txn, {batch.signer(), plan.recipient});
+      plan.judge = lane_judge{plan.stored.n, plan.stored.link};
+      plan.barred = barred;
+      // Who has a lane is known: identities are never erased.
+      if (!barred && value(plan.stored.n) == 0 && !at.txn.get(table::identities::ref, plan.recipient.view()))
+        plan.barred = outcome_code::not_for_here;
+    }
+    const auto n = message.header.n;
+    verdict = plan.judge.judge({n, message.header.previous, message.link}, at.index, plan.barred,
+                               [&](lane_number earlier_n) { return find_standing(at, batch, plan, earlier_n); });
+    if (verdict.code == outcome_code::accepted) {
+      if (value(plan.first) == 0)
+        plan.first = n;
+      plan.leaves.add(static_cast<std::uint16_t>(leaf));
+      plan.size_bytes += static_cast<std::uint32_t>(message.body.size());
+    } else if (verdict.code == outcome_code::gap) {
+      ++plan.gaps;
+    } else if (verdict.code == outcome_code::fork) {
+      ++plan.forks;
+      // What stands: the message of the same n, or, if it follows another one, the tail.
+      const auto stands = n <= plan.judge.tail_n() ? find_standing(at, batch, plan, n).index
+                          : value(plan.judge.tail_n()) == 0
+                            ? log_index{}
+                            : find_standing(at, batch, plan, plan.judge.tail_n()).index;
+      forks_.push_back({place, n, message.link, {at.index, static_cast<std::uint16_t>(leaf), stands}});
+    }
+  }
+}
+
+/// Only what is accepted. `author`: whose signing key it is.
+void batch_plan::write_messages(applying& at, const stored_batch& batch, const permalink& author) {
+  for (const auto& plan : plans_.all()) {
+    if (plan.leaves.size() == 0)
+      continue;
+    if (SIGNET_BUG("DEDUP_FORGET") && fresh_start_)
+      continue;
+    put<table::lanes>(at.txn, {{batch.signer(), plan.recipient}, plan.judge.tail_n()},
+                      {at.index, plan.first, plan.judge.tail_link(), plan.leaves});
+    const auto head = value(read_inbox_head(at.txn, plan.recipient));
+    put<table::inbox>(at.txn, {plan.recipient, inbox_position{head + plan.leaves.size()}},
+                      {at.index, inbox_position{head + 1}, plan.size_bytes, plan.leaves});
+    if (at.txn.get(table::bots::ref, plan.recipient.view()))
+      queue_for_bot(at.txn, plan.recipient, author, inbox_position{head + plan.leaves.size()},
+                    {at.index, inbox_position{head + 1}, plan.leaves});
+  }
+}
+/// What was refused: evidence and events.
+void batch_plan::write_refusals(applying& at, const stored_batch& batch, const entry_result& out) {
+  fresh_start_ = false;
+  for (const auto& fork : forks_) {
+    const fork_key key{{batch.signer(), plans_.all()[fork.plan].recipient}, fork.n, fork.refused};
+    if (!get<table::forks>(at.txn, key))
+      put<table::forks>(at.txn, key, fork.row);
+  }
+  const auto author = out.identity.is_zero() ? batch.signer().view() : out.identity.view();
+  for (const auto& plan : plans_.all()) {
+    if (plan.forks > 0)
+      at.note(security_kind::fork, author, plan.recipient.view(), {}, plan.forks);
+    if (plan.gaps > 0)
+      at.note(security_kind::gap, author, plan.recipient.view(), {}, plan.gaps);
+  }
+  for (auto code : {outcome_code::bad_signature, outcome_code::revoked_key, outcome_code::wrong_key_purpose}) {
+    const auto count = std::count_if(out.outcomes.begin(), out.outcomes.end(),
+                                     [&](const outcome& each) { return each.code == code; });
+    if (count > 0)
+      at.note(security_kind::permission_denied, author, batch.signer().view(),
+           code == outcome_code::bad_signature ? "foreign_author" : name(code), static_cast<std::uint32_t>(count));
+  }
+}
+
+result<stored_batch> open_batch(const applying& at, bytes_view raw) {
+  if (at.verified != nullptr && as_text(at.verified->serialised()) == as_text(raw))
+    return stored_batch{*at.verified};
+  return stored_batch::view(raw);
+}
+
+void take_entry(applying& at, const batch_content& what, entry_result& out) {
+  const auto batch = open_batch(at, what.batch);
+  if (!batch)
+    return;
+  at.batches.judge_batch(at, *batch, out);
+  at.batches.write_messages(at, *batch, out.identity);
+  at.batches.write_refusals(at, *batch, out);
+  out.code = ec::ok;
+}
+
+} // namespace signet::storage
