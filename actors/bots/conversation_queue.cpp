@@ -1,0 +1,397 @@
+#include "actors/bots/conversation_queue.hpp"
+
+#include "actors/bots/turn_judge.hpp"
+#include "storage/views/bots.hpp"
+
+#include <algorithm>
+
+namespace signet {
+namespace {
+
+using kind = bot_cause::kind;
+constexpr std::size_t read_at_once = 256;
+constexpr std::uint64_t look_for_seals_every_ms = 500;
+/// The wall clock may run ahead of the one that wakes us: this machine slept, or a jump was followed.
+constexpr std::uint64_t look_at_clock_every_ms = 30'000;
+
+/// A timer that stands; not a dead letter that was one.
+bool is_timer(const bot_cause& cause) { return cause.what == kind::timer && cause.letter == 0; }
+
+/// The timer of this cause is another one after that turn, or none.
+bool changes_timer(const bot_turn& turn, const bot_cause& cause) {
+  return is_timer(cause) &&
+         std::any_of(turn.timers.begin(), turn.timers.end(), [&](const auto& timer) { return timer.name == cause.timer; });
+}
+
+} // namespace
+
+void conversation_queue::begin() {
+  seen_ = scene_.reads.inbox_end();  // before the users are looked up: who writes from now on is found by this
+  discovered_ = moved_ = permalink{};
+  arrived_ = timers_due_ = retries_asked_ = true;
+  seals_at_ = scene_.now.steady;
+}
+
+/// Everything that the log can tell again.
+void conversation_queue::forget() {
+  conversations_.clear();
+  ready_.clear();
+  ward_ready_.clear();
+  later_.clear();
+  ended_.clear();
+  ended_bytes_ = 0;
+  timers_read_.reset();
+  next_timer_ = {};
+  seals_read_.reset();
+  seals_at_ = never;
+}
+
+void conversation_queue::written(std::size_t count) {
+  std::vector<permalink> users;
+  for (; count > 0; --count, ended_.pop_front()) {
+    const auto& turn = ended_.front().turn;
+    ended_bytes_ -= ended_.front().size_bytes;
+    scene_.counts.messages += ended_.front().messages.size();
+    scene_.counts.turns += turn.what == bot_turn::outcome::done;
+    scene_.counts.dead_letters += turn.what == bot_turn::outcome::set_aside;
+    for (const auto& timer : turn.timers) {
+      if (value(timer.due) == 0)
+        continue;
+      if (timers_read_ && timer.due <= timers_read_->at)
+        timers_read_.reset();
+      if (timer.due <= scene_.now.wall)
+        timers_due_ = true;
+      else if (value(next_timer_) == 0 || timer.due < next_timer_)
+        next_timer_ = timer.due;
+    }
+    if (turn.cause.letter != 0) {  // its conversation may go on: what else it had to do is read again
+      retries_asked_ = timers_due_ = true;
+      timers_read_.reset();
+      seals_read_.reset();
+      seals_at_ = scene_.now.steady;
+    }
+    if (!turn.seals.empty())
+      seals_at_ = std::min(seals_at_, scene_.now.steady + look_for_seals_every_ms);
+    const auto found = conversations_.find(turn.user);
+    if (found == conversations_.end())
+      continue;
+    auto& conversation = found->second;
+    --conversation.unwritten;
+    conversation.moved = true;
+    if (turn.what == bot_turn::outcome::failed) {
+      conversation.not_before = scene_.after(scene_.rules.retry, turn.attempt);
+      later_.emplace(conversation.not_before, turn.user);
+    }
+    users.push_back(turn.user);
+  }
+  for (const auto& user : users)
+    let_go(user);
+}
+
+/// This turn cannot count, so it has failed, and what its conversation did after it was in vain. The others stand.
+void conversation_queue::take_back(std::size_t at, const std::string& why) {
+  auto turn = ended_[at].turn;
+  const auto user = turn.user;
+  std::size_t place = 0;
+  std::erase_if(ended_, [&](const ended_turn& each) {
+    const bool gone = place++ >= at && each.turn.user == user;
+    ended_bytes_ -= gone ? each.size_bytes : 0;
+    return gone;
+  });
+
+  conversation anew;
+  anew.ahead = scene_.reads.conversation(user);
+  for (const auto& each : ended_)
+    if (each.turn.user == user) {
+      storage::move_on(anew.ahead, each.turn);
+      if (each.turn.state)
+        anew.memory = each.turn.state;
+      anew.told = std::max(anew.told, each.turn.cause.change);
+      ++anew.unwritten;
+    }
+  anew.read = anew.ahead.handled;
+  conversations_[user] = std::move(anew);
+  timers_read_.reset();  // what else it had to do is read again
+  timers_due_ = retries_asked_ = true;
+  seals_read_.reset();
+  seals_at_ = scene_.now.steady;
+  turn.messages = 0;
+  turn.seals.clear();
+  turn.timers.clear();
+  turn.state.reset();
+  fail_turn(std::move(turn), why, {});
+}
+
+/// Rare, and the operator waits: everything that is not at work is looked at again. What is at work ends and counts; for what
+/// comes after it in its conversation the order holds.
+void conversation_queue::look_again(bool same_release) {
+  std::vector<permalink> suspects;
+  for (const auto& [user, each] : conversations_)
+    if (each.suspect && same_release)
+      suspects.push_back(user);
+  retries_asked_ = true;
+  discovered_ = moved_ = permalink{};
+  std::erase_if(conversations_, [](const auto& each) { return each.second.running == 0 && each.second.unwritten == 0; });
+  for (auto& [user, each] : conversations_)
+    each.ahead = scene_.reads.conversation(user);
+  for (const auto& each : ended_)
+    if (const auto found = conversations_.find(each.turn.user); found != conversations_.end())
+      storage::move_on(found->second.ahead, each.turn);
+  timers_read_.reset();
+  timers_due_ = true;
+  seals_read_.reset();
+  seals_at_ = scene_.now.steady;
+  for (const auto& user : suspects) {
+    find_or_add(user).suspect = true;
+    let_go(user);
+  }
+}
+
+void conversation_queue::came_or_went(const permalink& user) {
+  if (!scene_.standing.program.wants_presence || !scene_.reads.presence(user))
+    return;
+  find_or_add(user).moved = true;
+  let_go(user);
+}
+
+/// The next coming or going that the bot has not been told: one at a time, so they stay in order. After a long pause nobody wants to
+/// greet a user for each time that he was here; then the bot hears where he is now.
+void conversation_queue::add_presence(const permalink& user, conversation& to) {
+  const auto is_presence = [](const bot_cause& each) { return each.letter == 0 && each.change != 0; };
+  if (std::any_of(to.tasks.begin(), to.tasks.end(), is_presence) || (to.ahead.attempts > 0 && is_presence(to.ahead.cause)))
+    return;
+  to.moved = false;
+  const auto row = scene_.reads.presence(user);
+  const auto told = std::max(to.told, row ? row->told : 0);
+  if (!row || row->newest <= told)
+    return;
+  const auto behind = row->newest - told;
+  bot_cause cause;
+  cause.change = behind <= scene_.rules.changes_told ? told + 1 : row->newest - (behind + 1) % 2;
+  cause.what = row->online_after(cause.change) ? kind::online : kind::offline;
+  to.tasks.push_back(std::move(cause));
+}
+
+conversation_queue::conversation& conversation_queue::find_or_add(const permalink& user) {
+  const auto [at, is_new] = conversations_.try_emplace(user);
+  auto& conversation = at->second;
+  if (!is_new)
+    return conversation;
+  conversation.ahead = scene_.reads.conversation(user);
+  conversation.read = conversation.ahead.handled;
+  if (conversation.ahead.attempts > 0) {
+    // A former epoch has failed here, perhaps because its whole process did. What it waited, we wait again.
+    conversation.suspect = true;
+    conversation.not_before = scene_.after(scene_.rules.retry, conversation.ahead.attempts);
+    later_.emplace(conversation.not_before, user);
+  }
+  return conversation;
+}
+
+void conversation_queue::add_task(const permalink& user, bot_cause cause) {
+  auto& conversation = find_or_add(user);
+  auto& tasks = conversation.tasks;
+  const bool known = is_timer(cause) ? conversation.timers.contains(cause.timer)
+                                     : std::find(tasks.begin(), tasks.end(), cause) != tasks.end();
+  // Dealt with, and not durable: the store still names it.
+  const bool done = conversation.unwritten > 0 && std::any_of(ended_.begin(), ended_.end(), [&](const ended_turn& each) {
+    return each.turn.user == user && each.turn.what != bot_turn::outcome::failed &&
+           (each.turn.cause == cause || changes_timer(each.turn, cause));
+  });
+  if (!known && !done) {
+    if (is_timer(cause))
+      conversation.timers.insert(cause.timer);
+    if (cause.letter != 0 && conversation.running == 0)
+      tasks.push_front(std::move(cause));  // the operator waits for it
+    else
+      tasks.push_back(std::move(cause));
+  }
+  let_go(user);
+}
+
+bool conversation_queue::may_run(const conversation& what) const {
+  if (what.running != 0 || what.tasks.empty() || what.not_before > scene_.now.steady || scene_.standing.row.paused)
+    return false;
+  return what.ahead.status == storage::conversation_status::running ||
+         (what.ahead.status == storage::conversation_status::stopped && what.tasks.front().letter != 0);
+}
+
+void conversation_queue::list(const permalink& user, conversation& what) {
+  if (what.more && what.tasks.size() < scene_.rules.tasks_read / 2 && what.ahead.status == storage::conversation_status::running) {
+    const auto found = scene_.reads.queue(user, what.read, scene_.rules.tasks_read);
+    what.more = found.size() == scene_.rules.tasks_read;
+    for (const auto position : found) {
+      bot_cause cause;
+      cause.position = what.read = position;
+      what.tasks.push_back(std::move(cause));
+    }
+  }
+  if (what.moved && scene_.standing.program.wants_presence)
+    add_presence(user, what);
+  if (what.ahead.attempts > 0 && what.running == 0 && (what.tasks.empty() || what.tasks.front() != what.ahead.cause)) {
+    std::erase(what.tasks, what.ahead.cause);  // what is being tried comes first, wherever it was found
+    what.tasks.push_front(what.ahead.cause);
+    if (is_timer(what.ahead.cause))
+      what.timers.insert(what.ahead.cause.timer);
+  }
+  if (what.listed || !may_run(what))
+    return;
+  what.listed = true;
+  if (!what.suspect)
+    return ready_.push_back(user);
+  // Who may be innocent does not wait for the next attempts of those who have failed already.
+  const auto has_failed = [this](const permalink& other) {
+    const auto found = conversations_.find(other);
+    return found != conversations_.end() && found->second.ahead.attempts > 0;
+  };
+  ward_ready_.insert(what.ahead.attempts > 0 ? ward_ready_.end() : std::find_if(ward_ready_.begin(), ward_ready_.end(), has_failed), user);
+}
+
+/// Goes on with it, or forgets it if the store knows as much.
+void conversation_queue::let_go(const permalink& user) {
+  const auto found = conversations_.find(user);
+  if (found == conversations_.end())
+    return;
+  auto& conversation = found->second;
+  if (conversation.unwritten == 0)
+    conversation.memory.reset();
+  list(user, conversation);
+  using storage::conversation_status;
+  const auto status = conversation.ahead.status;
+  const bool nothing_to_do = conversation.tasks.empty() || status == conversation_status::paused ||
+                             (status == conversation_status::stopped && conversation.tasks.front().letter == 0);
+  if (nothing_to_do && !conversation.listed && conversation.running == 0 && conversation.unwritten == 0)
+    conversations_.erase(found);
+}
+
+void conversation_queue::step() {
+  for (; !later_.empty() && later_.begin()->first <= scene_.now.steady; later_.erase(later_.begin()))
+    if (auto found = conversations_.find(later_.begin()->second); found != conversations_.end())
+      list(found->first, found->second);
+
+  while (discovered_ && conversations_.size() < scene_.rules.conversations_max && ready_.size() < read_at_once) {
+    const auto users = scene_.reads.users_waiting(*discovered_, read_at_once);
+    const auto last = users.size() == read_at_once ? std::optional{users.back()} : std::nullopt;
+    discovered_ = last;
+    for (const auto& user : users) {
+      find_or_add(user).more = true;
+      let_go(user);
+    }
+  }
+  while (arrived_ && conversations_.size() < scene_.rules.conversations_max && ready_.size() < read_at_once) {
+    const auto before = seen_;
+    for (const auto& user : scene_.reads.arrivals(seen_, read_at_once)) {
+      find_or_add(user).more = true;
+      let_go(user);
+    }
+    arrived_ = seen_ != before;
+  }
+  while (moved_ && scene_.standing.program.wants_presence && conversations_.size() < scene_.rules.conversations_max && ready_.size() < read_at_once) {
+    const auto users = scene_.reads.users_moved(*moved_, read_at_once);
+    moved_ = users.size() == read_at_once ? std::optional{users.back()} : std::nullopt;
+    for (const auto& user : users) {
+      find_or_add(user).moved = true;
+      let_go(user);
+    }
+  }
+  if (value(next_timer_) != 0 && next_timer_ <= scene_.now.wall)
+    timers_due_ = true;
+  while (timers_due_ && conversations_.size() < scene_.rules.conversations_max && ready_.size() < read_at_once) {
+    const auto due = scene_.reads.timers(timers_read_, scene_.now.wall, read_at_once);
+    for (const auto& each : due) {
+      bot_cause cause;
+      cause.what = kind::timer;
+      cause.timer = each.name;
+      cause.due = each.at;
+      add_task(each.user, std::move(cause));
+    }
+    if (!due.empty())
+      timers_read_ = due.back();
+    timers_due_ = due.size() == read_at_once;
+    if (!timers_due_)
+      next_timer_ = scene_.reads.next_timer(scene_.now.wall).value_or(wall_ms{});
+  }
+  while (seals_at_ <= scene_.now.steady && conversations_.size() < scene_.rules.conversations_max && ready_.size() < read_at_once) {
+    const auto sealed = scene_.reads.seals(seals_read_, read_at_once);
+    for (const auto& each : sealed) {
+      bot_cause cause;
+      cause.what = kind::sealed;
+      cause.seal = each.seal;
+      add_task(each.user, std::move(cause));
+    }
+    if (!sealed.empty())
+      seals_read_ = sealed.back();
+    if (sealed.size() < read_at_once)
+      seals_at_ = scene_.reads.waits_for_seals() ? scene_.now.steady + look_for_seals_every_ms : never;
+  }
+  if (std::exchange(retries_asked_, false))
+    for (const auto& each : scene_.reads.retries(read_at_once))
+      add_task(each.user, each.cause);
+}
+
+void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> messages) {
+  auto& conversation = conversations_.at(turn.user);
+  if (turn.what != bot_turn::outcome::failed && !conversation.tasks.empty() && conversation.tasks.front() == turn.cause) {
+    conversation.tasks.pop_front();
+    if (is_timer(turn.cause))
+      conversation.timers.erase(turn.cause.timer);
+  }
+  const bool stood = conversation.ahead.letter != 0;
+  storage::move_on(conversation.ahead, turn);
+  conversation.gave_way = false;
+  if (turn.what != bot_turn::outcome::failed)
+    conversation.told = std::max(conversation.told, turn.cause.change);
+  conversation.more = conversation.more || (stood && conversation.ahead.letter == 0);
+  std::size_t replaced = 0;
+  for (const auto& timer : turn.timers)
+    replaced += conversation.timers.erase(timer.name);
+  if (replaced > 0)
+    std::erase_if(conversation.tasks, [&](const bot_cause& each) { return changes_timer(turn, each); });
+  if (turn.state)
+    conversation.memory = turn.state;
+  ++conversation.unwritten;
+  const auto user = turn.user;
+  const auto size = size_of(turn, messages);
+  ended_.push_back({std::move(turn), std::move(messages), size});
+  ended_bytes_ += size;
+  list(user, conversation);
+}
+
+/// One more failed attempt; after the last one a dead letter.
+void conversation_queue::fail_turn(bot_turn turn, std::string error, std::string trace) {
+  ++scene_.counts.failures;
+  turn.error = clean(error, bot_error_bytes_max);
+  scene_.counts.last_failure = scene_.counts.last_cause = turn.error;
+  if (turn.attempt < scene_.standing.program.attempts_max) {
+    turn.what = bot_turn::outcome::failed;
+    conversations_.at(turn.user).not_before = never;  // until it is durable
+  } else {
+    turn.what = bot_turn::outcome::set_aside;
+    turn.trace = clean(trace, bot_trace_bytes_max);
+    turn.pause = scene_.standing.program.pause_on_dead_letter;
+    conversations_.at(turn.user).not_before = {};
+  }
+  end_turn(std::move(turn), {});
+}
+
+steady_ms conversation_queue::next_step() const {
+  auto at = later_.empty() ? never : later_.begin()->first;
+  if (seals_at_ != never)
+    at = std::min(at, seals_at_ > scene_.now.steady ? seals_at_ : scene_.now.steady + look_for_seals_every_ms);
+  if (value(next_timer_) != 0)
+    at = std::min(at, scene_.now.steady + (next_timer_ > scene_.now.wall ? std::min(value(next_timer_) - value(scene_.now.wall), look_at_clock_every_ms) : 0));
+  return at;
+}
+
+conversation_queue::conversation* conversation_queue::find(const permalink& user) {
+  const auto found = conversations_.find(user);
+  return found == conversations_.end() ? nullptr : &found->second;
+}
+
+void conversation_queue::show(bot_picture& out) const {
+  out.conversations = conversations_.size();
+  out.unwritten = ended_.size();
+  out.backing_off = later_.size();
+}
+
+} // namespace signet

@@ -1,0 +1,95 @@
+#pragma once
+// CONVERSATION QUEUE: whose turn is next. Finds in the store what waits for a bot, keeps the conversations that have something to do
+// in order, and holds their turns from their end until they are durable. All of it can be forgotten and read again.
+
+#include "actors/bots/bot_scene.hpp"
+
+#include <deque>
+#include <map>
+#include <set>
+#include <unordered_map>
+
+namespace signet {
+
+class conversation_queue {
+public:
+  struct conversation {
+    storage::conversation_row ahead;   ///< after all turns that have ended, durable or not
+    std::optional<bot_memory> memory;  ///< after them; nothing: what the views say
+    std::deque<bot_cause> tasks;
+    std::set<std::string> timers;      ///< names of those that stand in `tasks`: there may be thousands
+    inbox_position read{};             ///< messages up to here are in `tasks`, or done
+    bool more = true;                  ///< the store may hold others behind `read`
+    bool moved = true;                 ///< he may have come or gone since the bot was told
+    std::uint64_t told = 0;            ///< the newest such change, of turns that have ended
+    bool listed = false;               ///< in one of `ready_`
+    bool suspect = false;              ///< runs in the ward
+    bool gave_way = false;             ///< to somebody there, in this attempt
+    std::uint64_t running = 0;         ///< id of the turn at work; 0: none
+    std::size_t unwritten = 0;
+    steady_ms not_before{};            ///< never: a failure of it is not durable yet
+  };
+  struct ended_turn {
+    bot_turn turn;
+    std::vector<bots::outgoing> messages;
+    std::size_t size_bytes = 0;
+  };
+
+  explicit conversation_queue(bot_scene& scene) : scene_{scene} {}
+
+  /// Reads what has become due.
+  void step();
+  steady_ms next_step() const;
+
+  // what the store has to tell
+  void begin();
+  void forget();
+  void woken() { arrived_ = true; }
+  void look_again(bool same_release);
+  void came_or_went(const permalink& user);
+
+  // for who runs the turns
+  /// Users whose turn may begin, the next one first.
+  std::deque<permalink>& ready(bool suspects) { return suspects ? ward_ready_ : ready_; }
+  conversation* find(const permalink& user);
+  bool may_run(const conversation& what) const;
+  bool takes_more() const { return ended_.size() < scene_.rules.unwritten_max && ended_bytes_ < scene_.rules.unwritten_bytes_max; }
+  /// Into ready(), if it has something to do.
+  void list(const permalink& user, conversation& what);
+  void end_turn(bot_turn turn, std::vector<bots::outgoing> messages);
+  void fail_turn(bot_turn turn, std::string error, std::string trace);
+
+  // for who writes them
+  const std::deque<ended_turn>& ended() const { return ended_; }
+  /// So many from the front of ended() are durable.
+  void written(std::size_t count);
+  void take_back(std::size_t at, const std::string& why);
+
+  void show(bot_picture& out) const;
+
+private:
+  conversation& find_or_add(const permalink& user);
+  void add_task(const permalink& user, bot_cause cause);
+  void add_presence(const permalink& user, conversation& to);
+  void let_go(const permalink& user);
+
+  bot_scene& scene_;
+  std::unordered_map<permalink, conversation, id_hash> conversations_;
+  std::deque<permalink> ready_, ward_ready_;
+  std::multimap<steady_ms, permalink> later_;    // conversations that wait before they try again
+  std::optional<permalink> discovered_;          // users up to here are known; nothing: all of them
+  std::optional<permalink> moved_;               // the same of those who have come or gone
+  inbox_position seen_{};
+  bool arrived_ = false;                         // there may be more behind seen_
+  std::optional<bot_reads::due> timers_read_;    // the newest one
+  bool timers_due_ = false;                      // there may be more
+  wall_ms next_timer_{};                         // 0: none
+  bool retries_asked_ = false;
+  std::optional<storage::bot_seal_found> seals_read_;  // the newest one
+  steady_ms seals_at_ = never;                   // when to look for seals; never: none is waited for
+
+  std::deque<ended_turn> ended_;                 // in the order in which they ended
+  std::size_t ended_bytes_ = 0;
+};
+
+} // namespace signet
