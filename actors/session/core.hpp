@@ -12,7 +12,7 @@
 //     watchers the grant, too.
 //   * After close_link there is no further output.
 //
-// The parts: proof (who is it), mqtt_rules (what may it ask for), inbound (what it published), delivery/window (what it
+// The parts: login (who is it), mqtt_rules (what may it ask for), inbound (what it published), delivery/window (what it
 // gets), life (how long). This class is what happens when.
 //
 //   connecting ── CONNECT ──▶ checking ── enhanced: challenge signed ──▶ proving ── AUTH ──▶ checking
@@ -22,8 +22,7 @@
 #include "actors/delivery/window.hpp"
 #include "actors/session/inbound.hpp"
 #include "actors/session/life.hpp"
-#include "actors/session/mqtt_rules.hpp"
-#include "actors/session/proof.hpp"
+#include "actors/session/login.hpp"
 
 namespace signet {
 
@@ -81,12 +80,13 @@ private:
   // handshake (core_handshake.cpp)
   void take_connect(mqtt::connect& packet);
   void take_proof(mqtt::auth& packet);
-  void check(signature_task task);
+  void follow(session_login::next what);
+  void log_in(signature_task task);
+  void log_in(mqtt::auth challenge);
+  void log_in(proven who);
+  void log_in(const disproved& why);
   void no_verifier();
-  void send_challenge(bytes challenge);
-  void judged(proof_verdict verdict);
   void refuse(mqtt::reason_code code);
-  void fail_login(const disproved& why);
 
   // attached: packets (core_attached.cpp)
   void take_attached(mqtt::packet& packet);
@@ -105,7 +105,7 @@ private:
   void renew_by_token(std::uint64_t slot, const std::string& token);
   void renewal_failed(const disproved& why);
 
-  // attached: what follows from them
+  // attached: what follows from them (core_flow.cpp)
   void pump_inbound(bool all = false);
   void pump_delivery();
   bool deliver(inbox_position first, inbox_position last, std::size_t payload_bytes_max,
@@ -147,8 +147,7 @@ private:
   // handshake
   phase phase_ = phase::connecting;
   connect_facts facts_;
-  login_challenger challenger_;
-  std::unique_ptr<proof_attempt> attempt_;   // while checking a proof
+  session_login login_;
   session_key key_;
   std::uint64_t epoch_ = 0;
   wall_ms expires_{};
@@ -178,6 +177,7 @@ private:
     std::optional<std::uint64_t> slot;       // asked for by a token; else by AUTH
   };
   std::optional<renewal> renewing_;
+  login_challenger challenger_;              // of a renewal
   bool reauthenticating_ = false;
   struct publication {
     std::uint64_t slot = 0, correlation = 0;

@@ -26,7 +26,7 @@ void session_core::refuse(reason_code code) {
   close_silently();
 }
 
-void session_core::fail_login(const disproved& why) {
+void session_core::log_in(const disproved& why) {
   put(out::report{why.kind, why.subject, why.object, why.detail});
   if (why.rate_limited)
     return refuse(reason_code::connection_rate_exceeded);
@@ -48,27 +48,14 @@ void session_core::take_connect(mqtt::connect& packet) {
     return refuse(facts.error().code);
   }
   facts_ = std::move(*facts);
-  if (!around_.gate.may_try(now_.steady)) {
-    report(security_kind::rate_limit, "failed_logins");
-    return refuse(reason_code::connection_rate_exceeded);
-  }
-  if (!around_.gate.may_verify(now_.steady)) {
-    report(security_kind::rate_limit, "verifications");
-    return refuse(reason_code::connection_rate_exceeded);
-  }
-  if (!facts_.enhanced) {
-    const auto password = packet.password ? as_text(*packet.password) : std::string_view{};
-    attempt_ = std::make_unique<proof_attempt>(packet.user_name.value_or(std::string{}), password, facts_.client_id);
-    return check(attempt_->first_task());
-  }
-  auto hello = packet.props.find_binary(property_id::authentication_data).value_or(bytes_view{});
-  auto challenge = challenger_.challenge(around_.proofs, hello, facts_.client_id, around_.random);
-  if (!challenge)
-    return fail_login({security_kind::login_failed, "malformed", {}, {}, false});
-  check(std::move(*challenge));
+  follow(login_.take_connect(packet, facts_, means(), around_.random));
 }
 
-void session_core::check(signature_task task) {
+void session_core::follow(session_login::next what) {
+  std::visit([this](auto& next) { log_in(std::move(next)); }, what);
+}
+
+void session_core::log_in(signature_task task) {
   phase_ = phase::checking;
   life_.begin_step(now_.steady, settings_.proof_ms);
   put(out::verify{std::move(task)});
@@ -79,13 +66,7 @@ void session_core::on(in::verified& answer) {
     return;
   if (!answer.found)
     return no_verifier();
-  if (!attempt_)
-    return send_challenge(std::move(answer.found->challenge));
-  auto next = attempt_->go_on(*answer.found, means());
-  if (auto* more = std::get_if<signature_task>(&next))
-    return check(std::move(*more));
-  attempt_.reset();
-  judged(std::get<proof_verdict>(std::move(next)));
+  follow(login_.take_findings(std::move(*answer.found), means()));
 }
 
 // Told like every other limit: it depends on how many ask, never on who.
@@ -94,40 +75,26 @@ void session_core::no_verifier() {
   refuse(reason_code::connection_rate_exceeded);
 }
 
-void session_core::send_challenge(bytes challenge) {
+void session_core::log_in(mqtt::auth challenge) {
   phase_ = phase::proving;
   life_.begin_step(now_.steady, settings_.proof_ms);
-  mqtt::auth answer;
-  answer.code = reason_code::continue_authentication;
-  answer.props.add(property_id::authentication_method, std::string{login_method});
-  answer.props.add(property_id::authentication_data, std::move(challenge));
   put(out::allow{link_state::proving, settings_.proof_bytes_max});
-  put(out::send{std::move(answer)});
+  put(out::send{std::move(challenge)});
 }
 
 void session_core::take_proof(mqtt::auth& packet) {
-  const auto method = packet.props.find_text(property_id::authentication_method);
-  if (packet.code != reason_code::continue_authentication || !method || *method != login_method) {
-    report(security_kind::malformed_packet, "auth");
-    return refuse(reason_code::protocol_error);
-  }
-  const auto proof = packet.props.find_binary(property_id::authentication_data).value_or(bytes_view{});
-  attempt_ = std::make_unique<proof_attempt>(challenger_.take_answer(proof));
-  check(attempt_->first_task());
+  if (auto task = login_.take_answer(packet))
+    return log_in(std::move(*task));
+  report(security_kind::malformed_packet, "auth");
+  refuse(reason_code::protocol_error);
 }
 
-void session_core::judged(proof_verdict verdict) {
-  if (!verdict)
-    return fail_login(verdict.error());
-  key_ = verdict->key;
-  expires_ = verdict->expires;
-  if (around_.gate.storm_wait_ms(key_, now_.steady) > 0) {
-    report(security_kind::takeover_storm, "refused");
-    return refuse(reason_code::connection_rate_exceeded);
-  }
+void session_core::log_in(proven who) {
+  key_ = who.key;
+  expires_ = who.expires;
   phase_ = phase::opening;
   life_.end_step();
-  put(out::open_session{{key_, expires_, verdict->token, std::move(verdict->identity)}});
+  put(out::open_session{{key_, expires_, who.token, std::move(who.identity)}});
 }
 
 void session_core::on(in::opening_answered& answer) {

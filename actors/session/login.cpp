@@ -1,0 +1,54 @@
+#include "actors/session/login.hpp"
+
+namespace signet {
+
+using mqtt::property_id;
+
+session_login::next session_login::take_connect(const mqtt::connect& packet, const connect_facts& facts, const proof_attempt::means& with,
+                                                random_source& random) {
+  if (!with.gate.may_try(with.now.steady))
+    return disproved{security_kind::rate_limit, "failed_logins", {}, {}, true};
+  if (!with.gate.may_verify(with.now.steady))
+    return disproved{security_kind::rate_limit, "verifications", {}, {}, true};
+  if (!facts.enhanced) {
+    const auto password = packet.password ? as_text(*packet.password) : std::string_view{};
+    attempt_ = std::make_unique<proof_attempt>(packet.user_name.value_or(std::string{}), password, facts.client_id);
+    return attempt_->first_task();
+  }
+  const auto hello = packet.props.find_binary(property_id::authentication_data).value_or(bytes_view{});
+  auto challenge = challenger_.challenge(with.context, hello, facts.client_id, random);
+  if (!challenge)
+    return disproved{security_kind::login_failed, "malformed", {}, {}, false};
+  return signature_task{std::move(*challenge)};
+}
+
+session_login::next session_login::take_findings(signature_findings found, const proof_attempt::means& with) {
+  if (!attempt_) {
+    mqtt::auth challenge;
+    challenge.code = mqtt::reason_code::continue_authentication;
+    challenge.props.add(property_id::authentication_method, std::string{login_method});
+    challenge.props.add(property_id::authentication_data, std::move(found.challenge));
+    return challenge;
+  }
+  auto then = attempt_->go_on(found, with);
+  if (auto* more = std::get_if<signature_task>(&then))
+    return std::move(*more);
+  attempt_.reset();
+  auto& verdict = std::get<proof_verdict>(then);
+  if (!verdict)
+    return std::move(verdict.error());
+  if (const auto& key = verdict->key; with.gate.storm_wait_ms(key, with.now.steady) > 0)
+    return disproved{security_kind::takeover_storm, "refused", to_bytes(key.identity.view()), to_bytes(key.device.view()), true};
+  return std::move(*verdict);
+}
+
+std::optional<signature_task> session_login::take_answer(const mqtt::auth& packet) {
+  const auto method = packet.props.find_text(property_id::authentication_method);
+  if (packet.code != mqtt::reason_code::continue_authentication || !method || *method != login_method)
+    return std::nullopt;
+  const auto proof = packet.props.find_binary(property_id::authentication_data).value_or(bytes_view{});
+  attempt_ = std::make_unique<proof_attempt>(challenger_.take_answer(proof));
+  return attempt_->first_task();
+}
+
+} // namespace signet
