@@ -92,8 +92,8 @@ auto replica_state::guarded(Verb&& verb) -> decltype(verb()) {
 }
 
 caf::result<entry_result> replica_state::propose(const propose_entry& request) {
-  auto ticket = services_.replicator->propose({request.entry, request.from_reserve, request.idempotent, request.verified},
-                                              services_.clock->steady());
+  auto ticket = services_.replicator->propose({request.entry, request.from_reserve, request.idempotent},
+                                              services_.clock->steady(), request.verified);
   if (!ticket) {
     ++refused_;
     return to_caf(ticket.error());

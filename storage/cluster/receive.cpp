@@ -87,7 +87,7 @@ void replicator::state::take_proposals(const std::string& from, peer::proposals&
         return fail(ec::not_leader);
       if (auto room = store->proposable(each.entry, each.from_reserve, true); !room)
         return tl::make_unexpected(room.error());  // before signatures are checked, which takes longer
-      if (auto proven_here = check_proofs(each.entry, &proven); !proven_here)
+      if (auto proven_here = check_proofs(each.entry, &store->proven()); !proven_here)
         return tl::make_unexpected(proven_here.error());
       return store->propose(each.entry, each.from_reserve);
     }();

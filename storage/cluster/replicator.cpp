@@ -115,7 +115,7 @@ void replicator::state::dispatch(steady_ms now, replicator_turn& out) {
   auto to = destination();
   auto work = desk.dispatch(to, now);
   for (auto& each : work.local) {
-    auto ticket = store->propose(*each.what.entry, each.what.from_reserve, each.what.verified);
+    auto ticket = store->propose(*each.what.entry, each.what.from_reserve);
     if (ticket)
       desk.proposed(each.ticket, *ticket);
     else
@@ -187,14 +187,14 @@ result<std::unique_ptr<replicator>> replicator::open(replicator_options options,
   return std::unique_ptr<replicator>(new replicator(std::make_unique<state>(std::move(options), std::move(*opened))));
 }
 
-result<proposal_ticket> replicator::propose(proposal what, steady_ms now) {
+result<proposal_ticket> replicator::propose(proposal what, steady_ms now, std::shared_ptr<const verified_batch> verified) {
   auto& s = *state_;
   if (s.store->joining())
     return fail(ec::not_leader, "this node has not been taken into the cluster yet");
   if (auto good = s.store->proposable(*what.entry, what.from_reserve, s.leads()); !good)
     return tl::make_unexpected(good.error());
-  if (!s.leads())
-    s.proven.remember(*what.entry);  // whoever proposes has verified it, and it will come back from the leader
+  if (verified)
+    s.store->proven().keep(std::move(verified));
   return s.desk.take(std::move(what), now);
 }
 

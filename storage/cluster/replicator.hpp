@@ -119,7 +119,8 @@ public:
   /// overloaded, disk_full, malformed: nothing was taken. Else its answer comes in a turn, at most give_up_ms later: what
   /// apply said here; not_leader (no majority; nothing was written), overloaded, disk_full, malformed (nothing was
   /// written), unknown_outcome.
-  result<proposal_ticket> propose(proposal what, steady_ms now);
+  /// `verified`: the batch of the entry, if this process has verified it. It never leaves this node.
+  result<proposal_ticket> propose(proposal what, steady_ms now, std::shared_ptr<const verified_batch> verified = {});
   /// A frame that came over the verified link of this node.
   void receive(const std::string& from, peer::frame what);
   /// What is sent to this node from now on may reach it: on a new connection, too (link_down need not come first).

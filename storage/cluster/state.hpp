@@ -63,7 +63,6 @@ struct replicator::state {
   /// proofs; when one is reached, our chain must be the same, or this node fences itself.
   std::deque<peer::checkpoint> trusted;
   log_index voters_of{};
-  proven_batches proven;
   std::set<std::string> complained;  ///< alarms that were raised and still stand
 
   steady_ms turned{};  ///< when the last turn was

@@ -91,7 +91,7 @@ bool replicator::state::believable(const std::string& from, const peer::consensu
       continue;
     if (auto here = index <= end.last ? store->find_record(index) : std::nullopt; here && here->term == e.term)
       continue;  // the same entry stands here already
-    if (auto good = check_proofs(e.payload, &proven); !good) {
+    if (auto good = check_proofs(e.payload, &store->proven()); !good) {
       alarm(out, "node " + from + " appends at index " + to_string(index) + " what nobody has signed: " + render(good.error()));
       return false;
     }

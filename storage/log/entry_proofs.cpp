@@ -30,43 +30,45 @@ signed_parts parts_of(bytes_view aligned) {
   return out;
 }
 
+std::size_t memory_of(const verified_batch& batch) { return batch.serialised().size() + batch.messages().size_bytes(); }
+
 } // namespace
 
-void proven_batches::remember(bytes_view entry) {
-  const aligned_bytes copy{entry};
-  const auto parts = parts_of(copy.view());
-  if (parts.batch.empty() || batches_max_ == 0)
+void proven_batches::keep(std::shared_ptr<const verified_batch> batch) {
+  const auto raw = batch->serialised();
+  if (contains(raw))
     return;
-  auto batch = unverified_batch::open(parts.batch);
-  if (!batch)
-    return;
-  if (!roots_.emplace(name{batch->signer(), batch->proof()}, root_of(*batch)).second)
-    return;
-  order_.push_back({batch->signer(), batch->proof()});
-  if (order_.size() > batches_max_) {
-    roots_.erase(order_.front());
-    order_.pop_front();
-  }
+  size_bytes_ += memory_of(*batch);
+  places_.emplace(as_text(raw), order_.insert(order_.end(), std::move(batch)));
+  while (size_bytes_ > bytes_max_)
+    (void)take(order_.front()->serialised());
 }
 
-bool proven_batches::contains(const public_key& signer, const signature& proof, const digest& root) const {
-  auto found = roots_.find({signer, proof});
-  return found != roots_.end() && found->second == root;
+std::shared_ptr<const verified_batch> proven_batches::take(bytes_view batch) {
+  const auto found = places_.find(as_text(batch));
+  if (found == places_.end())
+    return nullptr;
+  auto out = std::move(*found->second);
+  size_bytes_ -= memory_of(*out);
+  order_.erase(found->second);
+  places_.erase(found);
+  return out;
 }
 
-result<proofs_checked> check_proofs(bytes_view payload, const proven_batches* known) {
+result<proofs_checked> check_proofs(bytes_view payload, proven_batches* known) {
   proofs_checked out;
-  const aligned_bytes copy{payload};
-  const auto parts = parts_of(copy.view());
-  if (!parts.batch.empty())
-    if (auto batch = unverified_batch::open(parts.batch)) {
-      if (known != nullptr && known->contains(batch->signer(), batch->proof(), root_of(*batch)))
-        ++out.known;
-      else if (!verify(std::move(*batch)))
-        return fail(ec::bad_signature, "the batch is not what its signing key has signed");
-      else
-        ++out.verified;
-    }
+  std::optional<aligned_bytes> copy;
+  const auto parts = parts_of(is_word_aligned(payload) ? payload : copy.emplace(payload).view());
+  if (known != nullptr && known->contains(parts.batch)) {
+    ++out.known;
+  } else if (auto batch = parts.batch.empty() ? fail(ec::not_found) : unverified_batch::open(parts.batch)) {
+    auto verified = verify(std::move(*batch));
+    if (!verified)
+      return fail(ec::bad_signature, "the batch is not what its signing key has signed");
+    ++out.verified;
+    if (known != nullptr)
+      known->keep(std::make_shared<const verified_batch>(std::move(*verified)));
+  }
   if (!parts.version.empty()) {
     auto version = identity_version::open(parts.version);
     if (version)

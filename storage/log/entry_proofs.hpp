@@ -15,35 +15,28 @@
 #include "messages/envelope/batch.hpp"
 #include "messages/errors.hpp"
 
-#include <deque>
-#include <unordered_map>
+#include <list>
+#include <map>
 
 namespace signet::storage {
 
-/// Batches whose signature this process has verified already: those of its own clients, which come back from the leader.
-/// Only what is in flight needs to be here; the oldest goes first. One thread.
+/// Batches that this process has opened and verified, from then until they are applied: whoever meets the same bytes again need not parse,
+/// hash or verify them. What is never applied goes when there is no room, the oldest first. One thread.
 class proven_batches {
 public:
-  explicit proven_batches(std::size_t batches_max = 8'192) : batches_max_{batches_max} {}
+  explicit proven_batches(std::size_t bytes_max = 16U << 20) : bytes_max_{bytes_max} {}
 
-  /// `entry` holds a batch that was verified here; anything else is passed over.
-  void remember(bytes_view entry);
-  /// Signed by this key over exactly this root.
-  bool contains(const public_key& signer, const signature& proof, const digest& root) const;
-  std::size_t size() const { return roots_.size(); }
+  void keep(std::shared_ptr<const verified_batch> batch);
+  bool contains(bytes_view batch) const { return places_.contains(as_text(batch)); }
+  /// Null: these bytes are not known.
+  std::shared_ptr<const verified_batch> take(bytes_view batch);
+  std::size_t size() const { return order_.size(); }
 
 private:
-  struct name {
-    public_key signer;
-    signature proof;
-    bool operator==(const name&) const = default;
-  };
-  struct name_hash {
-    std::size_t operator()(const name& x) const { return id_hash{}(x.signer) * 31 + id_hash{}(x.proof); }
-  };
-  std::size_t batches_max_;
-  std::unordered_map<name, digest, name_hash> roots_;
-  std::deque<name> order_;
+  using batch_list = std::list<std::shared_ptr<const verified_batch>>;
+  std::size_t bytes_max_, size_bytes_ = 0;
+  batch_list order_;
+  std::map<std::string_view, batch_list::iterator> places_;  ///< by their bytes
 };
 
 struct proofs_checked {
@@ -52,7 +45,7 @@ struct proofs_checked {
 };
 /// `payload`: of a log record of type command. Errors: bad_signature (a batch), no_possession (an identity version), with a
 /// sentence. What cannot be read as an entry, or holds a batch that cannot be read as one, claims nothing and is fine here:
-/// apply refuses it.
-result<proofs_checked> check_proofs(bytes_view payload, const proven_batches* known = nullptr);
+/// apply refuses it. A batch that is verified here is kept in `known`.
+result<proofs_checked> check_proofs(bytes_view payload, proven_batches* known = nullptr);
 
 } // namespace signet::storage

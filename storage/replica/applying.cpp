@@ -1,5 +1,6 @@
 // The effects of committed entries, and the answers to whoever proposed them.
 
+#include "messages/entry_reader.hpp"
 #include "storage/replica/state.hpp"
 
 #include <algorithm>
@@ -36,11 +37,10 @@ void replica_store::state::apply_next(write_txn& to) {
     copied = {found->term, static_cast<entry_type>(found->type), to_bytes(found->payload)};
     e = &copied;
   }
-  auto found = waiting.find(index);
-  const auto* verified = found != waiting.end() && found->second.term == e->term ? found->second.verified.get() : nullptr;
   entry_result outcome;
   if (e->type == entry_type::command) {
-    outcome = apply.apply(to, index, e->payload, verified);
+    const auto verified = proven.size() > 0 ? proven.take(batch_in_entry(e->payload)) : nullptr;
+    outcome = apply.apply(to, index, e->payload, verified.get());
     founded = founded || (outcome.kind == entry_kind::founded && outcome.code == ec::ok);
     if (outcome.kind == entry_kind::member_ordered)
       orders = read_member_orders(to);

@@ -25,6 +25,7 @@ struct replica_store::state {
   /// What stands in the store, or will once txn is committed.
   event_log::head head;
   raft::hard_state hard_state;
+  proven_batches proven;
   applied_state applied;
   signet::term applied_term{};
   log_index snapshot_at{};     ///< what the core was told last
@@ -55,13 +56,11 @@ struct replica_store::state {
   struct queued_proposal {
     proposal_ticket ticket{};
     bytes entry;
-    std::shared_ptr<const verified_batch> verified{};
   };
   struct waiting_proposal {
     proposal_ticket ticket{};
     signet::term term{};
     std::size_t size_bytes = 0;
-    std::shared_ptr<const verified_batch> verified{};
   };
   std::deque<queued_proposal> queue;
   std::multimap<log_index, waiting_proposal> waiting;

@@ -67,8 +67,7 @@ status replica_store::proposable(bytes_view entry, bool from_reserve, bool leadi
   return check_writable(entry, s.level);
 }
 
-result<proposal_ticket> replica_store::propose(bytes_view entry, bool from_reserve,
-                                               std::shared_ptr<const verified_batch> verified) {
+result<proposal_ticket> replica_store::propose(bytes_view entry, bool from_reserve) {
   auto& s = *state_;
   if (!s.core)
     return fail(ec::not_leader, "this node has not been taken into the cluster yet");
@@ -79,7 +78,7 @@ result<proposal_ticket> replica_store::propose(bytes_view entry, bool from_reser
     return tl::make_unexpected(good.error());
   auto ticket = proposal_ticket{++s.tickets};
   s.in_flight_bytes += copy.size();
-  s.queue.push_back({ticket, std::move(copy), std::move(verified)});
+  s.queue.push_back({ticket, std::move(copy)});
   return ticket;
 }
 
@@ -139,6 +138,7 @@ steady_ms replica_store::next_timeout() const {
 bool replica_store::work_queued() const {
   return !state_->queue.empty() || !state_->inbox.empty() || !state_->carried.answers.empty();
 }
+proven_batches& replica_store::proven() { return state_->proven; }
 environment& replica_store::store() { return *state_->env; }
 log_index replica_store::applied() const { return state_->applied.index; }
 bool replica_store::joining() const { return !state_->core.has_value(); }

@@ -19,6 +19,7 @@
 #include "messages/bytes.hpp"
 #include "messages/seams.hpp"
 #include "storage/lmdb/environment.hpp"
+#include "storage/log/entry_proofs.hpp"
 #include "storage/peer/frame.hpp"
 #include "storage/peer/log_shipper.hpp"
 #include "storage/raft/core.hpp"
@@ -163,9 +164,10 @@ public:
 
   /// Queues a serialised LogEntry (messages/entries.hpp); the next turns take it. Its timeMs is set here.
   /// overloaded, disk_full, malformed, wrong_format (its kind is above the level of the log): nothing was queued. `from_reserve`: cursor advances, closings, security events,
-  /// which go on while the disk is low, because they are small or make room. `verified`: see applier::apply.
-  result<proposal_ticket> propose(bytes_view entry, bool from_reserve = false,
-                                  std::shared_ptr<const verified_batch> verified = {});
+  /// which go on while the disk is low, because they are small or make room.
+  result<proposal_ticket> propose(bytes_view entry, bool from_reserve = false);
+  /// Whoever verifies a batch on its way into the log leaves it here, for all who come after, and for apply.
+  proven_batches& proven();
   /// What propose() would say of it now. Not `leading`: the leader judges; only a node that takes no entries says so itself.
   status proposable(bytes_view entry, bool from_reserve, bool leading);
   /// Answers when the entry at `index` is applied here: with what apply said, if it is the one of that term. For

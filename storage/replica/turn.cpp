@@ -160,8 +160,7 @@ void replica_store::state::take_proposals(steady_ms now, wall_ms wall, turn_resu
   auto first = stepped ? stepped->entries->first : log_index{};
   for (std::size_t i = 0; stepped && i < taken.size(); ++i) {
     auto index = log_index{value(first) + ours + i};
-    waiting.emplace(index, waiting_proposal{taken[i].ticket, core->current_term(), sizes[ours + i],
-                                            std::move(taken[i].verified)});
+    waiting.emplace(index, waiting_proposal{taken[i].ticket, core->current_term(), sizes[ours + i]});
     out.appended.push_back({taken[i].ticket, index, core->current_term()});
   }
   absorb(std::move(stepped), out);

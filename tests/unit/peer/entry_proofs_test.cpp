@@ -23,7 +23,7 @@ bytes at_time(bytes entry, std::uint64_t ms) {
   BOOST_REQUIRE(set_entry_time(entry, wall_ms{ms}).has_value());
   return entry;
 }
-ec code_of(bytes_view entry, const proven_batches* known = nullptr) {
+ec code_of(bytes_view entry, proven_batches* known = nullptr) {
   auto checked = check_proofs(entry, known);
   return checked ? ec::ok : checked.error().code;
 }
@@ -102,33 +102,35 @@ BOOST_AUTO_TEST_CASE(an_entry_in_which_nobody_signed_anything_is_fine) {
 BOOST_AUTO_TEST_CASE(what_a_node_has_proven_itself_is_not_verified_again) {
   world w;
   proven_batches known;
-  known.remember(w.entry);
-  known.remember(w.entry);
+  must(check_proofs(w.entry, &known));
+  must(check_proofs(w.entry, &known));
   BOOST_TEST(known.size() == 1u);
   auto checked = must(check_proofs(at_time(w.entry, 777), &known));  // as the leader appends it
   BOOST_TEST(checked.verified == 0u);
   BOOST_TEST(checked.known == 1u);
+  BOOST_TEST((known.take(batch_in_entry(w.entry)) != nullptr));  // by apply
+  BOOST_TEST(known.size() == 0u);
 }
 
 BOOST_AUTO_TEST_CASE(a_known_signature_over_altered_messages_is_no_proof) {
   world w;
   proven_batches known;
-  known.remember(w.entry);
+  must(check_proofs(w.entry, &known));
   auto altered = with_exchanged(w.entry, as_bytes("what alice said"), as_bytes("what mallory s."));
   BOOST_TEST((code_of(altered, &known) == ec::bad_signature));
 }
 
 BOOST_AUTO_TEST_CASE(the_oldest_proven_batch_is_forgotten_first) {
   world w;
-  proven_batches known{2};
-  auto second = w.views.batch(w.alice, w.bob.id()), third = w.views.batch(w.alice, w.bob.id());
-  for (const auto& entry : {w.entry, batch_entry(second.serialised), batch_entry(third.serialised)})
-    known.remember(entry);
+  const auto first = w.views.batch(w.alice, w.bob.id()), second = w.views.batch(w.alice, w.bob.id()), third = w.views.batch(w.alice, w.bob.id());
+  proven_batches known{2 * (third.serialised.size() + sizeof(message_view))};
+  for (const auto* each : {&first, &second, &third})
+    must(check_proofs(batch_entry(each->serialised), &known));
   BOOST_TEST(known.size() == 2u);
-  BOOST_TEST(must(check_proofs(w.entry, &known)).verified == 1u);
+  BOOST_TEST(!known.contains(first.serialised));
   BOOST_TEST(must(check_proofs(batch_entry(third.serialised), &known)).known == 1u);
-  known.remember(bytes(10, 1));
-  known.remember(w.alice.entry());
+  must(check_proofs(bytes(10, 1), &known));
+  must(check_proofs(w.alice.entry(), &known));
   BOOST_TEST(known.size() == 2u);
 }
 
