@@ -87,7 +87,7 @@ struct bot_deployment {
   std::string manifest;    ///< JSON
   public_key signer;       ///< a sign key of the owner; zero: built in, and of an older log
   signet::signature signature;
-  std::uint64_t step = 0;  ///< 1, 2, 3… through the deployments and rollbacks of a bot; 0: of an older log
+  std::uint64_t step = 0;  ///< 1, 2, 3… through the deployments and rollbacks of a bot; 0: its request has named none
 };
 /// What `signature` is over, under label "deployment".
 bytes deployment_content(const cluster_id& cluster, const bot_deployment& what);

@@ -8,7 +8,7 @@ namespace {
 
 using enum security_kind;
 
-constexpr std::array<std::pair<security_kind, std::string_view>, 35> names{{
+constexpr std::array<std::pair<security_kind, std::string_view>, 27> names{{
   {identity_created, "identity_created"},
   {key_collision, "key_collision"},
   {login_ok, "login_ok"},
@@ -29,15 +29,7 @@ constexpr std::array<std::pair<security_kind, std::string_view>, 35> names{{
   {rate_limit, "rate_limit"},
   {quota, "quota"},
   {slow_consumer, "slow_consumer"},
-  {admin_command, "admin_command"},
-  {configuration_changed, "configuration_changed"},
-  {node_joined, "node_joined"},
-  {node_left, "node_left"},
-  {node_fenced, "node_fenced"},
-  {node_recovered, "node_recovered"},
   {peer_handshake_failed, "peer_handshake_failed"},
-  {corruption_found, "corruption_found"},
-  {corruption_repaired, "corruption_repaired"},
   {seal_refused, "seal_refused"},
   {backup, "backup"},
   {restore, "restore"},

@@ -34,15 +34,7 @@ enum class security_kind : std::uint8_t {
   quota,               ///< refused: more than may be held at once
   slow_consumer,       ///< disconnected because it did not read
   // operators and nodes
-  admin_command,
-  configuration_changed,
-  node_joined,
-  node_left,
-  node_fenced,
-  node_recovered,
   peer_handshake_failed,
-  corruption_found,
-  corruption_repaired,
   seal_refused,
   backup,
   restore,

@@ -48,17 +48,6 @@ struct child_removed { bool abandoned = false; };  ///< true: it did not end eve
 /// INTERNAL: a timer of the child table.
 struct timer_fired { timer_id timer{}; };
 
-/// SHELL → OVERSEER: the handler failed on the input at the front. Answer with retry_job or drop_job, to the sender.
-struct job_failed {
-  std::uint64_t failure = 0;
-  std::uint64_t attempt = 0;
-  std::string reason;   ///< describe() of the exception: no contents
-};
-/// OVERSEER → SHELL: try again with a new handler; about failure `failure` only, so late ones do nothing.
-struct retry_job { std::uint64_t failure = 0; };
-/// OVERSEER → SHELL: the dead letter is durable; go on behind this input.
-struct drop_job { std::uint64_t failure = 0; };
-
 } // namespace signet::supervision
 
 #define SIGNET_SUPERVISION_MESSAGE(type) CAF_ADD_TYPE_ID(signet_supervision, (signet::supervision::type))
@@ -71,9 +60,6 @@ SIGNET_SUPERVISION_MESSAGE(remove_child)
 SIGNET_SUPERVISION_MESSAGE(child_added)
 SIGNET_SUPERVISION_MESSAGE(child_removed)
 SIGNET_SUPERVISION_MESSAGE(timer_fired)
-SIGNET_SUPERVISION_MESSAGE(job_failed)
-SIGNET_SUPERVISION_MESSAGE(retry_job)
-SIGNET_SUPERVISION_MESSAGE(drop_job)
 CAF_END_TYPE_ID_BLOCK(signet_supervision)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::supervision::supervisor_report)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::supervision::ask_report)
@@ -83,9 +69,6 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::supervision::remove_child)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::supervision::child_added)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::supervision::child_removed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::supervision::timer_fired)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::supervision::job_failed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::supervision::retry_job)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::supervision::drop_job)
 
 namespace signet::supervision {
 

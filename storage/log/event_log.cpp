@@ -127,28 +127,4 @@ std::vector<stored_record> range(const read_txn& txn, log_index from, log_index 
   return out;
 }
 
-walk verify(const read_txn& txn, const head& before_first, const std::function<void(const stored_record&)>& visit) {
-  walk out;
-  out.last = before_first;
-  try {
-    scan<log>(txn, encode_key(log_key{next(before_first.index)}), [&](const log_key& key, const log_record& record) {
-      auto expected = next(out.last.index);
-      if (key.index != expected)
-        break_chain(expected, "is missing");
-      must_name({out.last.index, {}, out.last.hash}, key.index, record);
-      if (record.term < out.last.term)
-        break_chain(key.index, "has a smaller term than the record before it");
-      auto sound = with_hash(key.index, record);
-      if (visit)
-        visit(sound);
-      out.last = {key.index, record.term, sound.hash};
-      ++out.records;
-      return true;
-    });
-  } catch (const storage_failure& failure) {
-    out.broken = error{failure.code(), "behind " + at(out.last.index) + ": " + failure.why().context};
-  }
-  return out;
-}
-
 } // namespace signet::storage::event_log

@@ -7,7 +7,7 @@
 //   value   = term u64 ‖ type u8 ‖ previous 32 ‖ payload
 //   hash(i) = BLAKE2b-256("signet/v1/log-record" 00 ‖ index u64 ‖ value)
 //   previous of record i = hash(i - 1); of record 1: 32 zero bytes
-// Version: that of the store (meta/format), 1. Example, record 1 in term 2, a command (type 1) with payload "hi":
+// Version: that of the store (meta/format); the same in formats 2 and 3. Example, record 1 in term 2, a command (type 1) with payload "hi":
 //   key   0000 0000000000000001
 //   value 0000000000000002 01 00…00 (32 bytes) 6869
 //
@@ -67,16 +67,5 @@ std::optional<stored_record> find_linked(const read_txn& txn, log_index index);
 /// Records [from, end) in order, linked to one another and to the next one behind them, as long as their payloads fit
 /// `payload_bytes_max` in total; one at least, if `from` stands. Fewer than asked for: go on behind the last.
 std::vector<stored_record> range(const read_txn& txn, log_index from, log_index end, std::size_t payload_bytes_max);
-
-/// What a walk over the chain found.
-struct walk {
-  head last;                   ///< the last sound record
-  std::uint64_t records = 0;   ///< sound ones
-  std::optional<error> broken; ///< why it ended before the head: names the index
-};
-/// Walks the chain from the first record on, without throwing for what is damaged: for `signet verify`. `visit` sees
-/// every sound record. The first record must have index 1 and name nothing, unless `before` says what it follows.
-walk verify(const read_txn& txn, const head& before = {},
-            const std::function<void(const stored_record&)>& visit = {});
 
 } // namespace signet::storage::event_log

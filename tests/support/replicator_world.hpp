@@ -9,6 +9,7 @@
 #include "storage/replica/rows.hpp"
 #include "storage/views/read.hpp"
 #include "tests/support/scratch_directory.hpp"
+#include "tests/support/walk_log.hpp"
 
 #include <boost/test/unit_test.hpp>
 #include <filesystem>

@@ -8,6 +8,7 @@
 #include "storage/log/event_log.hpp"
 #include "storage/tables/tables.hpp"
 #include "storage/views/read.hpp"
+#include "tests/support/walk_log.hpp"
 #include "tests/system/crash/replica_parts.hpp"
 
 #include <algorithm>

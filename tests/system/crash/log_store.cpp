@@ -6,6 +6,7 @@
 #include "messages/envelope/labels.hpp"
 #include "messages/hooks.hpp"
 #include "storage/log/event_log.hpp"
+#include "tests/support/walk_log.hpp"
 #include "tests/system/crash/crash_store.hpp"
 #include "tests/system/crash/promises.hpp"
 

@@ -2,6 +2,7 @@
 
 #include "storage/log/event_log.hpp"
 #include "storage/tables/tables.hpp"
+#include "tests/support/walk_log.hpp"
 #include "tests/system/crash/promises.hpp"
 
 namespace signet::crash {

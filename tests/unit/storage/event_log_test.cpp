@@ -2,6 +2,7 @@
 
 #include "messages/envelope/labels.hpp"
 #include "tests/support/scratch_directory.hpp"
+#include "tests/support/walk_log.hpp"
 
 #include <boost/test/unit_test.hpp>
 #include <fstream>

@@ -1,11 +1,12 @@
 #include "storage/replica/store.hpp"
 
 #include "messages/entries.hpp"
+#include "messages/entry_reader.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/tables/tables.hpp"
-#include "messages/entry_reader.hpp"
 #include "storage/views/read.hpp"
 #include "tests/support/scratch_directory.hpp"
+#include "tests/support/walk_log.hpp"
 
 #include <boost/test/unit_test.hpp>
 #include <csignal>

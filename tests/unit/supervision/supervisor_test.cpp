@@ -1,5 +1,5 @@
 #include "actors/supervision/guard.hpp"
-#include "actors/supervision/shell.hpp"
+#include "actors/supervision/guard.hpp"
 #include "actors/supervision/supervisor.hpp"
 #include "tests/support/deterministic_system.hpp"
 #include "tests/unit/supervision/support.hpp"
@@ -574,78 +574,6 @@ BOOST_AUTO_TEST_CASE(the_log_names_the_type_of_a_message_and_never_its_content) 
   BOOST_TEST(text.find("actor_failed actor=test_worker") != std::string::npos);
   BOOST_TEST(text.find("reason=\"std::runtime_error: boom\"") != std::string::npos);
   BOOST_TEST(text.find("private") == std::string::npos);
-}
-
-BOOST_AUTO_TEST_SUITE_END()
-
-namespace {
-
-struct job {
-  int number = 0;
-};
-
-} // namespace
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(job)
-
-BOOST_AUTO_TEST_SUITE(shells)
-
-BOOST_AUTO_TEST_CASE(address_and_queue_survive_the_handler_and_a_poison_is_set_aside_at_its_third_attempt) {
-  for (std::uint64_t seed = 0; seed < 200; ++seed) {
-    deterministic_system world{seed};
-    auto done = std::make_shared<std::vector<int>>();
-    auto tries = std::make_shared<int>(0);
-    // The overseer: three attempts, 10 ms apart; every order is sent twice.
-    auto overseer = world.spawn([](caf::event_based_actor* self) -> caf::behavior {
-      return {[self](const job_failed& what) {
-        auto to = caf::actor_cast<caf::actor>(self->current_sender());
-        for (int twice = 0; twice < 2; ++twice)
-          if (what.attempt < 3)
-            self->delayed_send(to, milliseconds{10}, retry_job{what.failure});
-          else
-            self->send(to, drop_job{what.failure});
-      }};
-    });
-    auto address = world.spawn(
-      shell<job>,
-      std::function<restartable<job>::handler()>{[=] {
-        return restartable<job>::handler{[=](const job& x) {
-          if (x.number == 3)
-            ++*tries;
-          if (x.number == 3 || (x.number == 5 && done->size() == 4 && *tries % 2 == 1 && ++*tries))
-            throw std::runtime_error("poison");
-          done->push_back(x.number);
-        }};
-      }},
-      overseer, std::size_t{100});
-    for (int i = 0; i < 10; ++i)
-      caf::anon_send(address, job{i});
-    world.settle();
-    for (int i = 10; i < 20; ++i)
-      caf::anon_send(address, job{i});
-    world.pass(milliseconds{100});
-    std::vector<int> expected;
-    for (int i = 0; i < 20; ++i)
-      if (i != 3)
-        expected.push_back(i);
-    BOOST_REQUIRE_EQUAL_COLLECTIONS(done->begin(), done->end(), expected.begin(), expected.end());
-    BOOST_REQUIRE_EQUAL(*tries, 4);
-  }
-}
-
-BOOST_AUTO_TEST_CASE(a_full_shell_refuses_requests) {
-  deterministic_system world;
-  auto overseer = world.spawn([](caf::event_based_actor*) -> caf::behavior { return {[](const job_failed&) {}}; });
-  auto address = world.spawn(
-    shell<job>,
-    std::function<restartable<job>::handler()>{
-      [] { return restartable<job>::handler{[](const job&) { throw std::runtime_error("always"); }}; }},
-    overseer, std::size_t{2});
-  caf::anon_send(address, job{1});
-  caf::anon_send(address, job{2});
-  world.settle();
-  caf::error problem;
-  BOOST_TEST(!world.ask<caf::unit_t>(address, job{3}, &problem).has_value());
-  BOOST_TEST((problem == caf::sec::unavailable_or_would_block));
 }
 
 BOOST_AUTO_TEST_SUITE_END()
