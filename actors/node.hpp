@@ -53,7 +53,5 @@ private:
 
 /// For main: signals are then taken by node::wait() alone.
 void block_stop_signals();
-/// Structured lines on stderr: text or JSON, same keys everywhere.
-void start_logging(const std::string& level, const std::string& format);
 
 } // namespace signet

@@ -1,6 +1,7 @@
 #pragma once
-// Who acts: every actor's interface on one page, in the order in which a message travels. A reply says what it
-// promises. Every request has a finite timeout; plain sends carry nothing that may not be lost.
+// Who acts: the interfaces that several rooms share, in the order in which a message travels. Those of sessions, bots and
+// supervisors stand in their rooms. A reply says what it promises; plain sends carry nothing that may not be lost. A request has a
+// timeout, unless its receiver answers in finite time or ends the process, as the replica does.
 
 #include "messages/events.hpp"
 

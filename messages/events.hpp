@@ -56,8 +56,8 @@ struct peer_link_changed {
   std::string node;
   bool up = false;
 };
-/// NODE, ADMIN → REPLICA: if this node leads, let another one lead: this, or whoever is furthest. Answered when asked,
-/// not when done.
+/// NODE → REPLICA: if this node leads, let another one lead: this, or whoever is furthest. Answered when another one
+/// does.
 struct hand_over_asked {
   std::string to;  ///< node name; empty: whoever is furthest
 };

@@ -1,7 +1,6 @@
 #include "actors/bots/bot_runner.hpp"
 
 #include "actors/bots/sandbox.hpp"
-#include "actors/replica/replica.hpp"
 #include "actors/supervision/guard.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/lmdb/damage.hpp"

@@ -1,6 +1,6 @@
 #include "actors/replica/propose_and_wait.hpp"
 
-#include "actors/replica/replica.hpp"
+#include "actors/supervision/guard.hpp"
 
 #include <caf/scoped_actor.hpp>
 

@@ -35,16 +35,6 @@ std::string_view name_of(raft::member_role role) {
 }
 } // namespace
 
-caf::error to_caf(const error& what) {
-  return caf::make_error(caf::sec::runtime_error, static_cast<std::uint8_t>(what.code), what.context);
-}
-
-error from_caf(const caf::error& what) {
-  if (what == caf::sec::runtime_error && what.context().match_elements<std::uint8_t, std::string>())
-    return {static_cast<ec>(what.context().get_as<std::uint8_t>(0)), what.context().get_as<std::string>(1)};
-  return {ec::unknown_outcome, supervision::describe(what)};
-}
-
 void replica_state::start(replica_services services) {
   supervision::guard(self_);
   self_->set_down_handler([this](caf::down_msg& down) {
@@ -127,7 +117,7 @@ caf::result<caf::unit_t> replica_state::hand_over(const hand_over_asked& request
   if (!asked)
     return to_caf(asked.error());
   ask_for_turn();
-  return caf::unit;
+  return handing_over_.emplace_back(self_->make_response_promise<caf::unit_t>());
 }
 
 caf::result<std::string> replica_state::operate(const operator_asked& request) {
@@ -305,6 +295,9 @@ void replica_state::tell_watchers() {
   if (now == told_)
     return;
   told_ = now;
+  if (now.majority && !now.surely)
+    for (auto& each : std::exchange(handing_over_, {}))
+      each.deliver(caf::unit);
   for (const auto& each : watchers_)
     caf::anon_send(each, told_);
 }

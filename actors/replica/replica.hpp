@@ -73,6 +73,7 @@ private:
   fanout_actor fanout_;
   std::vector<caf::actor> watchers_;  // until they end
   leadership told_;
+  std::vector<caf::typed_response_promise<caf::unit_t>> handing_over_;
   void answer_operators();
   void answer_readers();
   void take_request(const storage::peer_request& what);
@@ -101,10 +102,5 @@ private:
 };
 
 replica_actor::behavior_type replica(replica_actor::stateful_pointer<replica_state> self, replica_services services);
-
-/// An error value of ours as CAF carries it, and back. Errors of CAF itself (timeout, receiver down) come back as
-/// unknown_outcome: whoever asked sends the identical bytes again.
-caf::error to_caf(const error& what);
-error from_caf(const caf::error& what);
 
 } // namespace signet

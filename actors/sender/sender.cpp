@@ -1,6 +1,5 @@
 #include "actors/sender/sender.hpp"
 
-#include "actors/replica/replica.hpp"
 #include "actors/sender/applied_lanes.hpp"
 #include "actors/supervision/guard.hpp"
 #include "messages/entries.hpp"

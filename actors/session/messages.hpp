@@ -114,11 +114,6 @@ struct staleness {
   bool stale = false;
 };
 
-/// ADMIN → REGISTRY: close the connections of this identity (all zero: of everybody).
-struct close_sessions {
-  permalink identity;
-  close_reason reason = close_reason::administrative;
-};
 
 } // namespace signet
 
@@ -138,7 +133,6 @@ SIGNET_SESSION_MESSAGE(inbox_granted)
 SIGNET_SESSION_MESSAGE(inbox_left)
 SIGNET_SESSION_MESSAGE(wake_asked)
 SIGNET_SESSION_MESSAGE(staleness)
-SIGNET_SESSION_MESSAGE(close_sessions)
 SIGNET_SESSION_MESSAGE(verification_asked)
 SIGNET_SESSION_MESSAGE(verification_done)
 SIGNET_SESSION_MESSAGE(proof_asked)
@@ -160,7 +154,6 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::inbox_granted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::inbox_left)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::wake_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::staleness)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::close_sessions)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::verification_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::verification_done)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::proof_asked)
@@ -188,7 +181,7 @@ using session_registry_actor = caf::typed_actor<
   caf::reacts_to<wake_asked>,                             // SESSION
   caf::reacts_to<sessions_changed>,                       // FAN-OUT: whichever node proposed it
   caf::reacts_to<leadership>,                             // REPLICA
-  caf::reacts_to<close_sessions>,                         // ADMIN, NODE
+  caf::replies_to<drain_atom>::with<caf::unit_t>,         // NODE: it stops. Reply: all have left, and the log says so
   caf::reacts_to<tick_atom>,                              // INTERNAL: deadlines; janitor; closings in batches
   caf::replies_to<status_asked>::with<std::string>>;
 

@@ -55,7 +55,7 @@ public:
   void wake(const wake_asked& wish);
   void changed(const sessions_changed& news);
   void lead(const leadership& now);
-  void close(const close_sessions& which);
+  caf::result<caf::unit_t> drain();
   void tick();
   std::string status() const;
 
@@ -105,6 +105,7 @@ private:
   idle_list idle_;
   std::deque<session_closing> closings_;
   bool writing_ = false;
+  std::vector<caf::typed_response_promise<caf::unit_t>> drained_;
   steady_ms next_janitor_{};
   untimely_sessions untimely_;
   leadership leads_;
@@ -136,7 +137,7 @@ session_registry_actor::behavior_type registry_state::make_behavior() {
           [this](const wake_asked& wish) { wake(wish); },
           [this](const sessions_changed& news) { changed(news); },
           [this](const leadership& now) { lead(now); },
-          [this](const close_sessions& which) { close(which); },
+          [this](drain_atom) { return drain(); },
           [this](tick_atom) { tick(); },
           [this](status_asked) { return status(); }};
 }
@@ -478,6 +479,9 @@ void registry_state::close_row(const session_key& key, std::uint64_t epoch, std:
 }
 
 void registry_state::write_closings() {
+  if (names_.empty() && closings_.empty())
+    for (auto& each : std::exchange(drained_, {}))
+      each.deliver(caf::unit);
   if (writing_ || closings_.empty())
     return;
   const auto count = std::min(closings_.size(), closings_an_entry);
@@ -513,10 +517,11 @@ void registry_state::tell_staleness() {
 
 // ---- operators ------------------------------------------------------------------------------------------------------
 
-void registry_state::close(const close_sessions& which) {
+caf::result<caf::unit_t> registry_state::drain() {
   for (const auto& [who, here] : places_)
-    if (here.now && (which.identity.is_zero() || who.identity == which.identity))
-      caf::anon_send(here.now->session, close_asked{which.reason});
+    if (here.now)
+      caf::anon_send(here.now->session, close_asked{close_reason::shutting_down});
+  return drained_.emplace_back(self_->make_response_promise<caf::unit_t>());
 }
 
 void registry_state::report(security_kind kind, const permalink& who, const public_key& device, std::string detail) {

@@ -1,6 +1,5 @@
 #include "actors/session/session.hpp"
 
-#include "actors/replica/replica.hpp"
 #include "actors/sender/sender.hpp"
 #include "actors/session/core.hpp"
 #include "actors/session/stored_reads.hpp"

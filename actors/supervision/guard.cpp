@@ -130,3 +130,17 @@ void guard(caf::scheduled_actor* self) {
 }
 
 } // namespace signet::supervision
+
+namespace signet {
+
+caf::error to_caf(const error& what) {
+  return caf::make_error(caf::sec::runtime_error, static_cast<std::uint8_t>(what.code), what.context);
+}
+
+error from_caf(const caf::error& what) {
+  if (what == caf::sec::runtime_error && what.context().match_elements<std::uint8_t, std::string>())
+    return {static_cast<ec>(what.context().get_as<std::uint8_t>(0)), what.context().get_as<std::string>(1)};
+  return {ec::unknown_outcome, supervision::describe(what)};
+}
+
+} // namespace signet

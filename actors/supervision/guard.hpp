@@ -4,6 +4,8 @@
 // named by type, and the text of an exception is kept only if it is one of ours or of the standard library (whose texts
 // hold numbers and names); of others, which may quote their input, only the type.
 
+#include "messages/errors.hpp"
+
 #include <caf/error.hpp>
 #include <caf/fwd.hpp>
 
@@ -27,3 +29,12 @@ std::string describe(const caf::error& reason);
 bool is_normal(const caf::error& reason);
 
 } // namespace signet::supervision
+
+namespace signet {
+
+/// An error value of ours as CAF carries it, and back. Errors of CAF itself (timeout, receiver down) come back as
+/// unknown_outcome: whoever asked sends the identical bytes again.
+caf::error to_caf(const error& what);
+error from_caf(const caf::error& what);
+
+} // namespace signet

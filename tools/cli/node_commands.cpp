@@ -8,6 +8,7 @@
 #include "storage/lmdb/damage.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/setup/founding.hpp"
+#include "storage/setup/logging.hpp"
 #include "storage/setup/settings.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/home.hpp"

@@ -393,7 +393,7 @@ BOOST_AUTO_TEST_CASE(stopping_tells_every_client_why) {
   one.connect(bob, "b");
   two.connect(alice, "a");
   settle();
-  caf::anon_send(system.registry, close_sessions{{}, close_reason::shutting_down});
+  caf::anon_send(system.registry, drain_atom_v);
   settle();
   for (const auto* each : {&one, &two}) {
     BOOST_TEST(each->link->closed);

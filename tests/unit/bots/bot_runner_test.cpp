@@ -2,6 +2,7 @@
 #include "actors/bots/bots.hpp"
 #include "actors/fanout/fanout.hpp"
 #include "actors/replica/replica.hpp"
+#include "actors/supervision/guard.hpp"
 #include "messages/entries.hpp"
 #include "signet/bot.hpp"
 #include "storage/views/read.hpp"

@@ -1,0 +1,118 @@
+#include "actors/admin/node_orders.hpp"
+
+#include "actors/admin/bot_desk.hpp"
+#include "actors/admin/node_status.hpp"
+#include "actors/admin/watch_desk.hpp"
+#include "actors/clock/node_clock.hpp"
+#include "actors/links/peering.hpp"
+#include "actors/replica/operator_desk.hpp"
+#include "actors/supervision/guard.hpp"
+#include "storage/lmdb/damage.hpp"
+#include "storage/replica/rows.hpp"
+#include "storage/setup/logging.hpp"
+#include "storage/views/read.hpp"
+
+#include <caf/scoped_actor.hpp>
+#include <nlohmann/json.hpp>
+#include <spdlog/spdlog.h>
+
+namespace signet {
+
+namespace {
+
+constexpr std::chrono::seconds operate_patience{8};
+
+/// What the operator asks of the cluster; zones are known here, from the node table.
+result<std::string> operate(const running_node& at, const std::string& text) {
+  caf::scoped_actor self(at.system);
+  const auto handle = caf::actor_cast<replica_actor>(at.child("replica"));
+  if (!handle)
+    return fail(ec::internal, "the replica does not run");
+  result<std::string> out = fail(ec::unknown_outcome, "the replica did not answer in time");
+  self->request(handle, operate_patience, operator_asked{text})
+    .receive([&](const std::string& said) { out = said; }, [&](const caf::error& why) { out = tl::make_unexpected(from_caf(why)); });
+  if (!out)
+    return out;
+  auto said = nlohmann::json::parse(*out, nullptr, false);
+  if (!said.is_object() || !said.contains("members"))
+    return out;
+  std::map<std::string, std::string> zones;
+  for (const auto& each : at.peers ? at.peers->table() : at.settings.nodes)
+    zones.emplace(each.name, each.zone);
+  for (auto& each : said["members"])
+    each["zone"] = zones[each.value("node", "")];
+  said["zones_named"] = std::any_of(zones.begin(), zones.end(), [](const auto& each) { return !each.second.empty(); });
+  said.update(zones_of(said["members"], zones));
+  return said.dump();
+}
+
+result<std::string> operate_bots(const running_node& at, const std::string& text) {
+  const auto handle = caf::actor_cast<replica_actor>(at.child("replica"));
+  if (!handle)
+    return fail(ec::internal, "the replica does not run");
+  return bot_desk{&at.system, &at.store, handle, at.settings.keys(), at.child("bots"), &at.trusted}.answer(text);
+}
+
+result<std::string> operate_watchers(const running_node& at, const std::string& text) {
+  const auto handle = caf::actor_cast<replica_actor>(at.child("replica"));
+  if (!handle)
+    return fail(ec::internal, "the replica does not run");
+  return watch_desk{&at.system, &at.store, handle, &at.key, &at.clock}.answer(text);
+}
+
+result<std::string> operate_clock(const running_node& at, const std::string& text) {
+  const auto what = nlohmann::json::parse(text, nullptr, false);
+  const bool accepts = what.is_object() && what.value("do", nlohmann::json()) == "accept";
+  return accepts ? at.clock.accept() : fail(ec::configuration, "there is accept");
+}
+
+/// The log remembers it: so every node knows how old the newest backup is.
+result<std::string> note_backup(const running_node& at, const std::string& text) {
+  const auto what = nlohmann::json::parse(text, nullptr, false);
+  const auto security = at.child("security");
+  if (!what.is_object() || !security)
+    return fail(security ? ec::malformed : ec::internal, "a backup was to be noted");
+  spdlog::info("backup_taken last_index={}", what.value("index", std::uint64_t{0}));
+  caf::scoped_actor self(at.system);
+  self->send(security, security_event_seen{std::string(name(security_kind::backup)), {}, {}, {}, {}});
+  result<std::string> out = fail(ec::unknown_outcome, "the log takes nothing now");
+  self->request(security, drain_patience, drain_atom_v).receive([&] { out = "{}"; }, [](const caf::error&) {});
+  return out;
+}
+
+} // namespace
+
+admin_answers answers_of(const running_node& at) {
+  return {std::bind_front(status_json, at),      std::bind_front(is_alive, at),    std::bind_front(is_ready, at),
+          std::bind_front(metrics_of, at),       std::bind_front(operate, at),     std::bind_front(operate_bots, at),
+          std::bind_front(operate_watchers, at), std::bind_front(note_backup, at), std::bind_front(operate_clock, at)};
+}
+
+/// A wrong clock has led the time of the log astray, and was set right: who leads says so.
+void correct_log(const running_node& at) {
+  wall_ms log_time{};
+  try {
+    log_time = storage::read_applied(at.store.read()).last_time;
+  } catch (const storage::storage_failure& why) {
+    storage::note_damage(why);
+    fail_stop(why.what());
+  }
+  if (!at.clock.corrects(log_time))
+    return;
+  const auto said = ask_replica(at);
+  if (!said.value("leads_surely", false) || said.value("level", 1) < 2)
+    return;
+  spdlog::warn("log_clock_set node={} back_by_s={}", at.settings.name, (value(log_time) - value(at.clock.wall())) / 1'000);
+  caf::anon_send(caf::actor_cast<replica_actor>(at.child("replica")), propose_entry{share(clock_set_entry()), true, true});
+}
+
+/// Once in the life of a restored store, its log says that it was one: what had come later elsewhere is gone.
+void tell_restored(const running_node& at) {
+  auto txn = at.store.read();
+  const auto restored = storage::find_restored(txn);
+  const auto told = storage::find_newest_event(txn, security_kind::restore);
+  if (restored && (!told || told->key.index <= *restored))
+    caf::anon_send(at.child("security"), security_event_seen{std::string(name(security_kind::restore)), {}, {}, {}, {}});
+}
+
+} // namespace signet

@@ -1,0 +1,15 @@
+#pragma once
+// NODE ORDERS: what an operator says to a node goes to the desk that knows it; two things the node tells the log unasked.
+
+#include "actors/admin/admin_server.hpp"
+#include "actors/admin/running_node.hpp"
+
+namespace signet {
+
+admin_answers answers_of(const running_node& at);
+/// About once a second.
+void correct_log(const running_node& at);
+/// At the start.
+void tell_restored(const running_node& at);
+
+} // namespace signet

@@ -1,0 +1,123 @@
+#include "actors/admin/node_status.hpp"
+
+#include "actors/admin/bot_desk.hpp"
+#include "actors/admin/health.hpp"
+#include "actors/admin/metrics.hpp"
+#include "actors/bridge/front_door.hpp"
+#include "actors/clock/node_clock.hpp"
+#include "actors/healing/healing.hpp"
+#include "actors/healing/store_watch.hpp"
+#include "actors/links/peering.hpp"
+#include "actors/supervision/guard.hpp"
+#include "actors/supervision/supervisor.hpp"
+#include "storage/lmdb/damage.hpp"
+#include "storage/seals/sealing.hpp"
+#include "storage/views/read.hpp"
+
+#include <caf/scoped_actor.hpp>
+#include <nlohmann/json.hpp>
+
+namespace signet {
+
+nlohmann::json ask_replica(const running_node& at) {
+  caf::scoped_actor self(at.system);
+  nlohmann::json out;
+  if (auto handle = at.child("replica"))
+    self->request(handle, status_patience, status_asked{})
+      .receive([&](const std::string& text) { out = nlohmann::json::parse(text, nullptr, false); }, [](const caf::error&) {});
+  return out.is_object() ? out : nlohmann::json::object();
+}
+
+/// Whether the replica's loop turns: the rest of a node that is alive is supervised.
+std::pair<bool, std::string> is_alive(const running_node& at) {
+  const bool answers = !ask_replica(at).empty();
+  return {answers, answers ? "alive" : "the replica does not answer"};
+}
+
+/// What decides whether clients are served here: quick to gather.
+static nlohmann::json standing(const running_node& at) {
+  auto listens = nlohmann::json::array();
+  for (const auto& [url, port] : at.door.listening())
+    listens.push_back(url);
+  return {{"node", at.settings.name}, {"stopping", at.stopping.load()}, {"joining", at.door.joining.load()}, {"listening", listens},
+          {"replica", ask_replica(at)}};
+}
+
+std::pair<bool, std::string> is_ready(const running_node& at) {
+  const auto now = readiness_of(standing(at));
+  return {now.ready, now.text()};
+}
+
+std::string metrics_of(const running_node& at) { return metrics_text(nlohmann::json::parse(status_json(at), nullptr, false)); }
+
+std::string status_json(const running_node& at) {
+  caf::scoped_actor self(at.system);
+  auto out = standing(at);
+  out["time_ms"] = value(at.clock.wall());
+  out["clock"] = at.clock.picture();
+  out["zone"] = at.settings.zone;
+  out["version"] = SIGNET_VERSION;
+  out["cluster"] = at.cluster.hex();
+  out["node_key"] = at.key.public_half().hex();
+  out["encrypted"] = at.settings.encrypted_by != nullptr;
+  out["process"] = process_picture();
+  for (const char* id : {"fan-out", "cursors", "senders", "sessions", "security"})
+    if (auto handle = at.child(id))
+      self->request(handle, status_patience, status_asked{})
+        .receive([&](const std::string& text) { out[id] = nlohmann::json::parse(text, nullptr, false); },
+                 [&](const caf::error& why) { out[id] = {{"problem", supervision::describe(why)}}; });
+  self->request(at.root, status_patience, supervision::ask_report{status_patience / 2})
+    .receive([&](const supervision::supervisor_report& report) {
+               out["tree"] = nlohmann::json::parse(supervision::to_json(report), nullptr, false);
+             },
+             [](const caf::error&) {});
+  {
+    auto txn = at.store.read();
+    nlohmann::json rows = nlohmann::json::object(), events = nlohmann::json::object();
+    for (const auto& table : storage::count_rows(txn))
+      rows[std::string(table.name)] = table.rows;
+    for (const auto& event : storage::read_event_counts(txn))
+      events[event.kind] = event.counter.count;
+    out["rows"] = rows;
+    out["security_events"] = events;
+    const auto sealed = storage::read_sealing(txn);
+    const auto backup = storage::find_newest_event(txn, security_kind::backup);
+    const auto since = [now = value(at.clock.wall())](wall_ms time) { return now > value(time) ? double(now - value(time)) / 1000 : 0; };
+    // Written while a wrong clock was believed: nobody knows how old it is, and somebody should make a newer one.
+    const auto since_at_most = [&](wall_ms time) { return std::max(since(time), double(value(time)) / 1000 - double(value(at.clock.wall())) / 1000); };
+    out["seals"] = {{"size", sealed.size}, {"lag_s", sealed.waits_since ? since(*sealed.waits_since) : 0}};
+    if (sealed.size > 0)
+      out["seals"].update({{"time_ms", value(sealed.time)}, {"age_s", since(sealed.time)}});
+    if (backup)
+      out["backup"] = {{"time_ms", value(backup->event.time)}, {"age_s", since_at_most(backup->event.time)}};
+  }
+  out["bots"] = bot_desk{&at.system, &at.store, {}, at.settings.keys(), at.child("bots"), &at.trusted}.overview();
+  out["cluster_members"] = nlohmann::json::array();
+  for (const auto& member : out["replica"].value("members", nlohmann::json::array()))
+    if (!member.value("self", false))
+      out["cluster_members"].push_back(member);
+  if (at.peers)
+    out["links"] = nlohmann::json::parse(at.peers->picture(), nullptr, false);
+  out["healed"] = healings_of(at.settings.data);
+  out["looked_through"] = at.disk_watch ? at.disk_watch->passes() : 0;
+  out["damage"] = nlohmann::json::array();
+  for (const auto& each : storage::find_damage(at.settings.data))
+    out["damage"].push_back({{"time_ms", each.time_s * 1'000}, {"what", each.what}});
+  out["ready"] = readiness_of(out).ready;
+  out["problems"] = problems_of(out);
+  if (const auto door = at.door.standing()) {
+    const auto& counters = door->counters();
+    out["connections"] = {{"open", door->connections()},
+                          {"strangers", door->strangers()},
+                          {"accepted", counters.accepted.load()},
+                          {"bytes_in", counters.bytes_in.load()},
+                          {"bytes_out", counters.bytes_out.load()},
+                          {"packets_in", counters.packets_in.load()},
+                          {"malformed", counters.malformed.load()},
+                          {"output_full", counters.output_full.load()},
+                          {"gate_refusals", counters.gate_refusals.load()}};
+  }
+  return out.dump();
+}
+
+} // namespace signet

@@ -1,0 +1,40 @@
+#pragma once
+// What status and orders are handed of the node that they speak for.
+
+#include "actors/bots/trusted_bots.hpp"
+#include "actors/supervision/messages.hpp"
+#include "messages/envelope/keys.hpp"
+#include "storage/lmdb/environment.hpp"
+#include "storage/setup/settings.hpp"
+
+#include <atomic>
+
+namespace signet {
+
+class front_door;
+class node_clock;
+class peering;
+class store_watch;
+
+/// How long an actor may take to say how it is, and to write what it has gathered.
+inline constexpr std::chrono::seconds status_patience{2}, drain_patience{5};
+
+struct running_node {
+  const node_settings& settings;
+  const cluster_id& cluster;
+  const signing_key& key;
+  const storage::environment& store;
+  const trusted_bots& trusted;
+  node_clock& clock;
+  const front_door& door;
+  peering* peers;                 ///< null: it stands alone
+  const store_watch* disk_watch;  ///< null: nobody could heal what it finds
+  const std::atomic<bool>& stopping;
+  caf::actor_system& system;
+  const supervision::supervisor_actor& root;
+
+  /// Of the root, as it is now; null: it does not run. Blocks.
+  caf::actor child(const char* id) const;
+};
+
+} // namespace signet

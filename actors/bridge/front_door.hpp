@@ -1,0 +1,39 @@
+#pragma once
+// FRONT DOOR: holds the bridge while it runs. Last in the tree: whenever something in front of it is started anew, so is the bridge, and
+// every client attaches anew to actors that live. On a node that is still joining it waits for membership and a leader first.
+
+#include "actors/bridge/bridge.hpp"
+#include "actors/session/session.hpp"
+#include "storage/setup/settings.hpp"
+
+#include <future>
+
+namespace signet {
+
+/// Outlives its actors. Any thread may ask.
+class front_door {
+public:
+  /// Starts the actor, and listens unless the node is joining. Throws if a listener cannot be opened.
+  caf::actor open(caf::actor_system& system, const node_settings& settings, const std::shared_ptr<session_services>& services);
+  /// Once: what has become of the first open().
+  status wait_for_first();
+  void close();
+
+  /// The one that listens now; null: none.
+  std::shared_ptr<bridge> standing() const;
+  /// URL and port of each listener.
+  std::vector<std::pair<std::string, std::uint16_t>> listening() const;
+
+  std::atomic<bool> joining{false};  ///< until it has been opened
+
+private:
+  void tell_first(const status& opened);
+
+  mutable std::mutex mutex_;
+  std::shared_ptr<bridge> bridge_;
+  std::promise<status> first_;
+  std::future<status> first_known_ = first_.get_future();
+  bool first_told_ = false;
+};
+
+} // namespace signet
