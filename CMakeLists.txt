@@ -21,6 +21,7 @@ if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
 endif()
 
 include(CompilerFlags)
+include(CompileByRoom)
 include(CapnpSchemas)
 include(EmbedText)
 include(SignetAddBot)

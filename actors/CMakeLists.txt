@@ -18,3 +18,5 @@ if(sources)
   target_link_libraries(signet_actors PUBLIC signet_setup signet_mqtt signet_bot_turn signet_bot_echo CAF::core OpenSSL::SSL Boost::system
     spdlog::spdlog nlohmann_json::nlohmann_json PRIVATE PrometheusCore::core Seccomp::Seccomp signet_flags)
 endif()
+
+signet_compile_by_room(signet_decisions signet_actors)

@@ -20,3 +20,5 @@ if(mqtt_sources)
   add_library(signet_mqtt STATIC ${mqtt_sources})
   target_link_libraries(signet_mqtt PUBLIC signet_messages PRIVATE signet_flags)
 endif()
+
+signet_compile_by_room(signet_messages signet_mqtt)

@@ -6,7 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace signet::storage::json_fields {
+namespace signet::json_fields {
 
 using json = nlohmann::ordered_json;
 
@@ -47,4 +47,4 @@ inline std::uint64_t number(const json& from, const char* name, std::uint64_t ma
   return *found;
 }
 
-} // namespace signet::storage::json_fields
+} // namespace signet::json_fields

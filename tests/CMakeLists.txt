@@ -4,6 +4,15 @@ add_library(signet_test_main STATIC support/test_main.cpp)
 target_compile_definitions(signet_test_main PUBLIC BOOST_TEST_DYN_LINK)
 target_link_libraries(signet_test_main PUBLIC Boost::unit_test_framework rapidcheck signet_messages PRIVATE signet_flags)
 
+# Nearly every test reads these, and none of them waits for its own code: compiled once, and without optimising.
+file(CONFIGURE OUTPUT test_headers.cpp CONTENT "")
+add_library(signet_test_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/test_headers.cpp)
+target_link_libraries(signet_test_headers PRIVATE signet_test_main signet_flags)
+target_precompile_headers(signet_test_headers PRIVATE <algorithm> <boost/test/unit_test.hpp> <chrono> <filesystem> <functional> <map>
+  <nlohmann/json.hpp> <random> <set> <thread> <tl/expected.hpp> <variant>)
+set(unit_test_options $<$<CONFIG:Dev>:-O0> -fPIC -pthread)
+target_compile_options(signet_test_headers PRIVATE ${unit_test_options})
+
 # tests/unit/ROOM/*.cpp becomes the program unit_ROOM; its links stand here.
 function(signet_unit_tests room)
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/${room}/*.cpp)
@@ -13,6 +22,10 @@ function(signet_unit_tests room)
   add_executable(unit_${room} ${sources})
   target_link_libraries(unit_${room} PRIVATE signet_test_main ${ARGN} signet_flags)
   target_compile_definitions(unit_${room} PRIVATE SIGNET_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+  if(NOT room MATCHES "^(raft|replication)$")  # these play whole clusters
+    target_compile_options(unit_${room} PRIVATE ${unit_test_options})
+    target_precompile_headers(unit_${room} REUSE_FROM signet_test_headers)
+  endif()
   add_test(NAME unit_${room} COMMAND unit_${room})
 endfunction()
 signet_unit_tests(messages signet_messages)

@@ -14,7 +14,7 @@ namespace {
 using namespace std::chrono_literals;
 using nlohmann::json;
 
-constexpr auto patience = 2s;
+constexpr auto bots_patience = 2s;
 constexpr std::size_t letters_at_once = 100;
 constexpr auto glance_patience = 500ms;
 constexpr std::size_t users_waiting_shown_max = 100;  // whoever looks every second shall not count a long queue each time
@@ -317,11 +317,11 @@ private:
       return std::nullopt;
     caf::scoped_actor self{*desk_.system};
     bot_actor runner;
-    self->request(desk_.supervisor, patience, supervision::find_child{name})
+    self->request(desk_.supervisor, bots_patience, supervision::find_child{name})
       .receive([&](const caf::actor& found) { runner = caf::actor_cast<bot_actor>(found); }, [](const caf::error&) {});
     std::optional<std::string> out;
     if (runner)
-      self->request(runner, patience, question)
+      self->request(runner, bots_patience, question)
         .receive([&](const std::string& said) { out = said; }, [](const caf::error&) {});
     return out;
   }

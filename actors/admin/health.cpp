@@ -16,7 +16,7 @@ constexpr double jump_told_s = 3'600;
 /// Of another node, whose word may be late: below it connect tokens are not refused for it either.
 constexpr double other_clock_s_max = 60;
 
-const json& part(const json& from, const char* key) {
+const json& part_of(const json& from, const char* key) {
   static const json nothing = json::object();
   const auto found = from.find(key);
   return found != from.end() && found->is_object() ? *found : nothing;
@@ -27,7 +27,7 @@ const json& list(const json& from, const char* key) {
   return found != from.end() && found->is_array() ? *found : nothing;
 }
 std::string text(const json& from, const char* key) { return from.value(key, std::string{}); }
-std::uint64_t number(const json& from, const char* key) { return from.value(key, std::uint64_t{0}); }
+std::uint64_t number_in(const json& from, const char* key) { return from.value(key, std::uint64_t{0}); }
 
 class problems {
 public:
@@ -53,7 +53,7 @@ bool others_have_room(const json& status) {
 }
 
 void judge_store(const json& status, problems& out) {
-  const auto& replica = part(status, "replica");
+  const auto& replica = part_of(status, "replica");
   if (replica.value("disk_low", false))
     out.urgent(others_have_room(status) ? "the disk is nearly full: the other nodes take the messages"
                                         : "the disk is nearly full: new messages are refused",
@@ -89,7 +89,7 @@ void judge_damage(const json& status, problems& out) {
     out.urgent("the store is damaged and not replaced yet: " + text(damage.back(), "what"),
                "the other nodes must be able to do without this one: signet cluster status; the node's log says what it waits for");
   const auto& healed = list(status, "healed");
-  if (!healed.empty() && number(healed.back(), "time_ms") + told_ms > number(status, "time_ms"))
+  if (!healed.empty() && number_in(healed.back(), "time_ms") + told_ms > number_in(status, "time_ms"))
     out.notice("the store was damaged (" + text(healed.back(), "damage") + "); " + text(healed.back(), "healed") + " came back from node " +
                  text(healed.back(), "from"),
                "look at the disk: dmesg, smartctl");
@@ -103,11 +103,11 @@ void judge_peers(const json& status, problems& out) {
     else if (const auto room = text(peer, "room"); room == "full" || room == "low")
       out.notice("the disk of " + name + (room == "full" ? " is full: it takes no new entries" : " is nearly full"),
                  "make space there; it catches up by itself");
-    else if (number(peer, "lag") > peer_lag_max)
-      out.notice(name + " is " + std::to_string(number(peer, "lag")) + " entries behind",
+    else if (number_in(peer, "lag") > peer_lag_max)
+      out.notice(name + " is " + std::to_string(number_in(peer, "lag")) + " entries behind",
                  "wait, if it has just joined; else look at its disk and its network");
   }
-  for (const auto& node : list(part(status, "replica"), "waiting_to_join"))
+  for (const auto& node : list(part_of(status, "replica"), "waiting_to_join"))
     if (node.is_string())
       out.notice(node.get<std::string>() + " waits to join", "signet cluster add " + node.get<std::string>());
 }
@@ -121,10 +121,10 @@ std::string away(double seconds) { return span(seconds) + (seconds < 0 ? " behin
 std::string away_from(double seconds) { return away(seconds) + (seconds < 0 ? " " : " of "); }
 
 void judge_clock(const json& status, problems& out) {
-  const auto& clock = part(status, "clock");
+  const auto& clock = part_of(status, "clock");
   const auto node = text(status, "node");
   const auto by = clock.value("machine_ahead_s", 0.0);
-  const auto& past = part(clock, "last_jump");
+  const auto& past = part_of(clock, "last_jump");
   if (by != 0 && clock.value("asks", false))
     out.urgent("the clock of " + node + " is " + away_from(by) + "what this node goes by: nothing ends or is due by it before you say which is right",
                "is `date` right on this machine? Then signet clock accept; else set it: timedatectl");
@@ -145,8 +145,8 @@ void judge_clock(const json& status, problems& out) {
 void judge_bots(const json& status, problems& out) {
   for (const auto& bot : list(status, "bots")) {
     const auto name = text(bot, "name");
-    const auto& here = part(bot, "here");
-    if (const auto letters = number(bot, "dead_letters"); letters > 0)
+    const auto& here = part_of(bot, "here");
+    if (const auto letters = number_in(bot, "dead_letters"); letters > 0)
       out.notice("bot " + name + " has given up " + std::to_string(letters) + (letters == 1 ? " message" : " messages"),
                  "signet bot dead-letters " + name);
     if (text(here, "phase") == "working" && text(here, "host") != "ready" && !text(here, "last_cause").empty())
@@ -169,7 +169,7 @@ void judge_tree(const json& supervisor, const std::string& path, problems& out) 
 } // namespace
 
 readiness readiness_of(const json& status) {
-  const auto& replica = part(status, "replica");
+  const auto& replica = part_of(status, "replica");
   if (status.value("stopping", false))
     return {false, "stopping", "clients attach to the other nodes meanwhile"};
   if (!replica.contains("role"))
@@ -179,7 +179,7 @@ readiness readiness_of(const json& status) {
   const auto role = text(replica, "role");
   if (text(replica, "leader").empty() || (role == "leader" && !replica.value("leads_surely", false)))
     return {false, role + " without a leader or a majority", "which nodes run, and are linked? signet cluster status"};
-  if (const auto committed = number(replica, "committed_index"), applied = number(replica, "applied_index");
+  if (const auto committed = number_in(replica, "committed_index"), applied = number_in(replica, "applied_index");
       committed > applied + fresh_entries)
     return {false, std::to_string(committed - applied) + " entries behind", "wait; if it goes on, look at the disk"};
   if (text(replica, "room") == "full" && others_have_room(status))
@@ -195,14 +195,14 @@ json problems_of(const json& status) {
     out.urgent("clients are not served here: " + now.reason, now.next);
   judge_store(status, out);
   judge_damage(status, out);
-  judge_majority(part(status, "replica"), out);
+  judge_majority(part_of(status, "replica"), out);
   judge_peers(status, out);
   judge_clock(status, out);
-  if (part(status, "seals").value("lag_s", 0.0) > seal_lag_s_max)
+  if (part_of(status, "seals").value("lag_s", 0.0) > seal_lag_s_max)
     out.notice("new entries are not sealed",
                "look at the log of the node that leads; at seal_refused stop that node and run signet verify");
   judge_bots(status, out);
-  judge_tree(part(status, "tree"), {}, out);
+  judge_tree(part_of(status, "tree"), {}, out);
   return out.take();
 }
 

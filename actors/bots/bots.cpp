@@ -12,7 +12,7 @@ namespace signet {
 namespace {
 using namespace std::chrono_literals;
 
-constexpr auto look_again_after = 1s;
+constexpr auto look_for_bots_after = 1s;
 constexpr const char* keeper_id = "(keeper)";  // no bot can have this name
 
 using keeper_actor = caf::typed_actor<caf::reacts_to<inbox_advanced>, caf::reacts_to<identity_changed>, caf::reacts_to<leadership>,
@@ -74,7 +74,7 @@ private:
       return;
     for (const auto& name : wanted_)
       if (!deploy(name)) {
-        self_->delayed_send(self_, look_again_after, tick_atom_v);
+        self_->delayed_send(self_, look_for_bots_after, tick_atom_v);
         return;
       }
   }
@@ -105,7 +105,7 @@ private:
               if (answer.code != ec::ok)
                 spdlog::warn("bot_not_deployed bot={} reason={}", name, signet::name(answer.code));
             },
-            [this](const caf::error&) { self_->delayed_send(self_, look_again_after, tick_atom_v); });
+            [this](const caf::error&) { self_->delayed_send(self_, look_for_bots_after, tick_atom_v); });
     return true;
   }
 

@@ -8,15 +8,6 @@ namespace signet {
 namespace {
 using nlohmann::json;
 
-std::string_view name_of(raft::member_role role) {
-  switch (role) {
-    case raft::member_role::standby: return "standby";
-    case raft::member_role::voter: return "voter";
-    case raft::member_role::spare: return "spare";
-  }
-  return "?";
-}
-
 /// The error of a peer, as text: {"code", "context"}.
 std::string as_text(const error& what) {
   return json{{"code", static_cast<unsigned>(what.code)}, {"context", what.context}}.dump(-1, ' ', false,
@@ -153,7 +144,7 @@ json operator_desk::status(steady_ms now) const {
   const bool leads = picture.self.role == raft::role::leader && !picture.joining;
   json members = json::array(), over = json::array();
   for (const auto& each : picture.members) {
-    json one{{"node", each.node}, {"id", value(each.id)}, {"role", name_of(each.role)}, {"leader", each.leader},
+    json one{{"node", each.node}, {"id", value(each.id)}, {"role", raft::name(each.role)}, {"leader", each.leader},
              {"linked", each.linked || each.self}, {"alive", each.alive},
              {"room", storage::name(each.room)}};
     if (each.reads != 0)

@@ -21,18 +21,6 @@ constexpr auto tick_after_max = 1s;
 constexpr std::uint64_t secret_asked_again_ms = 5'000;
 // Whoever asks waits for less.
 constexpr auto cursors_patience = 1s;
-
-std::string_view name_of(raft::member_role role) {
-  switch (role) {
-    case raft::member_role::standby:
-      return "standby";
-    case raft::member_role::voter:
-      return "voter";
-    case raft::member_role::spare:
-      return "spare";
-  }
-  return "?";
-}
 } // namespace
 
 void replica_state::start(replica_services services) {
@@ -348,7 +336,7 @@ std::string replica_state::status() {
   auto space = services_.replicator->store().measure();
   auto members = nlohmann::json::array();
   for (const auto& each : whole.members) {
-    nlohmann::json one{{"node", each.node}, {"id", value(each.id)}, {"role", name_of(each.role)},
+    nlohmann::json one{{"node", each.node}, {"id", value(each.id)}, {"role", raft::name(each.role)},
                        {"voter", each.role == raft::member_role::voter},
                        {"self", each.self}, {"leader", each.leader}, {"linked", each.linked}, {"alive", each.alive},
              {"room", storage::name(each.room)}};

@@ -35,8 +35,6 @@ constexpr std::size_t closings_an_entry = 256, closings_max = 16'384;
 // Connections of one client id that wait for the one before to stop.
 constexpr std::size_t waiting_max = 8;
 
-constexpr steady_ms plus(steady_ms at, std::uint64_t ms) { return steady_ms{value(at) + ms}; }
-
 client_name name_of(const session_key& key) { return {key.identity, key.client_id}; }
 // No client id begins with that byte: two books in one.
 std::string storm_name(const public_key& device) { return "\x01inbox " + device.hex(); }
@@ -212,7 +210,7 @@ void registry_state::displaced(const client_name& who, const holder& old, std::o
   forget(old.session.address());
   // For the one that takes over here. If it has done so on another node, nobody will ask for it.
   if (state)
-    parked_->park(who, std::move(*state), plus(now(), hand_over_ms));
+    parked_->park(who, std::move(*state), now() + hand_over_ms);
   places_[who].changing = false;
   next_waiter(who);
 }
@@ -253,13 +251,13 @@ void registry_state::left(session_left& what) {
     note_takeover(*found->second.now);
   if (what.park_s > 0)
     parked_->park(who, std::move(what.state),
-                  plus(at, taken_over ? hand_over_ms : std::uint64_t{what.park_s} * 1000));
+                  at + (taken_over ? hand_over_ms : std::uint64_t{what.park_s} * 1000));
   const bool over = what.park_s == 0 || what.reason == signet::name(close_reason::session_expired) ||
                     what.reason == signet::name(close_reason::revoked_key);
   if (over && !taken_over)
     close_row(what.key, what.epoch, std::move(what.reason));
   else if (!taken_over)
-    idle_.add(what.key, what.epoch, plus(at, std::uint64_t{services_.settings.idle_s} * 1000));
+    idle_.add(what.key, what.epoch, at + std::uint64_t{services_.settings.idle_s} * 1000);
   if (ours)
     forget(found->second.now->session.address());
 }
@@ -441,7 +439,7 @@ void registry_state::tick() {
     close_row(one.key, one.epoch, std::move(one.reason));
   tell_staleness();
   if (at >= next_janitor_) {
-    next_janitor_ = plus(at, janitor_every_ms);
+    next_janitor_ = at + janitor_every_ms;
     run_janitor();
   }
   write_closings();
@@ -508,7 +506,7 @@ void registry_state::lead(const leadership& to) {
 
 // Elections pass; who has had no majority for longer than writes wait for one tells its clients.
 void registry_state::tell_staleness() {
-  const bool stale = !leads_.majority && now() >= plus(majority_lost_, services_.settings.no_quorum_ms);
+  const bool stale = !leads_.majority && now() >= majority_lost_ + services_.settings.no_quorum_ms;
   if (std::exchange(stale_, stale) == stale)
     return;
   for (const auto& [epoch, session] : by_epoch_)

@@ -27,8 +27,6 @@ constexpr milliseconds cursor_patience{300};
 // The inbox of a device could not be taken now: there is no majority.
 constexpr milliseconds ask_again_after{500};
 
-constexpr steady_ms plus(steady_ms at, std::uint64_t ms) { return steady_ms{value(at) + ms}; }
-
 /// What a failed request means: our own code if the other side sent one; otherwise (timeout, receiver down) it may or
 /// may not have happened.
 ec code_of(const caf::error& why) { return from_caf(why).code; }
@@ -279,7 +277,7 @@ void session_state::act(out::find_proof& what) {
     step(in::proof_answered{slot, asked, std::move(proof)});
   };
   self_->request(services_->prover, milliseconds{patience_ms},
-                 proof_asked{core_->key().identity, what.asked, plus(now().steady, patience_ms)})
+                 proof_asked{core_->key().identity, what.asked, now().steady + patience_ms})
     .then([=](proof_found& found) { answered(std::move(found.proof)); },
           [=](const caf::error&) { answered(tl::make_unexpected(proof_problem::overloaded)); });
 }
@@ -293,7 +291,7 @@ void session_state::act(out::ask_picture&) {
 void session_state::act(out::submit& what) {
   const auto slot = what.slot;
   const auto attempt = what.attempt;
-  submitted_.push_back({plus(now().steady, services_->settings.batch_timeout_ms), slot, attempt});
+  submitted_.push_back({now().steady + services_->settings.batch_timeout_ms, slot, attempt});
   // No timeout of CAF's: each would wake its clock thread. What is not answered in time is given up by give_up_late().
   self_->request(services_->senders, caf::infinite, std::move(what.batch))
     .then([=, this](const batch_answer& answer) { answered({slot, attempt, ec::ok, answer}); },

@@ -3,7 +3,7 @@
 namespace signet {
 namespace {
 
-constexpr std::string_view prefix = "signet/v1/";
+constexpr std::string_view topic_prefix = "signet/v1/";
 constexpr std::array<std::string_view, 9> topics{"signet/v1/outbox", "signet/v1/ack",      "signet/v1/session",
                                                  "signet/v1/identity", "signet/v1/seal",   "signet/v1/receipts",
                                                  "signet/v1/inbox",  "signet/v1/status",   "signet/v1/metrics"};
@@ -11,7 +11,7 @@ constexpr std::array<std::string_view, 9> topics{"signet/v1/outbox", "signet/v1/
 } // namespace
 
 topic_role role_of(std::string_view topic) {
-  if (topic.starts_with(prefix))
+  if (topic.starts_with(topic_prefix))
     for (std::size_t at = 0; at < topics.size(); ++at)
       if (topic == topics[at])
         return static_cast<topic_role>(at);

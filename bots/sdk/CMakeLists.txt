@@ -34,3 +34,5 @@ add_library(Signet::bot_main ALIAS signet_bot_main)
 add_library(signet_bot_module STATIC module.cpp)
 target_link_libraries(signet_bot_module PUBLIC signet_bot PRIVATE $<BUILD_INTERFACE:signet_flags>)
 add_library(Signet::bot_module ALIAS signet_bot_module)
+
+signet_compile_by_room(signet_bot_turn)

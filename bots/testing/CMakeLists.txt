@@ -3,3 +3,5 @@ add_library(signet_testing STATIC world.cpp node.cpp fate.cpp replay.cpp explore
 target_include_directories(signet_testing PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}>)
 target_link_libraries(signet_testing PUBLIC signet_bot_witness PRIVATE $<BUILD_INTERFACE:signet_flags>)
 add_library(Signet::testing ALIAS signet_testing)
+
+signet_compile_by_room(signet_testing)

@@ -19,9 +19,9 @@ bool client_id_is_possible(std::string_view client_id) {
 }
 
 /// Takes fields off the front; the caller has checked the whole length.
-class field_reader {
+class token_reader {
 public:
-  explicit field_reader(bytes_view raw) : raw_{raw} {}
+  explicit token_reader(bytes_view raw) : raw_{raw} {}
   bytes_view take(std::size_t size) {
     const auto out = raw_.first(size);
     raw_ = raw_.subspan(size);
@@ -67,7 +67,7 @@ result<unverified_token> parse_token(std::string_view text) {
   const auto raw = from_base64url(text);
   if (!raw || raw->size() < size_before_client_id + signature::size)
     return fail(ec::malformed, "not a token");
-  field_reader fields{*raw};
+  token_reader fields{*raw};
   const auto version = fields.take(1)[0], flags = fields.take(1)[0];
   if (version != token_version || (flags & ~flag_reusable) != 0)
     return fail(ec::malformed, "unknown token version or flag");

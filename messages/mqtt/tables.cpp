@@ -41,7 +41,7 @@ constexpr std::array<packet_rule, 15> packet_table{{
 
 constexpr std::uint32_t u16_max = 0xFFFF;
 constexpr std::uint32_t u32_max = 0xFFFF'FFFF;
-constexpr std::uint32_t varint_max = 268'435'455;
+constexpr std::uint32_t varint_value_max = 268'435'455;
 
 constexpr places publishing = in(publish) | in_will;
 constexpr places with_reason =
@@ -71,7 +71,7 @@ constexpr std::array property_table{
   row(p::content_type, "content_type", k::text, 0, 0, publishing),
   row(p::response_topic, "response_topic", k::topic, 0, 0, publishing),
   row(p::correlation_data, "correlation_data", k::binary, 0, 0, publishing),
-  row(p::subscription_identifier, "subscription_identifier", k::varint, 1, varint_max, 0,
+  row(p::subscription_identifier, "subscription_identifier", k::varint, 1, varint_value_max, 0,
       in(subscribe), in(publish), 0, in(publish)),
   row(p::session_expiry_interval, "session_expiry_interval", k::u32, 0, u32_max, limits_of_connection, in(disconnect)),
   row(p::assigned_client_identifier, "assigned_client_identifier", k::text, 0, 0, in(connack)),

@@ -13,8 +13,6 @@ namespace {
 using raft::member;
 using raft::member_role;
 
-steady_ms later(steady_ms from, std::uint32_t ms) { return steady_ms{value(from) + ms}; }
-
 const member* find_member(const raft::configuration& members, const std::string& node) {
   auto found = std::find_if(members.begin(), members.end(), [&](const member& m) { return m.address == node; });
   return found == members.end() ? nullptr : &*found;
@@ -116,7 +114,7 @@ bool member_changes::log_agrees(order_under_way& each, const leader_view& view, 
     each.written = {};
     return true;
   }
-  if (each.written == steady_ms{} || later(each.written, limits_.push_every_ms) <= now) {
+  if (each.written == steady_ms{} || each.written + limits_.push_every_ms <= now) {
     each.written = now;
     if (auto proposed = view.write({each.order, each.store, over}); !proposed)
       each.last_refusal = proposed.error().context;
@@ -143,17 +141,17 @@ std::optional<member_changes::finished> member_changes::step(const leader_view& 
     // Its disk was lost once more; or it has its id after all.
     if (who.joining ? who.store != each.store : each.at == stage::take_out && !each.submitted && who.speaks_as == each.id)
       plan(each, view, now);
-  } else if (stays && later(each.linked, limits_.absent_ms) <= now) {
+  } else if (stays && each.linked + limits_.absent_ms <= now) {
     return finish(fail(ec::overloaded, "node " + each.order.node + " is not linked" + stands_on));
   }
 
   auto moved = log_agrees(each, view, now) ? advance(each, view, now) : status{};
-  if (moved && later(each.moved, limits_.patience_ms) <= now) {
+  if (moved && each.moved + limits_.patience_ms <= now) {
     moved = fail(ec::overloaded, "nothing has moved for " + std::to_string(limits_.patience_ms / 1'000) + " s" +
                                    (each.last_refusal.empty() ? "" : ": " + each.last_refusal) + (stays ? stands_on : ""));
   }
   if (!moved) {
-    rests_[each.order.node] = later(now, limits_.rest_ms);
+    rests_[each.order.node] = now + limits_.rest_ms;
     if (each.at == stage::done || (stays && moved.error().code != ec::configuration))
       return finish(std::move(moved));
     each.outcome = std::move(moved);
@@ -212,7 +210,7 @@ status member_changes::advance(order_under_way& each, const leader_view& view, s
         return {};
       }
       if (standing->id == core.leader()) {  // it was elected after the order was given
-        if (later(each.pushed, limits_.push_every_ms) <= now) {
+        if (each.pushed + limits_.push_every_ms <= now) {
           each.pushed = now;
           view.hand_over();
         }
@@ -244,7 +242,7 @@ status member_changes::advance(order_under_way& each, const leader_view& view, s
       auto who = view.find(each.order.node);
       if (who.linked && !who.joining && who.speaks_as == each.id) {
         enter(each, each.order.votes ? stage::catch_up : stage::done, now);
-      } else if (who.joining && committed && (each.told == steady_ms{} || later(each.told, limits_.tell_every_ms) <= now)) {
+      } else if (who.joining && committed && (each.told == steady_ms{} || each.told + limits_.tell_every_ms <= now)) {
         each.told = now;
         view.tell(each.order.node, {view.cluster, each.id, each.store});
       }
@@ -264,7 +262,7 @@ status member_changes::advance(order_under_way& each, const leader_view& view, s
         return advance(each, view, now);  // in the same turn: it may fall behind again
       }
       bool running = state == raft::core::learner_state::running;
-      if (running ? match < core.last_index() || later(each.pushed, limits_.push_every_ms) > now
+      if (running ? match < core.last_index() || each.pushed + limits_.push_every_ms > now
                   : value(match) + limits_.nearly_there_entries < value(core.last_index()))
         return {};
       each.pushed = now;
@@ -302,7 +300,7 @@ status member_changes::advance(order_under_way& each, const leader_view& view, s
 }
 
 steady_ms member_changes::next_timeout(steady_ms now) const {
-  return current_ ? later(now, 20) : steady_ms{UINT64_MAX};
+  return current_ ? now + 20 : steady_ms{UINT64_MAX};
 }
 
 std::optional<member_changes::picture> member_changes::current() const {

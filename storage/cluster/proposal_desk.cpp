@@ -11,8 +11,6 @@ namespace {
 /// Nobody waits for a deadline to the millisecond; what is held is walked through this often.
 constexpr std::uint32_t look_every_ms = 20;
 
-steady_ms later(steady_ms from, std::uint32_t ms) { return steady_ms{value(from) + ms}; }
-
 } // namespace
 
 result<proposal_ticket> proposal_desk::take(proposal what, steady_ms now) {
@@ -34,13 +32,13 @@ proposal_desk::dispatched proposal_desk::dispatch(const destination& to, steady_
   // Who leads no longer may never answer; the others are told by its answer or by the end of its link.
   std::vector<proposal_ticket> orphaned;
   bool turned = to.where != last_.where || to.node != last_.node || to.term != last_.term;
-  if (turned || later(looked_for_orphans_, look_every_ms) <= now) {
+  if (turned || looked_for_orphans_ + look_every_ms <= now) {
     looked_for_orphans_ = now;
     last_ = to;
     for (const auto& [forwarded, ticket] : sent_) {
       const auto& each = held_.at(ticket);
       bool moved = to.where != kind::other || to.node != each.node || to.term != each.term;
-      if (each.what.idempotent && (moved || later(each.since, limits_.resend_ms) <= now))
+      if (each.what.idempotent && (moved || each.since + limits_.resend_ms <= now))
         orphaned.push_back(ticket);
     }
   }
@@ -138,15 +136,15 @@ void proposal_desk::link_lost(const std::string& node, steady_ms now) {
 }
 
 void proposal_desk::expire(steady_ms now) {
-  if (later(expired_, look_every_ms) > now)
+  if (expired_ + look_every_ms > now)
     return;
   expired_ = now;
   for (auto next = held_.begin(); next != held_.end();) {
     auto which = next++;
     const auto& each = which->second;
     bool surely_not = each.at == stage::queued && !each.maybe;
-    bool leaderless = each.at == stage::queued && later(each.since, limits_.no_leader_ms) <= now;
-    if (later(each.made, limits_.give_up_ms) > now && !leaderless)
+    bool leaderless = each.at == stage::queued && each.since + limits_.no_leader_ms <= now;
+    if (each.made + limits_.give_up_ms > now && !leaderless)
       continue;
     if (surely_not)
       answer(which, fail(ec::not_leader, "no majority of the nodes can be reached; nothing was written"));
@@ -156,10 +154,10 @@ void proposal_desk::expire(steady_ms now) {
 }
 
 steady_ms proposal_desk::next_timeout() const {
-  const auto next_look = later(expired_, look_every_ms);  // earlier nothing would come of it
+  const auto next_look = expired_ + look_every_ms;  // earlier nothing would come of it
   if (!queued_.empty() || !sent_.empty())
     return next_look;
-  return held_.empty() ? steady_ms{UINT64_MAX} : std::max(next_look, later(held_.begin()->second.made, limits_.give_up_ms));
+  return held_.empty() ? steady_ms{UINT64_MAX} : std::max(next_look, held_.begin()->second.made + limits_.give_up_ms);
 }
 
 bool proposal_desk::queued(steady_ms now) const {
@@ -193,7 +191,7 @@ void proposal_desk::queue_again(position which, steady_ms now, bool maybe, std::
   unsend(each);
   each.at = stage::queued;
   each.since = now;
-  each.not_before = later(now, after_ms);
+  each.not_before = now + after_ms;
   each.maybe = each.maybe || maybe;
   queued_.insert(which->first);
 }

@@ -51,6 +51,15 @@ private:
 
 } // namespace
 
+std::string_view name(member_role role) {
+  switch (role) {
+    case member_role::standby: return "standby";
+    case member_role::voter: return "voter";
+    case member_role::spare: return "spare";
+  }
+  return "?";
+}
+
 std::string_view name(role x) {
   switch (x) {
     case role::follower: return "follower";

@@ -25,6 +25,7 @@ enum class member_role : std::uint8_t {
   voter = 1,    ///< receives the log and votes
   spare = 2,    ///< neither
 };
+std::string_view name(member_role role);
 
 struct member {
   server_id id{};

@@ -11,15 +11,6 @@ namespace signet::storage {
 
 namespace {
 
-environment_options environment_options_of(const replica_options& from) {
-  environment_options out;
-  out.directory = from.directory;
-  out.map_bytes = from.map_bytes;
-  out.readers_max = from.readers_max;
-  out.encrypted_by = from.encrypted_by;
-  return out;
-}
-
 /// Opens (or makes) the environment and runs `write` in its one transaction; what the disk throws becomes an error.
 template <class F>
 status in_one_transaction(const replica_options& options, F&& write) {

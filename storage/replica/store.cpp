@@ -11,15 +11,6 @@ namespace {
 
 using raft::entry_type;
 
-environment_options environment_options_of(const replica_options& from) {
-  environment_options out;
-  out.directory = from.directory;
-  out.map_bytes = from.map_bytes;
-  out.readers_max = from.readers_max;
-  out.encrypted_by = from.encrypted_by;
-  return out;
-}
-
 /// Runs what throws storage_failure where the caller wants a result.
 template <class F>
 auto guarded(F&& f) -> decltype(f()) {
@@ -33,6 +24,15 @@ auto guarded(F&& f) -> decltype(f()) {
 }
 
 } // namespace
+
+environment_options environment_options_of(const replica_options& from) {
+  environment_options out;
+  out.directory = from.directory;
+  out.map_bytes = from.map_bytes;
+  out.readers_max = from.readers_max;
+  out.encrypted_by = from.encrypted_by;
+  return out;
+}
 
 replica_store::replica_store(std::unique_ptr<state> s) : state_{std::move(s)} {}
 replica_store::~replica_store() = default;

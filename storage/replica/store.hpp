@@ -69,6 +69,7 @@ struct replica_options {
   /// How much is free; for tests. Default: the environment's own measure().
   std::function<space()> measure;
 };
+environment_options environment_options_of(const replica_options& from);
 
 /// Names a proposal until it is answered: 1, 2, 3… in this process.
 enum class proposal_ticket : std::uint64_t {};

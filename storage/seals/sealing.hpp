@@ -2,6 +2,7 @@
 // SEALING: what the log says of tree heads, sealing keys and messages to be sealed. The first half is called by apply within its
 // transaction: functions of (state, entry). The second half answers questions.
 
+#include "messages/entry_reader.hpp"
 #include "messages/entries.hpp"
 #include "messages/envelope/seal.hpp"
 #include "messages/outcome.hpp"
@@ -12,7 +13,6 @@
 
 namespace signet::storage {
 
-struct entry_content;
 
 /// A tree head reaches at most so much further than the one before: every node computes that much within one turn.
 inline constexpr std::uint64_t tree_growth_max = 16'384;

@@ -123,12 +123,12 @@ result<backup_manifest> take_backup(const backup_options& options) {
 
 namespace {
 
-fs::path workshop(const fs::path& data) { return data / "restoring"; }
+fs::path restoring_in(const fs::path& data) { return data / "restoring"; }
 
 status check_empty(const fs::path& data) {
   std::error_code failed;
   for (fs::directory_iterator each{data, failed}, end; !failed && each != end; each.increment(failed))
-    if (each->path().filename() != "keys" && each->path() != workshop(data))
+    if (each->path().filename() != "keys" && each->path() != restoring_in(data))
       return fail(ec::already_exists, data.string() + " is not empty: it holds " + each->path().filename().string() +
                                         ". Name another directory; nothing is restored over what stands");
   return failed ? fail(ec::io, "read " + data.string() + ": " + failed.message()) : status{};
@@ -180,7 +180,7 @@ restoration::restoration(restoration&& other) noexcept = default;
 restoration::~restoration() {
   std::error_code ignored;
   if (lock_)
-    fs::remove_all(workshop(options_.data), ignored);
+    fs::remove_all(restoring_in(options_.data), ignored);
 }
 
 result<std::uint64_t> restoration::rebuild(std::shared_ptr<const data_key> encrypted_by) {
@@ -189,8 +189,8 @@ result<std::uint64_t> restoration::rebuild(std::shared_ptr<const data_key> encry
     if (auto whole = from_->read(part); !whole)
       return tl::make_unexpected(whole.error());
   std::error_code failed;
-  fs::remove_all(workshop(options_.data), failed);
-  auto into = environment::open({.directory = workshop(options_.data), .map_bytes = options_.map_bytes, .encrypted_by = std::move(encrypted_by)},
+  fs::remove_all(restoring_in(options_.data), failed);
+  auto into = environment::open({.directory = restoring_in(options_.data), .map_bytes = options_.map_bytes, .encrypted_by = std::move(encrypted_by)},
                                 all_tables());
   if (!into)
     return tl::make_unexpected(into.error());
@@ -279,7 +279,7 @@ result<std::uint64_t> restoration::replay(environment& into) {
 }
 
 status restoration::publish() {
-  const auto made = workshop(options_.data) / "data.mdb", place = options_.data / "data.mdb";
+  const auto made = restoring_in(options_.data) / "data.mdb", place = options_.data / "data.mdb";
   std::error_code failed;
   if (fs::exists(place, failed))
     return fail(ec::already_exists, place.string() + " has been made meanwhile");

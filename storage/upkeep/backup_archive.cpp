@@ -17,7 +17,7 @@ namespace {
 
 namespace fs = std::filesystem;
 using json_fields::get;
-using json_fields::json;
+using nlohmann::ordered_json;
 using json_fields::number;
 using json_fields::read;
 using json_fields::text;
@@ -35,14 +35,14 @@ constexpr std::string_view name(backup_part_kind kind) { return kind == backup_p
 
 std::string about_part(std::size_t number) { return "backup part " + std::to_string(number); }
 
-const json& list(const json& from, const char* name) {
+const ordered_json& list(const ordered_json& from, const char* name) {
   const auto& found = get(from, name);
-  if (!found.is_array() || !std::all_of(found.begin(), found.end(), [](const json& each) { return each.is_object(); }))
+  if (!found.is_array() || !std::all_of(found.begin(), found.end(), [](const ordered_json& each) { return each.is_object(); }))
     throw wrong_field{name};
   return found;
 }
 
-backup_manifest manifest_of(const json& from) {
+backup_manifest manifest_of(const ordered_json& from) {
   backup_manifest out;
   out.written_by = text(from, "signet");
   out.store = {static_cast<std::uint32_t>(number(from, "store_format", UINT32_MAX)),
@@ -110,11 +110,11 @@ std::uint64_t backup_manifest::size_bytes(backup_part_kind kind) const {
 }
 
 std::string to_text(const backup_manifest& what) {
-  json out{{"signet", what.written_by},      {"store_format", what.store.version}, {"store_min_reader", what.store.min_reader},
-           {"cluster", what.cluster.hex()},  {"node", what.node},                  {"members", json::array()},
+  ordered_json out{{"signet", what.written_by},      {"store_format", what.store.version}, {"store_min_reader", what.store.min_reader},
+           {"cluster", what.cluster.hex()},  {"node", what.node},                  {"members", ordered_json::array()},
            {"time_ms", value(what.time)},    {"index", value(what.index)},         {"head", what.head.hex()},
            {"term", value(what.term)},       {"applied", value(what.applied)},     {"state_hash", what.state_hash.hex()},
-           {"parts", json::array()}};
+           {"parts", ordered_json::array()}};
   if (what.encrypted_store)
     out["encrypted_store"] = true;
   if (!what.lock.empty())
@@ -123,11 +123,11 @@ std::string to_text(const backup_manifest& what) {
     out["members"].push_back({{"id", value(each.id)}, {"node", each.address}, {"role", static_cast<unsigned>(each.role)}});
   for (const auto& each : what.parts)
     out["parts"].push_back({{"kind", name(each.kind)}, {"size_bytes", each.size_bytes}, {"hash", each.hash.hex()}});
-  return out.dump(-1, ' ', false, json::error_handler_t::replace);
+  return out.dump(-1, ' ', false, ordered_json::error_handler_t::replace);
 }
 
 result<backup_manifest> read_backup_manifest(std::string_view text) {
-  const auto from = json::parse(text, nullptr, false);
+  const auto from = ordered_json::parse(text, nullptr, false);
   if (!from.is_object())
     return fail(ec::malformed, "the manifest is no JSON object");
   try {

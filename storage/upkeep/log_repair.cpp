@@ -71,8 +71,7 @@ status put_back(environment& store, const std::set<log_index>& which, given_reco
 result<std::vector<log_index>> repair_records(const replica_options& options, const std::vector<log_index>& which,
                                               const std::function<result<bytes>(log_index)>& fetch) {
   constexpr std::size_t records_max = 1'000;  // beyond it a new store is quicker
-  auto env = environment::open({.directory = options.directory, .map_bytes = options.map_bytes, .readers_max = options.readers_max,
-                                .encrypted_by = options.encrypted_by}, all_tables());
+  auto env = environment::open(environment_options_of(options), all_tables());
   if (!env)
     return tl::make_unexpected(env.error());
   std::set<log_index> todo{which.begin(), which.end()};

@@ -11,7 +11,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::size_t bytes_per_commit = 32U << 20;
+constexpr std::size_t copied_bytes_per_commit = 32U << 20;
 
 class rewriter {
 public:
@@ -27,7 +27,7 @@ public:
       each_row(from_, where, [&](const row& found) {
         txn->put(where, found.key, found.value);
         written += found.key.size() + found.value.size();
-        if (written < bytes_per_commit)
+        if (written < copied_bytes_per_commit)
           return;
         txn->commit();
         txn.reset();

@@ -6,7 +6,7 @@ using namespace storage;
 
 namespace {
 /// Far behind everything that a wall clock may say here.
-constexpr wall_ms never{32'503'680'000'000};
+constexpr wall_ms far_off{32'503'680'000'000};
 } // namespace
 
 void client::think() {
@@ -136,7 +136,7 @@ void client::move_cursor() {
 
 /// The end of a proof: mostly a long way off.
 wall_ms client::some_end() {
-  return chance_.percent(70) ? never : wall_ms{value(world_.true_time()) + chance_.between(1, chance_.percent(50) ? 30 : 2'000)};
+  return chance_.percent(70) ? far_off : wall_ms{value(world_.true_time()) + chance_.between(1, chance_.percent(50) ? 30 : 2'000)};
 }
 
 void client::open_session() {
@@ -145,7 +145,7 @@ void client::open_session() {
   auto entry = session_opened_entry(what);
   auto floor = world_.judge().acknowledged();
   world_.insist({entry, false, false}, number_, [=, this](std::size_t node, const entry_result& result) {
-    if (result.code == ec::session_expired && what.expires != never) {
+    if (result.code == ec::session_expired && what.expires != far_off) {
       world_.count(happening::session_expired);
       return think();
     }
@@ -154,7 +154,7 @@ void client::open_session() {
     auto seen = world_.store(node).read();
     world_.judge().acknowledged_entry(seen, entry, result.index, floor);
     auto row = find_session(seen, what.key.identity, what.key.client_id);
-    if (row ? row->epoch < result.epoch : what.expires == never)
+    if (row ? row->epoch < result.epoch : what.expires == far_off)
       throw finding("a session that was opened at " + to_string(result.index) + " cannot be read");
     session_ = {what.key, result.epoch, "left"};
     think();
@@ -171,7 +171,7 @@ void client::open_twice() {
   token.issued = world_.true_time();
   token.ends = wall_ms{value(token.issued) + (chance_.percent(30) ? chance_.between(1, 40) : 60'000)};
   for (const auto* id : {"left", "right"}) {
-    auto entry = session_opened_entry({{me.id(), me.device(), id}, never, token, {}});
+    auto entry = session_opened_entry({{me.id(), me.device(), id}, far_off, token, {}});
     world_.insist({entry, false, false}, number_ + 100 * (*id == 'r'), [=, this](std::size_t, const entry_result& result) {
       if (result.code == ec::ok && ++*won == 2)
         throw finding("one token opened two sessions");

@@ -261,15 +261,15 @@ int run_scenarios(const arguments& how) {
 }
 
 /// What one process of a campaign says at its end.
-struct share {
+struct part_of_campaign {
   run_counts counts;
   std::uint64_t seeds = 0, last_seed = 0, failed_seed = 0;
   bool failed = false;
 };
 
-share run_share(const arguments& how, std::uint64_t first, double until) {
+part_of_campaign run_share(const arguments& how, std::uint64_t first, double until) {
   arena scratch;
-  share out;
+  part_of_campaign out;
   for (auto seed = first; (how.last == 0 || seed <= how.last) && (until == 0 || clock_seconds() < until); seed += how.jobs) {
     auto found = run_once(draw(seed), scratch.path(), &out.counts);
     ++out.seeds;
@@ -289,8 +289,8 @@ int run_campaign(const arguments& how) {
   auto until = how.minutes > 0 ? begun + how.minutes * 60 : 0.0;
   if (until == 0 && how.last < how.first)
     wrong("no seeds");
-  share all;
-  auto add = [&](const share& one) {
+  part_of_campaign all;
+  auto add = [&](const part_of_campaign& one) {
     all.counts.add(one.counts);
     all.seeds += one.seeds;
     all.last_seed = std::max(all.last_seed, one.last_seed);
@@ -320,7 +320,7 @@ int run_campaign(const arguments& how) {
       children.emplace_back(child, ends[0]);
     }
     for (auto [child, end] : children) {
-      share one;
+      part_of_campaign one;
       int state = 0;
       if (::read(end, &one, sizeof one) != static_cast<ssize_t>(sizeof one)) {
         one = {};

@@ -2,3 +2,6 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cpp)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 add_library(signet_cli STATIC ${sources})
 target_link_libraries(signet_cli PUBLIC signet_actors CLI11::CLI11 PRIVATE signet_flags)
+
+signet_compile_by_room(signet_cli)
+set_source_files_properties(transport.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # shares little, and takes long

@@ -50,7 +50,7 @@ std::string head_text(const storage::backup_manifest& what) {
   return to_string(what.index) + ":" + what.head.hex() + " in term " + to_string(what.term);
 }
 
-nlohmann::json to_json(const storage::backup_manifest& what) {
+nlohmann::json manifest_json(const storage::backup_manifest& what) {
   return {{"cluster", what.cluster.hex()}, {"node", what.node},       {"time_ms", value(what.time)},
           {"index", value(what.index)},    {"head", what.head.hex()}, {"term", value(what.term)},
           {"keys", what.holds_keys()},     {"locked", !what.lock.empty()}};
@@ -91,12 +91,12 @@ int backup(const backup_flags& flags, const common_flags& common) {
   if (!done)
     return report(done.error(), common);
   // A node that runs writes it into its log, from which every node knows how old the newest backup is.
-  const auto noted = ask_admin(how.data / "admin.sock", "/backup", to_json(*done).dump());
+  const auto noted = ask_admin(how.data / "admin.sock", "/backup", manifest_json(*done).dump());
   if (!noted && noted.error().code != ec::not_found)
     std::cerr << "signet: the backup is good, but the node could not note it: " << harmless(render(noted.error())) << "\n";
   const auto file = fs::absolute(how.file).string();
   if (common.json) {
-    auto out = to_json(*done);
+    auto out = manifest_json(*done);
     out["file"] = file;
     print(out);
     return exit_good;
@@ -199,7 +199,7 @@ int restore(const backup_flags& flags, const common_flags& common) {
 
   const auto data = fs::absolute(flags.data).string();
   if (common.json) {
-    auto out = to_json(manifest);
+    auto out = manifest_json(manifest);
     out.update({{"data", data}, {"node", work->node()}, {"link_key", link_key->hex()}, {"signatures", *signatures}});
     print(out);
     return exit_good;

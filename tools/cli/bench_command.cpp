@@ -26,7 +26,7 @@ const char* meaning_of_ack(load_plan::target_kind target) {
 
 double us(std::uint64_t ns) { return static_cast<double>(ns) / 1e3; }
 
-nlohmann::json to_json(const latency_histogram& from) {
+nlohmann::json latency_json(const latency_histogram& from) {
   return {{"count", from.count()},           {"p50_us", us(from.quantile(0.5))},    {"p99_us", us(from.quantile(0.99))},
           {"p999_us", us(from.quantile(0.999))}, {"max_us", us(from.max())}};
 }
@@ -93,8 +93,8 @@ void print_load(const load_plan& plan, const load_report& got, const common_flag
                   {"unverified", got.unverified},
                   {"closed", got.closed},
                   {"first_problem", got.first_problem},
-                  {"ack", to_json(got.ack)},
-                  {"end_to_end", to_json(got.end_to_end)},
+                  {"ack", latency_json(got.ack)},
+                  {"end_to_end", latency_json(got.end_to_end)},
                   {"presign_seconds", got.presign_s},
                   {"own_cpu_seconds", got.own_cpu_s},
                   {"node_cpu_seconds", got.node_cpu_s},

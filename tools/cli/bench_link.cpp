@@ -9,7 +9,7 @@
 
 namespace signet::cli {
 namespace {
-constexpr std::uint16_t keep_alive_s = 300;
+constexpr std::uint16_t bench_keep_alive_s = 300;
 constexpr std::size_t read_size = 256 << 10;
 
 std::uint8_t* read_buffer() {
@@ -171,7 +171,7 @@ void bench_link::say_hello() {
   mqtt::connect hello;
   hello.version = options_.version;
   hello.clean_start = true;
-  hello.keep_alive_s = keep_alive_s;
+  hello.keep_alive_s = bench_keep_alive_s;
   hello.client_id = options_.client_id;
   if (options_.version == mqtt::protocol_version::v5)
     hello.props.add(mqtt::property_id::receive_maximum, std::uint32_t{options_.receive_maximum})

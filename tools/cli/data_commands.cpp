@@ -129,7 +129,7 @@ int ready(const data_flags& flags, const common_flags& common) {
   return exit_good;
 }
 
-int status(const data_flags& flags, const common_flags& common) {
+int print_status(const data_flags& flags, const common_flags& common) {
   if (flags.ready)
     return ready(flags, common);
   auto answer = ask_admin(std::filesystem::path(flags.data) / "admin.sock", "/status");
@@ -193,7 +193,7 @@ void add_data_commands(CLI::App& app, invocation& call) {
   shown->add_flag("--tree", flags->tree, "with the supervision tree");
   add_json(*shown, call);
   example(*shown, "signet status --data signet-data --tree");
-  shown->callback([flags, &call] { call.code = status(*flags, call.flags); });
+  shown->callback([flags, &call] { call.code = print_status(*flags, call.flags); });
 }
 
 } // namespace signet::cli

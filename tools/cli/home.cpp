@@ -388,7 +388,7 @@ std::size_t lane_file::take_back(lane_number n) {
 }
 
 namespace {
-nlohmann::json to_json(const std::vector<lane_file::pending>& messages) {
+nlohmann::json pending_json(const std::vector<lane_file::pending>& messages) {
   auto out = nlohmann::json::array();
   for (const auto& each : messages)
     out.push_back({{"n", value(each.n)}, {"link", each.link.hex()}, {"body", to_base64url(each.body)}});
@@ -441,8 +441,8 @@ status home::save_lane(const own_identity& whose, const public_key& device, cons
   const auto file = lane_path(whose, device, cluster, recipient);
   if (auto made = make_directory(file.parent_path()); !made)
     return made;
-  const nlohmann::json out{{"n", value(lane.tail.n)}, {"link", lane.tail.link.hex()}, {"waiting", to_json(lane.waiting)}, {"taken", to_json(lane.taken)},
-                           {"refused", to_json(lane.refused)}};
+  const nlohmann::json out{{"n", value(lane.tail.n)}, {"link", lane.tail.link.hex()}, {"waiting", pending_json(lane.waiting)}, {"taken", pending_json(lane.taken)},
+                           {"refused", pending_json(lane.refused)}};
   return write_file(file, as_bytes(out.dump()), true);
 }
 

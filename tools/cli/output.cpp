@@ -1,5 +1,7 @@
 #include "tools/cli/output.hpp"
 
+#include "storage/lmdb/environment.hpp"
+
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
@@ -73,6 +75,14 @@ std::string utc_text(std::uint64_t ms) {
   char whole[48];
   std::snprintf(whole, sizeof whole, "%s.%03uZ", text, static_cast<unsigned>(ms % 1000));
   return whole;
+}
+
+int guarded(const common_flags& common, const std::function<int()>& run) {
+  try {
+    return run();
+  } catch (const storage::storage_failure& why) {
+    return report({why.code(), why.what()}, common);
+  }
 }
 
 } // namespace signet::cli

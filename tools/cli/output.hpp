@@ -3,6 +3,7 @@
 
 #include "messages/errors.hpp"
 
+#include <functional>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 
@@ -41,5 +42,8 @@ std::string harmless_lines(std::string_view text);
 
 /// "2026-11-22T16:00:00.000Z"
 std::string utc_text(std::uint64_t ms);
+
+/// A damaged row that `run` meets is reported as any other error.
+int guarded(const common_flags& common, const std::function<int()>& run);
 
 } // namespace signet::cli

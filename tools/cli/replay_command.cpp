@@ -300,14 +300,6 @@ int capture(const replay_flags& flags, const common_flags& common) {
   return exit_good;
 }
 
-int guarded(const common_flags& common, const std::function<int()>& run) {
-  try {
-    return run();
-  } catch (const storage::storage_failure& why) {
-    return report({why.code(), why.what()}, common);
-  }
-}
-
 } // namespace
 
 void add_replay_commands(CLI::App& app, invocation& call) {

@@ -17,7 +17,7 @@
 namespace signet::cli {
 namespace {
 
-using json = nlohmann::ordered_json;
+using nlohmann::ordered_json;
 
 struct seal_flags {
   std::string data = "signet-data", what, file, as, since;
@@ -31,7 +31,7 @@ struct seal_flags {
 constexpr std::size_t entries_per_transaction = 256;
 
 /// A document: people read it, and keep it as a file.
-void print_document(const json& what, const common_flags& common) { std::cout << what.dump(common.json ? -1 : 2) << "\n"; }
+void print_document(const ordered_json& what, const common_flags& common) { std::cout << what.dump(common.json ? -1 : 2) << "\n"; }
 
 /// Which message is meant: at least one of the two.
 struct message_name {
@@ -276,14 +276,6 @@ int verify(const seal_flags& flags, const common_flags& common) {
               << "\n  accepted by cluster " << read->head.cluster.hex() << " at index " << value(read->index) << ", before "
               << utc_text(value(read->head.time)) << "\n";
   return exit_good;
-}
-
-int guarded(const common_flags& common, const std::function<int()>& run) {
-  try {
-    return run();
-  } catch (const storage::storage_failure& why) {
-    return report({why.code(), why.what()}, common);
-  }
 }
 
 } // namespace
