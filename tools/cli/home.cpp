@@ -248,6 +248,15 @@ result<permalink> home::resolve(const std::string& who) const {
 }
 
 std::string home::name_of(const permalink& who) const {
+  constexpr std::size_t remembered_max = 65'536;
+  if (const auto known = names_found_.find(who); known != names_found_.end())
+    return known->second;
+  if (names_found_.size() >= remembered_max)
+    names_found_.clear();
+  return names_found_[who] = look_for_name(who);
+}
+
+std::string home::look_for_name(const permalink& who) const {
   for (const auto& each : names())
     if (auto own = load(each); own && own->who() == who)
       return each;

@@ -113,7 +113,10 @@ public:
 private:
   std::map<std::string, permalink> aliases() const;
   std::filesystem::path identity_directory(const std::string& name) const { return directory_ / "identities" / name; }
+  std::string look_for_name(const permalink& who) const;
+
   std::filesystem::path directory_;
+  mutable std::map<permalink, std::string> names_found_;  // looking reads and verifies every identity of this home
 };
 
 /// Whole files: temporary file, fsync, rename, fsync of the directory.
