@@ -173,6 +173,8 @@ replicator::replicator(std::unique_ptr<state> s) : state_{std::move(s)} {}
 replicator::~replicator() = default;
 
 result<std::unique_ptr<replicator>> replicator::open(replicator_options options, steady_ms now, wall_ms wall) {
+  // An announcement only asks for a shipment, and is lost with its link: saying it again soon costs nothing.
+  options.store.consensus.install_snapshot_timeout_ms = 1'000;
   auto opened = replica_store::open(options.store, now, wall);
   if (!opened)
     return tl::make_unexpected(opened.error());

@@ -73,14 +73,11 @@ void replicator::state::ship(steady_ms now, replicator_turn& out) {
   std::vector<raft::server_id> shipped_to;
   for (auto next = shipments.begin(); next != shipments.end();) {
     auto& [node, each] = *next;
-    if (!known.linked(node) || core.match_index(each.to) >= each.target) {
+    if (!known.linked(node) || core.match_index(each.to) >= each.target || room_of(node) == peer::room::full) {
       next = shipments.erase(next);
       continue;
     }
-    if (room_of(node) == peer::room::full) {
-      each.shipper.reset();  // the wish stays: consensus says only once that it has forgotten what this member needs
-      each.asked = now;
-    } else if (!each.shipper) {
+    if (!each.shipper) {
       if (value(each.asked) + ask_position_every_ms <= value(now)) {
         each.asked = now;
         send(out, node, each.to, peer::position_asked{});
