@@ -1,5 +1,5 @@
 # signet_flags: warnings, hardening and sanitizers for our own targets; system headers stay as they are.
-if(NOT CMAKE_BUILD_TYPE)
+if(NOT CMAKE_BUILD_TYPE AND PROJECT_IS_TOP_LEVEL)
   set(CMAKE_BUILD_TYPE Dev CACHE STRING "" FORCE)
 endif()
 set(CMAKE_C_FLAGS_DEV "-O1 -g1")
@@ -8,7 +8,7 @@ set(CMAKE_CXX_FLAGS_DEV "-O1 -g1")
 add_library(signet_flags INTERFACE)
 target_include_directories(signet_flags INTERFACE "${PROJECT_SOURCE_DIR}" "${PROJECT_BINARY_DIR}/schema")
 target_compile_options(signet_flags INTERFACE
-  -Wall -Wextra -Wpedantic -Werror -Wformat=2 -Werror=format-security
+  -Wall -Wextra -Wpedantic $<$<BOOL:${PROJECT_IS_TOP_LEVEL}>:-Werror> -Wformat=2 -Werror=format-security
   $<$<COMPILE_LANGUAGE:CXX>:-Wnon-virtual-dtor -Woverloaded-virtual -Wconversion -Wno-sign-conversion>
   -fno-strict-overflow -fstack-protector-strong -fno-omit-frame-pointer
   -ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)
@@ -28,7 +28,7 @@ if(SIGNET_SANITIZE)
 else()
   target_compile_options(signet_flags INTERFACE
     -fstack-clash-protection -ftrivial-auto-var-init=zero
-    $<$<NOT:$<CONFIG:Dev>>:-D_FORTIFY_SOURCE=3>)
+    $<$<CONFIG:Release,RelWithDebInfo,MinSizeRel>:-D_FORTIFY_SOURCE=3>)
   if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
     target_compile_options(signet_flags INTERFACE -fcf-protection=full)
   endif()

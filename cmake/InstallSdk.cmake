@@ -3,7 +3,7 @@
 include(CMakePackageConfigHelpers)
 set(sdk_libraries signet_bytes signet_bot_turn signet_bot signet_bot_witness signet_bot_main signet_bot_module signet_testing)
 add_custom_target(sdk DEPENDS ${sdk_libraries})
-install(TARGETS ${sdk_libraries} ARCHIVE DESTINATION lib COMPONENT sdk EXCLUDE_FROM_ALL)
+install(TARGETS ${sdk_libraries} ARCHIVE DESTINATION lib COMPONENT sdk)
 
 set(package "${PROJECT_BINARY_DIR}/package")
 write_basic_package_version_file("${package}/SignetConfigVersion.cmake" COMPATIBILITY SameMinorVersion)
@@ -13,7 +13,7 @@ string(REPLACE ";" " " bot_link_flags "${bot_link_flags}")
 configure_file(cmake/package/signet-bot.pc.in "${package}/signet-bot.pc" @ONLY)
 configure_file(cmake/package/SignetConfig.cmake.in "${package}/SignetConfig.cmake" @ONLY)
 function(install_sdk to)
-  install(FILES ${ARGN} DESTINATION ${to} COMPONENT sdk EXCLUDE_FROM_ALL)
+  install(FILES ${ARGN} DESTINATION ${to} COMPONENT sdk)
 endfunction()
 install_sdk(lib/pkgconfig "${package}/signet-bot.pc")
 install_sdk(lib/cmake/Signet "${package}/SignetConfig.cmake" "${package}/SignetConfigVersion.cmake" cmake/SignetAddBot.cmake
@@ -24,4 +24,4 @@ file(GLOB headers CONFIGURE_DEPENDS bots/sdk/signet/*.hpp bots/testing/signet/*.
 install_sdk(include/signet/signet ${headers} bots/sdk/signet/dialogue.capnp
   "${PROJECT_BINARY_DIR}/schema/bots/sdk/signet/dialogue.capnp.h")
 install_sdk(include/signet/messages messages/bytes.hpp messages/ids.hpp)
-install(DIRECTORY bots/template/ DESTINATION share/signet/template USE_SOURCE_PERMISSIONS COMPONENT sdk EXCLUDE_FROM_ALL)
+install(DIRECTORY bots/template/ DESTINATION share/signet/template USE_SOURCE_PERMISSIONS COMPONENT sdk)

@@ -5,13 +5,8 @@ target_include_directories(signet_schema PUBLIC "${PROJECT_BINARY_DIR}/schema")
 target_link_libraries(signet_schema PUBLIC CapnProto::capnp)
 target_compile_options(signet_schema PRIVATE -ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)  # as signet_flags: the same bytes wherever it is built
 
-# Apart, because the SDK for bots (bots/sdk/) is installed with it and with nothing else of this room.
-add_library(signet_bytes STATIC bytes.cpp)
-target_include_directories(signet_bytes PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
-target_link_libraries(signet_bytes PRIVATE $<BUILD_INTERFACE:signet_flags>)
-
 file(GLOB sources CONFIGURE_DEPENDS *.cpp envelope/*.cpp)
-list(REMOVE_ITEM sources "${CMAKE_CURRENT_SOURCE_DIR}/bytes.cpp")
+list(REMOVE_ITEM sources "${CMAKE_CURRENT_SOURCE_DIR}/bytes.cpp")  # the SDK builds it
 add_library(signet_messages STATIC ${sources})
 target_link_libraries(signet_messages PUBLIC signet_bytes signet_schema tl::expected Sodium::Sodium PRIVATE signet_flags)
 

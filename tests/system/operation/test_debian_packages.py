@@ -64,6 +64,10 @@ class Packages(unittest.TestCase):
         self.assertIn("is good for node node-1", run(binary(), "config", "check", config))
         self.assertIn('\ndata = "/var/lib/signet/node-1"\n', config.read_text())
 
+    def test_its_program_does_the_main_job(self):
+        env = {name: value for name, value in os.environ.items() if not name.startswith("SIGNET_")}
+        self.assertTrue(run(SOURCE / "tools/demo", env={**env, "SIGNET": str(self.work / "signet/usr/bin/signet")}).endswith("verify OK\n"))
+
     def test_only_the_right_libraft_will_do(self):
         depends = self.field("signet", "Depends")
         self.assertRegex(depends, r"libraft0 \(>= 0\.22")

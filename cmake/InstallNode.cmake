@@ -1,0 +1,27 @@
+# cmake --install BUILD --prefix DIR installs all three components: node, service, and sdk (InstallSdk.cmake).
+install(TARGETS signet RUNTIME COMPONENT node)
+install(FILES tools/install/signet.bash DESTINATION share/bash-completion/completions RENAME signet COMPONENT node)
+install(FILES tools/install/_signet DESTINATION share/zsh/site-functions COMPONENT node)
+install(FILES tools/install/signet.fish DESTINATION share/fish/vendor_completions.d COMPONENT node)
+install(CODE "set(source \"${PROJECT_SOURCE_DIR}\")" ALL_COMPONENTS)
+install(CODE [[
+  set(manual "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/share/man/man1")
+  file(MAKE_DIRECTORY "${manual}")
+  execute_process(COMMAND help2man --no-info --name "signed messages over MQTT, durable and in order"
+    --include "${source}/tools/install/manual" --output "${manual}/signet.1" "$<TARGET_FILE:signet>" RESULT_VARIABLE failed)
+  if(failed)
+    message(FATAL_ERROR "The manual page cannot be made (${failed}). Next: apt-get install help2man")
+  endif()
+  list(APPEND CMAKE_INSTALL_MANIFEST_FILES "${CMAKE_INSTALL_PREFIX}/share/man/man1/signet.1")
+]] COMPONENT node)
+
+# The Debian package brings these by Debian's own means.
+install(FILES cluster.conf DESTINATION share/signet COMPONENT service)
+install(FILES tools/debian/signet.sysusers DESTINATION lib/sysusers.d RENAME signet.conf COMPONENT service)
+install(CODE [[
+  get_filename_component(prefix "${CMAKE_INSTALL_PREFIX}" ABSOLUTE)
+  file(READ "${source}/tools/systemd/signet@.service" unit)
+  string(REGEX REPLACE "#[^\n]*\nExecStart=signet" "ExecStart=\"${prefix}/bin/signet\"" unit "${unit}")
+  file(WRITE "$ENV{DESTDIR}${prefix}/lib/systemd/system/signet@.service" "${unit}")
+  list(APPEND CMAKE_INSTALL_MANIFEST_FILES "${prefix}/lib/systemd/system/signet@.service")
+]] COMPONENT service)
