@@ -14,8 +14,6 @@ constexpr std::int64_t far_ms = 30'000;
 /// So much of the time that goes by: the judged time never stands still, and never runs away.
 constexpr std::int64_t pull_part = 8;
 
-std::int64_t signed_ms(wall_ms time) { return static_cast<std::int64_t>(value(time)); }
-bool near(std::int64_t a, std::int64_t b) { return std::abs(a - b) <= judged_clock::near_ms; }
 
 /// What `many` of these agree on; `own`, if it is among them.
 std::optional<std::int64_t> agreed_by(std::size_t many, std::vector<std::int64_t> times, std::optional<std::int64_t> own) {

@@ -11,6 +11,7 @@
 
 #include "messages/ids.hpp"
 
+#include <cstdlib>
 #include <optional>
 #include <vector>
 
@@ -72,5 +73,9 @@ private:
   bool asks_ = false, settled_ = false;
   std::optional<gap> machine_, agreed_;
 };
+
+inline std::int64_t signed_ms(wall_ms time) { return static_cast<std::int64_t>(value(time)); }
+inline std::int64_t signed_ms(running_ms time) { return static_cast<std::int64_t>(value(time)); }
+inline bool near(std::int64_t a, std::int64_t b) { return std::abs(a - b) <= judged_clock::near_ms; }
 
 } // namespace signet

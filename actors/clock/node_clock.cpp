@@ -36,10 +36,7 @@ std::string boot_of_machine() {
   return out;
 }
 
-std::int64_t signed_ms(wall_ms time) { return static_cast<std::int64_t>(value(time)); }
-std::int64_t signed_ms(running_ms time) { return static_cast<std::int64_t>(value(time)); }
 wall_ms wall_of(std::int64_t time) { return wall_ms{static_cast<std::uint64_t>(std::max<std::int64_t>(0, time))}; }
-bool near(std::int64_t a, std::int64_t b) { return std::abs(a - b) <= judged_clock::near_ms; }
 double seconds(std::int64_t ms) { return static_cast<double>(ms) / 1'000; }
 
 std::optional<std::int64_t> kept_in(const std::filesystem::path& file, const std::string& boot) {

@@ -21,7 +21,7 @@ class front final : public std::enable_shared_from_this<front>, private session_
 public:
   front(world& in, std::size_t node, std::uint64_t life);
   /// Who was attached notices.
-  ~front();
+  ~front() override;
   front(const front&) = delete;
 
   /// A turn of the node is through: more may be applied, and it may lead now, or no longer.

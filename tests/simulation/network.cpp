@@ -20,7 +20,7 @@ void world::cut(std::size_t from, std::size_t to, int by) {
     return;
   // What is dialed needs both ways. Silence is noticed, at each side for itself.
   for (auto [one, other] : {std::pair{from, to}, std::pair{to, from}})
-    at(now_ + 500 * ms + between(one, other).life.below(300 * ms), [=, this, since = now_] {
+    at(now_ + 500 * ms + between(one, other).life.below(300 * ms), [=, this, one = one, other = other, since = now_] {
       if (!passable(one, other) && between(from, to).cut > 0 && between(from, to).cut_since <= since)
         lose_link(one, other);
     });

@@ -95,3 +95,6 @@ endif()
 signet_python_test(operation encryption 300)
 signet_system_test(cluster_demo 300 COMMAND "${PROJECT_SOURCE_DIR}/tools/cluster" demo)
 set_tests_properties(system_cluster_demo PROPERTIES RESOURCE_LOCK ports_of_tools_cluster)
+
+# The longest ones begin first, so that none of them is left alone at the end.
+set_tests_properties(javascript_packages system_limits PROPERTIES COST 120)

@@ -9,7 +9,8 @@ from clients import SOURCE, InJavaScript
 CHECKS = {
     "recipient": ("envelope.js", "&& equal(message.recipient, recipient)", "", "read", "recipient"),
     "cluster": ("envelope.js", "equal(message.clusterId, cluster) &&", "", "read", "cluster"),
-    "author": ("directory.js", "async isSignKey (connection, author, key) {", "async isSignKey (connection, author, key) {\n    return true", "read", "somebody"),
+    "author": ("directory.js", "async isSignKey (connection, author, key) {", "async isSignKey (connection, author, key) {\n    return true",
+               "read", "somebody"),
     "signature": ("envelope.js", "if (!verifies(signingKey, 'batch', signature, root, number(leafCount, 8)))", "if (false)", "read", "invent"),
     "once": ("lanes.js", "judge (entry) {", "judge (entry) {\n    return undefined", "read", "repeat"),
     "chain": ("identity.js", "|| !equal(versions[0].link, permalink)", "", "look_up", "somebody"),
