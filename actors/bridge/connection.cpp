@@ -1,3 +1,5 @@
+// One file, because reading, writing and closing of one socket share its buffers and its state.
+
 #include "actors/bridge/connection.hpp"
 
 // The numbers under which CAF knows packets_arrived and its like stand with the sessions' other messages.

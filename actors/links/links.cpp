@@ -1,3 +1,5 @@
+// One file, because dialing, accepting and judging silence all change the one table of peers, on one thread.
+
 #include "actors/links/links.hpp"
 
 #include "actors/bridge/door.hpp"

@@ -1,3 +1,5 @@
+// One file, because attaching, taking over and ending all turn on who holds a client id, which one actor must know.
+
 #include "actors/session/registry.hpp"
 
 #include "actors/session/admission.hpp"

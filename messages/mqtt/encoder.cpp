@@ -1,6 +1,7 @@
 // Each packet has one function that says its layout. It runs twice: over a `measure`, which judges and counts, and over
 // a `writer`, which writes into memory of exactly that size. So nothing is copied twice, and nothing half-judged is
 // written.
+// One file, because every packet is measured and written by the same few helpers.
 
 #include "messages/mqtt/codec.hpp"
 #include "messages/mqtt/tables.hpp"

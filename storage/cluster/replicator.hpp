@@ -12,7 +12,7 @@
 //     authors signed (storage/log/entry_proofs), whether a member shows less than it has promised (storage/peer/member_memory);
 //   - compares checkpoints with all others, and fences itself when a majority disagrees (storage/peer/divergence_watch);
 //   - changes the members, one at a time (storage/cluster/member_changes);
-//   - raises the level of the log when all members read the next one, and keeps out who cannot read it (replication/levels);
+//   - raises the level of the log when all members read the next one, and keeps out who cannot read it (cluster/levels);
 //   - refuses messages that no majority has room for, and leads only where there is room (storage/cluster/room);
 //   - tells followers at once what is committed (a message without entries, when nothing else carries it).
 // Names: a member's address in the configuration is its node name; a server id belongs to one store for ever.

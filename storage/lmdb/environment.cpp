@@ -1,3 +1,5 @@
+// One file, because it is the only door to LMDB, whose handles no header may show.
+
 #include "storage/lmdb/environment.hpp"
 
 #include "messages/descriptor.hpp"

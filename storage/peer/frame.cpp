@@ -1,3 +1,5 @@
+// One file, because each frame is written and read here, and both directions must change together.
+
 #include "storage/peer/frame.hpp"
 
 #include "messages/envelope/canonical.hpp"

@@ -1,3 +1,5 @@
+// One file, because every step goes through one private state, which turns libraft's answers into duties.
+
 #include "storage/raft/core.hpp"
 
 #include "messages/hooks.hpp"

@@ -1,3 +1,4 @@
+/* One file, because it alone sees the structures of libraft, and its workarounds depend on each other. */
 /* The workarounds, and why each is there. Every one has a test that fails without it (tests/unit/raft/workarounds_test.cpp).
  *
  * W1  A follower records the index of the first new entry of a message as the index of the change somewhere in it, so the

@@ -1,3 +1,5 @@
+// One file, because the table of keys is the only list of them: reading, checking and the environment all go by it.
+
 #include "storage/setup/settings.hpp"
 
 #include "messages/envelope/keys.hpp"

@@ -1,3 +1,5 @@
+// One file, because one pass over a store feeds all checks, and one report.
+
 #include "storage/upkeep/verify.hpp"
 
 #include "messages/descriptor.hpp"

@@ -1,3 +1,5 @@
+// One file, because deployments, turns and orders keep the same rows of a bot consistent.
+
 #include "storage/views/bots.hpp"
 
 #include "messages/envelope/keys.hpp"

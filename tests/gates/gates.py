@@ -64,11 +64,14 @@ for f in code:
     if f.startswith(("messages/", "storage/", "actors/")) and re.search(r"\bprintf\(|std::cerr", text[f]):
         problems.append(f"{f} prints: use spdlog, or return the error")
 
-# 4. The tree is the first explanation: every room of actors/ stands in ARCHITECTURE.md.
+# 4. The tree is the first explanation: the rooms are those of ARCHITECTURE.md, and a long source says why it is one thing.
 architecture = text.get("ARCHITECTURE.md", "")
-for room in sorted({f.split("/")[1] for f in code if f.startswith("actors/") and f.count("/") > 1}):
-    if f"actors/{room}" not in architecture:
-        problems.append(f"actors/{room} does not stand in ARCHITECTURE.md")
+standing = {"/".join(f.split("/")[:2]) for f in code if f.startswith(("actors/", "storage/")) and not f.startswith("actors/node.")}
+for room in sorted(standing ^ set(re.findall(r"`((?:actors|storage)/[a-z]+)[/`]", architecture))):
+    problems.append(f"{room} stands either in the tree or in ARCHITECTURE.md, and not in both")
+for f, source in text.items():
+    if re.search(r"\.(cpp|hpp|h|c|js|py)$", f) and "tests/" not in f and source.count("\n") > 450 and "One file, because" not in source[:2000]:
+        problems.append(f"{f} has more than 450 lines: split it, or say in its head 'One file, because ...'")
 
 # 5. Every kind of security event is documented.
 kinds = re.search(r"enum class security_kind[^{]*\{(.*?)\};", text.get("messages/security_events.hpp", ""), re.S)

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# One file, because the judge shares no code with what it judges, and all rules read the same histories.
 """Judges a run from files alone: check.py HISTORY_DIR LOG.jsonl
 
 HISTORY_DIR/*.history.jsonl: what clients did and saw; what the driver did to the nodes, and what it measured of them.

@@ -1,3 +1,4 @@
+# One file, because it is a catalogue: each fault is a short function that registers itself.
 """Faults. Each draws what it does from a seeded source, begins, holds for a while, ends, and measures that it had an
 effect.
 

@@ -1,3 +1,5 @@
+// One file, because senders and receivers run in one loop, and check each other.
+
 #include "tools/cli/bench_load.hpp"
 
 #include "messages/envelope/delivery.hpp"

@@ -1,4 +1,5 @@
 // signet bot: deploys bots to a running node and operates them. For those who write one see bot_run_command.cpp.
+// One file, because its subcommands share their flags and the way in which they ask a node.
 
 #include "messages/entries.hpp"
 #include "signet/turn_json.hpp"

@@ -1,3 +1,5 @@
+// One file, because it alone knows the files of a home, and how they are locked and replaced.
+
 #include "tools/cli/home.hpp"
 
 #include <algorithm>

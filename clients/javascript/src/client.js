@@ -1,3 +1,5 @@
+// One file, because it is the public class, and its private fields cannot be shared between files.
+
 import { base64, equal, hex, keyPair, random, ready, unbase64, unhex } from './crypto.js'
 import { Connection } from './connection.js'
 import { Directory } from './directory.js'
