@@ -22,12 +22,35 @@ bool goes_whole_into_the_next(const stored_batch& batch, std::uint32_t leaf, std
     rest += batch.body(leaf).size() + message_overhead_bytes;
   return used_bytes + rest > payload_bytes_max && rest <= payload_bytes_max;
 }
+
+/// A batch to many people is read by all of them at about the same time. The first one checks its row and hashes its tree; the others
+/// of this thread find that here. An applied record never changes.
+std::shared_ptr<const loaded_batch> batch_of(const storage::read_txn& txn, log_index index, std::size_t leaves_wanted) {
+  constexpr std::size_t batches_max = 64, bytes_max = 4U << 20;
+  struct kept {
+    std::uint64_t store;
+    log_index index;
+    std::shared_ptr<const loaded_batch> loaded;
+  };
+  thread_local std::deque<kept> recent;
+  thread_local std::size_t recent_bytes = 0;
+  for (const auto& each : recent)
+    if (each.index == index && each.store == txn.opening())
+      return each.loaded;
+  auto out = std::make_shared<const loaded_batch>(storage::load_batch(txn, index));
+  if (leaves_wanted == out->batch.size())
+    return out;
+  recent.push_front({txn.opening(), index, out});
+  for (recent_bytes += out->raw.view().size(); recent.size() > batches_max || recent_bytes > bytes_max; recent.pop_back())
+    recent_bytes -= recent.back().loaded->raw.view().size();
+  return out;
+}
 } // namespace
 
 std::optional<pulled_delivery> pull_inbox(const storage::read_txn& txn, const permalink& who, inbox_position first,
                                           inbox_position last, std::size_t payload_bytes_max) {
   delivery_builder builder{payload_bytes_max};
-  std::deque<loaded_batch> batches;  // must not move until finish()
+  std::vector<std::shared_ptr<const loaded_batch>> batches;  // must live until finish()
   bool full = false;
   auto position = first;
   while (!full && position <= last) {
@@ -37,8 +60,8 @@ std::optional<pulled_delivery> pull_inbox(const storage::read_txn& txn, const pe
       break;
     const auto before = position;
     for (const auto& slice : slices) {
-      batches.push_back(storage::load_batch(txn, slice.index));
-      const auto& batch = batches.back().batch;
+      batches.push_back(batch_of(txn, slice.index, slice.leaves.size()));
+      const auto& batch = batches.back()->batch;
       if (!builder.empty() && !slice.leaves.empty() &&
           goes_whole_into_the_next(batch, slice.leaves.front(), builder.size_bytes(), payload_bytes_max)) {
         full = true;

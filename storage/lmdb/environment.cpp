@@ -427,6 +427,8 @@ status check_tables(std::span<const table_ref> tables) {
 } // namespace
 
 struct environment::state {
+  static inline std::atomic<std::uint64_t> openings{0};
+  const std::uint64_t opening = ++openings;
   environment_options options;
   opened_here claim;
   env_ptr env;
@@ -573,7 +575,8 @@ struct read_txn::state {
     const auto look = [&](int rc, bool behind) {
       if (rc == MDB_NOTFOUND)
         return false;
-      must(rc, "read table " + std::string{where.name});
+      if (rc != MDB_SUCCESS)
+        give_up(rc, "read table " + std::string{where.name});
       const auto name = to_view(key);
       if (behind ? as_text(name) <= as_text(wanted) : as_text(name) >= as_text(wanted))
         refuse_row(where, wanted);
@@ -602,7 +605,8 @@ struct row_cursor::state {
     int rc = mdb_cursor_get(cursor, &key, &value, how);
     if (rc == MDB_NOTFOUND)
       return std::nullopt;
-    must(rc, "read table " + std::string{where.name});
+    if (rc != MDB_SUCCESS)
+      give_up(rc, "read table " + std::string{where.name});
     auto name = to_view(key);
     return row{name, txn.value_of(where, name, to_view(value))};
   }
@@ -626,6 +630,8 @@ read_txn::read_txn(std::unique_ptr<state> s) : state_{std::move(s)} {}
 read_txn::read_txn(read_txn&&) noexcept = default;
 read_txn::~read_txn() = default;
 
+std::uint64_t read_txn::opening() const { return state_->owner->opening; }
+
 std::optional<bytes_view> read_txn::get(table_ref where, bytes_view key) const {
   const auto table = state_->handle(where);
   if (table == absent)
@@ -638,7 +644,8 @@ std::optional<bytes_view> read_txn::get(table_ref where, bytes_view key) const {
     state_->must_be_absent(where, key);
     return std::nullopt;
   }
-  must(rc, "read " + about(where, key));
+  if (rc != MDB_SUCCESS)
+    give_up(rc, "read " + about(where, key));
   return state_->value_of(where, key, to_view(value));
 }
 
@@ -675,7 +682,8 @@ std::optional<row> read_txn::last_with_prefix(table_ref where, bytes_view prefix
                           : rc;
   if (rc == MDB_NOTFOUND)
     return std::nullopt;
-  must(rc, "read table " + std::string{where.name});
+  if (rc != MDB_SUCCESS)
+    give_up(rc, "read table " + std::string{where.name});
   auto name = to_view(key);
   if (!starts_with(name, prefix))
     return std::nullopt;

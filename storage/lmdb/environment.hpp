@@ -90,6 +90,8 @@ public:
   /// Last row whose key starts with `prefix`.
   std::optional<row> last_with_prefix(table_ref where, bytes_view prefix) const;
   std::uint64_t count(table_ref where) const;
+  /// Tells this store, as long as it is open, from every other one of this process: for who remembers what he has read.
+  std::uint64_t opening() const;
   /// No row that was read so far is looked at again. For who walks over whole tables of an encrypted store in one transaction: its
   /// memory would hold all of them.
   void forget_rows() const;

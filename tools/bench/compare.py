@@ -104,10 +104,10 @@ class Mosquitto(Server):
 class Signet(Server):
     target = "signet"
 
-    def __init__(self, root, name):
+    def __init__(self, root, name, program=SIGNET):
         super().__init__(root, name)
         # The only limit that is raised: how fast strangers may bring new identities, so that a run begins soon.
-        self.start([SIGNET, "dev", "--home", str(self.directory / "home"), "--data", str(self.directory / "data"),
+        self.start([program, "dev", "--home", str(self.directory / "home"), "--data", str(self.directory / "data"),
                     "--mqtt", str(self.port), "--ws", "0", "--no-echo"],
                    {"SIGNET_LIMITS_IDENTITIES_LOOPBACK": "100000", "SIGNET_LIMITS_VERIFICATIONS_LOOPBACK": "100000"})
 
