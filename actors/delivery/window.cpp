@@ -45,10 +45,8 @@ mqtt::packet_id delivery_window::sent(inbox_position last) {
 std::optional<inbox_position> delivery_window::acknowledged(mqtt::packet_id id, bool explicit_acks) {
   const auto found = std::find_if(in_flight_.begin(), in_flight_.end(),
                                   [&](const auto& one) { return one.id == id && !one.acked; });
-  if (found == in_flight_.end()) {
-    ++unsolicited_;  // late acks after a reconnect are normal
-    return std::nullopt;
-  }
+  if (found == in_flight_.end())
+    return std::nullopt;  // late acks after a reconnect are normal
   found->acked = true;
   const auto before = acked_;
   std::size_t gone = 0;

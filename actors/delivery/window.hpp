@@ -42,7 +42,6 @@ public:
 
   void park(parked_state& out) const;
   std::size_t in_flight() const { return in_flight_.size(); }
-  std::uint64_t unsolicited() const { return unsolicited_; }
 
 private:
   std::vector<delivery_in_flight> in_flight_;   // in order of sending
@@ -51,7 +50,6 @@ private:
   inbox_position next_{1}, acked_{};
   mqtt::packet_id last_id_ = 0;
   std::uint16_t quota_ = 1;
-  std::uint64_t unsolicited_ = 0;
 };
 
 } // namespace signet

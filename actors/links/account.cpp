@@ -53,11 +53,6 @@ void link_outbox::close() {
   bytes_ = 0;
 }
 
-bool link_outbox::is_open() const {
-  const std::lock_guard lock{mutex_};
-  return open_;
-}
-
 link_outbox::counts link_outbox::look() const {
   const std::lock_guard lock{mutex_};
   return {bytes_, dropped_, frames_sent_, bytes_sent_};

@@ -66,7 +66,6 @@ public:
   void open();
   /// What waits is dropped.
   void close();
-  bool is_open() const;
 
   struct counts {
     std::uint64_t queued_bytes, dropped, frames, bytes;

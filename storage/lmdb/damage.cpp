@@ -74,7 +74,6 @@ void begin_anew_on_damage(const std::filesystem::path& data_directory) {
   note_path[path.copy(note_path.data(), note_path.size() - 1)] = '\0';
   prepared = true;
 }
-void end_on_damage() { prepared = false; }
 
 bool is_damage(ec code) { return code == ec::corrupt; }
 

@@ -19,7 +19,6 @@ namespace signet::storage {
 void remember_start(int argc, char** argv);
 /// From now on damage to the store in this directory begins the process anew. Before threads are started; after remember_start().
 void begin_anew_on_damage(const std::filesystem::path& data_directory);
-void end_on_damage();
 
 /// Whether this is damage, and not a disk that is full or refuses to write.
 bool is_damage(ec code);
