@@ -134,7 +134,7 @@ class Fairness(World):
 
 
 class ManyEndedSessions(World):
-    settings = {"sessions.absolute_s": 60, "sessions.idle_s": 60}
+    settings = {"sessions.absolute_s": 20, "sessions.idle_s": 20}
 
     def rows(self):
         return json.loads(self.node.signet("status", "--data", self.node.data, "--json").stdout)["rows"]["sessions"]
@@ -150,6 +150,7 @@ class ManyEndedSessions(World):
         # Nobody remembers them but the log.
         self.node.kill()
         self.node.start()
+        self.assertGreater(self.rows(), 0)
         deadline = time.monotonic() + 120
         while self.rows() > 0:
             self.assertLess(time.monotonic(), deadline)
