@@ -64,6 +64,25 @@ std::optional<std::uint64_t> newest_replacement(const fs::path& data) {
   return out;
 }
 
+/// For another whole store; records come back as often as it takes. Empty: it is not.
+std::string why_too_early(const node_settings& settings) {
+  const auto last = newest_replacement(settings.data);
+  const auto now_s = value(system_clock().wall()) / 1'000;
+  if (!last || now_s < *last / 1'000 || now_s - *last / 1'000 >= static_cast<std::uint64_t>(settings.storage.heal_every_s))
+    return {};
+  return "it was replaced " + std::to_string((now_s - *last / 1'000) / 60) + " minutes ago, and storage.heal_every_s is " +
+         std::to_string(settings.storage.heal_every_s) + ". Next: another disk, then signet recover --config FILE --name " + settings.name;
+}
+
+/// Records of this store have been put back for this very damage, and here it is again. So it is more than a record: a row whose key
+/// was hit stays beside the one that is put back.
+bool outlived_a_repair(const fs::path& data, const std::string& damage) {
+  bool out = false;
+  for (const auto& each : healings_of(data))
+    out = each.value("healed", "") != whole_store && (out || each.value("damage", "") == damage);
+  return out;
+}
+
 status remember(const fs::path& data, json what) {
   auto all = healings_of(data);
   all.push_back(std::move(what));
@@ -145,6 +164,8 @@ result<bytes> fetch_record(leader_asked& others, log_index index, std::string& f
 /// Why not: more is damaged than log records, or nobody could give them.
 status repair_log(const node_settings& settings, const std::vector<storage::damage_note>& notes, const std::string& damage,
                   leader_asked& others) {
+  if (outlived_a_repair(settings.data, damage))
+    return fail(ec::corrupt, "putting log records back has not helped");
   std::set<log_index> which;
   for (const auto& each : notes) {
     const auto index = storage::find_damaged_record(each.what);
@@ -202,13 +223,6 @@ result<healing> heal_store(const node_settings& settings, bool unusable) {
   auto leader = leader_asked::open(settings, *cluster_id::parse(settings.cluster));
   if (!leader)
     return cannot(render(leader.error()));
-  // Of the whole store; records come back as often as it takes.
-  std::string limited;
-  if (const auto last = newest_replacement(settings.data); last && now_s >= *last / 1'000 &&
-      now_s - *last / 1'000 < static_cast<std::uint64_t>(settings.storage.heal_every_s))
-    limited = "it was replaced " + std::to_string((now_s - *last / 1'000) / 60) + " minutes ago, and storage.heal_every_s is " +
-              std::to_string(settings.storage.heal_every_s) + ". Next: another disk, then signet recover --config FILE --name " +
-              settings.name;
   const auto question = json{{"do", "leave"}, {"node", settings.name}}.dump();
   const auto until = steady::now() + (unusable ? steady::duration{ask_max_unusable} : steady::duration{ask_max});
   std::string why;
@@ -223,7 +237,7 @@ result<healing> heal_store(const node_settings& settings, bool unusable) {
     const auto repaired = repair_log(settings, notes, damage, **leader);
     if (repaired)
       return healing::repaired;
-    if (!limited.empty()) {
+    if (const auto limited = why_too_early(settings); !limited.empty()) {
       waits(render(repaired.error()) + "; " + limited, settings.name);
       std::this_thread::sleep_for(300ms);
       continue;
