@@ -85,8 +85,8 @@ void note_damage(const storage_failure& why) {
 
 bool begins_anew() { return prepared && noted; }
 
-void leave_process(int code) {
-  if (begins_anew()) {
+void begin_anew() {
+  if (prepared) {
     sigset_t faults;
     ::sigemptyset(&faults);
     for (const int each : {SIGBUS, SIGSEGV, SIGABRT})
@@ -95,6 +95,11 @@ void leave_process(int code) {
     ::syscall(SYS_close_range, 3U, ~0U, CLOSE_RANGE_CLOEXEC);
     ::execve("/proc/self/exe", how_started().arguments.data(), how_started().environment.data());
   }
+}
+
+void leave_process(int code) {
+  if (noted)
+    begin_anew();
   ::_exit(code);
 }
 

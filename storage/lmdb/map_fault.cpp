@@ -18,7 +18,8 @@ thread_local volatile int maps_read = 0;
 
 // Only what is safe in a signal handler.
 void on_fault(int number, siginfo_t* about, void*) {
-  if (number == SIGBUS ? about->si_code == BUS_ADRALN : maps_read == 0) {
+  const bool from_watchdog = number == SIGABRT && about->si_pid != ::getpid();
+  if (number == SIGBUS ? about->si_code == BUS_ADRALN : maps_read == 0 || from_watchdog) {
     // A misaligned access, or one that has nothing to do with the store, is a defect, not a disk.
     ::signal(number, SIG_DFL);
     ::raise(number);
@@ -41,6 +42,7 @@ void exit_on_map_fault(const std::filesystem::path& data_directory) {
   ::sigemptyset(&action.sa_mask);
   ::sigaction(SIGBUS, &action, nullptr);
   ::sigaction(SIGSEGV, &action, nullptr);
+  ::sigaction(SIGABRT, &action, nullptr);  // malloc's, when LMDB has believed a length and written beyond its copy of a page
 }
 
 reading_map::reading_map() { maps_read = maps_read + 1; }

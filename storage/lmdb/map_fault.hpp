@@ -12,7 +12,7 @@ namespace signet::storage {
 /// acknowledged and that the disk still has. For processes that read one store; call it once, before threads are started.
 void exit_on_map_fault(const std::filesystem::path& data_directory);
 
-/// While one lives, a SIGSEGV of this thread is taken for a damaged page; any other one is a defect.
+/// While one lives, a SIGSEGV or abort of this thread is taken for a damaged page; any other one is a defect.
 class reading_map {
 public:
   reading_map();

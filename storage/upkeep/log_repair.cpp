@@ -1,5 +1,6 @@
 #include "storage/upkeep/log_repair.hpp"
 
+#include "storage/lmdb/map_fault.hpp"
 #include "storage/log/event_log.hpp"
 
 #include <algorithm>
@@ -71,6 +72,7 @@ status put_back(environment& store, const std::set<log_index>& which, given_reco
 result<std::vector<log_index>> repair_records(const replica_options& options, const std::vector<log_index>& which,
                                               const std::function<result<bytes>(log_index)>& fetch) {
   constexpr std::size_t records_max = 1'000;  // beyond it a new store is quicker
+  const reading_map throughout;  // it writes on pages that are known to be damaged: what that breaks may show at any free()
   auto env = environment::open(environment_options_of(options), all_tables());
   if (!env)
     return tl::make_unexpected(env.error());

@@ -38,6 +38,8 @@ result<std::unique_ptr<node>> start_whole(const node_settings& settings, const n
     stopped = healed && *healed == healing::stopped;
     if (!healed || stopped)
       return tl::make_unexpected(healed ? error{ec::ok, {}} : healed.error());
+    if (*healed == healing::repaired || *healed == healing::replaced)
+      storage::begin_anew();  // writing on a damaged page may have harmed the memory of this process
     result<std::unique_ptr<node>> started;
     try {
       started = node::start(settings, options);

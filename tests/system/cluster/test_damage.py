@@ -1,5 +1,7 @@
 """Damage that is hard to heal. Where it cannot be, nothing is thrown away, and the nodes say why they wait."""
+import os
 import pathlib
+import re
 import sys
 import unittest
 
@@ -7,25 +9,32 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from cluster import Cluster, wait_for
 
 
-class InAKey(unittest.TestCase):
-    def test_a_log_row_whose_key_was_hit_costs_the_store_and_not_the_node(self):
+class BesideALogRecord(unittest.TestCase):
+    """On a page of LMDB a row begins with: length of the value (4 bytes), flags (2), length of the key (2), key (10)."""
+
+    def heals(self, flips):
         with Cluster("abc", {"storage": {"heal_every_s": 1}}) as cluster:
-            cluster.wait_until_all_follow()
-            # Whether a search for its neighbours meets the row depends on its place on the page: so one after the other.
-            for index, byte, bit in [(3, 9, 1), (3, 4, 1)] + [(index, 1, 16) for index in range(2, 10)]:
+            for index, byte, bit in flips:
+                cluster.wait_until_all_follow()
                 member = cluster.followers()[0]
+                before = member.status().get("healed")
                 member.kill()
                 file = member.data / "data.mdb"
-                size, key = (10).to_bytes(2, sys.byteorder), index.to_bytes(10, "big")  # as they stand on a page of LMDB
-                hit = bytearray(key)
-                hit[byte] ^= bit
-                self.assertIn(size + key, file.read_bytes())
-                file.write_bytes(file.read_bytes().replace(size + key, size + hit))
-                before = member.words().count("store_replaced")
+                pages = bytearray(file.read_bytes())
+                for copy in re.finditer(re.escape((10).to_bytes(2, sys.byteorder) + index.to_bytes(10, "big")), bytes(pages)):
+                    pages[copy.start() - 6 + byte] ^= bit
+                file.write_bytes(pages)
                 member.start()
-                wait_for("a new store", lambda: member.words().count("store_replaced") > before)
-                wait_for("its vote", lambda: (member.status() or {}).get("ready"), 60)
-                cluster.wait_until_all_follow()
+                wait_for(f"healing of {index, byte, bit}", lambda: (member.status() or {}).get("ready"), 60)
+                self.assertNotEqual(member.status().get("healed"), before)
+
+    def test_a_key_that_was_hit(self):
+        # Whether a search for its neighbours meets the row depends on its place on the page: so one after the other.
+        self.heals([(3, 17, 1), (3, 12, 1)] + [(index, 9, 16) for index in range(2, 10)])
+
+    @unittest.skipIf("ASAN_OPTIONS" in os.environ, "LMDB does write out of bounds here")
+    def test_a_length_that_was_hit(self):
+        self.heals([(index, 1, 1 << bit) for index in (2, 3) for bit in range(1, 7)])
 
 
 class OnAMajority(unittest.TestCase):
