@@ -7,6 +7,7 @@
 #include <csignal>
 #include <cstring>
 #include <ctime>
+#include <dirent.h>
 #include <fcntl.h>
 #include <fstream>
 #include <linux/close_range.h>
@@ -18,6 +19,7 @@ namespace {
 
 constexpr const char* note_name = "damaged";
 constexpr std::size_t notes_max = 64;
+constexpr int exit_not_begun = 71;
 
 /// How this process was started, as execve wants it.
 struct start {
@@ -49,6 +51,31 @@ void append_note(const char* what, std::size_t size) {
   if (::write(fd, line.data(), end) == static_cast<ssize_t>(end))
     noted = true;
   ::close(fd);
+}
+
+[[noreturn]] void stand_still(int /*signal*/) {
+  for (;;)
+    ::pause();
+}
+
+/// While one thread is in execve, Linux refuses new threads to the others, and what they make of that may end the process first.
+/// Of several who call this, one returns.
+void halt_other_threads() {
+  static std::atomic<bool> taken{false};
+  if (taken.exchange(true))
+    stand_still(0);
+  (void)::signal(SIGRTMIN, stand_still);
+  const int threads = ::open("/proc/self/task", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  alignas(dirent64) std::array<char, 4096> listed;
+  for (ssize_t size = 0; (size = ::getdents64(threads, listed.data(), listed.size() - sizeof(dirent64))) > 0;)
+    for (ssize_t at = 0; at < size;) {
+      const auto* each = reinterpret_cast<const dirent64*>(listed.data() + at);
+      at += each->d_reclen;
+      pid_t thread = 0;
+      std::from_chars(each->d_name, each->d_name + std::strlen(each->d_name), thread);
+      if (thread > 0 && thread != ::gettid())
+        ::tgkill(::getpid(), thread, SIGRTMIN);
+    }
 }
 
 } // namespace
@@ -87,6 +114,7 @@ bool begins_anew() { return prepared && noted; }
 
 void begin_anew() {
   if (prepared) {
+    halt_other_threads();
     sigset_t faults;
     ::sigemptyset(&faults);
     for (const int each : {SIGBUS, SIGSEGV, SIGABRT})
@@ -94,6 +122,7 @@ void begin_anew() {
     ::sigprocmask(SIG_UNBLOCK, &faults, nullptr);  // a handler may be running
     ::syscall(SYS_close_range, 3U, ~0U, CLOSE_RANGE_CLOEXEC);
     ::execve("/proc/self/exe", how_started().arguments.data(), how_started().environment.data());
+    ::_exit(exit_not_begun);
   }
 }
 

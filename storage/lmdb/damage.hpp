@@ -29,7 +29,7 @@ bool begins_anew();
 /// Ends this process: begins it anew if damage was noted, else with this exit code. Nothing is tidied up, no destructor runs. Safe in
 /// a signal handler.
 [[noreturn]] void leave_process(int code);
-/// Begins this process anew without a note. Returns only if it was not prepared, or cannot.
+/// Begins this process anew without a note. Returns only if it was not prepared.
 void begin_anew();
 /// leave_process() from a signal handler, or from inside LMDB: `what` was met. Allocates nothing.
 [[noreturn]] void leave_damaged(const char* what, int code);

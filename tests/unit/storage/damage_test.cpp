@@ -6,7 +6,9 @@
 #include "storage/upkeep/patrol.hpp"
 #include "tests/support/scratch_directory.hpp"
 
+#include <atomic>
 #include <boost/test/unit_test.hpp>
+#include <csignal>
 #include <cstdlib>
 #include <fcntl.h>
 #include <fstream>
@@ -14,6 +16,7 @@
 #include <random>
 #include <sys/mman.h>
 #include <sys/wait.h>
+#include <thread>
 #include <unistd.h>
 
 namespace signet::storage {
@@ -135,19 +138,44 @@ BOOST_AUTO_TEST_CASE(a_patrol_reads_every_row_and_names_the_one_that_is_damaged)
   });
 }
 
-/// The child begins anew as `sh`, which says what it finds.
+/// As this program again, with a word that makes it end at once.
+void prepare_to_begin_anew(const fs::path& data) {
+  std::string self = "damage_test", word = "--list_content=DOT", quiet = "--log_sink=/dev/null";
+  char* arguments[] = {self.data(), word.data(), quiet.data(), nullptr};
+  remember_start(3, arguments);
+  begin_anew_on_damage(data);
+  ::close(STDERR_FILENO);
+  ::close(STDOUT_FILENO);
+}
+
+BOOST_AUTO_TEST_CASE(a_process_begins_anew_while_it_is_starting_threads) {
+  const scratch_directory scratch;
+  for (int round = 0; round < 30; ++round) {
+    const auto pid = ::fork();
+    if (pid == 0) {
+      prepare_to_begin_anew(scratch.path());
+      std::atomic<int> started{0};
+      std::thread{[&] {
+        for (;;)
+          std::thread{[&] { ++started; }}.join();  // a refusal ends the process by a signal
+      }}.detach();
+      while (started < 20)
+        std::this_thread::yield();
+      (void)::signal(SIGABRT, SIG_DFL);
+      leave_damaged("table x, key 00", 71);
+    }
+    int status = 0;
+    ::waitpid(pid, &status, 0);
+    BOOST_REQUIRE(WIFEXITED(status) && WEXITSTATUS(status) != 71);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_process_that_meets_damage_begins_anew_and_one_that_meets_a_full_disk_does_not) {
   for (const auto code : {ec::corrupt, ec::disk_full}) {
     scratch_directory scratch;
     const auto pid = ::fork();
     if (pid == 0) {
-      // This program again, with a word that makes it end at once.
-      std::string self = "damage_test", word = "--list_content=DOT", quiet = "--log_sink=/dev/null";
-      char* arguments[] = {self.data(), word.data(), quiet.data(), nullptr};
-      remember_start(3, arguments);
-      begin_anew_on_damage(scratch.path());
-      ::close(STDERR_FILENO);
-      ::close(STDOUT_FILENO);
+      prepare_to_begin_anew(scratch.path());
       note_damage({code, "table x, key 00"});
       leave_process(71);
     }
