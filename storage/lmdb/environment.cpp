@@ -563,29 +563,41 @@ struct read_txn::state {
 
   /// LMDB finds a key by the order of its pages, which carry no checks: one flipped bit could hide a row, and what is missing would be
   /// taken for new. So the rows on both sides of the gap are looked at: they must be what was written, and the key belong between them.
-  void must_be_absent(table_ref where, bytes_view wanted) {
+  /// An empty key stands for the end of the table.
+  struct gap {
+    std::optional<row> before, at_or_behind;
+  };
+  gap around(table_ref where, bytes_view wanted) {
     struct cursor_closer {
       void operator()(MDB_cursor* cursor) const { mdb_cursor_close(cursor); }
     };
+    const reading_map here;
     MDB_cursor* raw = nullptr;
     must(mdb_cursor_open(live(), handle(where), &raw), "open a cursor");
     const std::unique_ptr<MDB_cursor, cursor_closer> cursor{raw};
     auto key = to_val(wanted);
     MDB_val value{};
-    const auto look = [&](int rc, bool behind) {
+    const auto look = [&](MDB_cursor_op how) -> std::optional<row> {
+      const int rc = mdb_cursor_get(raw, &key, &value, how);
       if (rc == MDB_NOTFOUND)
-        return false;
+        return std::nullopt;
       if (rc != MDB_SUCCESS)
         give_up(rc, "read table " + std::string{where.name});
       const auto name = to_view(key);
-      if (behind ? as_text(name) <= as_text(wanted) : as_text(name) >= as_text(wanted))
+      if (!wanted.empty() && (as_text(name) < as_text(wanted)) == (how == MDB_SET_RANGE))
         refuse_row(where, wanted);
-      (void)value_of(where, name, to_view(value));
-      return true;
+      return row{name, value_of(where, name, to_view(value))};
     };
-    const bool behind = look(mdb_cursor_get(raw, &key, &value, MDB_SET_RANGE), true);
-    const bool before = look(mdb_cursor_get(raw, &key, &value, behind ? MDB_PREV : MDB_LAST), false);
-    if (MDB_stat about{}; !behind && !before && mdb_stat(live(), handle(where), &about) == 0 && about.ms_entries != 0)
+    gap out;
+    if (!wanted.empty())
+      out.at_or_behind = look(MDB_SET_RANGE);
+    out.before = look(out.at_or_behind ? MDB_PREV : MDB_LAST);
+    if (MDB_stat about{}; !out.at_or_behind && !out.before && mdb_stat(live(), handle(where), &about) == 0 && about.ms_entries != 0)
+      refuse_row(where, wanted);
+    return out;
+  }
+  void must_be_absent(table_ref where, bytes_view wanted) {
+    if (const auto found = around(where, wanted).at_or_behind; found && as_text(found->key) == as_text(wanted))
       refuse_row(where, wanted);
   }
 };
@@ -621,7 +633,12 @@ row_cursor::~row_cursor() {
     mdb_cursor_close(state_->cursor);
 }
 std::optional<row> row_cursor::seek(bytes_view from) {
-  return from.empty() ? state_->move({}, MDB_FIRST) : state_->move(to_val(from), MDB_SET_RANGE);
+  if (from.empty())
+    return state_->move({}, MDB_FIRST);
+  const auto found = state_->move(to_val(from), MDB_SET_RANGE);
+  if (state_->cursor != nullptr && (!found || as_text(found->key) != as_text(from)))
+    state_->txn.must_be_absent(state_->where, from);
+  return found;
 }
 std::optional<row> row_cursor::next() { return state_->move({}, MDB_NEXT); }
 std::optional<row> row_cursor::previous() { return state_->move({}, MDB_PREV); }
@@ -657,37 +674,14 @@ std::optional<row> read_txn::last_with_prefix(table_ref where, bytes_view prefix
   const auto table = state_->handle(where);
   if (table == absent)
     return std::nullopt;
-  const reading_map here;
   // The first key behind all that start with `prefix`: the prefix, cut behind its last byte below 0xff, plus one there.
   auto behind = to_bytes(prefix);
   while (!behind.empty() && behind.back() == 0xff)
     behind.pop_back();
-  struct cursor_closer {
-    void operator()(MDB_cursor* cursor) const { mdb_cursor_close(cursor); }
-  };
-  MDB_cursor* raw = nullptr;
-  must(mdb_cursor_open(state_->live(), table, &raw), "open a cursor");
-  std::unique_ptr<MDB_cursor, cursor_closer> cursor{raw};
-  MDB_val key{};
-  MDB_val value{};
-  int rc = MDB_NOTFOUND;
-  if (!behind.empty()) {
+  if (!behind.empty())
     ++behind.back();
-    key = to_val(behind);
-    rc = mdb_cursor_get(raw, &key, &value, MDB_SET_RANGE);
-  }
-  // Nothing behind it: then the candidate is the last row of the table, else the row before the one found.
-  rc = rc == MDB_NOTFOUND ? mdb_cursor_get(raw, &key, &value, MDB_LAST)
-       : rc == 0          ? mdb_cursor_get(raw, &key, &value, MDB_PREV)
-                          : rc;
-  if (rc == MDB_NOTFOUND)
-    return std::nullopt;
-  if (rc != MDB_SUCCESS)
-    give_up(rc, "read table " + std::string{where.name});
-  auto name = to_view(key);
-  if (!starts_with(name, prefix))
-    return std::nullopt;
-  return row{name, state_->value_of(where, name, to_view(value))};
+  const auto last = state_->around(where, behind).before;
+  return last && starts_with(last->key, prefix) ? last : std::nullopt;
 }
 
 void read_txn::forget_rows() const { state_->decrypted.clear(); }
@@ -749,8 +743,10 @@ bool write_txn::erase(table_ref where, bytes_view key) {
   s.scratch.assign(key.begin(), key.end());
   auto name = to_val(s.scratch);
   int rc = mdb_del(s.live(), s.handle(where), &name, nullptr);
-  if (rc == MDB_NOTFOUND)
+  if (rc == MDB_NOTFOUND) {
+    s.must_be_absent(where, s.scratch);
     return false;
+  }
   if (rc != 0) {
     s.owner->failed = true;
     give_up(rc, "erase " + about(where, s.scratch));

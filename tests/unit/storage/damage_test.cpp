@@ -101,6 +101,29 @@ BOOST_AUTO_TEST_CASE(no_flipped_bit_changes_or_hides_a_row) {
   BOOST_TEST(outcomes[static_cast<int>(found::damage)] > flips / 10);
 }
 
+/// The last row of an inbox gives the next position: a wrong one makes this node's state another than that of its peers.
+BOOST_AUTO_TEST_CASE(no_search_is_led_past_a_row_whose_key_was_hit) {
+  for (const char hit : {'0', 'z'}) {
+    const scratch_directory scratch;
+    const environment_options how{.directory = scratch.path(), .map_bytes = 64 << 20};
+    {
+      auto env = environment::open(how, both);
+      auto txn = (*env)->write();
+      for (const auto* key : {"inbox a 1", "inbox b 1", "inbox b 2", "inbox c 1"})
+        txn.put(alpha, as_bytes(key), as_bytes("value"));
+      txn.commit();
+    }
+    std::fstream file{scratch.path() / "data.mdb", std::ios::binary | std::ios::in | std::ios::out};
+    const std::string raw{std::istreambuf_iterator<char>{file}, {}};
+    file.seekp(static_cast<std::streamoff>(raw.find("inbox b 2") + 6)).put(hit).flush();
+    auto env = environment::open(how, both);
+    auto txn = (*env)->write();
+    BOOST_CHECK_THROW((void)txn.last_with_prefix(alpha, as_bytes("inbox b")), storage_failure);
+    BOOST_CHECK_THROW((void)txn.at_or_after(alpha, as_bytes("inbox b 2")), storage_failure);
+    BOOST_CHECK_THROW((void)txn.erase(alpha, as_bytes("inbox b 2")), storage_failure);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_patrol_reads_every_row_and_names_the_one_that_is_damaged) {
   scratch_directory scratch;
   const auto tables = all_tables();
