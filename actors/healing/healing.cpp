@@ -64,7 +64,7 @@ std::optional<std::uint64_t> newest_replacement(const fs::path& data) {
   return out;
 }
 
-/// For another whole store; records come back as often as it takes. Empty: it is not.
+/// Why the whole store may not be replaced again yet; empty if it may. Repairs of records have no such limit.
 std::string why_too_early(const node_settings& settings) {
   const auto last = newest_replacement(settings.data);
   const auto now_s = value(system_clock().wall()) / 1'000;

@@ -561,12 +561,12 @@ struct read_txn::state {
     refuse_row(where, key_);
   }
 
-  /// LMDB finds a key by the order of its pages, which carry no checks: one flipped bit could hide a row, and what is missing would be
-  /// taken for new. So the rows on both sides of the gap are looked at: they must be what was written, and the key belong between them.
-  /// An empty key stands for the end of the table.
   struct gap {
     std::optional<row> before, at_or_behind;
   };
+  /// LMDB finds a key by the order of its pages, which carry no checks: one flipped bit could hide a row, and what is missing would be
+  /// taken for new. So the rows on both sides of the gap are looked at: they must be what was written, and the key belong between them.
+  /// An empty key stands for the end of the table.
   gap around(table_ref where, bytes_view wanted) {
     struct cursor_closer {
       void operator()(MDB_cursor* cursor) const { mdb_cursor_close(cursor); }
