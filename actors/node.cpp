@@ -3,6 +3,7 @@
 #include "actors/admin/metrics.hpp"
 #include "actors/admin/node_orders.hpp"
 #include "actors/admin/node_status.hpp"
+#include "actors/admin/reader_watch.hpp"
 #include "actors/admin/reporter.hpp"
 #include "actors/bots/bots.hpp"
 #include "actors/bots/sandbox.hpp"
@@ -74,6 +75,7 @@ struct node::state {
   std::unique_ptr<node_clock> clock;
   std::unique_ptr<peering> peers;  // null: this node stands alone
   std::unique_ptr<store_watch> disk_watch;  // null: nobody could heal what it finds
+  reader_watch readers;
   std::shared_ptr<admission> gate;
   std::shared_ptr<session_counts> sessions = std::make_shared<session_counts>();
   caf_config config;
@@ -93,7 +95,7 @@ struct node::state {
   std::vector<supervision::child_spec> children();
   caf::actor open_door(starting& at);
   running_node running() {
-    return {settings, cluster, *key, store->store(), trusted, *clock, door, peers.get(), disk_watch.get(), stopping, *system, root};
+    return {settings, cluster, *key, store->store(), trusted, *clock, door, peers.get(), disk_watch.get(), readers, stopping, *system, root};
   }
   void look_at_clocks();
   /// Trusted programs that this node deploys by itself.
@@ -316,6 +318,7 @@ void node::state::watch() {
     if (peers)
       peers->reread_if_changed();
     correct_log(running());
+    readers.look(store->store(), clock->steady());
   }
   if (!stopping) {
     gave_up = true;

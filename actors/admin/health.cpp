@@ -142,6 +142,15 @@ void judge_clock(const json& status, problems& out) {
                  "set it right on that machine: timedatectl");
 }
 
+void judge_readers(const json& status, problems& out) {
+  for (const auto& reader : list(status, "long_readers")) {
+    const auto pid = std::to_string(number_in(reader, "pid")), program = text(reader, "program");
+    out.notice("process " + pid + (program.empty() ? "" : " (" + program + ")") + " has held the store open for " +
+                 span(reader.value("for_s", 0.0)) + ": the file grows faster meanwhile",
+               "let it go on (kill -CONT " + pid + "), or end it");
+  }
+}
+
 void judge_bots(const json& status, problems& out) {
   for (const auto& bot : list(status, "bots")) {
     const auto name = text(bot, "name");
@@ -194,6 +203,7 @@ json problems_of(const json& status) {
   if (auto now = readiness_of(status); !now.ready)
     out.urgent("clients are not served here: " + now.reason, now.next);
   judge_store(status, out);
+  judge_readers(status, out);
   judge_damage(status, out);
   judge_majority(part_of(status, "replica"), out);
   judge_peers(status, out);

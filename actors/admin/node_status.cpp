@@ -3,6 +3,7 @@
 #include "actors/admin/bot_desk.hpp"
 #include "actors/admin/health.hpp"
 #include "actors/admin/metrics.hpp"
+#include "actors/admin/reader_watch.hpp"
 #include "actors/bridge/front_door.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/healing/healing.hpp"
@@ -98,6 +99,7 @@ std::string status_json(const running_node& at) {
       out["cluster_members"].push_back(member);
   if (at.peers)
     out["links"] = nlohmann::json::parse(at.peers->picture(), nullptr, false);
+  out["long_readers"] = at.readers.long_readers(at.clock.steady());
   out["healed"] = healings_of(at.settings.data);
   out["looked_through"] = at.disk_watch ? at.disk_watch->passes() : 0;
   out["damage"] = nlohmann::json::array();

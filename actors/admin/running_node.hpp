@@ -14,6 +14,7 @@ namespace signet {
 class front_door;
 class node_clock;
 class peering;
+class reader_watch;
 class store_watch;
 
 /// How long an actor may take to say how it is, and to write what it has gathered.
@@ -29,6 +30,7 @@ struct running_node {
   const front_door& door;
   peering* peers;                 ///< null: it stands alone
   const store_watch* disk_watch;  ///< null: nobody could heal what it finds
+  const reader_watch& readers;
   const std::atomic<bool>& stopping;
   caf::actor_system& system;
   const supervision::supervisor_actor& root;

@@ -12,8 +12,6 @@
 namespace signet {
 namespace {
 
-constexpr std::uint64_t entries_per_transaction = 4'096;
-
 /// What a turn needs of the ones before it: kept while walking along the log.
 class conversation_walk {
 public:
@@ -149,18 +147,15 @@ namespace {
 /// Entries up to `end`, as visit(index, entry); false: `visit` has had enough.
 bool visit_log(const storage::environment& store, log_index first, log_index end,
                const std::function<bool(log_index, const entry_content&)>& visit) {
-  for (auto at = first; at <= end;) {
+  const auto copy_of = [&](log_index at) {  // `visit` prints and runs programs: no transaction is open meanwhile
     const auto txn = store.read();
-    for (std::uint64_t n = 0; n < entries_per_transaction && at <= end; ++n, at = next(at)) {
-      const auto record = storage::event_log::find(txn, at);
-      if (!record)
-        continue;
-      const aligned_bytes raw{record->payload};
-      const auto entry = read_entry(raw.view());
-      if (entry && !visit(at, *entry))
-        return false;
-      txn.forget_rows();
-    }
+    const auto record = storage::event_log::find(txn, at);
+    return aligned_bytes{record ? record->payload : bytes_view{}};
+  };
+  for (auto at = first; at <= end; at = next(at)) {
+    const auto raw = copy_of(at);
+    if (const auto entry = read_entry(raw.view()); entry && !visit(at, *entry))
+      return false;
   }
   return true;
 }

@@ -102,7 +102,7 @@ std::string sentence(int rc, std::string_view doing) {
     out += ". The data file has reached the size of its map. Nothing committed is lost. Next: raise the map size in the "
            "storage part of cluster.conf, check that the disk has room, and start the node again";
   else if (rc == MDB_READERS_FULL)
-    out += ". More transactions are open than there are reader slots: raise readers_max";
+    out += ". Too many programs read this store at once. Next: end some of them; fuser -v DATA/data.mdb names them";
   return out;
 }
 
@@ -279,7 +279,7 @@ result<env_ptr> open_env(const environment_options& options, const fs::path& pat
   env_ptr env{raw};
   const reading_map here;
   mdb_env_set_assert(raw, [](MDB_env*, const char* what) { on_map_contradiction(what); });
-  int rc = mdb_env_set_mapsize(raw, options.map_bytes);
+  int rc = options.map_bytes == 0 ? 0 : mdb_env_set_mapsize(raw, options.map_bytes);
   if (rc == 0)
     rc = mdb_env_set_maxreaders(raw, options.readers_max);
   if (rc == 0)
@@ -288,7 +288,16 @@ result<env_ptr> open_env(const environment_options& options, const fs::path& pat
     rc = mdb_env_open(raw, path.c_str(), flags, 0600);
   if (rc != 0)
     return fail(rc == ENOENT ? ec::not_found : code_of(rc), sentence(rc, "open " + path.string()));
+  (void)mdb_reader_check(raw, nullptr);  // killed readers may hold all slots
   return env;
+}
+
+/// A reader takes the map of who writes, which the file names: the store would grow out of a smaller one. That number may be damaged.
+result<env_ptr> open_env_beside_writer(const environment_options& options, unsigned flags, std::size_t tables) {
+  auto as_written = options;
+  as_written.map_bytes = 0;
+  auto env = open_env(as_written, options.directory, flags, tables);
+  return env ? std::move(env) : open_env(options, options.directory, flags, tables);
 }
 
 using handles = std::array<MDB_dbi, 256>;
@@ -822,7 +831,7 @@ result<std::unique_ptr<environment>> environment::open(const environment_options
     if (auto whole = check_length(data); !whole)
       return tl::make_unexpected(whole.error());
   auto flags = open_flags | (options.read_only ? MDB_RDONLY : 0U) | (SIGNET_BUG("NOSYNC") ? MDB_NOSYNC : 0U);
-  auto env = open_env(options, options.directory, flags, tables.size());
+  auto env = options.read_only ? open_env_beside_writer(options, flags, tables.size()) : open_env(options, options.directory, flags, tables.size());
   if (!env)
     return tl::make_unexpected(env.error());
   s->env = std::move(*env);
@@ -860,10 +869,7 @@ status environment::set_aside(const fs::path& directory, const std::string& name
 void environment::forget_own_readers(const fs::path& directory) {
   const auto child = ::fork();  // for another process ours is one that holds no lock
   if (child == 0) {
-    if (auto env = open_env({.directory = directory}, directory, open_flags | MDB_RDONLY, 1)) {
-      int dead = 0;
-      (void)mdb_reader_check(env->get(), &dead);
-    }
+    (void)open_env({.directory = directory}, directory, open_flags | MDB_RDONLY, 1);
     ::_exit(0);
   }
   if (child > 0)
@@ -899,6 +905,7 @@ write_txn environment::write() {
     throw storage_failure(ec::internal, "opened read-only");
   if (state_->failed)
     throw storage_failure(ec::io, "an earlier write failed; this process may not write again");
+  clear_stale_readers();  // what a killed one has seen could not be used again
   MDB_txn* txn = nullptr;
   if (int rc = mdb_txn_begin(state_->env.get(), nullptr, 0, &txn); rc != 0) {
     state_->failed = true;
@@ -925,7 +932,18 @@ space environment::measure() const {
   return out;
 }
 
-int environment::clear_stale_readers() {
+std::vector<store_reader> environment::readers() const {
+  std::vector<store_reader> out;
+  (void)mdb_reader_list(state_->env.get(), [](const char* line, void* all) {
+    store_reader one;
+    if (std::sscanf(line, "%d %*s %zu", &one.process, &one.sees) == 2)
+      static_cast<std::vector<store_reader>*>(all)->push_back(one);
+    return 0;
+  }, &out);
+  return out;
+}
+
+int environment::clear_stale_readers() const {
   int dead = 0;
   must(mdb_reader_check(state_->env.get(), &dead), "check the readers");
   return dead;

@@ -65,6 +65,13 @@ struct space {
   std::uint64_t disk_bytes = 0, disk_free_bytes = 0;
 };
 
+/// A read transaction that is open now, in any process.
+struct store_reader {
+  int process = 0;
+  std::size_t sees = 0;  ///< number of the commit
+  auto operator<=>(const store_reader&) const = default;
+};
+
 class environment;
 class write_txn;
 
@@ -174,8 +181,9 @@ public:
   space measure() const;
   /// How long commits took since it was opened: written and synced. For metrics; the writing thread alone.
   const latency_histogram& commit_times() const;
-  /// Drops reader slots of killed processes; call at start and each minute. Returns how many.
-  int clear_stale_readers();
+  /// Drops reader slots of killed processes, as open() and write() do. Returns how many.
+  int clear_stale_readers() const;
+  std::vector<store_reader> readers() const;
   /// The data file of `other`, which nobody has open, takes the place of this one, which is not read or written any more. Durable when it
   /// returns; a crash leaves one or the other.
   status replace_with(const std::filesystem::path& other);

@@ -190,7 +190,11 @@ result<std::uint64_t> restoration::rebuild(std::shared_ptr<const data_key> encry
       return tl::make_unexpected(whole.error());
   std::error_code failed;
   fs::remove_all(restoring_in(options_.data), failed);
-  auto into = environment::open({.directory = restoring_in(options_.data), .map_bytes = options_.map_bytes, .encrypted_by = std::move(encrypted_by)},
+  constexpr std::uint64_t store_bytes_a_byte_max = 16;  // views and half-empty pages beside the log
+  auto map_bytes = options_.map_bytes;
+  for (const auto& part : from_->manifest().parts)
+    map_bytes += store_bytes_a_byte_max * part.size_bytes;
+  auto into = environment::open({.directory = restoring_in(options_.data), .map_bytes = map_bytes, .encrypted_by = std::move(encrypted_by)},
                                 all_tables());
   if (!into)
     return tl::make_unexpected(into.error());

@@ -98,6 +98,7 @@ public:
       note(verify_level::needs_resync, "structure", {}, {}, render(opened.error()));
       return report_;
     }
+    size_bytes_ = (*opened)->measure().map_used_bytes;
     auto txn = (*opened)->read();
     if (auto readable = check_local_rows(txn); !readable)
       return tl::make_unexpected(readable.error());
@@ -340,7 +341,7 @@ private:
     if (can_replay) {
       environment_options how;
       how.directory = scratch_;
-      how.map_bytes = options_.map_bytes;
+      how.map_bytes = options_.map_bytes + 2 * size_bytes_;
       how.encrypted_by = options_.encrypted_by;
       auto opened = environment::open(how, all_tables());
       if (!opened)
@@ -430,6 +431,7 @@ private:
   std::uint64_t damaged_rows_ = 0;    ///< of the table that each_row() reads
   std::uint64_t damaged_at_end_ = 0;  ///< of the log, behind its last sound record
   bool log_sound_ = false;
+  std::uint64_t size_bytes_ = 0;  // of the store
   bool can_compare_ = false;
 };
 

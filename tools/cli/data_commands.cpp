@@ -27,48 +27,39 @@ struct data_flags {
   std::vector<std::string> heads, checkpoints;
 };
 
+void print_record(const nlohmann::json& entry) {
+  auto inner = entry.value("entry", nlohmann::json::object());
+  const auto kind = inner.value("kind", entry.value("type", std::string()));
+  std::cout << entry.value("index", 0ULL) << "  " << (inner.contains("time_ms") ? utc_text(inner.value("time_ms", 0ULL)) : std::string(24, ' '))
+            << "  " << harmless(kind) << "  ";
+  for (const char* shown_already : {"time_ms", "kind"})
+    inner.erase(shown_already);
+  if (entry.contains("events") && !entry["events"].empty())
+    inner["events"] = entry["events"];
+  std::cout << paint(colour::dim, inner.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)) << "\n";
+}
+
 int log(const data_flags& flags, const common_flags& common) {
   storage::exit_on_map_fault(flags.data);
   auto opened = open_store(flags.data, common);
   if (!opened)
     return report(opened.error(), common);
-  const auto& store = **opened;
-  std::uint64_t shown = 0;
-  auto next_index = log_index{std::max<std::uint64_t>(flags.from, 1)};
-  try {
-    for (bool more = true; more && (flags.limit == 0 || shown < flags.limit);) {
-      // A read transaction for a few hundred records: a long reader would make a running node's file grow.
-      auto txn = store.read();
-      for (int i = 0; more && i < 256 && (flags.limit == 0 || shown < flags.limit); ++i) {
-        if (!storage::event_log::find(txn, next_index)) {
-          more = false;
-          break;
-        }
-        storage::describe_options how;
-        how.with_content = flags.contents;
-        auto entry = storage::describe_record(txn, next_index, how);
-        ++shown;
-        next_index = next(next_index);
-        if (common.json) {
-          print(entry);
-          continue;
-        }
-        auto inner = entry.value("entry", nlohmann::json::object());
-        const auto kind = inner.value("kind", entry.value("type", std::string()));
-        std::cout << entry.value("index", 0ULL) << "  "
-                  << (inner.contains("time_ms") ? utc_text(inner.value("time_ms", 0ULL)) : std::string(24, ' ')) << "  "
-                  << harmless(kind) << "  ";
-        for (const char* shown_already : {"time_ms", "kind"})
-          inner.erase(shown_already);
-        if (entry.contains("events") && !entry["events"].empty())
-          inner["events"] = entry["events"];
-        std::cout << paint(colour::dim, inner.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)) << "\n";
-      }
+  storage::describe_options how;
+  how.with_content = flags.contents;
+  // Printing may wait for a pager for days, and an open transaction makes a running node's file grow.
+  const auto describe = [&](log_index index) {
+    const auto txn = (*opened)->read();
+    return storage::event_log::find(txn, index) ? storage::describe_record(txn, index, how) : nlohmann::json{};
+  };
+  return guarded(common, [&] {
+    for (std::uint64_t shown = 0; std::cout && (flags.limit == 0 || shown < flags.limit); ++shown) {
+      const auto entry = describe(log_index{std::max<std::uint64_t>(flags.from, 1) + shown});
+      if (entry.is_null())
+        break;
+      common.json ? print(entry) : print_record(entry);
     }
-  } catch (const storage::storage_failure& why) {
-    return report({why.code(), why.what()}, common);
-  }
-  return exit_good;
+    return exit_good;
+  });
 }
 
 int verify(const data_flags& flags, const common_flags& common) {
