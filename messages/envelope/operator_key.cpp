@@ -38,6 +38,12 @@ result<operator_key> operator_key::from_text(bytes_view text) {
   return operator_key{data_key::from_bytes(raw.view().first<data_key::size>())};
 }
 
+void operator_key::also_try(bytes_view spelling) {
+  const auto is_same = [&](const secret_bytes& known) { return std::ranges::equal(known.view(), spelling); };
+  if (!as_text(spelling).starts_with(key_file_head) && !(passphrase_ && is_same(*passphrase_)) && std::ranges::none_of(spellings_, is_same))
+    spellings_.push_back(secret_bytes::copy_of(spelling));
+}
+
 result<std::string> operator_key::lock(const data_key& what, random_source& random) const {
   if (key_)
     return std::string{by_key} + to_hex(key_->encrypt(as_bytes(lock_head), what.raw(), random));
@@ -51,14 +57,16 @@ result<data_key> operator_key::unlock(std::string_view lock) const {
                                                                 : std::nullopt;
   if (!box)
     return fail(ec::malformed, "no lock of a data key, or one of a newer signet");
-  if (wants_key != key_.has_value())
-    return fail(ec::configuration, wants_key ? "it was locked with a key file, and this is a passphrase"
-                                             : "it was locked with a passphrase, and this is a key file");
+  if (wants_key && !key_)
+    return fail(ec::configuration, "it was locked with a key file, and this is a passphrase");
   auto opened = wants_key ? key_->decrypt(as_bytes(lock_head), *box) : std::nullopt;
   if (wants_key && !opened)
     return fail(ec::configuration, "this key does not open it");
   if (!wants_key) {
-    auto unlocked = unlock_secret(*passphrase_, *box);
+    auto unlocked = key_ ? fail(ec::configuration, "it was locked with a passphrase, and this is a key file") : unlock_secret(*passphrase_, *box);
+    for (auto other = spellings_.begin(); !unlocked && other != spellings_.end(); ++other)
+      if (auto fits = unlock_secret(*other, *box))
+        unlocked = std::move(fits);
     if (!unlocked)
       return tl::make_unexpected(unlocked.error());
     opened = std::move(*unlocked);

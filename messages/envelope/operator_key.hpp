@@ -20,6 +20,8 @@ public:
   /// The content of a key file, or else a passphrase; up to the first line's end. malformed: a key file that was cut or changed.
   static result<operator_key> from_text(bytes_view text);
 
+  /// Another spelling of it, which unlock() tries as a passphrase when this one does not fit. Each costs as much as a guess.
+  void also_try(bytes_view spelling);
   /// A lock is one line of text, without its end. Errors of lock_secret.
   result<std::string> lock(const data_key& what, random_source& random) const;
   /// configuration: locked by another one. malformed: no lock, or of a newer kind. overloaded.
@@ -31,6 +33,7 @@ private:
   /// One of both.
   std::optional<data_key> key_;
   std::optional<secret_bytes> passphrase_;
+  std::vector<secret_bytes> spellings_;
 };
 
 } // namespace signet

@@ -2,6 +2,8 @@
 
 #include "tools/cli/home.hpp"
 
+#include "storage/setup/saved_text.hpp"
+
 #include <algorithm>
 #include <cstdlib>
 #include <fcntl.h>
@@ -107,7 +109,13 @@ status write_file(const fs::path& file, bytes_view content, bool replace) {
   return good ? status{} : fail(ec::io, file.parent_path().string() + ": " + why());
 }
 
+result<bytes> read_saved_text(const fs::path& file, std::size_t bytes_max) {
+  return read_file(file, 2 * bytes_max).map([](const bytes& saved) { return to_bytes(as_utf8(saved).view()); });
+}
+
 result<bytes> read_file(const fs::path& file, std::size_t bytes_max) {
+  if (std::error_code ignored; fs::is_directory(file, ignored))
+    return fail(ec::configuration, file.string() + " is a directory; name a file");
   std::ifstream in(file, std::ios::binary | std::ios::ate);
   if (!in)
     return fail(ec::not_found, file.string());
@@ -132,7 +140,7 @@ home home::find(const std::string& flag) {
 
 result<own_identity> home::make_identity(const std::string& name) const {
   if (!good_name(name))
-    return fail(ec::configuration, "\"" + name + "\": a name has 1 to 64 letters, digits, '-', '_' or '.'");
+    return fail(ec::configuration, "\"" + name + "\": a name has 1 to 64 of A-Z a-z 0-9 - _ . (write oe for ö, e for é); it is only what you call somebody here");
   const auto directory = identity_directory(name);
   if (fs::exists(directory / "v1"))
     return fail(ec::already_exists, "identity " + name + " in " + directory.string() + "; choose another name, or see it with: signet id show " + name);
@@ -270,7 +278,7 @@ std::string home::look_for_name(const permalink& who) const {
 
 std::map<std::string, permalink> home::aliases() const {
   std::map<std::string, permalink> out;
-  if (auto raw = read_file(directory_ / "aliases.json", 1 << 20))
+  if (auto raw = read_saved_text(directory_ / "aliases.json", 1 << 20))
     if (auto parsed = nlohmann::json::parse(raw->begin(), raw->end(), nullptr, false); parsed.is_object())
       for (const auto& [name, hex] : parsed.items())
         if (auto who = hex.is_string() ? permalink::parse(hex.get<std::string>()) : std::nullopt)
@@ -326,7 +334,7 @@ result<std::vector<identity_version>> home::load_chain(const permalink& who) con
 
 namespace {
 nlohmann::json read_pins(const fs::path& home) {
-  const auto raw = read_file(home / "clusters.json", 1 << 20);
+  const auto raw = read_saved_text(home / "clusters.json", 1 << 20);
   auto all = raw ? nlohmann::json::parse(raw->begin(), raw->end(), nullptr, false) : nlohmann::json{};
   return all.is_object() ? all : nlohmann::json::object();
 }

@@ -122,5 +122,7 @@ private:
 /// Whole files: temporary file, fsync, rename, fsync of the directory.
 status write_file(const std::filesystem::path& file, bytes_view content, bool replace);
 result<bytes> read_file(const std::filesystem::path& file, std::size_t bytes_max);
+/// The same for text that a person has saved: as UTF-8.
+result<bytes> read_saved_text(const std::filesystem::path& file, std::size_t bytes_max);
 
 } // namespace signet::cli

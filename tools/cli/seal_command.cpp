@@ -260,7 +260,7 @@ int verify(const seal_flags& flags, const common_flags& common) {
   if (trusted.empty())
     for (const auto& known : home::find(common.home).pins())
       trusted.push_back(known.node_key);
-  const auto text = read_file(flags.file, storage::seal_bytes_max);
+  const auto text = read_saved_text(flags.file, storage::seal_bytes_max);
   if (!flags.since.empty())
     return verify_consistency(flags, text, trusted, common);
   const auto read = text ? storage::read_seal(as_text(*text)) : tl::make_unexpected(text.error());

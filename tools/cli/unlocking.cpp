@@ -2,6 +2,7 @@
 
 #include "messages/descriptor.hpp"
 #include "storage/setup/encryption.hpp"
+#include "storage/setup/saved_text.hpp"
 #include "storage/tables/tables.hpp"
 
 #include <algorithm>
@@ -29,7 +30,7 @@ result<secret_bytes> read_line(int from) {
       continue;
     if (got < 0)
       return fail(ec::io, std::string("read the passphrase: ") + std::strerror(errno));
-    if (got == 0 || line.span()[size] == '\n')
+    if (got == 0 || (line.span()[size] == '\n' && !is_marked_utf16(line.view().first(size))))
       break;
     ++size;
   }
@@ -61,6 +62,8 @@ result<secret_bytes> read_from(const std::string& file) {
   struct stat about {};
   if (!in || ::fstat(in.get(), &about) != 0)
     return fail(ec::configuration, file + ": " + std::strerror(errno));
+  if (S_ISDIR(about.st_mode))
+    return fail(ec::configuration, file + " is a directory; name the file that holds the key or the passphrase");
   if (S_ISREG(about.st_mode) && (about.st_mode & (is_credential(file) ? 07U : 077U)) != 0)
     return fail(ec::configuration, "others may read the key or passphrase; type: chmod 600 " + file);
   return read_line(in.get());
@@ -86,7 +89,7 @@ result<operator_key> read_operator_key(const std::string& file, const std::strin
     if (!std::ranges::equal(line->view(), again->view()))
       return fail(ec::configuration, "these were two different passphrases");
   }
-  auto key = operator_key::from_text(line->view());
+  auto key = operator_key_in(line->view());
   return key ? std::move(key) : fail(ec::configuration, file + ": " + key.error().context);
 }
 

@@ -1,0 +1,87 @@
+#include "storage/setup/saved_text.hpp"
+
+#include <algorithm>
+
+#include <iconv.h>
+#include <uninorm.h>
+#include <unistr.h>
+
+namespace signet {
+namespace {
+
+constexpr std::string_view utf8_mark = "\xEF\xBB\xBF";
+constexpr std::size_t first_line_bytes_max = 1'024;
+
+std::optional<secret_bytes> recode(bytes_view text, const char* from, const char* to) {
+  const auto recoder = ::iconv_open(to, from);
+  if (recoder == reinterpret_cast<iconv_t>(-1))
+    return std::nullopt;
+  secret_bytes room{3 * text.size() + 1};
+  auto* in = const_cast<char*>(as_text(text).data());
+  auto* out = reinterpret_cast<char*>(room.span().data());
+  std::size_t unread = text.size(), free = room.view().size();
+  const bool good = ::iconv(recoder, &in, &unread, &out, &free) != static_cast<std::size_t>(-1);
+  ::iconv_close(recoder);
+  return good ? std::optional{secret_bytes::copy_of(room.view().first(room.view().size() - free))} : std::nullopt;
+}
+
+/// Null: it is none. Without a mark it shows by the zeros in Latin letters.
+const char* kind_of_utf16(bytes_view saved) {
+  if (is_marked_utf16(saved))
+    return saved[0] == 0xFF ? "UTF-16LE" : "UTF-16BE";
+  if (saved.size() < 4)
+    return nullptr;
+  return saved[1] == 0 && saved[3] == 0 ? "UTF-16LE" : saved[0] == 0 && saved[2] == 0 ? "UTF-16BE" : nullptr;
+}
+
+bytes_view first_line(bytes_view text) { return text.first(std::min({as_text(text).find('\n'), text.size(), first_line_bytes_max})); }
+
+secret_bytes composed(bytes_view words) {
+  secret_bytes room{3 * words.size() + 1};  // NFC never takes more
+  auto size = room.view().size();
+  const bool good = ::u8_check(words.data(), words.size()) == nullptr &&
+                    ::u8_normalize(UNINORM_NFC, words.data(), words.size(), room.span().data(), &size) == room.span().data();
+  return secret_bytes::copy_of(good ? room.view().first(size) : words);
+}
+
+secret_bytes between(std::string_view before, bytes_view words, std::string_view behind) {
+  secret_bytes out{before.size() + words.size() + behind.size()};
+  auto at = out.span().begin();
+  for (const auto part : {as_bytes(before), words, as_bytes(behind)})
+    at = std::ranges::copy(part, at).out;
+  return out;
+}
+
+} // namespace
+
+bool is_marked_utf16(bytes_view saved) { return as_text(saved).starts_with("\xFF\xFE") || as_text(saved).starts_with("\xFE\xFF"); }
+
+secret_bytes as_utf8(bytes_view saved) {
+  std::optional<secret_bytes> recoded;
+  if (const auto* kind = kind_of_utf16(saved))
+    recoded = recode(saved.first(saved.size() / 2 * 2), kind, "UTF-8");
+  else if (::u8_check(saved.data(), saved.size()) != nullptr)
+    recoded = recode(saved, "CP1252", "UTF-8");
+  const auto text = recoded ? recoded->view() : saved;
+  return secret_bytes::copy_of(text.subspan(as_text(text).starts_with(utf8_mark) ? utf8_mark.size() : 0));
+}
+
+result<operator_key> operator_key_in(bytes_view saved) {
+  const auto text = as_utf8(saved);
+  const auto line = first_line(text.view());
+  const auto words = composed(line.first(as_text(line).find_last_not_of(" \t\r") + 1));
+  auto key = operator_key::from_text(words.view());
+  if (!key)
+    return key;
+  key->also_try(first_line(saved));
+  key->also_try(between("", words.view(), "\r").view());
+  for (const auto* end : {"\r", ""}) {
+    const auto marked = between(utf8_mark, words.view(), end);
+    key->also_try(marked.view());
+    if (const auto wide = recode(marked.view(), "UTF-8", "UTF-16LE"))
+      key->also_try(wide->view());
+  }
+  return key;
+}
+
+} // namespace signet
