@@ -1,5 +1,6 @@
 #include "actors/node.hpp"
 
+#include "actors/admin/live_settings.hpp"
 #include "actors/admin/metrics.hpp"
 #include "actors/admin/node_orders.hpp"
 #include "actors/admin/node_status.hpp"
@@ -49,8 +50,16 @@ namespace {
 using namespace std::chrono_literals;
 using supervision::starting;
 using supervision::worker;
-constexpr auto node_table_period = 1s;
+constexpr auto look_period = 1s;
 constexpr auto hand_over_patience = 2s, goodbye_patience = 2s;
+
+sigset_t node_signals() {
+  sigset_t out;
+  sigemptyset(&out);
+  for (const int each : {SIGTERM, SIGINT, SIGHUP})
+    sigaddset(&out, each);
+  return out;
+}
 
 struct caf_config : caf::actor_system_config {
   explicit caf_config(std::int64_t threads) {
@@ -85,6 +94,7 @@ struct node::state {
   trusted_bots trusted = built_in_bots();
   std::vector<node::hosted_bot> hosted;
   front_door door;
+  std::optional<live_settings> live;
 
   service_manager manager = service_manager::from_environment();
   std::unique_ptr<admin_server> admin;
@@ -95,7 +105,7 @@ struct node::state {
   std::vector<supervision::child_spec> children();
   caf::actor open_door(starting& at);
   running_node running() {
-    return {settings, cluster, *key, store->store(), trusted, *clock, door, peers.get(), disk_watch.get(), readers, stopping, *system, root};
+    return {settings, cluster, *key, store->store(), trusted, *clock, door, peers.get(), disk_watch.get(), readers, *live, stopping, *system, root};
   }
   void look_at_clocks();
   /// Trusted programs that this node deploys by itself.
@@ -188,7 +198,6 @@ std::vector<supervision::child_spec> node::state::children() {
 
 caf::actor node::state::open_door(starting& at) {
   auto services = std::make_shared<session_services>();
-  services->settings = session_settings_from(settings);
   services->disk = &store->store();
   services->senders = at.get<senders_actor>("senders");
   services->replica = at.get<replica_actor>("replica");
@@ -205,7 +214,7 @@ caf::actor node::state::open_door(starting& at) {
   services->counts = sessions;
   services->clock = clock.get();
   services->doubted_time = [this] { return clock->doubted(); };
-  return door.open(*system, settings, services);
+  return door.open(*system, live->now(), services);
 }
 
 node::node(std::unique_ptr<state> s) : state_{std::move(s)} {}
@@ -257,7 +266,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
     auto link_key = load_link_key(settings);
     if (!link_key)
       return tl::make_unexpected(link_key.error());
-    s->peers = std::make_unique<peering>(settings, s->cluster, options.config, replicating.process);
+    s->peers = std::make_unique<peering>(settings, s->cluster, replicating.process);
     if (auto opened_port = s->peers->open(*link_key); !opened_port)
       return tl::make_unexpected(opened_port.error());
   } else if (s->store->picture().role != raft::role::leader) {
@@ -289,6 +298,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   // 3. the actors; the last of them listens
   (void)process_picture();  // its start time
   s->gate = std::make_shared<admission>(admission_settings_from(settings));
+  s->live.emplace(settings, options.config, s->door, s->peers.get());
   s->system.emplace(s->config);
   supervision::supervisor_options rules;
   rules.rules.how = supervision::strategy::rest_for_one;
@@ -314,9 +324,8 @@ void node::state::watch() {
   const auto ended = std::make_shared<std::promise<void>>();
   const auto over = ended->get_future();
   caf::actor_cast<caf::actor>(root)->attach_functor([ended] { ended->set_value(); });
-  while (over.wait_for(node_table_period) == std::future_status::timeout) {
-    if (peers)
-      peers->reread_if_changed();
+  while (over.wait_for(look_period) == std::future_status::timeout) {
+    live->follow_files();
     correct_log(running());
     readers.look(store->store(), clock->steady());
   }
@@ -356,17 +365,16 @@ const cluster_id& node::cluster() const { return state_->cluster; }
 const public_key& node::node_key() const { return state_->key->public_half(); }
 
 int node::wait() {
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGTERM);
-  sigaddset(&signals, SIGINT);
+  const auto signals = node_signals();
   int got = 0;
-  sigwait(&signals, &got);
+  const auto on_terminal = ::isatty(STDERR_FILENO);  // when that is closed, SIGHUP means the end
+  while (sigwait(&signals, &got) == 0 && got == SIGHUP && ::isatty(STDERR_FILENO) == on_terminal)
+    (void)state_->live->reload();
   if (state_->gave_up) {
     spdlog::critical("actors_gave_up exit=70 next=\"report the lines above; start the node again\"");
     return 70;
   }
-  spdlog::info("stopping signal={}", got == SIGTERM ? "SIGTERM" : "SIGINT");
+  spdlog::info("stopping signal=SIG{}", ::sigabbrev_np(got));
   return 0;
 }
 
@@ -409,16 +417,13 @@ void node::stop() {
     s.peers->stop();
   s.system.reset();
   s.disk_watch.reset();
+  s.store.reset();  // first: the links wait for a name that is being looked up, and the next node for this lock
   s.peers.reset();
-  s.store.reset();
   spdlog::info("stopped");
 }
 
 void block_stop_signals() {
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGTERM);
-  sigaddset(&signals, SIGINT);
+  const auto signals = node_signals();
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   ::signal(SIGPIPE, SIG_IGN);
 }

@@ -10,7 +10,7 @@ namespace signet {
 
 struct node_options {
   bool found_if_absent = false;  ///< make a new cluster of one where no store stands; else not_found
-  std::filesystem::path config;  ///< cluster.conf, to read its node table again when it changes; empty: never
+  std::filesystem::path config;  ///< cluster.conf, to read it again; empty: never
 };
 
 class node {
@@ -40,7 +40,7 @@ public:
   const public_key& node_key() const;
 
   /// Blocks until stop is asked for by SIGTERM or SIGINT, or until the actors have given up. The exit code: 0, or 70.
-  /// The caller has blocked both signals in all threads (block_stop_signals) before start().
+  /// SIGHUP reloads. The caller has blocked these signals in all threads (block_stop_signals) before start().
   int wait();
   /// Says goodbye to the clients, writes what is gathered, stops the actors. Idempotent.
   void stop();

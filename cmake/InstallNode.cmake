@@ -22,6 +22,7 @@ install(CODE [[
   get_filename_component(prefix "${CMAKE_INSTALL_PREFIX}" ABSOLUTE)
   file(READ "${source}/tools/systemd/signet@.service" unit)
   string(REGEX REPLACE "#[^\n]*\nExecStart=signet" "ExecStart=\"${prefix}/bin/signet\"" unit "${unit}")
+  string(REPLACE "ExecReload=signet" "ExecReload=\"${prefix}/bin/signet\"" unit "${unit}")
   file(WRITE "$ENV{DESTDIR}${prefix}/lib/systemd/system/signet@.service" "${unit}")
   list(APPEND CMAKE_INSTALL_MANIFEST_FILES "${prefix}/lib/systemd/system/signet@.service")
 ]] COMPONENT service)

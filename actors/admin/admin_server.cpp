@@ -101,6 +101,7 @@ void answer(const request_type& request, const admin_answers& answers, window wh
                       : target == "/watchers" ? &answers.watchers
                       : target == "/backup"   ? &answers.backup
                       : target == "/clock"    ? &answers.clock
+                      : target == "/settings" ? &answers.settings
                                               : nullptr;
   if (everything && order) {
     if (request.method() != http::verb::post) {
@@ -139,7 +140,7 @@ void answer(const request_type& request, const admin_answers& answers, window wh
     say(out, "text/plain; version=0.0.4; charset=utf-8", answers.metrics());
   } else {
     out.result(http::status::not_found);
-    out.body() = everything ? "there are /, /status, /healthz, /readyz, /metrics, /cluster, /bots, /watchers, /backup and /clock\n"
+    out.body() = everything ? "there are /, /status, /healthz, /readyz, /metrics, /cluster, /bots, /watchers, /backup, /settings and /clock\n"
                             : "there are /, /status, /healthz, /readyz and /metrics\n";
   }
 }
@@ -292,14 +293,11 @@ status listen_on(listener<local>& window, const std::filesystem::path& socket) {
 }
 
 status listen_on(listener<tcp>& window, const std::string& listen) {
-  auto where = parse_endpoint(listen);
+  auto where = parse_listener(listen);
   if (!where)
     return tl::make_unexpected(where.error());
   beast::error_code problem;
-  const auto address = asio::ip::make_address(where->host == "localhost" ? "127.0.0.1" : where->host, problem);
-  if (problem)
-    return fail(ec::configuration, "cannot listen for HTTP at " + listen + ": " + where->host + " is not an address of this machine, such as 127.0.0.1");
-  const tcp::endpoint at(address, where->port);
+  const tcp::endpoint at(asio::ip::make_address(where->host), where->port);
   window.acceptor.open(at.protocol(), problem);
   if (!problem)
     window.acceptor.set_option(tcp::acceptor::reuse_address(true), problem);

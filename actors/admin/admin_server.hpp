@@ -13,6 +13,7 @@
 //   POST /watchers   JSON of actors/admin/watch_desk.hpp, likewise
 //   POST /backup     a backup was taken (`signet backup`): answered when the log says so
 //   POST /clock      {"do": "accept"}: the clock of this machine is right; likewise
+//   POST /settings   JSON of actors/admin/live_settings.hpp, likewise
 // / and /status are answered under an address, localhost or signet (see is_ours), orders only to who is no browser.
 // With curl: curl --unix-socket DATA/admin.sock http://signet/status
 
@@ -36,6 +37,7 @@ struct admin_answers {
   std::function<result<std::string>(const std::string&)> watchers; ///< likewise
   std::function<result<std::string>(const std::string&)> backup;   ///< likewise
   std::function<result<std::string>(const std::string&)> clock{};  ///< likewise
+  std::function<result<std::string>(const std::string&)> settings{};  ///< likewise
 };
 
 /// Owns two threads for each window.

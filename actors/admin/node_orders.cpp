@@ -1,6 +1,7 @@
 #include "actors/admin/node_orders.hpp"
 
 #include "actors/admin/bot_desk.hpp"
+#include "actors/admin/live_settings.hpp"
 #include "actors/admin/node_status.hpp"
 #include "actors/admin/watch_desk.hpp"
 #include "actors/clock/node_clock.hpp"
@@ -85,7 +86,8 @@ result<std::string> note_backup(const running_node& at, const std::string& text)
 admin_answers answers_of(const running_node& at) {
   return {std::bind_front(status_json, at),      std::bind_front(is_alive, at),    std::bind_front(is_ready, at),
           std::bind_front(metrics_of, at),       std::bind_front(operate, at),     std::bind_front(operate_bots, at),
-          std::bind_front(operate_watchers, at), std::bind_front(note_backup, at), std::bind_front(operate_clock, at)};
+          std::bind_front(operate_watchers, at), std::bind_front(note_backup, at), std::bind_front(operate_clock, at),
+          std::bind_front(&live_settings::answer, &at.live)};
 }
 
 /// A wrong clock has led the time of the log astray, and was set right: who leads says so.

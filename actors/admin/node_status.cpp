@@ -105,6 +105,8 @@ std::string status_json(const running_node& at) {
   out["damage"] = nlohmann::json::array();
   for (const auto& each : storage::find_damage(at.settings.data))
     out["damage"].push_back({{"time_ms", each.time_s * 1'000}, {"what", each.what}});
+  if (const auto door = at.door.standing(); door && door->certificate_left_s())
+    out["certificate"] = {{"left_s", *door->certificate_left_s()}};
   out["ready"] = readiness_of(out).ready;
   out["problems"] = problems_of(out);
   if (const auto door = at.door.standing()) {

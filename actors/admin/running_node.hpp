@@ -12,6 +12,7 @@
 namespace signet {
 
 class front_door;
+class live_settings;
 class node_clock;
 class peering;
 class reader_watch;
@@ -31,6 +32,7 @@ struct running_node {
   peering* peers;                 ///< null: it stands alone
   const store_watch* disk_watch;  ///< null: nobody could heal what it finds
   const reader_watch& readers;
+  live_settings& live;
   const std::atomic<bool>& stopping;
   caf::actor_system& system;
   const supervision::supervisor_actor& root;

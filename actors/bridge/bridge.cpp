@@ -104,12 +104,11 @@ struct bridge::inside {
     std::thread thread;
   };
   struct door_keeper {
-    door_keeper(asio::io_context& io, std::shared_ptr<listener_shared> at, std::size_t number)
-      : socket{io}, pause{io}, shared{std::move(at)}, settings_at{number} {}
+    door_keeper(asio::io_context& io, std::shared_ptr<listener_shared> at)
+      : socket{io}, pause{io}, shared{std::move(at)} {}
     acceptor socket;
     asio::steady_timer pause;
     std::shared_ptr<listener_shared> shared;
-    std::size_t settings_at;  // its place in the settings
   };
 
   explicit inside(bridge_settings settings) : all{std::make_shared<bridge_shared>(fitted(std::move(settings)))} {}
@@ -123,6 +122,7 @@ struct bridge::inside {
   const std::shared_ptr<bridge_shared> all;
   std::vector<thread_of> threads;
   std::vector<std::unique_ptr<door_keeper>> keepers;  // on the first thread
+  std::vector<std::shared_ptr<listener_shared>> listeners;  // as in the settings; constant after start()
   std::vector<listening_at> listening;
   std::size_t next_thread = 0;
   steady_point last_report{};
@@ -131,11 +131,11 @@ struct bridge::inside {
 
 status bridge::inside::open(std::size_t number) {
   const auto& at = all->settings.listeners[number];
+  const auto where = parse_listener(at.address + ":" + std::to_string(at.port));
+  if (!where)
+    return tl::make_unexpected(where.error());
+  const auto address = asio::ip::make_address(where->host);
   boost::system::error_code problem;
-  const auto address = asio::ip::make_address(at.address == "localhost" ? "127.0.0.1" : at.address, problem);
-  if (problem)
-    return fail(ec::configuration, "\"" + at.address + "\" is no IP address: write one of an interface of this "
-                "machine, such as 127.0.0.1, or 0.0.0.0 for all of them; names are not looked up");
   auto shared = std::make_shared<listener_shared>();
   shared->kind = at.kind;
   shared->origins = at.origins;
@@ -145,7 +145,8 @@ status bridge::inside::open(std::size_t number) {
       return tl::make_unexpected(tls.error());
     shared->tls = *tls;
   }
-  auto keeper = std::make_unique<door_keeper>(threads.front().home->io, std::move(shared), number);
+  listeners.push_back(shared);
+  auto keeper = std::make_unique<door_keeper>(threads.front().home->io, std::move(shared));
   const tcp::endpoint endpoint{address, at.port};
   auto& socket = keeper->socket;
   if (socket.open(endpoint.protocol(), problem))
@@ -324,21 +325,29 @@ void bridge::stop() {
 
 std::vector<bridge::listening_at> bridge::listening() const { return inside_->listening; }
 
-status bridge::reload_certificates() {
+status bridge::reload(const bridge_settings& settings) {
   auto& in = *inside_;
   std::vector<std::pair<listener_shared*, std::shared_ptr<const tls_context>>> fresh;
-  for (const auto& keeper : in.keepers) {
-    const auto& at = in.all->settings.listeners[keeper->settings_at];
-    if (at.kind != channel_kind::tls && at.kind != channel_kind::wss)
+  for (std::size_t i = 0; i < in.listeners.size(); ++i) {
+    if (!in.listeners[i]->tls.load())
       continue;
-    auto tls = tls_context::load(at.certificate, at.key);
+    auto tls = tls_context::load(settings.listeners.at(i).certificate, settings.listeners.at(i).key);
     if (!tls)
       return tl::make_unexpected(tls.error());
-    fresh.emplace_back(keeper->shared.get(), std::move(*tls));
+    fresh.emplace_back(in.listeners[i].get(), std::move(*tls));
   }
   for (auto& [shared, tls] : fresh)
     shared->tls = std::move(tls);
+  in.all->entrance.set_limits(fitted(settings).limits);
+  in.all->proxies = std::make_shared<const std::vector<address_range>>(settings.proxies);
   return {};
+}
+
+std::optional<std::int64_t> bridge::certificate_left_s() const {
+  for (const auto& each : inside_->listeners)
+    if (const auto tls = each->tls.load())
+      return tls->left_s();
+  return std::nullopt;
 }
 
 const bridge_counters& bridge::counters() const { return inside_->all->counters; }

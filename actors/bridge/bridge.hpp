@@ -17,6 +17,7 @@
 #include "actors/bridge/door.hpp"
 #include "actors/bridge/link.hpp"
 #include "messages/errors.hpp"
+#include "storage/setup/addresses.hpp"
 
 #include <caf/actor.hpp>
 
@@ -40,6 +41,7 @@ struct listen_at {
 
 struct bridge_settings {
   std::vector<listen_at> listeners;
+  std::vector<address_range> proxies;  ///< see proxied.hpp
   unsigned threads = 1;
   door_limits limits;
 
@@ -100,8 +102,11 @@ public:
   /// What is bound, in the order of the settings. Empty before start() and after stop_accepting().
   std::vector<listening_at> listening() const;
 
-  /// Reads certificates and keys again; connections from now on use them. After an error the old ones stay.
-  status reload_certificates();
+  /// Takes certificates, proxies and `limits` of settings that have the same listeners, for connections from now on. After an error the old
+  /// ones stay. Any thread.
+  status reload(const bridge_settings& settings);
+  /// Of the certificate that is served; nothing: there is none. Any thread.
+  std::optional<std::int64_t> certificate_left_s() const;
 
   const bridge_counters& counters() const;
   std::size_t connections() const;

@@ -33,6 +33,7 @@ using steady_point = std::chrono::steady_clock::time_point;
 struct bridge_shared {
   explicit bridge_shared(bridge_settings all) : settings{std::move(all)}, entrance{settings.limits} {}
   const bridge_settings settings;
+  std::atomic<std::shared_ptr<const std::vector<address_range>>> proxies{std::make_shared<const std::vector<address_range>>(settings.proxies)};
   door entrance;
   bridge_counters counters;
   bridge::session_maker new_session;

@@ -18,6 +18,11 @@ door::key door::key_of(const boost::asio::ip::address& from) {
   return out;
 }
 
+void door::set_limits(door_limits limits) {
+  const std::lock_guard lock{mutex_};
+  limits_ = limits;
+}
+
 door::answer door::enter(const boost::asio::ip::address& from) {
   const auto address_max = from.is_loopback() ? limits_.strangers_loopback_max : limits_.strangers_per_address_max;
   const std::lock_guard lock{mutex_};

@@ -30,6 +30,8 @@ public:
 
   explicit door(door_limits limits) : limits_{limits} {}
 
+  /// Who is here stays.
+  void set_limits(door_limits limits);
   /// Welcome: the place is taken until leave().
   answer enter(const boost::asio::ip::address& from);
   /// Proved: no stranger any more.
@@ -44,8 +46,8 @@ private:
   static key key_of(const boost::asio::ip::address& from);
   void forget_stranger(const boost::asio::ip::address& from);
 
-  const door_limits limits_;
   mutable std::mutex mutex_;
+  door_limits limits_;
   std::map<key, std::size_t> strangers_at_;
   std::size_t connections_ = 0, strangers_ = 0;
 };

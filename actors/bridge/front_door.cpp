@@ -1,5 +1,6 @@
 #include "actors/bridge/front_door.hpp"
 
+#include "actors/session/admission.hpp"
 #include "actors/supervision/guard.hpp"
 
 #include <caf/event_based_actor.hpp>
@@ -13,12 +14,12 @@ namespace {
 void add_listener(std::vector<listen_at>& out, channel_kind kind, const std::string& text, const listener_settings& from) {
   if (text.empty())
     return;
-  auto parsed = parse_endpoint(text);
+  auto parsed = parse_listener(text);
   if (!parsed)
     return;  // settings have been checked
   listen_at at;
   at.kind = kind;
-  at.address = parsed->host == "localhost" ? "127.0.0.1" : parsed->host;
+  at.address = parsed->host;
   at.port = parsed->port;
   at.certificate = from.certificate;
   at.key = from.key;
@@ -32,6 +33,9 @@ bridge_settings bridge_settings_from(const node_settings& settings) {
   add_listener(out.listeners, channel_kind::tls, settings.listen.mqtts, settings.listen);
   add_listener(out.listeners, channel_kind::ws, settings.listen.ws, settings.listen);
   add_listener(out.listeners, channel_kind::wss, settings.listen.wss, settings.listen);
+  for (const auto& each : settings.listen.proxies)
+    if (const auto range = parse_address_range(each))
+      out.proxies.push_back(*range);
   const auto& limits = settings.limits;
   out.limits.connections_max = static_cast<std::size_t>(limits.connections);
   out.limits.strangers_per_address_max = static_cast<std::size_t>(limits.unauthenticated_per_address);
@@ -65,13 +69,17 @@ caf::behavior keep_door(caf::stateful_actor<front_door_state>* self, std::shared
 } // namespace
 
 caf::actor front_door::open(caf::actor_system& system, const node_settings& settings, const std::shared_ptr<session_services>& services) {
-  auto open = [this, &system, &settings, services] {
-    auto made = std::make_shared<bridge>(bridge_settings_from(settings));
-    auto opened = made->start(make_session_maker(system, services));
-    if (opened) {
-      std::lock_guard lock(mutex_);
+  {
+    const std::lock_guard lock(mutex_);
+    take(settings, *services);
+  }
+  auto open = [this, &system] {
+    std::unique_lock lock(mutex_);
+    auto made = std::make_shared<bridge>(how_);
+    auto opened = made->start([this, &system](client_link_ptr link) { return spawn_session(system, services_.load(), std::move(link)); });
+    if (opened)
       bridge_ = made;
-    }
+    lock.unlock();
     tell_first(opened);  // after the door stands: whoever waits asks at once where it listens
     if (!opened)
       throw std::runtime_error(render(opened.error()));
@@ -86,6 +94,23 @@ caf::actor front_door::open(caf::actor_system& system, const node_settings& sett
   else
     made = open();
   return system.spawn<caf::detached>(keep_door, made, std::function<std::shared_ptr<bridge>()>{open}, services->replica);
+}
+
+void front_door::take(const node_settings& settings, session_services services) {
+  how_ = bridge_settings_from(settings);
+  services.settings = session_settings_from(settings);
+  services.gate->set_limits(admission_settings_from(settings));
+  services_ = std::make_shared<const session_services>(std::move(services));
+}
+
+status front_door::reload(const node_settings& settings) {
+  const std::lock_guard lock(mutex_);
+  if (bridge_)
+    if (auto taken = bridge_->reload(bridge_settings_from(settings)); !taken)
+      return taken;
+  if (const auto services = services_.load())
+    take(settings, *services);
+  return {};
 }
 
 void front_door::tell_first(const status& opened) {
@@ -104,6 +129,7 @@ void front_door::close() {
   if (bridge_)
     bridge_->stop();
   bridge_.reset();
+  services_.store(nullptr);  // they hold actors
 }
 
 std::shared_ptr<bridge> front_door::standing() const {

@@ -17,6 +17,8 @@ public:
   caf::actor open(caf::actor_system& system, const node_settings& settings, const std::shared_ptr<session_services>& services);
   /// Once: what has become of the first open().
   status wait_for_first();
+  /// Certificates, proxies and limits for connections from now on. After an error the old ones stay.
+  status reload(const node_settings& settings);
   void close();
 
   /// The one that listens now; null: none.
@@ -27,9 +29,12 @@ public:
   std::atomic<bool> joining{false};  ///< until it has been opened
 
 private:
+  void take(const node_settings& settings, session_services services);
   void tell_first(const status& opened);
 
   mutable std::mutex mutex_;
+  bridge_settings how_;
+  std::atomic<session_services_ptr> services_;
   std::shared_ptr<bridge> bridge_;
   std::promise<status> first_;
   std::future<status> first_known_ = first_.get_future();

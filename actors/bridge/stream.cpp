@@ -219,6 +219,12 @@ result<std::shared_ptr<const tls_context>> tls_context::load(const std::string& 
   return out;
 }
 
+std::int64_t tls_context::left_s() const {
+  int days = 0, seconds = 0;
+  ASN1_TIME_diff(&days, &seconds, nullptr, X509_get0_notAfter(SSL_CTX_get0_certificate(native())));
+  return std::int64_t{days} * 86'400 + seconds;
+}
+
 std::unique_ptr<stream> make_plain_stream(int socket) { return std::make_unique<plain_stream>(socket); }
 
 std::unique_ptr<stream> make_tls_stream(int socket, const tls_context& context) {

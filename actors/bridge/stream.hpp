@@ -21,6 +21,8 @@ public:
   /// PEM files: the certificate with its chain, and its key without passphrase. TLS 1.2 and newer, forward-secret
   /// AEAD suites, no renegotiation, no compression, no session tickets. Errors: configuration, with what to do.
   static result<std::shared_ptr<const tls_context>> load(const std::string& certificate, const std::string& key);
+  /// Until the certificate ends; below 0: it has.
+  std::int64_t left_s() const;
   ssl_ctx_st* native() const { return native_.get(); }
 
 private:

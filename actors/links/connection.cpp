@@ -53,7 +53,7 @@ void link_connection::dial(const std::string& host, std::uint16_t port) {
     self->shake_hands();
   };
   boost::system::error_code no_number;
-  const auto address = asio::ip::make_address(host == "localhost" ? "127.0.0.1" : host, no_number);
+  const auto address = asio::ip::make_address(host, no_number);
   if (!no_number) {
     const std::array<tcp::endpoint, 1> only{tcp::endpoint{address, port}};
     asio::async_connect(stream_.next_layer(), only, connected);

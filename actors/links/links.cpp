@@ -8,6 +8,7 @@
 #include "storage/setup/settings.hpp"
 
 #include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/ip/v6_only.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <openssl/ssl.h>
@@ -51,7 +52,7 @@ tl::unexpected<error> cannot_listen(const std::string& where, const boost::syste
   if (problem == asio::error::address_in_use)
     text += "another program has that port; set nodes.NAME.link to another one, on all nodes";
   else if (problem.value() == EADDRNOTAVAIL)
-    text += "no interface of this machine has that address; `ip address` lists them";
+    text += "no interface of this machine has that address; `ip address` lists them. Behind a NAT set listen.link";
   else
     text += "check nodes.NAME.link";
   return fail(ec::io, text);
@@ -165,19 +166,16 @@ link_connection_ptr links::inside::keep(link_connection_ptr made) {
 }
 
 status links::inside::open() {
-  const auto at = parse_endpoint(settings.listen);
+  const auto at = parse_listener(settings.listen);
   if (!at)
     return tl::make_unexpected(at.error());
   boost::system::error_code problem;
-  const auto address = asio::ip::make_address(at->host == "localhost" ? "127.0.0.1" : at->host, problem);
-  if (problem)
-    return fail(ec::configuration, "nodes." + settings.self + ".link: \"" + at->host + "\" is no IP address; a node "
-                "listens on an address of its machine, such as 127.0.0.1, or on 0.0.0.0");
-  const tcp::endpoint endpoint{address, at->port};
+  const tcp::endpoint endpoint{asio::ip::make_address(at->host), at->port};
   if (acceptor.open(endpoint.protocol(), problem))
     return cannot_listen(settings.listen, problem);
   ::fcntl(acceptor.native_handle(), F_SETFD, FD_CLOEXEC);
   acceptor.set_option(asio::socket_base::reuse_address{true}, problem);
+  acceptor.set_option(asio::ip::v6_only{false}, problem);
   if (acceptor.bind(endpoint, problem) || acceptor.listen(128, problem))
     return cannot_listen(settings.listen, problem);
   const auto bound = acceptor.local_endpoint(problem);

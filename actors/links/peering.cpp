@@ -6,26 +6,11 @@
 #include <caf/send.hpp>
 #include <nlohmann/json.hpp>
 #include <spdlog/spdlog.h>
-#include <sys/stat.h>
 
 namespace signet {
-namespace {
 
-/// Another text: the file has been written or replaced.
-std::string version_of(const std::filesystem::path& file) {
-  struct stat found {};
-  if (file.empty() || ::stat(file.c_str(), &found) != 0)
-    return {};
-  return std::to_string(found.st_ino) + " " + std::to_string(found.st_size) + " " +
-         std::to_string(found.st_mtim.tv_sec) + "." + std::to_string(found.st_mtim.tv_nsec);
-}
-
-} // namespace
-
-peering::peering(const node_settings& settings, const cluster_id& cluster, std::filesystem::path file,
-                 peer::process_id process)
-    : settings_{settings}, cluster_{cluster}, file_{std::move(file)}, process_{process},
-      wire_{std::make_shared<links>()}, table_{settings.nodes}, read_as_{version_of(file_)} {}
+peering::peering(const node_settings& settings, const cluster_id& cluster, peer::process_id process)
+    : settings_{settings}, cluster_{cluster}, process_{process}, wire_{std::make_shared<links>()}, table_{settings.nodes} {}
 
 std::vector<link_peer> peering::peers_of(const std::vector<cluster_node>& table) const {
   std::vector<link_peer> out;
@@ -45,7 +30,7 @@ status peering::open(const signing_key& link_key) {
   links_settings how;
   how.cluster = cluster_;
   how.self = settings_.name;
-  how.listen = settings_.own()->link;
+  how.listen = settings_.link_listener();
   how.process = process_;
   how.heartbeat = std::chrono::milliseconds{settings_.consensus.heartbeat_ms};
   return wire_->open(std::move(how), link_key);
@@ -80,28 +65,13 @@ void peering::report_to(const security_actor& security) {
   security_ = security;
 }
 
-void peering::reread_if_changed() {
-  const auto version = version_of(file_);
+void peering::set_table(const std::vector<cluster_node>& table) {
   {
     const std::lock_guard lock{mutex_};
-    // Absent: an editor is replacing it, or it is gone; what stands goes on.
-    if (version.empty() || read_as_ == version)
+    if (std::exchange(table_, table) == table)
       return;
-    read_as_ = version;
   }
-  const auto read = load_settings(file_, settings_.name, signet_environment());
-  if (!read) {
-    spdlog::warn("node_table_not_read file={} problem=\"{}\" next=\"signet config check {}\"", file_.string(),
-                 render(read.error()), file_.string());
-    return;
-  }
-  {
-    const std::lock_guard lock{mutex_};
-    if (read->nodes == table_)
-      return;
-    table_ = read->nodes;
-  }
-  const auto peers = peers_of(read->nodes);
+  const auto peers = peers_of(table);
   spdlog::info("node_table_changed peers={}", peers.size());
   wire_->set_peers(peers);
 }

@@ -48,6 +48,12 @@ std::uint64_t token_bucket::wait_ms(steady_ms now, double count) {
     return 0;
   return per_second_ > 0 ? static_cast<std::uint64_t>((count - tokens_) * 1000 / per_second_) + 1 : 3'600'000;
 }
+void token_bucket::resize(double per_second, double burst) {
+  tokens_ = std::max(0.0, tokens_ + burst - burst_);
+  per_second_ = per_second;
+  burst_ = burst;
+}
+
 bool token_bucket::full(steady_ms now) {
   refill(now);
   return tokens_ >= burst_;
@@ -60,6 +66,7 @@ admission_settings admission_settings_from(const node_settings& settings) {
   const auto& limits = settings.limits;
   const auto number = [](std::int64_t x) { return static_cast<double>(x); };
   out.remote.unauthenticated = static_cast<std::size_t>(limits.unauthenticated_per_address);
+  out.remote.crowd = number(limits.unauthenticated_per_address);
   out.remote.verifications = number(limits.verifications_per_address);
   out.remote.failed_logins = number(limits.failed_logins_per_address);
   out.remote.identities = number(limits.identities_per_second);
@@ -86,13 +93,25 @@ admission::place& admission::at(const std::string& address, bool loopback, stead
     }
   }
   const auto& name = places_.size() >= settings_.addresses_max ? overflow_place : address;
-  const auto& of = limits(loopback);
-  // The bucket of failures starts full: a minute's worth may fail at once.
-  return places_
-    .try_emplace(name, place{0, token_bucket{of.verifications, 2 * of.verifications},
-                             token_bucket{of.failed_logins / 60, of.failed_logins},
-                             token_bucket{of.identities, std::max(of.identities, 1.0)}})
-    .first->second;
+  auto& here = places_.try_emplace(name, place{0, loopback}).first->second;
+  fit(here);
+  return here;
+}
+
+void admission::fit(place& one) const {
+  const auto& of = limits(one.loopback);
+  one.verifications.resize(of.verifications, std::max(2 * of.verifications, of.crowd));
+  one.failures.resize(of.failed_logins / 60, of.failed_logins);  // a minute's worth may fail at once
+  one.identities.resize(of.identities, std::max({of.identities, 1.0, of.crowd}));
+}
+
+void admission::set_limits(const admission_settings& settings) {
+  const std::lock_guard lock{mutex_};
+  settings_ = settings;
+  verifications_.resize(settings.verifications_total, settings.verifications_total);
+  identities_.resize(settings.identities_total, std::max(settings.identities_total, settings.remote.crowd));
+  for (auto& [address, each] : places_)
+    fit(each);
 }
 
 std::unique_ptr<admission::ticket> admission::admit(std::string_view source, bool loopback, steady_ms now) {

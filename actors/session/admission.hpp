@@ -2,7 +2,7 @@
 // Who may ask for how much before, and while, they prove who they are: counts and token buckets for each address, and
 // for all together. Refusing costs nothing but a look-up; what is refused here has caused no work.
 //
-// Defaults follow the threat model (32 unauthenticated connections and 5 verifications a second for an address, 500 a
+// Defaults follow the threat model (256 logins at once, then 5 a second, for an address, 500 a
 // second for all, 10 failed logins a minute, 1 new identity a second). Connections from this machine have limits of
 // their own: tests, benches, reverse proxies and local programs all come from one address. They are lenient, but there
 // are some, and they do not count towards the total of the others.
@@ -32,6 +32,8 @@ public:
   /// Ms until `count` will be there; 0: now.
   std::uint64_t wait_ms(steady_ms now, double count = 1);
   bool full(steady_ms now);
+  /// As much is missing as before.
+  void resize(double per_second, double burst);
 
 private:
   void refill(steady_ms now);
@@ -44,6 +46,7 @@ struct admission_limits {
   double verifications = 5;            ///< a second, of an address; the burst is twice that
   double failed_logins = 10;           ///< a minute, of an address
   double identities = 1;               ///< created a second, of an address
+  double crowd = 0;                    ///< so many may log in, or be new, at the same moment, if that is more than the bursts
 };
 struct admission_settings {
   admission_limits remote;
@@ -61,8 +64,9 @@ admission_settings admission_settings_from(const node_settings& settings);
 /// Thread-safe; shared by all sessions.
 class admission : public std::enable_shared_from_this<admission> {
 public:
-  explicit admission(admission_settings settings) : settings_{settings}, verifications_{settings.verifications_total,
-    settings.verifications_total}, identities_{settings.identities_total, settings.identities_total} {}
+  explicit admission(admission_settings settings) { set_limits(settings); }
+  /// What addresses have used up stays used up.
+  void set_limits(const admission_settings& settings);
 
   /// A connection while it lasts; gives its place back when it is destroyed.
   class ticket {
@@ -107,21 +111,23 @@ private:
   struct queued;
   struct place {
     std::size_t unauthenticated = 0;
-    token_bucket verifications, failures, identities;
+    bool loopback = false;
+    token_bucket verifications{0, 0}, failures{0, 0}, identities{0, 0};
   };
   struct storm {
     steady_ms last{};
     std::uint64_t wait_ms = 0;
   };
   using storm_key = std::pair<permalink, std::string>;
+  void fit(place& one) const;
   place& at(const std::string& address, bool loopback, steady_ms now);
   const admission_limits& limits(bool loopback) const { return loopback ? settings_.loopback : settings_.remote; }
 
-  const admission_settings settings_;
   mutable std::mutex mutex_;
+  admission_settings settings_;
   std::unordered_map<std::string, place> places_;
   std::map<storm_key, storm> storms_;
-  token_bucket verifications_, identities_;
+  token_bucket verifications_{0, 0}, identities_{0, 0};
   std::size_t connections_ = 0, unauthenticated_ = 0, verifications_waiting_ = 0;
   std::uint64_t verifications_refused_ = 0;
   steady_ms next_sweep_{};

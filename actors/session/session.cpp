@@ -417,10 +417,4 @@ caf::actor spawn_session(caf::actor_system& system, session_services_ptr service
   return system.spawn(session, std::move(services), std::move(link));
 }
 
-session_maker make_session_maker(caf::actor_system& system, session_services_ptr services) {
-  return [&system, services = std::move(services)](client_link_ptr link) {
-    return spawn_session(system, services, std::move(link));
-  };
-}
-
 } // namespace signet

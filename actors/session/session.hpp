@@ -48,8 +48,4 @@ using session_services_ptr = std::shared_ptr<const session_services>;
 /// nothing more, and lets the handle go. Any thread.
 caf::actor spawn_session(caf::actor_system& system, session_services_ptr services, client_link_ptr link);
 
-/// The bridge's callback, one call for each connection.
-using session_maker = std::function<caf::actor(client_link_ptr)>;
-session_maker make_session_maker(caf::actor_system& system, session_services_ptr services);
-
 } // namespace signet

@@ -3,12 +3,16 @@
 #include "storage/setup/settings.hpp"
 
 #include "messages/envelope/keys.hpp"
+#include "storage/setup/saved_text.hpp"
+#include "storage/setup/settings_advice.hpp"
 
 #include <algorithm>
 #include <charconv>
+#include <cstring>
 #include <fstream>
 #include <sstream>
 #include <variant>
+#include <nlohmann/json.hpp>
 #include <toml++/toml.h>
 
 extern char** environ;
@@ -22,6 +26,7 @@ struct binding {
   std::string path;
   target where;
   std::int64_t min = 0, max = 0;
+  std::string source{};  ///< of what was assigned last
 };
 
 constexpr std::int64_t day_s = 86'400;
@@ -48,6 +53,8 @@ std::vector<binding> bind(node_settings& s, std::string& data) {
     {"listen.certificate", &listen.certificate},
     {"listen.key", &listen.key},
     {"listen.origins", &listen.origins},
+    {"listen.proxies", &listen.proxies},
+    {"listen.link", &listen.link},
     {"sessions.idle_s", &life.idle_s, 10, 30 * day_s},
     {"sessions.absolute_s", &life.absolute_s, 10, 30 * day_s},
     {"sessions.token_s", &life.token_s, 10, 300},
@@ -126,8 +133,24 @@ std::string out_of_range(const binding& key, std::int64_t got) {
          std::to_string(key.max);
 }
 
+std::string how_to_write(const binding& key) {
+  if (std::holds_alternative<bool*>(key.where))
+    return " (true or false), without quotes";
+  if (std::holds_alternative<std::string*>(key.where))
+    return ", in quotes";
+  return ", whole and without quotes or a unit, such as " + text_of(key.where) +
+         (key.path.ends_with("_s") ? " (seconds: 1.5 days are 129600)" : "");
+}
+
+void note_sources(const std::vector<binding>& keys, node_settings& out) {
+  for (const auto& key : keys)
+    if (!key.source.empty())
+      out.sources[key.path] = key.source;
+}
+
 /// Nothing when it fits; else what is wrong.
-std::string assign(const binding& key, const toml::node& value) {
+std::string assign(binding& key, const toml::node& value) {
+  key.source = "line " + std::to_string(value.source().begin.line);
   return std::visit(
     [&](auto* at) -> std::string {
       using T = std::remove_pointer_t<decltype(at)>;
@@ -146,8 +169,7 @@ std::string assign(const binding& key, const toml::node& value) {
       } else {
         const auto* typed = value.as<T>();
         if (!typed)
-          return key.path + " must be a " + type_of(key.where) +
-                 (std::is_same_v<T, bool> ? " (true or false)" : "");
+          return key.path + " must be a " + type_of(key.where) + how_to_write(key);
         if constexpr (std::is_same_v<T, std::int64_t>)
           if (typed->get() < key.min || typed->get() > key.max)
             return out_of_range(key, typed->get());
@@ -158,7 +180,8 @@ std::string assign(const binding& key, const toml::node& value) {
     key.where);
 }
 
-std::string assign_text(const binding& key, const std::string& value) {
+std::string assign_text(binding& key, const std::string& value) {
+  key.source = variable_of(key.path);
   return std::visit(
     [&](auto* at) -> std::string {
       using T = std::remove_pointer_t<decltype(at)>;
@@ -187,13 +210,30 @@ std::string assign_text(const binding& key, const std::string& value) {
     key.where);
 }
 
+void check_listeners(const node_settings& s, std::vector<std::string>& problems) {
+  std::vector<std::pair<std::string, endpoint>> taken;
+  for (const auto& [key, text] : s.listeners()) {
+    const auto at = parse_listener(text);
+    if (!at && !key.starts_with("nodes."))  // check_nodes says that
+      problems.push_back(key + ": " + at.error().context);
+    if (!at || at->port == 0)
+      continue;
+    const auto covers = [](const endpoint& a, const endpoint& b) {
+      return a.port == b.port && (a.host == b.host || a.host == "::" || (a.is_wildcard() && b.host.find(':') == std::string::npos));
+    };
+    for (const auto& [other, there] : taken)
+      if (covers(*at, there) || covers(there, *at))
+        problems.push_back(key + " and " + other + " both take port " + std::to_string(at->port) + "; give one of them another");
+    taken.emplace_back(key, *at);
+  }
+  for (const auto& each : s.listen.proxies)
+    if (const auto range = parse_address_range(each); !range)
+      problems.push_back("listen.proxies: " + range.error().context);
+}
+
 /// What no single key can tell.
 void check_whole(const node_settings& s, std::vector<std::string>& problems) {
-  for (const auto& [key, text] : {std::pair{"listen.mqtt", s.listen.mqtt}, {"listen.mqtts", s.listen.mqtts},
-                                  {"listen.ws", s.listen.ws}, {"listen.wss", s.listen.wss}})
-    if (!text.empty())
-      if (auto parsed = parse_endpoint(text); !parsed)
-        problems.push_back(std::string(key) + ": " + parsed.error().context);
+  check_listeners(s, problems);
   if ((!s.listen.mqtts.empty() || !s.listen.wss.empty()) && (s.listen.certificate.empty() || s.listen.key.empty()))
     problems.push_back("listen.mqtts and listen.wss need listen.certificate and listen.key (PEM files)");
   if (s.listen.mqtt.empty() && s.listen.mqtts.empty() && s.listen.ws.empty() && s.listen.wss.empty())
@@ -202,9 +242,6 @@ void check_whole(const node_settings& s, std::vector<std::string>& problems) {
     problems.push_back("cluster.id must be 32 hexadecimal digits; leave it empty to have one drawn");
   if (s.consensus.heartbeat_ms * 3 > s.consensus.election_ms)
     problems.push_back("cluster.heartbeat_ms must be at most a third of cluster.election_ms, or followers elect too often");
-  if (!s.admin_listen.empty())
-    if (auto parsed = parse_endpoint(s.admin_listen); !parsed)
-      problems.push_back("admin.listen: " + parsed.error().context);
   if (s.sessions.idle_s > s.sessions.absolute_s)
     problems.push_back("sessions.idle_s is longer than sessions.absolute_s");
   static const std::vector<std::string> levels{"trace", "debug", "info", "warn", "error"};
@@ -220,22 +257,19 @@ bool is_node_name(std::string_view name) {
   });
 }
 
-/// The addresses that mean "all of this machine": good to listen on, but nobody can dial them.
-bool is_wildcard(const std::string& host) { return host == "0.0.0.0" || host == "::" || host == "*"; }
-
 /// From lines to nodes, and what is wrong between them.
 std::vector<cluster_node> check_nodes(std::vector<node_line>& lines, std::vector<std::string>& problems) {
   std::vector<cluster_node> out;
   for (auto& line : lines) {
     const auto path = "nodes." + line.node.name;
     if (!is_node_name(line.node.name))
-      problems.push_back(path + ": a node's name is 1 to 64 of A-Z a-z 0-9 . _ -");
+      problems.push_back(path + ": a node's name is 1 to 64 of A-Z a-z 0-9 . _ -; write ue for ü, e for é");
     if (!line.node.link.empty()) {
       if (auto parsed = parse_endpoint(line.node.link); !parsed)
         problems.push_back(path + ".link: " + parsed.error().context);
       else if (parsed->port == 0)
         problems.push_back(path + ".link: port 0 cannot be dialed; name a port");
-      else if (is_wildcard(parsed->host))
+      else if (parsed->is_wildcard())
         problems.push_back(path + ".link: peers dial this address, so " + parsed->host + " will not do; name the node's own");
     }
     if (!line.link_key.empty()) {
@@ -325,10 +359,9 @@ void take_table(const toml::table& table, const std::string& prefix, std::vector
 }
 
 /// Fills what [nodes.NAME] holds: its line of the node table, keys of [node] and, below it, those of other sections.
-void take_node(const toml::table& table, node_line& line, std::vector<binding>& keys,
+void take_node(const toml::table& table, const node_line& line, std::vector<binding>& own, std::vector<binding>& keys,
                const std::vector<std::string>& sections, std::vector<std::string>& problems) {
   const auto prefix = "nodes." + line.node.name;
-  auto own = bind_line(line);
   for (auto&& [key, value] : table) {
     const std::string name{key.str()};
     auto assign_to = [&, &value = value](std::vector<binding>& bindings, const std::string& path) {
@@ -389,55 +422,46 @@ std::vector<cluster_node> node_settings::founders() const {
   return out;
 }
 
-std::vector<std::string> settings_warnings(const node_settings& settings) {
-  std::vector<std::string> out;
-  if (!settings.admin_listen.empty())
-    if (auto at = parse_endpoint(settings.admin_listen); at && !at->host.starts_with("127.") && at->host != "::1" &&
-                                                         at->host != "localhost")
-      out.push_back("admin.listen = " + settings.admin_listen + " is not loopback: whoever reaches it reads the status of this node");
-  if (const auto& file = settings.storage.key_file;
-      std::filesystem::path(file).lexically_normal().string().starts_with((settings.data / "").lexically_normal().string()))
-    out.push_back("storage.key_file = " + file + " lies in the directory that it protects: whoever takes one has both");
-  std::vector<cluster_node> linked;
-  for (const auto& node : settings.nodes)
-    if (!node.link.empty())
-      linked.push_back(node);
-  if (linked.empty())
-    return out;
-  for (const auto& node : settings.nodes) {
-    if (node.link.empty())
-      out.push_back("nodes." + node.name + " has no link: it stands alone, outside of the cluster");
-    else if (!node.link_key)
-      out.push_back("nodes." + node.name + " has no link_key: nobody can link with it; on that node: signet node init");
-  }
-  if (settings.cluster.empty())
-    out.push_back("cluster.id is empty: nodes link only within a named cluster; signet node init prints one");
-  std::size_t founders = 0;
-  std::map<std::string, std::size_t> zones;  // of founders, they vote
-  for (const auto& node : linked)
-    if (node.founder) {
-      ++founders;
-      ++zones[node.zone];
+std::string node_settings::link_listener() const {
+  const auto* self = own();
+  return !self || self->link.empty() ? std::string{} : listen.link.empty() ? listener_for_link(self->link) : listen.link;
+}
+
+std::vector<std::pair<std::string, std::string>> node_settings::listeners() const {
+  std::vector<std::pair<std::string, std::string>> out{
+    {"listen.mqtt", listen.mqtt}, {"listen.mqtts", listen.mqtts}, {"listen.ws", listen.ws}, {"listen.wss", listen.wss},
+    {"admin.listen", admin_listen}, {listen.link.empty() ? "nodes." + name + ".link" : "listen.link", link_listener()}};
+  std::erase_if(out, [](const auto& each) { return each.second.empty(); });
+  return out;
+}
+
+std::vector<setting> list_settings(node_settings settings) {
+  std::vector<setting> out;
+  const auto add = [&](const std::vector<binding>& keys) {
+    for (const auto& key : keys) {
+      const auto written = std::visit([](auto* at) { return nlohmann::json(*at); }, key.where);
+      out.push_back({key.path, written.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace),
+                     settings.sources.try_emplace(key.path, "default").first->second});
     }
-  if (founders == 0)
-    out.push_back("no node is a founder: nobody can found this cluster");
-  else if (founders % 2 == 0)
-    out.push_back(std::to_string(founders) + " founders: an even number survives no more losses than " +
-                  std::to_string(founders - 1) + "; use 1, 3 or 5");
-  const bool zones_given = zones.size() > 1 || (zones.size() == 1 && !zones.begin()->first.empty());
-  if (founders > 1 && zones_given) {
-    const auto majority = founders / 2 + 1;
-    if (zones.contains(""))
-      out.push_back("some founders have a zone and others none: name the zone of each");
-    if (zones.size() == 1)
-      out.push_back("all founders are in zone " + zones.begin()->first + ": its loss stops the cluster");
-    else
-      for (const auto& [zone, count] : zones)
-        if (!zone.empty() && founders - count < majority)
-          out.push_back("zone " + zone + " holds " + std::to_string(count) + " of " + std::to_string(founders) +
-                        " founders: its loss loses the majority and stops the cluster");
+  };
+  std::string data = settings.data.string();
+  add(bind(settings, data));
+  for (const auto& node : settings.nodes) {
+    node_line line{node, node.link_key ? node.link_key->hex() : ""};
+    add(bind_line(line));
   }
   return out;
+}
+
+void take_settings(node_settings& into, node_settings from, const std::function<bool(const std::string& path)>& wanted) {
+  std::string data;  // it stays
+  const auto ours = bind(into, data), theirs = bind(from, data);
+  for (std::size_t i = 0; i < ours.size(); ++i)
+    if (wanted(ours[i].path))
+      std::visit([&](auto* at) { *at = *std::get<decltype(at)>(theirs[i].where); }, ours[i].where);
+  std::erase_if(into.sources, [&](const auto& each) { return wanted(each.first); });
+  std::erase_if(from.sources, [&](const auto& each) { return !wanted(each.first); });
+  into.sources.merge(from.sources);
 }
 
 std::vector<settings_key> node_table_keys() {
@@ -482,21 +506,6 @@ std::optional<std::string> closest(std::string_view word, const std::vector<std:
   return best;
 }
 
-result<endpoint> parse_endpoint(std::string_view text) {
-  auto colon = text.rfind(':');
-  if (colon == std::string_view::npos || colon == 0)
-    return fail(ec::configuration, "\"" + std::string(text) + "\" is not host:port, such as 127.0.0.1:1883 or [::1]:1883");
-  endpoint out;
-  auto host = text.substr(0, colon), port = text.substr(colon + 1);
-  if (host.front() == '[' && host.back() == ']')
-    host = host.substr(1, host.size() - 2);
-  out.host = host;
-  auto [end, problem] = std::from_chars(port.data(), port.data() + port.size(), out.port);
-  if (problem != std::errc{} || end != port.data() + port.size())
-    return fail(ec::configuration, "\"" + std::string(port) + "\" is not a port (0 to 65535)");
-  return out;
-}
-
 result<node_settings> parse_settings(std::string_view text, std::string_view origin, const std::string& name,
                                      const std::map<std::string, std::string>& environment) {
   toml::table parsed;
@@ -504,7 +513,7 @@ result<node_settings> parse_settings(std::string_view text, std::string_view ori
     parsed = toml::parse(text, origin);
   } catch (const toml::parse_error& problem) {
     return fail(ec::configuration, std::string(origin) + ", line " + std::to_string(problem.source().begin.line) + ": " +
-                                     std::string(problem.description()));
+                                     advice_on_line(text, problem.source().begin.line, problem.description()));
   }
   node_settings out;
   out.name = name;
@@ -559,11 +568,11 @@ result<node_settings> parse_settings(std::string_view text, std::string_view ori
     std::string scratch_data;
     auto others = bind(scratch, scratch_data);
     const bool self = lines[i].node.name == name;
-    take_node(*found_nodes[i].second, lines[i], self ? keys : others, sections, problems);
+    auto of_line = bind_line(lines[i]);
+    take_node(*found_nodes[i].second, lines[i], of_line, self ? keys : others, sections, problems);
     if (self)
       own = &lines[i];
-    for (auto& key : bind_line(lines[i]))
-      node_keys.push_back(key);
+    node_keys.insert(node_keys.end(), of_line.begin(), of_line.end());
   }
   if (!own && !lines.empty()) {
     std::vector<std::string> names;
@@ -576,10 +585,13 @@ result<node_settings> parse_settings(std::string_view text, std::string_view ori
   std::vector<binding> all = keys;
   all.insert(all.end(), node_keys.begin(), node_keys.end());
   take_environment(all, environment, problems);
+  note_sources(all, out);
   if (own && zone_in_environment)
     own->node.zone = out.zone;
   else if (own)
     out.zone = own->node.zone;
+  if (const auto line = out.sources.find("nodes." + name + ".zone"); line != out.sources.end() && !zone_in_environment)
+    out.sources["node.zone"] = line->second;
   out.nodes = check_nodes(lines, problems);
   out.data = data;
   check_whole(out, problems);
@@ -590,12 +602,18 @@ result<node_settings> parse_settings(std::string_view text, std::string_view ori
 
 result<node_settings> load_settings(const std::filesystem::path& file, const std::string& name,
                                     const std::map<std::string, std::string>& environment) {
+  constexpr std::size_t file_bytes_max = 1 << 20;
+  if (std::error_code ignored; std::filesystem::is_directory(file, ignored))
+    return fail(ec::configuration, file.string() + " is a directory; name the file itself. (A container gets a directory where the file "
+                                                   "that was to be mounted is missing.)");
   std::ifstream in(file);
   if (!in)
-    return fail(ec::configuration, "cannot read " + file.string() + "; copy cluster.conf from the source as a start");
-  std::ostringstream text;
-  text << in.rdbuf();
-  return parse_settings(text.str(), file.string(), name, environment);
+    return fail(ec::configuration, "cannot read " + file.string() + " (" + std::strerror(errno) + "); copy cluster.conf from the source as a start");
+  std::string text(file_bytes_max, '\0');
+  text.resize(static_cast<std::size_t>(in.read(text.data(), file_bytes_max).gcount()));
+  if (!in.eof())
+    return fail(ec::configuration, file.string() + " cannot be read to its end, or has more than 1 MiB; name a cluster.conf");
+  return parse_settings(as_text(as_utf8(as_bytes(text)).view()), file.string(), name, environment);
 }
 
 status apply_environment(node_settings& settings, const std::map<std::string, std::string>& environment) {
@@ -603,6 +621,7 @@ status apply_environment(node_settings& settings, const std::map<std::string, st
   auto keys = bind(settings, data);
   std::vector<std::string> problems;
   take_environment(keys, environment, problems);
+  note_sources(keys, settings);
   settings.data = data;
   check_whole(settings, problems);
   return verdict(problems);

@@ -5,6 +5,7 @@
 #include "messages/envelope/key_folder.hpp"
 #include "messages/errors.hpp"
 #include "messages/ids.hpp"
+#include "storage/setup/addresses.hpp"
 
 #include <cstdint>
 #include <filesystem>
@@ -21,11 +22,13 @@ struct listener_settings {
   std::string mqtts, ws, wss;              ///< empty: not listening
   std::string certificate, key;            ///< PEM files, for mqtts and wss
   std::vector<std::string> origins;        ///< for ws and wss; empty: see cluster.conf
+  std::vector<std::string> proxies;        ///< ranges of addresses that may say for whom they connect
+  std::string link;                        ///< for other nodes; empty: see listener_for_link
 };
 
 struct limit_settings {
   std::int64_t connections = 20'000;
-  std::int64_t unauthenticated_per_address = 32;
+  std::int64_t unauthenticated_per_address = 256;
   std::int64_t unauthenticated_loopback = 4'096;
   std::int64_t verifications_per_address = 5;      ///< a second, before authentication
   std::int64_t verifications_loopback = 2'000;
@@ -97,6 +100,13 @@ struct node_settings {
   /// Not from the file: opened with storage.key_file, see storage/setup/encryption.hpp. Null: the data directory is in the clear.
   std::shared_ptr<const data_key> encrypted_by;
 
+  /// Key → where its value comes from: "line 12", the name of a variable, a flag. Absent: the default.
+  std::map<std::string, std::string> sources;
+
+  /// Empty: it stands alone.
+  std::string link_listener() const;
+  /// Key and address of everything on which it listens.
+  std::vector<std::pair<std::string, std::string>> listeners() const;
   key_folder keys() const { return {data / "keys", encrypted_by}; }
 
   const cluster_node* find_node(std::string_view node) const;  ///< nullptr: the file does not name it
@@ -115,6 +125,15 @@ struct settings_key {
   std::int64_t min = 0, max = 0;  ///< numbers
 };
 std::vector<settings_key> settings_keys();
+
+struct setting {
+  std::string path, value, source;  ///< `value`: as the file would say it, which is JSON, too
+};
+/// All of them, then the node table.
+std::vector<setting> list_settings(node_settings settings);
+/// Gives `into` what `from` says of the keys that are `wanted`.
+void take_settings(node_settings& into, node_settings from, const std::function<bool(const std::string& path)>& wanted);
+
 /// The keys of the node table, [nodes.NAME]: "link" and so on. Beside them a node's section takes every other key.
 std::vector<settings_key> node_table_keys();
 /// The environment variable that overrides a key: SIGNET_SESSIONS_IDLE_S, or SIGNET_NODES_NODE_1_LINK.
@@ -127,9 +146,6 @@ result<node_settings> load_settings(const std::filesystem::path& file, const std
 /// The same over text; `origin` names it in errors.
 result<node_settings> parse_settings(std::string_view text, std::string_view origin, const std::string& name,
                                      const std::map<std::string, std::string>& environment);
-/// What is allowed but seldom meant: an even number of founders, a zone whose loss stops the cluster, and so on. One
-/// sentence each.
-std::vector<std::string> settings_warnings(const node_settings& settings);
 /// Environment over defaults, for `signet dev`.
 status apply_environment(node_settings& settings, const std::map<std::string, std::string>& environment);
 /// The process's variables that start with SIGNET_.
@@ -137,12 +153,5 @@ std::map<std::string, std::string> signet_environment();
 
 /// The word of `known` closest to `word`, when it is close enough to be meant.
 std::optional<std::string> closest(std::string_view word, const std::vector<std::string>& known);
-
-/// "host:port" with [::1]:port for IPv6. Errors: configuration.
-struct endpoint {
-  std::string host;
-  std::uint16_t port = 0;
-};
-result<endpoint> parse_endpoint(std::string_view text);
 
 } // namespace signet

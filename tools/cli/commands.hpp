@@ -28,7 +28,8 @@ void add_key_file(CLI::App& command, invocation& call);
 /// The example that stands under a command's help.
 void example(CLI::App& command, const std::string& text);
 
-void add_node_commands(CLI::App& app, invocation& call);      // dev, node, config
+void add_node_commands(CLI::App& app, invocation& call);      // dev, node, recover
+void add_config_commands(CLI::App& app, invocation& call);    // config
 void add_doctor_command(CLI::App& app, invocation& call);     // doctor
 void add_cluster_commands(CLI::App& app, invocation& call);   // cluster
 void add_clock_commands(CLI::App& app, invocation& call);     // clock

@@ -140,7 +140,7 @@ home home::find(const std::string& flag) {
 
 result<own_identity> home::make_identity(const std::string& name) const {
   if (!good_name(name))
-    return fail(ec::configuration, "\"" + name + "\": a name has 1 to 64 of A-Z a-z 0-9 - _ . (write oe for ö, e for é); it is only what you call somebody here");
+    return fail(ec::configuration, "\"" + name + "\": a name has 1 to 64 of A-Z a-z 0-9 - _ . (write oe for ö, e for é)");
   const auto directory = identity_directory(name);
   if (fs::exists(directory / "v1"))
     return fail(ec::already_exists, "identity " + name + " in " + directory.string() + "; choose another name, or see it with: signet id show " + name);
@@ -288,7 +288,7 @@ std::map<std::string, permalink> home::aliases() const {
 
 status home::set_alias(const std::string& name, const permalink& who) const {
   if (!good_name(name))
-    return fail(ec::configuration, "\"" + name + "\": a name has 1 to 64 letters, digits, '-', '_' or '.'");
+    return fail(ec::configuration, "\"" + name + "\": a name has 1 to 64 of A-Z a-z 0-9 - _ . (write oe for ö, e for é)");
   if (std::filesystem::exists(identity_directory(name) / "v1"))
     return fail(ec::configuration, "\"" + name + "\" is an identity of yours; choose another name");
   if (auto made = make_directory(directory_); !made)

@@ -1,4 +1,4 @@
-// signet dev, signet node, signet node init, signet config check
+// signet dev, signet node, signet node init, signet recover
 
 #include "actors/admin/admin_server.hpp"
 #include "actors/healing/healing.hpp"
@@ -10,6 +10,7 @@
 #include "storage/setup/founding.hpp"
 #include "storage/setup/logging.hpp"
 #include "storage/setup/settings.hpp"
+#include "storage/setup/settings_advice.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/home.hpp"
 #include "tools/cli/unlocking.hpp"
@@ -17,6 +18,7 @@
 #include <filesystem>
 #include <iostream>
 #include <nlohmann/json.hpp>
+#include <spdlog/spdlog.h>
 
 namespace signet::cli {
 namespace {
@@ -63,6 +65,8 @@ int run_node(const node_settings& settings, const node_options& options, const c
   block_stop_signals();
   storage::exit_on_map_fault(std::filesystem::absolute(settings.data));
   start_logging(settings.log_level, settings.log_format);
+  for (const auto& each : settings_warnings(settings))
+    spdlog::warn("setting_doubtful what=\"{}\"", each);
   bool stopped = false;
   auto started = dev ? node::start(settings, options) : start_whole(settings, options, stopped);
   if (stopped)
@@ -84,6 +88,7 @@ int run_node(const node_settings& settings, const node_options& options, const c
            {"data", std::filesystem::absolute(settings.data).string()}, {"listening", urls}, {"console", node.console()}, {"bots", bots}});
   } else {
     std::cout << (node.joining() ? paint(colour::yellow, "joining") : paint(colour::green, "ready")) << "  node " << settings.name << "  cluster " << node.cluster().hex() << "\n";
+    std::cout << "  node key " << node.node_key().hex() << "\n";
     for (const auto& url : urls)
       std::cout << "  listening on " << url.get<std::string>() << "\n";
     if (const auto console = node.console(); !console.empty())
@@ -221,6 +226,10 @@ void add_node_commands(CLI::App& app, invocation& call) {
       settings.echo_bot = false;
     if (dev->count("--key-file") > 0)
       settings.storage.key_file = call.flags.key_file;
+    for (const auto& [flag, key] : {std::pair{"--data", "node.data"}, {"--mqtt", "listen.mqtt"}, {"--ws", "listen.ws"}, {"--console", "admin.listen"},
+                                    {"--no-echo", "node.echo_bot"}, {"--key-file", "storage.key_file"}})
+      if (dev->count(flag) > 0)
+        settings.sources[key] = flag;
     const auto unlocked = unlock_node(settings);
     call.code = unlocked ? run_node(settings, {.found_if_absent = true, .config = {}}, call.flags, true) : report(unlocked.error(), call.flags);
   });
@@ -278,42 +287,6 @@ void add_node_commands(CLI::App& app, invocation& call) {
       call.code = run_grow(*settings, flags->config, call.flags);
     else
       call.code = run_node(*settings, {.config = flags->config}, call.flags, false);
-  });
-
-  auto* config = app.add_subcommand("config", "check a configuration file");
-  config->require_subcommand(1);
-  auto* check = config->add_subcommand("check", "read FILE as the node would; every mistake is listed");
-  check->add_option("FILE", flags->config, "a cluster.conf")->required();
-  check->add_option("--name", flags->name, "as this node")->capture_default_str()->option_text("NODE");
-  add_json(*check, call);
-  example(*check, "signet config check cluster.conf");
-  check->callback([flags, &call] {
-    auto settings = load_settings(flags->config, flags->name, signet_environment());
-    if (!settings) {
-      call.code = report(settings.error(), call.flags);
-      return;
-    }
-    nlohmann::json overridden = nlohmann::json::array();
-    const auto environment = signet_environment();
-    auto note = [&](const std::string& path) {
-      if (const auto variable = variable_of(path); environment.contains(variable))
-        overridden.push_back(variable);
-    };
-    for (const auto& key : settings_keys())
-      note(key.path);
-    for (const auto& node : settings->nodes)
-      for (const auto& key : node_table_keys())
-        note("nodes." + node.name + "." + key.path);
-    const auto warnings = settings_warnings(*settings);
-    if (call.flags.json) {
-      print({{"good", true}, {"node", settings->name}, {"warnings", warnings}, {"overridden_by_environment", overridden}});
-      return;
-    }
-    std::cout << flags->config << " is good for node " << settings->name << "\n";
-    for (const auto& each : warnings)
-      std::cout << paint(colour::yellow, "  warning: ") << each << "\n";
-    for (const auto& each : overridden)
-      std::cout << "  the environment overrides it: " << each.get<std::string>() << "\n";
   });
 }
 

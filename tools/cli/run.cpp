@@ -52,6 +52,7 @@ int run(int argc, char** argv) {
              "  signet COMMAND --help           every command shows an example\n"
              "Exit codes: 0 done, 1 refused, 70 a defect, 71 input or output, 72 fenced, 73 a flag or a file makes no sense.");
   add_node_commands(app, call);
+  add_config_commands(app, call);
   add_doctor_command(app, call);
   add_cluster_commands(app, call);
   add_clock_commands(app, call);
@@ -70,6 +71,9 @@ int run(int argc, char** argv) {
     app.parse(argc, argv);
   } catch (const CLI::Success& help) {
     return app.exit(help);
+  } catch (const CLI::ConversionError& problem) {
+    return report({ec::configuration, std::string(problem.what()) + "; type a whole number, without a unit or separators, such as 2 (--help "
+                                      "names unit and range)"}, call.flags);
   } catch (const CLI::ParseError& problem) {
     app.exit(problem);
     return exit_configuration;

@@ -1,4 +1,5 @@
 #include "storage/setup/settings.hpp"
+#include "storage/setup/settings_advice.hpp"
 
 #include <algorithm>
 #include <boost/test/unit_test.hpp>

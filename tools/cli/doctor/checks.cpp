@@ -2,6 +2,7 @@
 
 #include "actors/bots/sandbox.hpp"
 #include "storage/replica/disk_reserve.hpp"
+#include "storage/setup/settings_advice.hpp"
 
 #include <algorithm>
 #include <cerrno>

@@ -8,8 +8,7 @@
 #include "storage/setup/founding.hpp"
 #include "storage/setup/kept_keys.hpp"
 
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/ip/tcp.hpp>
+#include <fcntl.h>
 #include <openssl/ssl.h>
 
 #include <chrono>
@@ -119,35 +118,14 @@ std::map<std::uint16_t, std::string> find_port_holders() {
   return out;
 }
 
-/// Takes the address as the node will, and gives it back.
-int try_port(const std::string& text) {
-  namespace asio = boost::asio;
-  const auto at = parse_endpoint(text);
-  boost::system::error_code problem;
-  const auto address = asio::ip::make_address(!at ? "" : at->host == "localhost" ? "127.0.0.1" : at->host, problem);
-  if (problem)
-    return EADDRNOTAVAIL;  // a name, which nobody can listen on
-  asio::io_context io;
-  asio::ip::tcp::acceptor socket{io};
-  const asio::ip::tcp::endpoint endpoint{address, at->port};
-  if (!socket.open(endpoint.protocol(), problem) && !socket.set_option(asio::socket_base::reuse_address{true}, problem))
-    socket.bind(endpoint, problem);
-  return problem.value();
-}
-
 std::vector<port_fact> try_ports(const node_settings& settings) {
   const auto holders = find_port_holders();
   std::vector<port_fact> out;
-  const auto* own = settings.own();
-  for (const auto& [key, address] : {std::pair{std::string{"listen.mqtt"}, settings.listen.mqtt}, {"listen.mqtts", settings.listen.mqtts},
-                                     {"listen.ws", settings.listen.ws}, {"listen.wss", settings.listen.wss},
-                                     {"admin.listen", settings.admin_listen},
-                                     {"nodes." + settings.name + ".link", own ? own->link : std::string{}}})
-    if (!address.empty()) {
-      const auto at = parse_endpoint(address);
-      const auto holder = at ? holders.find(at->port) : holders.end();
-      out.push_back({key, address, 0, holder == holders.end() ? std::string{} : holder->second});
-    }
+  for (const auto& [key, address] : settings.listeners()) {
+    const auto at = parse_listener(address);
+    const auto holder = at ? holders.find(at->port) : holders.end();
+    out.push_back({key, address, 0, holder == holders.end() ? std::string{} : holder->second});
+  }
   return out;
 }
 
@@ -320,7 +298,7 @@ result<machine_facts> gather_facts(node_settings settings, const unlock_data_dir
   if (out.status.is_object() || out.hidden)  // perhaps its node runs, and has them
     out.ports.clear();
   for (auto& each : out.ports)
-    each.problem = try_port(each.address);
+    each.problem = parse_listener(each.address).map(try_listening).value_or(EADDRNOTAVAIL);
   look_at_directory(place, out);
   ask_store_and_keys(settings, unlocked, out);
   ask_certificate(settings, out);

@@ -1,0 +1,118 @@
+#include "actors/admin/live_settings.hpp"
+
+#include "actors/bridge/front_door.hpp"
+#include "actors/links/peering.hpp"
+
+#include <spdlog/spdlog.h>
+#include <sys/stat.h>
+
+namespace signet {
+namespace {
+
+/// Another text: the file has been written, replaced, or given other rights. Empty: it is not there.
+std::string version_of(const std::filesystem::path& file) {
+  struct stat found {};
+  if (::stat(file.c_str(), &found) != 0)
+    return {};
+  return fmt::format("{} {} {}.{};", found.st_ino, found.st_size, found.st_ctim.tv_sec, found.st_ctim.tv_nsec);
+}
+
+std::string version_of(const listener_settings& listen) { return version_of(listen.certificate) + version_of(listen.key); }
+
+bool is_reloaded(const std::string& key) {
+  if (key.starts_with("limits."))  // buffers and status reports are cut to these two
+    return key != "limits.outbound_packet_bytes" && key != "limits.output_buffer_bytes";
+  return key == "log.level" || key == "listen.certificate" || key == "listen.key" || key == "listen.proxies";
+}
+
+std::vector<std::string> keys_that_differ(const node_settings& before, const node_settings& after) {
+  std::vector<std::string> out;
+  const auto old = list_settings(before);
+  for (const auto& each : list_settings(after))
+    if (std::ranges::none_of(old, [&](const setting& was) { return was.path == each.path && was.value == each.value; }))
+      out.push_back(each.path);
+  return out;
+}
+
+} // namespace
+
+nlohmann::json settings_json(const node_settings& settings) {
+  auto out = nlohmann::json::array();
+  for (const auto& each : list_settings(settings))
+    out.push_back({{"key", each.path}, {"value", nlohmann::json::parse(each.value)}, {"source", each.source}});
+  return out;
+}
+
+live_settings::live_settings(node_settings settings, std::filesystem::path file, front_door& door, peering* peers)
+  : file_{std::move(file)}, door_{door}, peers_{peers}, now_{std::move(settings)}, file_seen_{version_of(file_)},
+    certificate_seen_{version_of(now_.listen)} {}
+
+node_settings live_settings::now() const {
+  const std::lock_guard lock{mutex_};
+  return now_;
+}
+
+result<node_settings> live_settings::read() const { return file_.empty() ? now_ : load_settings(file_, now_.name, signet_environment()); }
+
+/// A file that is being written may be empty for a moment. Where this node listens stays.
+void live_settings::take_node_table(const node_settings& from) {
+  if (!peers_ || !from.own())
+    return;
+  const auto link = now_.own()->link;
+  now_.nodes = from.nodes;
+  std::ranges::find(now_.nodes, now_.name, &cluster_node::name)->link = link;
+  take_settings(now_, from, [](const std::string& key) { return key.starts_with("nodes."); });
+  peers_->set_table(now_.nodes);
+}
+
+result<nlohmann::json> live_settings::reload() {
+  const std::lock_guard lock{mutex_};
+  const auto written = read();
+  auto next = now_;
+  const auto taken = written.and_then([&](const node_settings& from) {
+    take_settings(next, from, is_reloaded);
+    return door_.reload(next);
+  });
+  if (!taken) {
+    spdlog::error("not_reloaded problem=\"{}\" next=\"mend it and reload again; the node goes on as before\"", taken.error().context);
+    return tl::make_unexpected(taken.error());
+  }
+  const auto before = std::exchange(now_, std::move(next));
+  take_node_table(*written);
+  const auto changed = keys_that_differ(before, now_), need_restart = keys_that_differ(now_, *written);
+  spdlog::set_level(spdlog::level::from_str(now_.log_level));
+  spdlog::log(need_restart.empty() ? spdlog::level::info : spdlog::level::warn, "reloaded changed={} need_restart={}", fmt::join(changed, ","),
+              fmt::join(need_restart, ","));
+  return nlohmann::json{{"changed", changed}, {"need_restart", need_restart}};
+}
+
+void live_settings::follow_files() {
+  const std::lock_guard lock{mutex_};
+  if (const auto version = version_of(file_); peers_ && !version.empty() && std::exchange(file_seen_, version) != version) {
+    if (const auto written = read())
+      take_node_table(*written);
+    else
+      spdlog::warn("node_table_not_read file={0} problem=\"{1}\" next=\"signet config check {0}\"", file_.string(), render(written.error()));
+  }
+  // Certificate and key are written one after the other: they are read when both have stood still since the last look.
+  const auto version = version_of(now_.listen);
+  const bool moves = std::exchange(certificate_seen_, version) != version;
+  if (!std::exchange(certificate_waits_, moves) || moves)
+    return;
+  if (const auto taken = door_.reload(now_))
+    spdlog::info("certificate_renewed file={}", now_.listen.certificate);
+  else
+    spdlog::error("certificate_not_read problem=\"{}\" next=\"mend it; the one before is served meanwhile\"", taken.error().context);
+}
+
+result<std::string> live_settings::answer(const std::string& request) {
+  const auto asked = nlohmann::json::parse(request, nullptr, false);
+  const auto what = asked.is_object() ? asked.value("do", nlohmann::json()) : nlohmann::json();
+  if (what == "show")
+    return settings_json(now()).dump();
+  if (what == "reload")
+    return reload().map([](const nlohmann::json& done) { return done.dump(); });
+  return fail(ec::configuration, "there are show and reload");
+}
+
+} // namespace signet

@@ -1,0 +1,47 @@
+#pragma once
+// LIVE SETTINGS: those by which a running node goes, and how new ones reach it. A file with a mistake, or a certificate that cannot be
+// used, changes nothing. Clients that are attached stay, under the limits with which they came.
+//
+//   {"do":"show"}     settings_json
+//   {"do":"reload"}   {"changed":[KEY], "need_restart":[KEY]}
+#include "storage/setup/settings.hpp"
+
+#include <mutex>
+
+#include <nlohmann/json.hpp>
+
+namespace signet {
+
+class front_door;
+class peering;
+
+/// [{"key", "value", "source"}]
+nlohmann::json settings_json(const node_settings& settings);
+
+/// Thread-safe.
+class live_settings {
+public:
+  /// `file`: cluster.conf; empty: there is none. `peers` may be null.
+  live_settings(node_settings settings, std::filesystem::path file, front_door& door, peering* peers);
+
+  node_settings now() const;
+  /// Says in the log what has come of it, too.
+  result<nlohmann::json> reload();
+  /// Once a second: a node table that was changed, and a certificate that was renewed, need no order.
+  void follow_files();
+  result<std::string> answer(const std::string& request);
+
+private:
+  result<node_settings> read() const;
+  void take_node_table(const node_settings& from);
+
+  const std::filesystem::path file_;
+  front_door& door_;
+  peering* const peers_;
+  mutable std::mutex mutex_;
+  node_settings now_;
+  std::string file_seen_, certificate_seen_;
+  bool certificate_waits_ = false;  // it has changed, and is not served yet
+};
+
+} // namespace signet

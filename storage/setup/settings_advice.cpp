@@ -1,0 +1,125 @@
+#include "storage/setup/settings_advice.hpp"
+
+#include <algorithm>
+#include <sstream>
+
+namespace signet {
+namespace {
+
+void warn_of_listeners(const node_settings& settings, std::vector<std::string>& out) {
+  for (const auto& [key, text] : settings.listeners()) {
+    const auto at = parse_listener(text);
+    if (!at || at->is_loopback())
+      continue;
+    if (key == "admin.listen")
+      out.push_back(key + " = " + text + " is not loopback: whoever reaches it reads the status of this node");
+    else if (key == "listen.mqtt" || key == "listen.ws")
+      out.push_back(key + " = " + text + " is not encrypted and not loopback: the network reads messages and connect tokens; use " + key + "s");
+  }
+  for (const auto& each : settings.listen.proxies)
+    if (each.ends_with("/0"))
+      out.push_back("listen.proxies holds " + each + ": everybody may claim any address, and no limit holds; name your proxies only");
+}
+
+std::string trimmed(const std::string& text, const char* of = " \t\r") {
+  const auto first = text.find_first_not_of(of);
+  return first == std::string::npos ? std::string{} : text.substr(first, text.find_last_not_of(of) + 1 - first);
+}
+
+/// Up to line `last`, without comments and the blanks around them.
+std::vector<std::string> bare_lines(std::string_view text, std::size_t last) {
+  std::vector<std::string> out(std::max<std::size_t>(last, 1));
+  std::istringstream in{std::string(text)};
+  for (auto& line : out)
+    if (std::getline(in, line))
+      line = trimmed(line.substr(0, line.find('#')));
+  return out;
+}
+
+std::string advice_on_value(const std::string& key, std::string written) {
+  const auto keys = settings_keys();
+  const auto known = std::ranges::find_if(keys, [&](const auto& each) { return each.path.ends_with("." + key); });
+  const auto type = known != keys.end() ? known->type : key == "founder" ? "yes/no" : "text";
+  if (type == "number")
+    return key + " takes a whole number without a unit, such as: " + key + " = " + known->default_text;
+  if (type == "yes/no")
+    return "write " + key + " = true or " + key + " = false";
+  if (type == "list")
+    return "a list stands in brackets, each text in quotes: " + key + " = [\"one\", \"two\"]";
+  for (const std::string_view curly : {"“", "”", "„", "‘", "’"})
+    for (auto at = written.find(curly); at != std::string::npos; at = written.find(curly))
+      written.erase(at, curly.size());
+  const auto* quote = written.find('\\') == std::string::npos ? "\"" : "'";
+  return "a text stands between two straight quotes; write: " + key + " = " + quote + trimmed(written, " \t\"'") + quote;
+}
+
+} // namespace
+
+std::string advice_on_line(std::string_view text, std::size_t number, std::string_view complaint) {
+  const auto lines = bare_lines(text, number);
+  const auto& line = lines.back();
+  const auto equals = line.find('=');
+  const auto key = trimmed(line.substr(0, equals));
+  if (complaint.find("redefine") != std::string_view::npos) {
+    if (equals != std::string::npos)
+      return key + " stands twice in its section; keep one of them";
+    if (const auto first = std::ranges::find(lines, line); first + 1 != lines.end())
+      return line + " stands in line " + std::to_string(first - lines.begin() + 1) + " already; move the keys below this line there, in place of "
+             "those of the same name, and delete this line";
+  }
+  if (std::ranges::any_of(key, [](unsigned char c) { return c > '~'; }))
+    return "names of nodes, sections and keys are of A-Z a-z 0-9 _ -; write ue for ü, e for é";
+  if (equals != std::string::npos)
+    return advice_on_value(key, line.substr(equals + 1));
+  return std::string(complaint) + "; a line is [section], key = value, or # a comment";
+}
+
+std::vector<std::string> settings_warnings(const node_settings& settings) {
+  std::vector<std::string> out;
+  warn_of_listeners(settings, out);
+  if (const auto& file = settings.storage.key_file;
+      std::filesystem::path(file).lexically_normal().string().starts_with((settings.data / "").lexically_normal().string()))
+    out.push_back("storage.key_file = " + file + " lies in the directory that it protects: whoever takes one has both");
+  std::vector<cluster_node> linked;
+  for (const auto& node : settings.nodes)
+    if (!node.link.empty())
+      linked.push_back(node);
+  if (linked.empty())
+    return out;
+  for (const auto& node : settings.nodes) {
+    if (node.link.empty())
+      out.push_back("nodes." + node.name + " has no link: it stands alone, outside of the cluster");
+    else if (!node.link_key)
+      out.push_back("nodes." + node.name + " has no link_key: nobody can link with it; on that node: signet node init");
+  }
+  if (settings.cluster.empty())
+    out.push_back("cluster.id is empty: nodes link only within a named cluster; signet node init prints one");
+  std::size_t founders = 0;
+  std::map<std::string, std::size_t> zones;  // of founders, they vote
+  for (const auto& node : linked)
+    if (node.founder) {
+      ++founders;
+      ++zones[node.zone];
+    }
+  if (founders == 0)
+    out.push_back("no node is a founder: nobody can found this cluster");
+  else if (founders % 2 == 0)
+    out.push_back(std::to_string(founders) + " founders: an even number survives no more losses than " +
+                  std::to_string(founders - 1) + "; use 1, 3 or 5");
+  const bool zones_given = zones.size() > 1 || (zones.size() == 1 && !zones.begin()->first.empty());
+  if (founders > 1 && zones_given) {
+    const auto majority = founders / 2 + 1;
+    if (zones.contains(""))
+      out.push_back("some founders have a zone and others none: name the zone of each");
+    if (zones.size() == 1)
+      out.push_back("all founders are in zone " + zones.begin()->first + ": its loss stops the cluster");
+    else
+      for (const auto& [zone, count] : zones)
+        if (!zone.empty() && founders - count < majority)
+          out.push_back("zone " + zone + " holds " + std::to_string(count) + " of " + std::to_string(founders) +
+                        " founders: its loss loses the majority and stops the cluster");
+  }
+  return out;
+}
+
+} // namespace signet
