@@ -2,6 +2,7 @@
 
 #include "actors/bots/cpu_brake.hpp"
 #include "actors/bots/host.hpp"
+#include "actors/bots/line_buffer.hpp"
 #include "actors/bots/sandbox.hpp"
 #include "signet/turn_json.hpp"
 
@@ -62,27 +63,6 @@ void stand_back() {
   ::sched_setaffinity(0, sizeof cores, &cores);
 }
 
-/// Lines out of a stream.
-class line_buffer {
-public:
-  /// `take` gets each whole line without its end. False: a line is longer than `max`.
-  template <class Take>
-  bool add(std::string_view data, std::size_t max, Take&& take) {
-    for (auto end = data.find('\n'); end != std::string_view::npos; end = data.find('\n')) {
-      rest_.append(data.substr(0, end));
-      data.remove_prefix(end + 1);
-      take(std::string_view{rest_});
-      rest_.clear();
-    }
-    rest_.append(data);
-    return rest_.size() <= max;
-  }
-  std::string take_rest() { return std::exchange(rest_, {}); }
-
-private:
-  std::string rest_;
-};
-
 class process_host final : public bot_host {
 public:
   process_host(host_program program, host_listener listener) : program_{std::move(program)}, listener_{std::move(listener)} {
@@ -124,20 +104,32 @@ private:
 
   void live() {
     stand_back();
-    auto why = start();
-    has_begun_ = why.empty();
-    if (why.empty()) {
-      why = talk();
-      ::kill(child_, SIGKILL);
-      if (brake_)
-        brake_->take_off();
-      int status = 0;
-      while (::waitpid(child_, &status, 0) < 0 && errno == EINTR) {}
-      if (why.empty())
-        why = describe_end(status);
+    auto why = run_process();
+    while (is_outdated_ && open_.empty() && !is_stopping()) {
+      is_outdated_ = has_read_ = false;
+      requests_taken_ = 0;
+      results_ = {};
+      wake();
+      why = run_process();
     }
     if (!is_stopping())
       listener_.ended(std::move(why), has_begun_);
+  }
+
+  /// Why it is over.
+  std::string run_process() {
+    name_files_ = name_files_now();
+    auto why = start();
+    has_begun_ = why.empty();
+    if (!has_begun_)
+      return why;
+    why = talk();
+    ::kill(child_, SIGKILL);
+    if (brake_)
+      brake_->take_off();
+    int status = 0;
+    while (::waitpid(child_, &status, 0) < 0 && errno == EINTR) {}
+    return why.empty() ? describe_end(status) : why;
   }
 
   /// Empty: it runs.
@@ -219,7 +211,7 @@ private:
     const std::chrono::milliseconds turn_time{program_.manifest.turn_timeout_ms};
     const auto starving_period = std::clamp(turn_time / 8, starving_period_min, starving_period_max);
     auto said_again = std::chrono::steady_clock::now(), starving_again = said_again;
-    while (!is_stopping()) {
+    while (!is_stopping() && !(is_outdated_ && open_.empty())) {
       const auto now = std::chrono::steady_clock::now();
       if (now >= said_again) {
         said_ahead_ = 0;
@@ -248,7 +240,7 @@ private:
         return "poll: " + std::string{std::strerror(errno)};
       if (all[3].revents != 0) {
         started_.close();
-        if (!has_hung_up())
+        if (!has_hung_up() && !std::exchange(was_ready_, true))
           listener_.ready();
       }
       if (all[0].revents != 0)
@@ -288,6 +280,9 @@ private:
   void take_requests() {
     std::uint64_t count = 0;
     [[maybe_unused]] auto n = ::read(alarm_.get(), &count, sizeof count);
+    is_outdated_ = is_outdated_ || (program_.manifest.network && name_files_ != name_files_now());
+    if (is_outdated_)
+      return;
     std::deque<turn> news;
     {
       std::lock_guard lock{mutex_};
@@ -415,7 +410,9 @@ private:
   std::size_t first_left_ = 0;      ///< of the first request, to be written
   std::uint64_t requests_taken_ = 0;
   bool has_read_ = false;           ///< the first request
-  bool has_begun_ = false;
+  bool has_begun_ = false, was_ready_ = false;
+  std::string name_files_;
+  bool is_outdated_ = false;        ///< it can look up no names any more: further requests are for a new process
   std::map<std::uint64_t, turn> open_;
   std::chrono::nanoseconds used_before_{};  ///< CPU time, when the oldest turn began
   line_buffer results_, lines_;

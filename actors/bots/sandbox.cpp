@@ -35,6 +35,8 @@ namespace {
 /// Of all processes that run one bot on this machine.
 constexpr std::uint64_t threads_max = 1'024;
 
+constexpr const char* name_files[] = {"/etc/resolv.conf", "/etc/hosts", "/etc/nsswitch.conf"};
+
 void limit(int what, std::uint64_t amount) {
   const rlimit both{amount, amount};
   if (::setrlimit(static_cast<__rlimit_resource>(what), &both) != 0)
@@ -105,8 +107,9 @@ void close_files() {
   for (const char* path : {"/usr", "/lib", "/lib64", "/bin"})
     allow(path, read | LANDLOCK_ACCESS_FS_EXECUTE);
   allow("/etc/ssl/certs", read);  // its neighbour holds private keys
-  for (const char* path : {"/etc/ld.so.cache", "/etc/localtime", "/etc/ssl/openssl.cnf", "/etc/resolv.conf", "/etc/hosts",
-                           "/etc/nsswitch.conf", "/dev/urandom", "/dev/random", "/dev/zero"})
+  for (const char* path : {"/etc/ld.so.cache", "/etc/localtime", "/etc/ssl/openssl.cnf", "/dev/urandom", "/dev/random", "/dev/zero"})
+    allow(path, LANDLOCK_ACCESS_FS_READ_FILE);
+  for (const char* path : name_files)
     allow(path, LANDLOCK_ACCESS_FS_READ_FILE);
 #ifdef __SANITIZE_ADDRESS__  // its variables, and where the stack is that an exception leaves
   allow("/proc", read);
@@ -179,11 +182,11 @@ void close_system_calls(bool network) {
                          SCMP_SYS(open_by_handle_at), SCMP_SYS(io_uring_setup), SCMP_SYS(fork), SCMP_SYS(vfork)})
     refuse(call);
   // What Landlock lets everybody do to files whose path they know, and the node's belong to the same user if it is not root.
-  constexpr int fchmodat2 = 452, setxattrat = 463;  // younger than this libseccomp
+  constexpr int fchmodat2 = 452, setxattrat = 463, removexattrat = 466, file_setattr = 469;  // younger than this libseccomp
   for (const int call : {SCMP_SYS(truncate), SCMP_SYS(chmod), SCMP_SYS(fchmod), SCMP_SYS(fchmodat), fchmodat2, SCMP_SYS(chown),
                          SCMP_SYS(lchown), SCMP_SYS(fchown), SCMP_SYS(fchownat), SCMP_SYS(utime), SCMP_SYS(utimes),
                          SCMP_SYS(futimesat), SCMP_SYS(utimensat), SCMP_SYS(setxattr), SCMP_SYS(lsetxattr), SCMP_SYS(fsetxattr),
-                         setxattrat})
+                         setxattrat, SCMP_SYS(removexattr), SCMP_SYS(lremovexattr), SCMP_SYS(fremovexattr), removexattrat, file_setattr})
     refuse(call);
   // Memory that no limit of a process counts and that outlives it.
   for (const int call : {SCMP_SYS(shmget), SCMP_SYS(msgget), SCMP_SYS(semget), SCMP_SYS(mq_open)})
@@ -208,20 +211,30 @@ std::vector<std::string> sandbox_arguments(const sandbox_rules& rules) {
 }
 
 descriptor hold_program(const std::string& name, bytes_view program) {
-  descriptor file{::memfd_create(name.c_str(), MFD_CLOEXEC | MFD_ALLOW_SEALING)};
-  while (file && !program.empty()) {
+  constexpr unsigned flags = MFD_CLOEXEC | MFD_ALLOW_SEALING, executable = 0x10;  // MFD_EXEC: needed where vm.memfd_noexec is 1
+  descriptor file{::memfd_create(name.c_str(), flags | executable)};
+  if (!file && errno == EINVAL)  // before Linux 6.3
+    file = descriptor{::memfd_create(name.c_str(), flags)};
+  bool good = static_cast<bool>(file);
+  while (good && !program.empty()) {
     const auto n = ::write(file.get(), program.data(), program.size());
-    if (n < 0 && errno != EINTR) {
-      const int why = errno;
-      file.close();
-      errno = why;
-      return file;
-    }
+    good = n >= 0 || errno == EINTR;
     program = program.subspan(n > 0 ? static_cast<std::size_t>(n) : 0);
   }
-  ::fchmod(file.get(), 0555);
-  ::fcntl(file.get(), F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL);
+  if (!good || ::fchmod(file.get(), 0555) != 0 || ::fcntl(file.get(), F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0) {
+    const int why = errno;
+    file.close();
+    errno = why;
+  }
   return file;
+}
+
+std::string name_files_now() {
+  std::string out;
+  for (const char* path : name_files)
+    if (struct stat about {}; ::stat(path, &about) == 0)
+      out += std::to_string(about.st_dev) + ":" + std::to_string(about.st_ino) + " ";
+  return out;
 }
 
 int enter_sandbox(int argc, char** argv) {

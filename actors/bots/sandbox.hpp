@@ -32,6 +32,9 @@ struct sandbox_rules {
 
 /// A program as a file in memory that nobody can change any more; any number of processes may run it. None: errno says why.
 descriptor hold_program(const std::string& name, bytes_view program);
+
+/// Which files tell how names are looked up. A program may read those that stood when it began, and none that has taken their place.
+std::string name_files_now();
 /// The descriptor on which the program must be open in the new process.
 inline constexpr int sandbox_program_fd = 3;
 /// If something is open on this one, the launcher closes it when it becomes the program, or ends.

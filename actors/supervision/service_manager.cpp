@@ -1,5 +1,6 @@
 #include "actors/supervision/service_manager.hpp"
 
+#include <cerrno>
 #include <cstddef>
 #include <cstdlib>
 #include <cstring>
@@ -29,7 +30,7 @@ void service_manager::alive() {
   say("WATCHDOG=1");
 }
 
-void service_manager::say(const char* what) const {
+void service_manager::say(const char* what, bool waits) const {
   sockaddr_un to{};
   to.sun_family = AF_UNIX;
   if (socket_.empty() || socket_.size() >= sizeof to.sun_path)
@@ -37,12 +38,11 @@ void service_manager::say(const char* what) const {
   std::memcpy(to.sun_path, socket_.data(), socket_.size());
   if (socket_.front() == '@')
     to.sun_path[0] = '\0';  // an abstract name
-  const int fd = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  const int fd = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | (waits ? 0 : SOCK_NONBLOCK), 0);
   if (fd < 0)
     return;
-  // Lost if the manager does not read: it hears the next one.
-  (void)!::sendto(fd, what, std::strlen(what), MSG_NOSIGNAL, reinterpret_cast<const sockaddr*>(&to),
-                  static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + socket_.size()));
+  while (::sendto(fd, what, std::strlen(what), MSG_NOSIGNAL, reinterpret_cast<const sockaddr*>(&to),
+                  static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + socket_.size())) < 0 && errno == EINTR) {}
   ::close(fd);
 }
 

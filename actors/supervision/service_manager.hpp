@@ -14,14 +14,15 @@ public:
   static service_manager from_environment();
   explicit service_manager(std::string socket) : socket_{std::move(socket)} {}
 
-  void ready() const { say("READY=1"); }
+  /// Waits until the manager has room for it: it is said only once.
+  void ready() const { say("READY=1", true); }
   void stopping() const { say("STOPPING=1"); }
   /// Cheap; says it at most once a second. One thread.
   void alive();
   bool listens() const { return !socket_.empty(); }
 
 private:
-  void say(const char* what) const;
+  void say(const char* what, bool waits = false) const;
 
   std::string socket_;  // a path, or @ and a name
   std::chrono::steady_clock::time_point said_{};

@@ -185,7 +185,11 @@ export class Connection {
 
   async #subscribe (...names) {
     for (const name of names) this.#topics.add(name)
-    const { code } = await this.#answered((done) => this.#client.subscribe(names.map(topic), { qos: 1 }, done))
+    const { code } = await this.#answered((done) => this.#client.subscribe(names.map(topic), { qos: 1 }, (problem, _, suback) => {
+      // What MQTT.js makes of a refusal differs between its versions: the packet says it.
+      const refusal = suback?.granted.find((each) => each >= 0x80)
+      done(refusal ? { code: refusal } : problem, suback)
+    }))
     if (code >= 0x80) throw new SignetError('protocol_error', `The node refuses a subscription (0x${code.toString(16)})`)
   }
 
