@@ -6,6 +6,7 @@ namespace signet {
 
 void delivery_window::start(inbox_position cursor, std::uint16_t quota) {
   in_flight_.clear();
+  first_unsure_.reset();
   resend_ = resent_ = 0;
   acked_ = cursor;
   next_ = signet::next(cursor);
@@ -42,6 +43,23 @@ mqtt::packet_id delivery_window::sent(inbox_position last) {
   return last_id_;
 }
 
+void delivery_window::sent_unacknowledged(inbox_position last) {
+  first_unsure_ = std::min(next_, first_unsure_.value_or(next_));
+  next_ = signet::next(last);
+}
+
+/// However many wait behind an open one, they are one line of the table.
+void delivery_window::join_acknowledged() {
+  for (auto i = in_flight_.size(); i > resend_ + 1; --i) {
+    auto& before = in_flight_[i - 2];
+    const auto behind = in_flight_.begin() + static_cast<std::ptrdiff_t>(i - 1);
+    if (before.acked && behind->acked && signet::next(before.last) == behind->first) {
+      before.last = behind->last;
+      in_flight_.erase(behind);
+    }
+  }
+}
+
 std::optional<inbox_position> delivery_window::acknowledged(mqtt::packet_id id, bool explicit_acks) {
   const auto found = std::find_if(in_flight_.begin(), in_flight_.end(),
                                   [&](const auto& one) { return one.id == id && !one.acked; });
@@ -59,6 +77,7 @@ std::optional<inbox_position> delivery_window::acknowledged(mqtt::packet_id id, 
   in_flight_.erase(in_flight_.begin(), in_flight_.begin() + static_cast<std::ptrdiff_t>(gone));
   resend_ -= std::min(resend_, gone);
   resent_ -= std::min(resent_, gone);
+  join_acknowledged();
   return acked_ > before ? std::optional{acked_} : std::nullopt;
 }
 
@@ -72,7 +91,7 @@ std::optional<inbox_position> delivery_window::acknowledged_up_to(inbox_position
 
 void delivery_window::park(parked_state& out) const {
   out.in_flight = in_flight_;
-  out.next = next_;
+  out.next = std::min(next_, first_unsure_.value_or(next_));
   out.acked = acked_;
   out.last_id = last_id_;
 }

@@ -23,15 +23,15 @@ public:
 
   /// Resumed publishes that have not been sent on this connection yet, oldest first.
   std::optional<delivery_in_flight> take_resend();
-  /// For one more publish. One that was acknowledged out of order keeps its place: the window slides.
-  bool has_room() const { return in_flight_.size() < quota_; }
+  /// For one more publish. What was acknowledged out of order takes none; only a client that also jumps about can fill the table.
+  bool has_room() const { return in_flight() < quota_ && in_flight_.size() < 4U * quota_; }
   inbox_position next() const { return next_; }
   inbox_position acked() const { return acked_; }
 
   /// QoS 1: positions [next, last] leave under the id that is returned.
   mqtt::packet_id sent(inbox_position last);
-  /// QoS 0: they leave, and nobody will acknowledge them.
-  void sent_unacknowledged(inbox_position last) { next_ = signet::next(last); }
+  /// QoS 0: they leave, and nobody will acknowledge them. The next connection gets them again, unless the cursor has passed them.
+  void sent_unacknowledged(inbox_position last);
 
   /// A PUBACK. The new cursor, if it moves. `explicit_acks`: then it never does.
   std::optional<inbox_position> acknowledged(mqtt::packet_id id, bool explicit_acks);
@@ -41,13 +41,16 @@ public:
   void deliver_from(inbox_position first) { next_ = first; }
 
   void park(parked_state& out) const;
-  std::size_t in_flight() const { return in_flight_.size(); }
+  std::size_t in_flight() const { return count_unacknowledged(in_flight_); }
 
 private:
+  void join_acknowledged();
+
   std::vector<delivery_in_flight> in_flight_;   // in order of sending
   std::size_t resend_ = 0;                      // in_flight_[0, resend_) come from the connection before, and of those
   std::size_t resent_ = 0;                      // [0, resent_) have been sent again
   inbox_position next_{1}, acked_{};
+  std::optional<inbox_position> first_unsure_;  // that left with QoS 0
   mqtt::packet_id last_id_ = 0;
   std::uint16_t quota_ = 1;
 };

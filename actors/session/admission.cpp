@@ -23,7 +23,8 @@ std::string place_name(std::string_view source) {
 }
 
 const std::string overflow_place = "*";
-constexpr std::size_t storms_max = 10'000;
+constexpr std::size_t storms_max = 10'000, stale_passwords_max = 10'000;
+constexpr std::uint64_t stale_ms = 60'000;
 
 } // namespace
 
@@ -203,6 +204,19 @@ std::shared_ptr<const void> admission::queue_verification() {
     ++verifications_waiting_;
   }
   return std::make_shared<const queued>(shared_from_this());
+}
+
+void admission::note_stale(const digest& password, steady_ms now) {
+  const std::lock_guard lock{mutex_};
+  if (stale_until_.size() >= stale_passwords_max)
+    stale_until_.clear();
+  stale_until_[password] = steady_ms{value(now) + stale_ms};
+}
+
+bool admission::is_stale(const digest& password, steady_ms now) const {
+  const std::lock_guard lock{mutex_};
+  const auto found = stale_until_.find(password);
+  return found != stale_until_.end() && now < found->second;
 }
 
 std::uint64_t admission::storm_wait_ms(const permalink& identity, const std::string& client_id, steady_ms now) {

@@ -97,6 +97,11 @@ public:
   /// A place in the queue of the verifier, as long as it is held. Null: it is full, and whoever comes last is refused.
   std::shared_ptr<const void> queue_verification();
 
+  /// Stock clients repeat a password that is used up for ever. For a minute such a one, by its hash, is refused without any work, and so
+  /// takes nothing from others at its address.
+  void note_stale(const digest& password, steady_ms now);
+  bool is_stale(const digest& password, steady_ms now) const;
+
   /// Two holders of one client id that take it from each other: how long the next one has to wait. 0: come in.
   std::uint64_t storm_wait_ms(const permalink& identity, const std::string& client_id, steady_ms now);
   /// A live connection was taken over. True: again within the time of the last back-off, so it is a storm.
@@ -127,6 +132,7 @@ private:
   admission_settings settings_;
   std::unordered_map<std::string, place> places_;
   std::map<storm_key, storm> storms_;
+  std::map<digest, steady_ms> stale_until_;
   token_bucket verifications_{0, 0}, identities_{0, 0};
   std::size_t connections_ = 0, unauthenticated_ = 0, verifications_waiting_ = 0;
   std::uint64_t verifications_refused_ = 0;

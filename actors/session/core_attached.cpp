@@ -45,6 +45,8 @@ void session_core::take(mqtt::publish& packet) {
   const auto role = aliases_.resolve(packet);
   if (!role)
     return protocol_error(reason_code::topic_alias_invalid, "topic_alias");
+  if (inbound_.holds(packet.id) && packet.dup && !v5())
+    return;  // 3.1.1 lets an impatient client say it again: one PUBACK answers both
   if (inbound_.holds(packet.id))
     return protocol_error(reason_code::protocol_error, "packet_id_in_use");
 

@@ -30,7 +30,8 @@ void session_core::log_in(const disproved& why) {
   put(out::report{why.kind, why.subject, why.object, why.detail});
   if (why.rate_limited)
     return refuse(reason_code::connection_rate_exceeded);
-  around_.gate.login_failed(now_.steady);
+  if (!why.outdated)
+    around_.gate.login_failed(now_.steady);
   refuse(reason_code::not_authorized);
 }
 
@@ -110,7 +111,8 @@ void session_core::on(in::opening_answered& answer) {
   }
   const auto& applied = answer.outcome.answer;
   if (applied.code != ec::ok) {
-    around_.gate.login_failed(now_.steady);
+    if (applied.code != ec::token_spent)
+      around_.gate.login_failed(now_.steady);
     if (applied.code != ec::token_spent && applied.code != ec::key_collision)  // apply has recorded those
       report(security_kind::login_failed, name(applied.code));
     return lost_ ? close_silently() : refuse(reason_code::not_authorized);
@@ -133,7 +135,7 @@ void session_core::on(in::attached& answer) {
     const auto& state = *answer.state;
     // Packed with another limit, the publishes in flight would hold other positions under the same packet ids.
     present = state.device == key_.device && state.payload_bytes_max == payload_bytes_max_ &&
-              state.in_flight.size() <= facts_.receive_maximum && (!state.subscribed.watches() || may_watch());
+              count_unacknowledged(state.in_flight) <= facts_.receive_maximum && (!state.subscribed.watches() || may_watch());
   }
   if (present) {
     subscribed_ = answer.state->subscribed;

@@ -6,12 +6,17 @@ using mqtt::property_id;
 
 session_login::next session_login::take_connect(const mqtt::connect& packet, const connect_facts& facts, const proof_attempt::means& with,
                                                 random_source& random) {
+  const auto password = packet.password ? as_text(*packet.password) : std::string_view{};
+  if (!facts.enhanced) {
+    password_ = hash(label::token, as_bytes(password));
+    if (with.gate.is_stale(*password_, with.now.steady))
+      return disproved{security_kind::replayed_login, "again", {}, {}, false, true};
+  }
   if (!with.gate.may_try(with.now.steady))
     return disproved{security_kind::rate_limit, "failed_logins", {}, {}, true};
   if (!with.gate.may_verify(with.now.steady))
     return disproved{security_kind::rate_limit, "verifications", {}, {}, true};
   if (!facts.enhanced) {
-    const auto password = packet.password ? as_text(*packet.password) : std::string_view{};
     attempt_ = std::make_unique<proof_attempt>(packet.user_name.value_or(std::string{}), password, facts.client_id);
     return attempt_->first_task();
   }
@@ -30,11 +35,15 @@ session_login::next session_login::take_findings(signature_findings found, const
     challenge.props.add(property_id::authentication_data, std::move(found.challenge));
     return challenge;
   }
+  if (!with.gate.may_try(with.now.steady))  // who makes all his guesses at once learns no more than who makes them in turn
+    return disproved{security_kind::rate_limit, "failed_logins", {}, {}, true};
   auto then = attempt_->go_on(found, with);
   if (auto* more = std::get_if<signature_task>(&then))
     return std::move(*more);
   attempt_.reset();
   auto& verdict = std::get<proof_verdict>(then);
+  if (!verdict && password_ && (verdict.error().kind == security_kind::replayed_login || verdict.error().detail == "token_expired"))
+    with.gate.note_stale(*password_, with.now.steady);
   if (!verdict)
     return std::move(verdict.error());
   if (const auto& key = verdict->key; with.gate.storm_wait_ms(key, with.now.steady) > 0)

@@ -19,6 +19,7 @@ public:
 
 private:
   login_challenger challenger_;
+  std::optional<digest> password_;
   std::unique_ptr<proof_attempt> attempt_;  // while a proof is checked
 };
 

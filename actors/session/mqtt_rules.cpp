@@ -40,7 +40,7 @@ tl::expected<connect_facts, connect_refusal> read_connect(const mqtt::connect& a
   if (keep_alive == 0 || keep_alive > settings.keep_alive_s_max)
     keep_alive = settings.keep_alive_s_max;
   const bool browser = channel == channel_kind::ws || channel == channel_kind::wss;
-  if (out.v5() && browser)
+  if (browser)
     keep_alive = std::min(std::max(keep_alive, settings.keep_alive_ws_s_min), settings.keep_alive_s_max);
   out.keep_alive_s = static_cast<std::uint16_t>(std::clamp<std::uint32_t>(keep_alive, 1, 0xFFFF));
   out.keep_alive_lowered = out.v5() && out.keep_alive_s != asked.keep_alive_s;

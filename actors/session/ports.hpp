@@ -52,6 +52,7 @@ public:
   virtual std::optional<permalink> owner_of(const signet::link& version) = 0;
   /// Until when this identity may read status and metrics; 0: it may not.
   virtual wall_ms watches_until(const permalink& who) = 0;
+  virtual bool is_spent(const public_key&, const token_nonce&) { return false; }
   /// What the machine's clock says while the node does not go by it; 0: it does.
   virtual wall_ms doubted_time() { return {}; }
 };
@@ -64,6 +65,9 @@ public:
   virtual bool may_verify(steady_ms now) = 0;         ///< one attempt: at most a signature and a verification
   virtual bool may_create_identity(steady_ms now) = 0;
   virtual void login_failed(steady_ms now) = 0;
+  /// See admission::note_stale.
+  virtual void note_stale(const digest&, steady_ms) {}
+  virtual bool is_stale(const digest&, steady_ms) { return false; }
   virtual void authenticated() = 0;
   virtual std::uint64_t storm_wait_ms(const session_key& key, steady_ms now) = 0;
 };

@@ -37,6 +37,11 @@ proof_verdict refuse(std::string_view detail, const permalink& who, const public
     disproved{security_kind::login_failed, detail, to_bytes(who.view()), to_bytes(device.view()), false});
 }
 
+proof_verdict refuse_outdated(std::string_view detail, const permalink& who, const public_key& device,
+                              security_kind kind = security_kind::login_failed) {
+  return tl::make_unexpected(disproved{kind, detail, to_bytes(who.view()), to_bytes(device.view()), false, true});
+}
+
 template <class Part>
 std::optional<Part> if_readable(result<Part> parsed) {
   return parsed ? std::optional{std::move(*parsed)} : std::nullopt;
@@ -141,11 +146,13 @@ proof_attempt::next proof_attempt::judge(by_token& it, const signature_findings&
     return refuse("token_life", who, device);
   const auto clock = clock_of(claims, with);
   if (!clock)
-    return refuse(claims.issued_at > with.now.wall ? "token_from_the_future" : "token_expired", who, device);
+    return refuse_outdated(claims.issued_at > with.now.wall ? "token_from_the_future" : "token_expired", who, device);
   const auto in_our_time = [&](wall_ms time) { return wall_ms{value(time) + value(with.now.wall) - value(*clock)}; };
   const bool tls = context.channel == channel_kind::tls || context.channel == channel_kind::wss;
   if (claims.reusable && (!context.settings.reusable_tokens || !(tls || context.loopback)))
     return refuse("reusable_token", who, device);
+  if (!claims.reusable && with.reads.is_spent(device, claims.nonce))
+    return refuse_outdated("token", who, device, security_kind::replayed_login);
 
   proven out;
   out.key = {who, device, it.client_id};

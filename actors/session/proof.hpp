@@ -35,6 +35,7 @@ struct disproved {
   /// Identity and device key as claimed, only if the key's signature verified: strangers put no names into the log.
   bytes subject, object;
   bool rate_limited = false; ///< refused before any work: may be said
+  bool outdated = false;     ///< the key is, or was, whose it claims to be: nobody guesses, and its address is not to blame
 };
 
 using proof_verdict = tl::expected<proven, disproved>;

@@ -46,6 +46,8 @@ public:
   bool may_verify(steady_ms now) override { return ticket_->may_verify(now); }
   bool may_create_identity(steady_ms now) override { return ticket_->may_create_identity(now); }
   void login_failed(steady_ms now) override { ticket_->login_failed(now); }
+  void note_stale(const digest& password, steady_ms now) override { gate_.note_stale(password, now); }
+  bool is_stale(const digest& password, steady_ms now) override { return gate_.is_stale(password, now); }
   void authenticated() override { ticket_->authenticated(); }
   std::uint64_t storm_wait_ms(const session_key& key, steady_ms now) override {
     return gate_.storm_wait_ms(key.identity, key.client_id, now);

@@ -26,7 +26,7 @@ struct session_settings {
   std::uint32_t absolute_s = 12 * 3'600;       ///< of a proof; at its end the connection is closed unless renewed
   std::uint32_t idle_s = 3'600;                ///< a session that nobody is attached to is closed after that
   std::uint32_t keep_alive_s_max = 300;        ///< asked for 0 or more: this (v5), closed after 1.5 × this (3.1.1)
-  std::uint32_t keep_alive_ws_s_min = 120;     ///< browsers throttle timers to one a minute (v5)
+  std::uint32_t keep_alive_ws_s_min = 120;     ///< browsers throttle timers to one a minute
   std::uint32_t parked_s_max = 7 * 86'400;     ///< longest session expiry granted; that of 3.1.1 with clean session 0
   std::size_t parked_max = 10'000;             ///< detached MQTT sessions kept in memory
 

@@ -4,6 +4,7 @@
 #include "messages/ids.hpp"
 #include "messages/mqtt/packets.hpp"
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <string>
@@ -52,6 +53,10 @@ struct delivery_in_flight {
   bool acked = false;  ///< out of order: waits for those before it
   bool operator==(const delivery_in_flight&) const = default;
 };
+
+inline std::size_t count_unacknowledged(const std::vector<delivery_in_flight>& all) {
+  return static_cast<std::size_t>(std::ranges::count(all, false, &delivery_in_flight::acked));
+}
 
 /// MQTT session state, as it is handed from one connection to the next. Kept in memory only: after a restart the next
 /// attach has session present 0, and the cursor does the rest.

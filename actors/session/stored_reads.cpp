@@ -47,6 +47,10 @@ std::optional<permalink> stored_reads::owner_of(const signet::link& version) {
   return row ? std::optional{row->identity} : std::nullopt;
 }
 
+bool stored_reads::is_spent(const public_key& device, const token_nonce& nonce) {
+  return storage::get<storage::table::nonces>(txn(), {device, nonce}).has_value();
+}
+
 wall_ms stored_reads::watches_until(const permalink& who) {
   const auto row = storage::find_watcher(txn(), who);
   return row ? row->ends : wall_ms{};
