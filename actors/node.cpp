@@ -18,6 +18,7 @@
 #include "actors/replica/replica.hpp"
 #include "actors/sealing/prover.hpp"
 #include "actors/sealing/sealer.hpp"
+#include "actors/security/refusals.hpp"
 #include "actors/security/security.hpp"
 #include "actors/sender/sender.hpp"
 #include "actors/session/admission.hpp"
@@ -326,6 +327,7 @@ void node::state::watch() {
   caf::actor_cast<caf::actor>(root)->attach_functor([ended] { ended->set_value(); });
   while (over.wait_for(look_period) == std::future_status::timeout) {
     live->follow_files();
+    tell_counted_refusals();
     correct_log(running());
     readers.look(store->store(), clock->steady());
   }

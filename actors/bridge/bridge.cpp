@@ -1,6 +1,7 @@
 #include "actors/bridge/bridge.hpp"
 
 #include "actors/bridge/connection.hpp"
+#include "actors/security/refusals.hpp"
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>
@@ -95,6 +96,12 @@ std::string_view scheme_of(channel_kind kind) {
       return "wss";
   }
   return "?";
+}
+
+void bridge_shared::turn_away(door::answer why, const asio::ip::address& from) {
+  const bool full = why == door::answer::full;
+  ++(full ? counters.refused_full : why == door::answer::too_many_strangers ? counters.refused_strangers : counters.refused_address);
+  tell_refusal({"rate_limit", {}, {}, full ? "connections" : "unauthenticated", from.to_string()});
 }
 
 struct bridge::inside {
@@ -212,24 +219,11 @@ void bridge::inside::admit(door_keeper& keeper, int descriptor, const sockaddr_s
   }
   std::memcpy(from.data(), &peer, peer_size);
   from.resize(peer_size);
-  auto address = from.address();
-  if (address.is_v6() && address.to_v6().is_v4_mapped())
-    address = asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6());
-  switch (all->entrance.enter(address)) {
-    case door::answer::welcome:
-      break;
-    case door::answer::full:
-      ++all->counters.refused_full;
-      ::close(descriptor);
-      return;
-    case door::answer::too_many_strangers:
-      ++all->counters.refused_strangers;
-      ::close(descriptor);
-      return;
-    case door::answer::too_many_from_address:
-      ++all->counters.refused_address;
-      ::close(descriptor);
-      return;
+  const auto address = proxied::plain(from.address());
+  if (const auto answer = all->entrance.enter(address, all->is_proxy(address)); answer != door::answer::welcome) {
+    all->turn_away(answer, address);
+    ::close(descriptor);
+    return;
   }
   ++all->counters.accepted;
   const int on = 1;

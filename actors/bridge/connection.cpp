@@ -3,6 +3,7 @@
 #include "actors/bridge/connection.hpp"
 
 // The numbers under which CAF knows packets_arrived and its like stand with the sessions' other messages.
+#include "actors/security/refusals.hpp"
 #include "actors/session/messages.hpp"
 #include "messages/envelope/login.hpp"
 
@@ -111,6 +112,40 @@ void connection::start() {
   home_->watch(*this);
   if (is_websocket())
     websocket_ = std::make_unique<websocket_part>();
+  all_->is_proxy(from_) ? hear_proxy() : begin_stream();
+}
+
+/// Not a byte beyond the header is taken: TLS reads the socket itself.
+void connection::hear_proxy() {
+  const auto buffer = std::span{home_->read_buffer};
+  auto header = proxied::read_header(proxy_header_);
+  for (; header && header->missing > 0; header = proxied::read_header(proxy_header_)) {
+    auto count = ::recv(socket_.native_handle(), buffer.data(), header->missing, MSG_PEEK);
+    if (count < 0 && (errno == EAGAIN || errno == EINTR))
+      return wait_readable();
+    if (count > 0 && proxy_header_.empty() && !proxied::begins_header(buffer[0]))
+      return begin_stream();
+    if (count <= 0 || (count = ::recv(socket_.native_handle(), buffer.data(), header->missing, 0)) <= 0)
+      return gone("closed by the proxy");
+    append(proxy_header_, buffer.first(static_cast<std::size_t>(count)));
+  }
+  bytes{}.swap(proxy_header_);
+  if (pass_on(header ? std::optional{header->client.value_or(from_)} : std::nullopt))
+    begin_stream();
+}
+
+/// From the proxy to its client. False: the connection is gone.
+bool connection::pass_on(const std::optional<boost::asio::ip::address>& client) {
+  if (client && all_->entrance.pass_on(from_, *client, all_->is_proxy(*client))) {
+    from_ = *client;
+    return true;
+  }
+  client ? all_->turn_away(door::answer::too_many_from_address, *client) : tell_refused("proxy_header");
+  gone("refused");
+  return false;
+}
+
+void connection::begin_stream() {
   if (const auto tls = at_->tls.load()) {
     stream_ = make_tls_stream(socket_.native_handle(), *tls);
     if (!stream_)
@@ -157,7 +192,7 @@ void connection::readable() {
     flush();
   switch (phase_) {
     case phase::opening:
-      return handshake();
+      return stream_ ? handshake() : hear_proxy();
     case phase::upgrading:
     case phase::open:
       return read_turn();
@@ -188,6 +223,8 @@ void connection::handshake() {
       return wait_writable();
     default:
       ++all_->counters.tls_failures;
+      if (step.what == stream::event::failed && stream_->problem().starts_with("TLS"))  // not who only knocks
+        tell_refused("tls");
       return gone("the TLS handshake failed: " + stream_->problem());
   }
 }
@@ -294,9 +331,7 @@ void connection::take(std::span<std::uint8_t> data) {
 
 bool connection::is_from_this_machine() const {
   boost::system::error_code gone;
-  auto here = socket_.local_endpoint(gone).address();
-  if (here.is_v6() && here.to_v6().is_v4_mapped())
-    here = boost::asio::ip::make_address_v4(boost::asio::ip::v4_mapped, here.to_v6());
+  const auto here = proxied::plain(socket_.local_endpoint(gone).address());
   return from_.is_loopback() || (!gone && from_ == here);
 }
 
@@ -306,6 +341,9 @@ void connection::upgrade(std::span<std::uint8_t> data) {
   const auto end = websocket::find_request_end(request);
   if (!end && request.size() < websocket::request_bytes_max)
     return;
+  if (const auto list = all_->is_proxy(from_) ? websocket::forwarded_for(request) : ""; !list.empty())
+    if (!pass_on(proxied::read_forwarded_for(list, *all_->proxies.load())))
+      return;
   const auto date = now_as_http_date();
   const auto answer = end && *end <= websocket::request_bytes_max
                         ? websocket::judge_request(bytes_view{request}.first(*end), at_->origins, date, is_from_this_machine())
@@ -314,6 +352,7 @@ void connection::upgrade(std::span<std::uint8_t> data) {
   bytes{}.swap(request);
   if (!answer.accepted) {
     ++all_->counters.upgrade_refusals;
+    tell_refused(answer.status == 403 ? "origin" : "websocket");
     websocket_->close_sent = true;  // there is no WebSocket that could be closed
     add_control(as_bytes(answer.response));
     return end_quietly();
@@ -349,6 +388,7 @@ void connection::take_frames(std::span<std::uint8_t> data) {
       return end("closed by the client");
     case websocket::frame_reader::end::text_frame:
       ++all_->counters.frame_violations;
+      tell_refused("websocket");
       return end("a WebSocket text frame: MQTT travels in binary frames");
     default:
       ++all_->counters.frame_violations;
@@ -431,8 +471,10 @@ bool connection::begin_session() {
 void connection::refuse_input(const mqtt::decode_error& why) {
   ++all_->counters.malformed;
   deaf_ = true;
-  if (!session_ && !why.answer_as)
+  if (!session_ && !why.answer_as) {
+    tell_refused("not_mqtt");
     return gone(std::string{why.what});  // no CONNECT: not a byte
+  }
   if (!begin_session())
     return;
   {
@@ -599,6 +641,8 @@ void connection::add_control(bytes_view frame) {
 }
 
 // --- ending
+
+void connection::tell_refused(const char* why) const { tell_refusal({"connection", {}, {}, why, source()}); }
 
 void connection::tell_lost(std::string why) {
   if (const auto session = std::exchange(session_, nullptr))

@@ -1,7 +1,7 @@
 #pragma once
 // One connection of a client, and the thread it lives on. Private to the bridge: others see client_link.
 //
-//   accept → opening (TLS) → upgrading (WebSocket) → open → flushing → lingering → gone
+//   accept → opening (PROXY, TLS) → upgrading (WebSocket) → open → flushing → lingering → gone
 //
 // Threads: everything runs on the connection's I/O thread, but for what client_link calls "any thread"; those touch
 // only what stands under `mutex_` and the atomics, and post the rest. One post serves all offers until the writer has
@@ -12,6 +12,7 @@
 
 #include "actors/bridge/bridge.hpp"
 #include "actors/bridge/gate.hpp"
+#include "actors/bridge/proxied.hpp"
 #include "actors/bridge/stream.hpp"
 #include "actors/bridge/websocket.hpp"
 #include "messages/mqtt/codec.hpp"
@@ -32,6 +33,10 @@ using steady_point = std::chrono::steady_clock::time_point;
 /// What all connections of a bridge share; outlives them.
 struct bridge_shared {
   explicit bridge_shared(bridge_settings all) : settings{std::move(all)}, entrance{settings.limits} {}
+  bool is_proxy(const boost::asio::ip::address& from) const { return proxied::is_among(from, *proxies.load()); }
+  /// Counts it, and tells the operator.
+  void turn_away(door::answer why, const boost::asio::ip::address& from);
+
   const bridge_settings settings;
   std::atomic<std::shared_ptr<const std::vector<address_range>>> proxies{std::make_shared<const std::vector<address_range>>(settings.proxies)};
   door entrance;
@@ -72,7 +77,8 @@ public:
   channel_kind channel() const override { return at_->kind; }
   bytes exporter() const override { return exporter_; }
   std::string source() const override { return from_.to_string(); }
-  bool loopback() const override { return from_.is_loopback(); }
+  bool loopback() const override { return near_ && from_.is_loopback(); }
+  bool ends_here() const override { return near_; }
 
 private:
   enum class phase : std::uint8_t { opening, upgrading, open, flushing, lingering, gone };
@@ -86,6 +92,9 @@ private:
   std::size_t frame_room() const { return is_websocket() ? websocket::frame_head_bytes_max : 0; }
 
   // reading
+  void hear_proxy();
+  bool pass_on(const std::optional<boost::asio::ip::address>& client);
+  void begin_stream();
   void handshake();
   void opened();
   void read_turn();
@@ -115,6 +124,7 @@ private:
   void end_quietly();
   void linger();
   void gone(std::string why);
+  void tell_refused(const char* why) const;
   void tell_lost(std::string why);
   void late(std::atomic<std::uint64_t>& counter, const char* why);
   bool is_quiet() const;
@@ -130,7 +140,8 @@ private:
   const std::shared_ptr<io_thread> home_;
   const std::shared_ptr<bridge_shared> all_;
   const std::shared_ptr<const listener_shared> at_;
-  const boost::asio::ip::address from_;
+  boost::asio::ip::address from_;   // the client, also behind a proxy; constant once the session exists
+  const bool near_ = from_.is_loopback();
 
   // --- of the I/O thread
   connection_ptr self_;             // from start() to gone()
@@ -139,6 +150,7 @@ private:
   std::unique_ptr<websocket_part> websocket_;
   mqtt::decoder decoder_;
   caf::actor session_;
+  bytes proxy_header_;              // as far as it has come
   bytes exporter_;                  // set before the session exists, then constant
   steady_point deadline_{};         // of the phase
   steady_point started_at_{};       // of the packet under way, as far as the tick has seen it

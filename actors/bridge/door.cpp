@@ -23,20 +23,39 @@ void door::set_limits(door_limits limits) {
   limits_ = limits;
 }
 
-door::answer door::enter(const boost::asio::ip::address& from) {
-  const auto address_max = from.is_loopback() ? limits_.strangers_loopback_max : limits_.strangers_per_address_max;
+door::answer door::enter(const boost::asio::ip::address& from, bool is_proxy) {
   const std::lock_guard lock{mutex_};
   if (connections_ >= limits_.connections_max)
     return answer::full;
   if (strangers_ >= limits_.strangers_max)
     return answer::too_many_strangers;
-  const auto place = strangers_at_.try_emplace(key_of(from), 0).first;
-  if (place->second >= address_max)
+  if (!add_stranger(from, is_proxy))
     return answer::too_many_from_address;
-  ++place->second;
-  ++strangers_;
   ++connections_;
   return answer::welcome;
+}
+
+bool door::pass_on(const boost::asio::ip::address& proxy, const boost::asio::ip::address& client, bool is_proxy) {
+  const std::lock_guard lock{mutex_};
+  if (!add_stranger(client, is_proxy))
+    return false;
+  forget_stranger(proxy);
+  return true;
+}
+
+bool door::add_stranger(const boost::asio::ip::address& from, bool is_proxy) {
+  constexpr std::size_t in_a_throng_max = 16;  // so that a few addresses cannot take all places
+  auto address_max = limits_.strangers_per_address_max;
+  if (from.is_loopback() || is_proxy)
+    address_max = limits_.strangers_loopback_max;
+  else if (strangers_ >= limits_.strangers_max / 2)
+    address_max = std::min(address_max, in_a_throng_max);
+  auto& here = strangers_at_[key_of(from)];
+  if (here >= address_max)
+    return false;
+  ++here;
+  ++strangers_;
+  return true;
 }
 
 void door::forget_stranger(const boost::asio::ip::address& from) {

@@ -21,7 +21,7 @@ struct door_limits {
   std::size_t connections_max = 20'000;
   std::size_t strangers_max = 5'000;              ///< not attached yet, all together
   std::size_t strangers_per_address_max = 32;
-  std::size_t strangers_loopback_max = 4'096;     ///< the same for this machine
+  std::size_t strangers_loopback_max = 4'096;     ///< the same for this machine, and for a proxy
 };
 
 class door {
@@ -33,7 +33,9 @@ public:
   /// Who is here stays.
   void set_limits(door_limits limits);
   /// Welcome: the place is taken until leave().
-  answer enter(const boost::asio::ip::address& from);
+  answer enter(const boost::asio::ip::address& from, bool is_proxy = false);
+  /// A proxy has said for whom it has entered. False: that address has no room, and the place stays the proxy's.
+  bool pass_on(const boost::asio::ip::address& proxy, const boost::asio::ip::address& client, bool is_proxy);
   /// Proved: no stranger any more.
   void attached(const boost::asio::ip::address& from);
   void leave(const boost::asio::ip::address& from, bool was_attached);
@@ -44,6 +46,7 @@ public:
 private:
   using key = std::array<std::uint8_t, 16>;
   static key key_of(const boost::asio::ip::address& from);
+  bool add_stranger(const boost::asio::ip::address& from, bool is_proxy);
   void forget_stranger(const boost::asio::ip::address& from);
 
   mutable std::mutex mutex_;

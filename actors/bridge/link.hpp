@@ -49,6 +49,8 @@ public:
   virtual std::string source() const = 0;
   /// Whether the peer is on this machine.
   virtual bool loopback() const = 0;
+  /// The same, or its proxy is: what it sends in the clear crosses no network.
+  virtual bool ends_here() const { return loopback(); }
 };
 using client_link_ptr = std::shared_ptr<client_link>;
 

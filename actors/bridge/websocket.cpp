@@ -75,6 +75,14 @@ bool is_allowed_origin(beast::string_view origin, beast::string_view host, const
          || (is_loopback_name(page) && is_loopback_name(host));
 }
 
+std::optional<http::request<http::empty_body>> parse_request(bytes_view request) {
+  http::request_parser<http::empty_body> parser;
+  parser.header_limit(static_cast<std::uint32_t>(request_bytes_max));
+  boost::system::error_code problem;
+  parser.put(boost::asio::buffer(request.data(), request.size()), problem);
+  return problem || !parser.is_header_done() ? std::nullopt : std::optional{parser.release()};
+}
+
 bool has_mqtt(beast::string_view list) {
   // Subprotocol names are compared exactly; Beast's token_list::exists would ignore case.
   for (const auto& each : http::token_list{list})
@@ -93,6 +101,14 @@ std::optional<std::size_t> find_request_end(bytes_view input) {
   return at == std::string_view::npos ? std::nullopt : std::optional{at + 4};
 }
 
+std::string forwarded_for(bytes_view request) {
+  std::string out;
+  if (const auto asked = parse_request(request))
+    for (auto [each, end] = asked->equal_range("X-Forwarded-For"); each != end; ++each)
+      out += (out.empty() ? "" : ",") + std::string(each->value());
+  return out;
+}
+
 answer too_large(const std::string& date) {
   return refuse(431, "Request Header Fields Too Large", "The request is above 8 KiB: send fewer or shorter headers.",
                 date);
@@ -101,13 +117,10 @@ answer too_large(const std::string& date) {
 answer judge_request(bytes_view request, const std::vector<std::string>& origins, const std::string& date,
                      bool from_this_machine) {
   const auto bad = [&](std::string_view sentence) { return refuse(400, "Bad Request", sentence, date); };
-  http::request_parser<http::empty_body> parser;
-  parser.header_limit(static_cast<std::uint32_t>(request_bytes_max));
-  boost::system::error_code problem;
-  parser.put(boost::asio::buffer(request.data(), request.size()), problem);
-  if (problem || !parser.is_header_done())
+  const auto parsed = parse_request(request);
+  if (!parsed)
     return bad("This is no HTTP/1.1 request.");
-  const auto& asked = parser.get();
+  const auto& asked = *parsed;
   if (asked.method() != http::verb::get)
     return refuse(405, "Method Not Allowed", "Open a WebSocket here: GET with Upgrade: websocket.", date,
                   "Allow: GET\r\n");

@@ -36,6 +36,9 @@ std::optional<std::size_t> find_request_end(bytes_view input);
 /// machine, only under an address or localhost. `date` is for the Date header.
 answer judge_request(bytes_view request, const std::vector<std::string>& origins, const std::string& date,
                      bool from_this_machine = false);
+/// All its X-Forwarded-For headers as one list; empty: it has none.
+std::string forwarded_for(bytes_view request);
+
 /// The answer to a request above request_bytes_max.
 answer too_large(const std::string& date);
 /// The time in the form of HTTP's Date header.

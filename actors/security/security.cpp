@@ -1,5 +1,6 @@
 #include "actors/security/security.hpp"
 
+#include "actors/security/refusals.hpp"
 #include "actors/supervision/guard.hpp"
 
 #include <nlohmann/json.hpp>
@@ -24,6 +25,7 @@ security_actor::behavior_type security_state::make_behavior() {
 }
 
 void security_state::seen(const security_event_seen& event) {
+  tell_refusal(event);
   counter_.add(event);
   if (!std::exchange(tick_pending_, true))
     self_->delayed_send(self_, write_every, tick_atom_v);

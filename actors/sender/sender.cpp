@@ -1,5 +1,6 @@
 #include "actors/sender/sender.hpp"
 
+#include "actors/security/refusals.hpp"
 #include "actors/sender/applied_lanes.hpp"
 #include "actors/supervision/guard.hpp"
 #include "messages/entries.hpp"
@@ -35,6 +36,9 @@ batch_answer sender_state::answer_with(const digest& root, std::span<const outco
     content.lines.push_back({outcomes[i], links[i]});
     services_.counts->messages[static_cast<std::size_t>(outcomes[i].code)].fetch_add(1, std::memory_order_relaxed);
   }
+  const auto bad = std::ranges::find_if_not(outcomes, &outcome::good);
+  if (bad != outcomes.end() && bad->code != outcome_code::rate_limited)
+    tell_refusal({"message", to_bytes(author_.view()), {}, std::string(signet::name(bad->code)), {}});
   return {ec::ok, content.all_good(), share(make_receipt(content))};
 }
 

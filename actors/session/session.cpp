@@ -33,7 +33,7 @@ ec code_of(const caf::error& why) { return from_caf(why).code; }
 
 proof_context context_of(const session_services& services, const client_link& link) {
   proof_context out{services.settings, *services.node_key, services.cluster, link.channel(), std::nullopt,
-                    link.loopback()};
+                    link.ends_here()};
   out.exporter = tls_exporter::from(link.exporter());
   return out;
 }

@@ -3,6 +3,7 @@
 #include "actors/admin/admin_server.hpp"
 #include "actors/healing/healing.hpp"
 #include "actors/node.hpp"
+#include "actors/security/refusals.hpp"
 #include "messages/envelope/keys.hpp"
 #include "messages/seams.hpp"
 #include "storage/lmdb/damage.hpp"
@@ -65,6 +66,8 @@ int run_node(const node_settings& settings, const node_options& options, const c
   block_stop_signals();
   storage::exit_on_map_fault(std::filesystem::absolute(settings.data));
   start_logging(settings.log_level, settings.log_format);
+  if (dev)
+    tell_each_refusal();
   for (const auto& each : settings_warnings(settings))
     spdlog::warn("setting_doubtful what=\"{}\"", each);
   bool stopped = false;
