@@ -7,7 +7,7 @@ set(decisions
   delivery/puller.cpp delivery/window.cpp fanout/news.cpp sender/lane_gate.cpp
   session/admission.cpp session/core.cpp session/core_attached.cpp session/core_handshake.cpp session/inbound.cpp session/inbox_book.cpp
   session/core_flow.cpp session/login.cpp session/mqtt_rules.cpp session/parking.cpp session/payloads.cpp session/proof.cpp session/signatures.cpp session/state.cpp
-  session/stored_reads.cpp supervision/backoff.cpp)
+  session/stored_reads.cpp session/unwritten.cpp supervision/backoff.cpp)
 list(TRANSFORM decisions PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 list(REMOVE_ITEM sources ${decisions})
 add_library(signet_decisions OBJECT ${decisions})

@@ -88,6 +88,7 @@ struct node::state {
   reader_watch readers;
   std::shared_ptr<admission> gate;
   std::shared_ptr<session_counts> sessions = std::make_shared<session_counts>();
+  std::shared_ptr<unwritten> beside_log = std::make_shared<unwritten>();
   caf_config config;
   std::optional<caf::actor_system> system;
   supervision::supervisor_actor root;
@@ -148,8 +149,8 @@ std::vector<supervision::child_spec> node::state::children() {
     caf::anon_send(at.get<replica_actor>("replica"), follow_atom_v, caf::actor_cast<caf::actor>(handle));
     return handle;
   }));
-  out.push_back(worker("cursors", "cursors", [](starting& at) {
-    return at.self().spawn(cursors, at.get<replica_actor>("replica"));
+  out.push_back(worker("cursors", "cursors", [this](starting& at) {
+    return at.self().spawn(cursors, at.get<replica_actor>("replica"), beside_log);
   }));
   out.push_back(worker("senders", "senders", [this, disk](starting& at) {
     return at.self().spawn(senders, sender_services{disk, cluster, at.get<replica_actor>("replica"),
@@ -213,6 +214,7 @@ caf::actor node::state::open_door(starting& at) {
   services->cluster = cluster;
   services->gate = gate;
   services->counts = sessions;
+  services->beside_log = beside_log;
   services->clock = clock.get();
   services->doubted_time = [this] { return clock->doubted(); };
   return door.open(*system, live->now(), services);

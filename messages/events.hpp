@@ -45,6 +45,9 @@ struct propose_entry {
   std::shared_ptr<const verified_batch> verified{};
 };
 
+/// Context of disk_full at a node that hears of nothing new any more, not even of a revoked key.
+inline constexpr std::string_view left_behind = "this node takes no entries; the others go on";
+
 /// LINKS → REPLICA: another node says this. The credit goes back when the frame is processed.
 struct peer_frame_arrived {
   std::string node;  ///< whose key the link has verified

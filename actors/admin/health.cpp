@@ -54,6 +54,10 @@ bool others_have_room(const json& status) {
 
 void judge_store(const json& status, problems& out) {
   const auto& replica = part_of(status, "replica");
+  if (replica.value("map_low", false))
+    return out.urgent(std::string{"the store has reached storage.map_bytes: "} +
+                        (others_have_room(status) ? "the other nodes take the messages" : "new messages are refused"),
+                      "raise it in cluster.conf and restart the node; the disk has room");
   if (replica.value("disk_low", false))
     out.urgent(others_have_room(status) ? "the disk is nearly full: the other nodes take the messages"
                                         : "the disk is nearly full: new messages are refused",
@@ -151,6 +155,16 @@ void judge_readers(const json& status, problems& out) {
   }
 }
 
+void judge_certificate(const json& status, problems& out) {
+  constexpr double soon_s = 14 * 86'400;
+  const auto left = part_of(status, "certificate").value("left_s", soon_s);
+  const auto* next = "renew the files of listen.certificate and listen.key; the node serves them within seconds";
+  if (left < 0)
+    out.urgent("the certificate has ended " + span(left) + " ago", next);
+  else if (left < soon_s)
+    out.notice("the certificate ends in " + span(left), next);
+}
+
 void judge_bots(const json& status, problems& out) {
   for (const auto& bot : list(status, "bots")) {
     const auto name = text(bot, "name");
@@ -192,7 +206,9 @@ readiness readiness_of(const json& status) {
       committed > applied + fresh_entries)
     return {false, std::to_string(committed - applied) + " entries behind", "wait; if it goes on, look at the disk"};
   if (text(replica, "room") == "full" && others_have_room(status))
-    return {false, "the disk is full", "make space where the data directory lies; clients attach to the other nodes meanwhile"};
+    return replica.value("map_low", false)
+             ? readiness{false, "the map is full", "raise storage.map_bytes and restart the node; clients attach to the other nodes meanwhile"}
+             : readiness{false, "the disk is full", "make space where the data directory lies; clients attach to the other nodes meanwhile"};
   if (list(status, "listening").empty())
     return {false, "not listening", "look at the node's log"};
   return {true, {}, {}};
@@ -204,6 +220,7 @@ json problems_of(const json& status) {
     out.urgent("clients are not served here: " + now.reason, now.next);
   judge_store(status, out);
   judge_readers(status, out);
+  judge_certificate(status, out);
   judge_damage(status, out);
   judge_majority(part_of(status, "replica"), out);
   judge_peers(status, out);

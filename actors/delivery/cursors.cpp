@@ -13,9 +13,10 @@ constexpr auto propose_timeout = 10s;
 constexpr std::size_t cursors_per_entry_max = 4'096;
 } // namespace
 
-void cursors_state::start(replica_actor replica) {
+void cursors_state::start(replica_actor replica, std::shared_ptr<unwritten> beside_log) {
   supervision::guard(self_);
   replica_ = std::move(replica);
+  beside_log_ = std::move(beside_log);
   self_->send(replica_, drain_atom_v, caf::actor_cast<caf::actor>(self_));
 }
 
@@ -86,7 +87,7 @@ void cursors_state::write() {
         else if (!pending_.empty())
           arm();
       },
-      [this, moves, waiting](const caf::error&) {
+      [this, moves, waiting](const caf::error& why) {
         // A cursor never goes back, so proposing it again is safe whatever became of this entry.
         writing_ = false;
         written_now_.clear();
@@ -94,6 +95,9 @@ void cursors_state::write() {
           auto& position = pending_[{move.identity, move.device}];
           position = std::max(position, move.position);
         }
+        if (from_caf(why).code == ec::disk_full)
+          for (const auto& [whose, position] : pending_)
+            beside_log_->move({whose.first, whose.second, position});
         for (auto& promise : *waiting)
           promise.deliver(caf::unit);
         for (auto& promise : std::exchange(drained_, {}))
@@ -106,8 +110,9 @@ std::string cursors_state::status() const {
   return nlohmann::json{{"pending", pending_.size()}, {"written", written_}, {"entries", entries_}}.dump();
 }
 
-cursors_actor::behavior_type cursors(cursors_actor::stateful_pointer<cursors_state> self, replica_actor replica) {
-  self->state.start(std::move(replica));
+cursors_actor::behavior_type cursors(cursors_actor::stateful_pointer<cursors_state> self, replica_actor replica,
+                                     std::shared_ptr<unwritten> beside_log) {
+  self->state.start(std::move(replica), std::move(beside_log));
   return self->state.make_behavior();
 }
 

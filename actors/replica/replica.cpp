@@ -371,6 +371,7 @@ std::string replica_state::status() {
                         {"in_flight_entries", picture.in_flight_entries},
                         {"in_flight_bytes", picture.in_flight_bytes},
                         {"disk_low", picture.disk_low},
+                        {"map_low", picture.map_low},
                         {"room", storage::name(services_.replicator->room())},
                         {"disk_free_bytes", space.disk_free_bytes},
                         {"map_bytes", space.map_bytes},

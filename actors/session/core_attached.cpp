@@ -177,7 +177,7 @@ void session_core::take_identity_request(std::uint64_t slot, bytes_view payload)
     if (version->is_first() && !around_.gate.may_create_identity(now_.steady))
       return limited();
     publications_.push_back({slot, request->correlation, version->permalink()});
-    put(out::publish_identity{slot, std::move(publish->version)});
+    put(out::publish_identity{slot, std::move(publish->version), version->permalink() == key_.identity});
     return;
   }
 

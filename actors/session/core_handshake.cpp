@@ -1,6 +1,7 @@
 // Before the client is attached: CONNECT, the proof, the entry that opens the session, the old connection.
 
 #include "actors/session/core.hpp"
+#include "actors/session/unwritten.hpp"
 
 #include <array>
 
@@ -118,6 +119,10 @@ void session_core::on(in::opening_answered& answer) {
     return lost_ ? close_silently() : refuse(reason_code::not_authorized);
   }
   epoch_ = applied.epoch;
+  if (is_unwritten(epoch_)) {
+    facts_.clean_start = true;
+    facts_.expiry_lowered = std::exchange(facts_.expiry_s, 0) > 0;
+  }
   phase_ = phase::attaching;
   put(out::attach{key_, epoch_, applied.replaced_epoch, facts_.clean_start});
 }

@@ -79,6 +79,7 @@ public:
 struct entry_outcome {
   ec problem = ec::ok;   ///< no answer of apply: overloaded, disk_full, not_leader, unknown_outcome
   entry_result answer;   ///< if there is no problem
+  bool no_room = false;  ///< disk_full, and this node has all that is written
 };
 
 namespace in {
@@ -133,7 +134,7 @@ struct close_link {};
 struct verify { signature_task task; };                  ///< for a stranger: see verifier.hpp; answer: verified
 struct open_session { session_opening opening; };        ///< propose; answer: opening_answered
 struct renew_session { session_renewal renewal; };       ///< propose; answer: renewal_answered
-struct publish_identity { std::uint64_t slot = 0; bytes version; };  ///< propose; answer: identity_answered
+struct publish_identity { std::uint64_t slot = 0; bytes version; bool own = false; };  ///< propose; answer: identity_answered
 struct find_proof { std::uint64_t slot = 0; proof_request asked; };  ///< of the prover; answer: proof_answered
 struct ask_picture {};                                   ///< of the reporter; answer: picture_came
 struct submit { std::uint64_t slot = 0; std::uint32_t attempt = 0; submit_batch batch; };

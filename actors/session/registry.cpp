@@ -178,7 +178,7 @@ void registry_state::next_waiter(const client_name& who) {
     const auto epoch = here.waiting.front().request.epoch;
     const auto row = find_row(who);
     // Opened before the one that is here, or before one on another node: its epoch is over.
-    const bool late = (here.now && here.now->epoch >= epoch) || (row && row->epoch > epoch);
+    const bool late = (here.now && here.now->epoch >= epoch && !is_unwritten(here.now->epoch)) || (row && row->epoch > epoch);
     if (here.now && !late)
       return displace(who);
     auto one = std::move(here.waiting.front());
@@ -333,7 +333,7 @@ void registry_state::opened(const session_changed& what) {
     idle_.opened(who, what.epoch);
   }
   const auto found = places_.find(who);
-  if (found != places_.end() && found->second.now && row && row->epoch > found->second.now->epoch)
+  if (found != places_.end() && found->second.now && row && (row->epoch > found->second.now->epoch || is_unwritten(found->second.now->epoch)))
     displace(who);
 }
 
@@ -367,7 +367,7 @@ caf::result<inbox_granted> registry_state::ask_inbox(const inbox_asked& request)
     for (const auto& each : storage::read_sessions(txn, key.identity))
       alone = alone && (each.row.device != key.device || each.row.epoch == request.epoch);
   }
-  if (alone) {
+  if (alone || is_unwritten(request.epoch)) {
     const auto verdict = inboxes_.take(which, request.epoch, applied);
     end_reader(which, verdict.loser);
     return inbox_granted{verdict.yours};
@@ -387,9 +387,13 @@ caf::result<inbox_granted> registry_state::ask_inbox(const inbox_asked& request)
         end_reader(which, verdict.loser);
         promise.deliver(inbox_granted{verdict.yours});
       },
-      [=, this](const caf::error&) mutable {
+      [=, this](const caf::error& why) mutable {
         inboxes_.claim_failed(which, epoch);
-        promise.deliver(inbox_granted{false, true});
+        // Without room in the log a reader at another node goes on beside this one: better than none.
+        const bool takes = from_caf(why).code == ec::disk_full && names_.contains(session);
+        const auto verdict = takes ? inboxes_.take(which, epoch, applied) : inbox_book::verdict{};
+        end_reader(which, verdict.loser);
+        promise.deliver(inbox_granted{verdict.yours, !takes});
       });
   return promise;
 }
@@ -471,6 +475,8 @@ void registry_state::run_janitor() {
 }
 
 void registry_state::close_row(const session_key& key, std::uint64_t epoch, std::string reason) {
+  if (is_unwritten(epoch))
+    return;
   if (closings_.size() >= closings_max) {
     ++closings_dropped_;
     return;

@@ -27,10 +27,6 @@ constexpr milliseconds cursor_patience{300};
 // The inbox of a device could not be taken now: there is no majority.
 constexpr milliseconds ask_again_after{500};
 
-/// What a failed request means: our own code if the other side sent one; otherwise (timeout, receiver down) it may or
-/// may not have happened.
-ec code_of(const caf::error& why) { return from_caf(why).code; }
-
 proof_context context_of(const session_services& services, const client_link& link) {
   proof_context out{services.settings, *services.node_key, services.cluster, link.channel(), std::nullopt,
                     link.ends_here()};
@@ -146,7 +142,7 @@ bool session_state::start(session_services_ptr services, client_link_ptr link) {
     link_->close();
     return false;
   }
-  reads_.emplace(*services_->disk, services_->doubted_time);
+  reads_.emplace(*services_->disk, services_->doubted_time, services_->beside_log.get());
   gate_ = std::make_unique<gate_ticket>(*services_->gate, std::move(ticket));
   share_.emplace(services_->counts);
   core_.emplace(session_core::surroundings{context_of(*services_, *link_), *services_->random, *reads_, *gate_});
@@ -238,7 +234,10 @@ template <class Answer>
 void session_state::propose(propose_entry what, Answer answer) {
   self_->request(services_->replica, milliseconds{services_->settings.entry_timeout_ms}, std::move(what))
     .then([=](const entry_result& applied) { answer(entry_outcome{ec::ok, applied}); },
-          [=](const caf::error& why) { answer(entry_outcome{code_of(why), {}}); });
+          [=](const caf::error& why) {
+            const auto problem = from_caf(why);
+            answer(entry_outcome{problem.code, {}, problem.code == ec::disk_full && problem.context != left_behind});
+          });
 }
 
 void session_state::act(out::verify& what) {
@@ -257,19 +256,30 @@ void session_state::act(out::open_session& what) {
   ask_others(what.opening.key);  // they answer while the opening is committed
   // Who is known may log in while the disk is nearly full: reading and acknowledging go on then. Newcomers wait.
   const bool known = what.opening.identity.empty();
-  propose({share(session_opened_entry(what.opening)), known},
-          [this](entry_outcome outcome) { step(in::opening_answered{std::move(outcome)}); });
+  propose({share(session_opened_entry(what.opening)), known}, [this, known, opening = what.opening](entry_outcome outcome) {
+    if (known && outcome.no_room)
+      outcome = {ec::ok, services_->beside_log->open(opening, now().wall)};
+    step(in::opening_answered{std::move(outcome)});
+  });
 }
 
 void session_state::act(out::renew_session& what) {
+  if (is_unwritten(what.renewal.epoch)) {
+    follows_ = in::close{close_reason::session_expired};
+    return;
+  }
   // A token is good for one renewal; without one, renewing twice is renewing once.
   propose({share(session_renewed_entry(what.renewal)), true, what.renewal.token.nonce.is_zero()},
           [this](entry_outcome outcome) { step(in::renewal_answered{std::move(outcome)}); });
 }
 
 void session_state::act(out::publish_identity& what) {
-  propose({share(identity_entry(what.version)), false, true}, [this, slot = what.slot](entry_outcome outcome) {
-    step(in::identity_answered{slot, std::move(outcome)});
+  const auto entry = share(identity_entry(what.version));
+  const auto answered = [this, slot = what.slot](entry_outcome outcome) { step(in::identity_answered{slot, std::move(outcome)}); };
+  propose({entry, false, true}, [this, entry, answered, own = what.own](entry_outcome outcome) {
+    if (own && outcome.no_room && services_->beside_log->may_revoke(core_->key().identity))
+      return propose({entry, true, true}, answered);
+    answered(std::move(outcome));
   });
 }
 

@@ -5,6 +5,7 @@
 #include "actors/session/counts.hpp"
 #include "actors/session/messages.hpp"
 #include "actors/session/settings.hpp"
+#include "actors/session/unwritten.hpp"
 #include "messages/seams.hpp"
 
 #include <caf/fwd.hpp>
@@ -37,6 +38,7 @@ struct session_services {
   cluster_id cluster;
   std::shared_ptr<admission> gate;
   std::shared_ptr<session_counts> counts = std::make_shared<session_counts>();
+  std::shared_ptr<unwritten> beside_log = std::make_shared<unwritten>();
   clock_source* clock = &system_clock();
   std::function<wall_ms()> doubted_time{};  ///< see session_reads; thread-safe
   random_source* random = &system_random();

@@ -3,6 +3,7 @@
 // it publishes or delivers, and for the registry, which asks when the log says something of the session. Plain C++.
 
 #include "actors/session/ports.hpp"
+#include "actors/session/unwritten.hpp"
 
 namespace signet {
 
@@ -15,7 +16,7 @@ inline std::optional<close_reason> judge_standing(std::uint64_t epoch, const std
     return close_reason::taken_over;
   if (!key || key->revoked)
     return close_reason::revoked_key;
-  if (row)
+  if (row || is_unwritten(epoch))
     return std::nullopt;
   // Its row is gone: its proof ran out, or it made room for a newer one, or an entry says more.
   for (const auto known : {close_reason::administrative, close_reason::revoked_key, close_reason::taken_over})

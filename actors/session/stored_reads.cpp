@@ -24,7 +24,7 @@ std::optional<session_standing> stored_reads::find_session(const permalink& iden
 }
 
 inbox_position stored_reads::cursor_of(const permalink& identity, const public_key& device) {
-  return storage::read_cursor(txn(), identity, device);
+  return std::max(storage::read_cursor(txn(), identity, device), beside_ ? beside_->cursor_of(device) : inbox_position{});
 }
 
 inbox_position stored_reads::inbox_end(const permalink& identity) { return storage::read_inbox_head(txn(), identity); }
@@ -48,7 +48,7 @@ std::optional<permalink> stored_reads::owner_of(const signet::link& version) {
 }
 
 bool stored_reads::is_spent(const public_key& device, const token_nonce& nonce) {
-  return storage::get<storage::table::nonces>(txn(), {device, nonce}).has_value();
+  return storage::get<storage::table::nonces>(txn(), {device, nonce}) || (beside_ && beside_->is_spent(device, nonce));
 }
 
 wall_ms stored_reads::watches_until(const permalink& who) {

@@ -2,6 +2,7 @@
 // session_reads over LMDB: one short read transaction, opened when the first question comes and ended with release().
 
 #include "actors/session/ports.hpp"
+#include "actors/session/unwritten.hpp"
 #include "storage/lmdb/environment.hpp"
 
 #include <functional>
@@ -12,8 +13,8 @@ namespace signet {
 class stored_reads final : public session_reads {
 public:
   /// `doubted`: see session_reads::doubted_time(); empty: the node goes by the machine's clock.
-  explicit stored_reads(const storage::environment& disk, std::function<wall_ms()> doubted = {})
-    : disk_{disk}, doubted_{std::move(doubted)} {}
+  explicit stored_reads(const storage::environment& disk, std::function<wall_ms()> doubted = {}, const unwritten* beside = nullptr)
+    : disk_{disk}, doubted_{std::move(doubted)}, beside_{beside} {}
   void release() { txn_.reset(); }
 
   std::optional<key_standing> find_key(const public_key& key) override;
@@ -32,6 +33,7 @@ private:
   const storage::read_txn& txn();
   const storage::environment& disk_;
   std::function<wall_ms()> doubted_;
+  const unwritten* beside_;
   std::optional<storage::read_txn> txn_;
 };
 

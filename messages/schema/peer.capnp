@@ -103,7 +103,8 @@ struct PeerPosition {
 enum PeerRoom {
   fine @0;
   low @1;                  # new messages should not come
-  full @2;                 # no entries at all
+  scarce @2;               # nor logins and cursors
+  full @3;                 # no entries at all
 }
 struct PeerVitals {
   clockMs @0 :UInt64;      # what the clock of the sender's machine showed

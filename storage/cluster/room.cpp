@@ -14,7 +14,8 @@ constexpr std::uint64_t hand_over_again_ms = 5'000;
 std::string_view name(peer::room x) {
   switch (x) {
     case peer::room::fine: return "fine";
-    case peer::room::low: return "low";
+    case peer::room::low:
+    case peer::room::scarce: return "low";
     case peer::room::full: return "full";
   }
   return "?";

@@ -80,8 +80,9 @@ struct position {
 /// How the sender is, once a second, to every linked member that reads level 2.
 enum class room : std::uint8_t {
   fine,
-  low,   ///< new messages should not come
-  full,  ///< it takes no entries at all
+  low,     ///< new messages should not come
+  scarce,  ///< nor logins, cursors and events: the rest is for revoking and for orders
+  full,    ///< it takes no entries at all
 };
 struct vitals {
   wall_ms clock{};  ///< what the clock of its machine shows

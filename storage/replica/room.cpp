@@ -16,12 +16,19 @@ namespace {
 
 /// What proposals from the reserve leave free, and entries of a leader: a sixteenth.
 constexpr std::uint64_t last_parts = 16;
-/// A leader that hands over to who has more room goes on with messages until then, down to a quarter.
-constexpr std::uint64_t leading_parts = 4;
+/// What comes without end leaves a quarter. So do the messages of a leader, until it has handed over to who has more room.
+constexpr std::uint64_t routine_parts = 4;
 /// Below it nothing is written but terms and votes, a few pages each, however small the map is.
 constexpr std::uint64_t last_bytes = 128ULL << 10;
 /// What an entry takes with its effects, when many of them fall on pages of their own. Generous: the next turn measures again.
 constexpr std::uint64_t bytes_of_entry = 16ULL << 10, bytes_of_payload_byte = 16;
+
+/// A node does without writing these when it must: see actors/session/unwritten.hpp.
+bool is_routine(bytes_view entry) {
+  using enum entry_kind;
+  constexpr entry_kind routine[] = {session_opened, session_renewed, sessions_closed, inbox_taken, cursors_advanced, security_events};
+  return std::ranges::count(routine, static_cast<entry_kind>(entry_kind_number(entry).value_or(0))) > 0;
+}
 
 std::uint64_t above(std::uint64_t free, std::uint64_t kept) { return free > kept ? free - kept : 0; }
 
@@ -43,21 +50,29 @@ std::uint64_t replica_store::state::free_above(std::uint64_t parts) {
   return std::min(above(found.disk_free_bytes, kept(on_disk)), above(above(found.map_bytes, found.map_used_bytes), kept(in_map)));
 }
 
+bool replica_store::state::only_map_is_low() {
+  const auto on_disk = disk_reserve_bytes(measured().disk_bytes, options.reserve_bytes, options.reserve_percent);
+  return disk_low(false) && measured().disk_free_bytes > std::max(on_disk, last_bytes * last_parts);
+}
+
 bool replica_store::state::disk_low(bool from_reserve) { return free_above(from_reserve ? last_parts : 1) == 0; }
 
 peer::room replica_store::state::room() {
   if (const auto free = free_above(last_parts); free == 0 || free < missing_bytes)
     return peer::room::full;
-  return disk_low(false) ? peer::room::low : peer::room::fine;
+  return free_above(routine_parts) == 0 ? peer::room::scarce : disk_low(false) ? peer::room::low : peer::room::fine;
 }
 
-status replica_store::state::may_propose(bool from_reserve, bool leading) {
-  const auto here = [&] { return std::to_string(measured().disk_free_bytes >> 20) + " MiB free"; };
+status replica_store::state::may_propose(bytes_view entry, bool from_reserve, bool leading) {
+  const auto here = [&] {
+    return only_map_is_low() ? "the store has reached storage.map_bytes" : std::to_string(measured().disk_free_bytes >> 20) + " MiB free";
+  };
   if (!leading)  // the leader's answer would be a place in the log that this node does not reach
-    return room() == peer::room::full ? fail(ec::disk_full, here() + ": this node takes no entries; the others go on") : status{};
-  if (majority.room == peer::room::full || (majority.room == peer::room::low && !from_reserve))
+    return room() == peer::room::full ? fail(ec::disk_full, std::string{left_behind}) : status{};
+  const auto refused_at = !from_reserve ? peer::room::low : is_routine(entry) ? peer::room::scarce : peer::room::full;
+  if (majority.room >= refused_at)
     return fail(ec::disk_full, "no majority has room for it: " + majority.short_of);
-  const auto parts = from_reserve ? last_parts : majority.of_several ? leading_parts : 1;
+  const auto parts = refused_at == peer::room::full ? last_parts : from_reserve || majority.of_several ? routine_parts : 1;
   return free_above(parts) == 0 ? fail(ec::disk_full, here()) : status{};
 }
 

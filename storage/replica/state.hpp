@@ -110,8 +110,9 @@ struct replica_store::state {
   /// What is free above one of so many parts of the reserve, on the disk and in the map.
   std::uint64_t free_above(std::uint64_t parts);
   bool disk_low(bool from_reserve);
+  bool only_map_is_low();
   peer::room room();
-  status may_propose(bool from_reserve, bool leading);
+  status may_propose(bytes_view entry, bool from_reserve, bool leading);
   /// Of the entries that a peer sends; the others are as good as lost on the way.
   void keep_what_fits(raft::append_entries& range);
   bool may_apply();

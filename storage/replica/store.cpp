@@ -60,7 +60,7 @@ status replica_store::proposable(bytes_view entry, bool from_reserve, bool leadi
   if (s.queue.size() + s.waiting.size() >= s.options.in_flight_entries_max ||
       s.in_flight_bytes + entry.size() > s.options.in_flight_bytes_max)
     return fail(ec::overloaded, std::to_string(s.queue.size() + s.waiting.size()) + " entries in flight");
-  if (auto has_room = s.may_propose(from_reserve, leading); !has_room)
+  if (auto has_room = s.may_propose(entry, from_reserve, leading); !has_room)
     return has_room;
   if (auto stamp = entry_time(entry); !stamp)
     return tl::make_unexpected(stamp.error());
@@ -229,6 +229,7 @@ replica_status replica_store::picture() const {
   replica_status out;
   out.cluster = s.identity.cluster;
   out.self = s.identity.self;
+  out.map_low = state_->only_map_is_low();
   out.disk_low = state_->disk_low(false);
   if (!s.core)
     return out;

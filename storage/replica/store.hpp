@@ -132,6 +132,7 @@ struct replica_status {
   digest state_hash;
   std::size_t in_flight_entries = 0, in_flight_bytes = 0;
   bool disk_low = false;
+  bool map_low = false;  ///< it is the map that has no room, not the disk
 };
 
 /// What the members have room for, for the leader's answers to proposals.

@@ -152,7 +152,7 @@ public:
     security_of = actors->spawn(security, replica);
     fanout_of = actors->spawn(fanout, static_cast<const storage::environment*>(store.env.get()));
     play.fanout = fanout_of;
-    cursors_of = actors->spawn(cursors, replica);
+    cursors_of = actors->spawn(cursors, replica, std::make_shared<unwritten>());
     senders_of = actors->spawn(senders, sender_services{store.env.get(), store.cluster, replica, security_of, &clock});
     admission_settings limits;
     limits.storm_ms_min = limits.storm_ms_max = 0;
