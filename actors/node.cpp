@@ -29,6 +29,7 @@
 #include "actors/supervision/supervisor.hpp"
 #include "messages/envelope/keys.hpp"
 #include "messages/envelope/token.hpp"
+#include "storage/lmdb/damage.hpp"
 #include "storage/log/times.hpp"
 #include "storage/replica/store.hpp"
 #include "storage/setup/founding.hpp"
@@ -53,14 +54,6 @@ using supervision::starting;
 using supervision::worker;
 constexpr auto look_period = 1s;
 constexpr auto hand_over_patience = 2s, goodbye_patience = 2s;
-
-sigset_t node_signals() {
-  sigset_t out;
-  sigemptyset(&out);
-  for (const int each : {SIGTERM, SIGINT, SIGHUP})
-    sigaddset(&out, each);
-  return out;
-}
 
 struct caf_config : caf::actor_system_config {
   explicit caf_config(std::int64_t threads) {
@@ -330,8 +323,14 @@ void node::state::watch() {
   while (over.wait_for(look_period) == std::future_status::timeout) {
     live->follow_files();
     tell_counted_refusals();
-    correct_log(running());
-    readers.look(store->store(), clock->steady());
+    try {
+      correct_log(running());
+      vouch_for_members(running());
+      readers.look(store->store(), clock->steady());
+    } catch (const storage::storage_failure& why) {
+      storage::note_damage(why);
+      fail_stop(why.what());
+    }
   }
   if (!stopping) {
     gave_up = true;
@@ -369,11 +368,7 @@ const cluster_id& node::cluster() const { return state_->cluster; }
 const public_key& node::node_key() const { return state_->key->public_half(); }
 
 int node::wait() {
-  const auto signals = node_signals();
-  int got = 0;
-  const auto on_terminal = ::isatty(STDERR_FILENO);  // when that is closed, SIGHUP means the end
-  while (sigwait(&signals, &got) == 0 && got == SIGHUP && ::isatty(STDERR_FILENO) == on_terminal)
-    (void)state_->live->reload();
+  const int got = wait_for_stop_signal([this] { (void)state_->live->reload(); });
   if (state_->gave_up) {
     spdlog::critical("actors_gave_up exit=70 next=\"report the lines above; start the node again\"");
     return 70;
@@ -424,12 +419,6 @@ void node::stop() {
   s.store.reset();  // first: the links wait for a name that is being looked up, and the next node for this lock
   s.peers.reset();
   spdlog::info("stopped");
-}
-
-void block_stop_signals() {
-  const auto signals = node_signals();
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  ::signal(SIGPIPE, SIG_IGN);
 }
 
 } // namespace signet

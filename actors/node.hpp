@@ -1,6 +1,7 @@
 #pragma once
 // NODE: the wiring, in data-path order. Owns the store, the actors and the listeners of one process.
 
+#include "actors/supervision/signals.hpp"
 #include "messages/ids.hpp"
 #include "storage/setup/settings.hpp"
 
@@ -50,8 +51,5 @@ private:
   explicit node(std::unique_ptr<state> s);
   std::unique_ptr<state> state_;
 };
-
-/// For main: signals are then taken by node::wait() alone.
-void block_stop_signals();
 
 } // namespace signet

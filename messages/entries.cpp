@@ -87,6 +87,8 @@ bytes session_opened_entry(const session_opening& what) {
     set_token(out, what.token);
     if (!what.identity.empty())
       out.setIdentity(octets(what.identity));
+    if (!what.invitation.is_zero())
+      out.setInvitation(octets(what.invitation.view()));
   });
 }
 bytes session_renewed_entry(const session_renewal& what) {
@@ -371,6 +373,35 @@ bytes member_ordered_entry(const member_ordered& what) {
     if (!what.store.is_zero())
       out.setStore(octets(what.store.view()));
     out.setOver(what.over);
+  });
+}
+
+bytes roster_changed_entry(const roster_change& what) {
+  return build(256, [&](auto& entry) {
+    auto out = entry.initRosterChanged();
+    out.setWhat(static_cast<schema::RosterChanged::What>(what.what));
+    out.setNode(what.node);
+    if (!what.who.is_zero())
+      out.setWho(octets(what.who.view()));
+    out.setAdmission(static_cast<schema::RosterChanged::Admission>(what.rule));
+    if (!what.invitation.is_zero())
+      out.setInvitation(octets(what.invitation.view()));
+    out.setEndsMs(value(what.ends));
+    out.setUses(what.uses);
+    out.setMessagesPerDay(what.limits.messages_per_day);
+    out.setBytesPerDay(what.limits.bytes_per_day);
+    out.setInboxBytes(what.limits.inbox_bytes);
+  });
+}
+
+bytes node_vouched_entry(const node_vouched& what) {
+  return build(256, [&](auto& entry) {
+    auto out = entry.initNodeVouched();
+    out.setNode(what.node);
+    out.setBy(octets(what.what.by.view()));
+    out.setKey(octets(what.what.key.view()));
+    out.setEndsMs(value(what.what.ends));
+    out.setSignature(octets(what.what.proof.view()));
   });
 }
 

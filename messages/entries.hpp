@@ -2,8 +2,10 @@
 // Entries of the event log as their proposers build them: one function a kind, serialised LogEntry out. timeMs stays 0;
 // the replica sets it when it appends (set_entry_time).
 
+#include "messages/envelope/voucher.hpp"
 #include "messages/events.hpp"
 #include "messages/member_order.hpp"
+#include "messages/roster.hpp"
 
 #include <optional>
 #include <span>
@@ -31,6 +33,7 @@ struct session_opening {
   wall_ms expires{};      ///< absolute end of the proof
   token_claim token;
   bytes identity;         ///< first-time client: serialised IdentityVersion; else empty
+  digest invitation{};    ///< beside it: see invitation_hash
 };
 struct session_renewal {
   session_key key;
@@ -184,6 +187,12 @@ struct watch_grant {
 /// What `signature` is over, under label "grant".
 bytes grant_content(const cluster_id& cluster, const watch_grant& what);
 
+/// A voucher for the key of this node.
+struct node_vouched {
+  std::string node;
+  voucher what;
+};
+
 // ---- one function a kind ---------------------------------------------------------------------------------------------
 
 bytes founded_entry(const cluster_id& cluster);
@@ -211,6 +220,8 @@ inline constexpr std::uint32_t level_first = 1;
 /// The highest one that this program reads, and what it says of itself.
 inline constexpr std::uint32_t level_newest = 2;
 bytes level_raised_entry(std::uint32_t level);
+bytes roster_changed_entry(const roster_change& what);
+bytes node_vouched_entry(const node_vouched& what);
 bytes clock_set_entry();
 bytes member_ordered_entry(const member_ordered& what);
 

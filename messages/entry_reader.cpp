@@ -186,6 +186,19 @@ bot_order_given read_order(field_reader& fields, schema::BotOrdered::Reader in) 
   return out;
 }
 
+roster_change read_roster_change(field_reader& fields, schema::RosterChanged::Reader in) {
+  fields.good = in.getWhat() <= schema::RosterChanged::What::QUOTA && in.getAdmission() <= schema::RosterChanged::Admission::CLOSED;
+  return {static_cast<roster_change::kind>(in.getWhat()), fields.text(in.getNode(), peer::node_name_bytes_max),
+          fields.as_or_none<permalink>(in.getWho()), static_cast<admission_rule>(in.getAdmission()), fields.as_or_none<digest>(in.getInvitation()),
+          wall_ms{in.getEndsMs()}, in.getUses(), {in.getMessagesPerDay(), in.getBytesPerDay(), in.getInboxBytes()}};
+}
+
+node_vouched read_vouched(field_reader& fields, schema::NodeVouched::Reader in) {
+  fields.good = in.getNode().size() > 0;
+  return {fields.text(in.getNode(), peer::node_name_bytes_max),
+          {fields.as<public_key>(in.getBy()), fields.as<public_key>(in.getKey()), wall_ms{in.getEndsMs()}, fields.as<signature>(in.getSignature())}};
+}
+
 result<entry_content> read_content(schema::LogEntry::Reader in) {
   field_reader fields;
   entry_content out;
@@ -203,7 +216,7 @@ result<entry_content> read_content(schema::LogEntry::Reader in) {
       auto opened = in.getSessionOpened();
       out.kind = entry_kind::session_opened;
       out.what = opened_content{fields.session(opened.getKey()), wall_ms{opened.getExpiresMs()}, fields.token(opened),
-                                view_of(opened.getIdentity())};
+                                view_of(opened.getIdentity()), fields.as_or_none<digest>(opened.getInvitation())};
       break;
     }
     case schema::LogEntry::SESSION_RENEWED: {
@@ -335,6 +348,14 @@ result<entry_content> read_content(schema::LogEntry::Reader in) {
                                 fields.as_or_none<peer::store_id>(ordered.getStore()), ordered.getOver()};
       break;
     }
+    case schema::LogEntry::ROSTER_CHANGED:
+      out.kind = entry_kind::roster_changed;
+      out.what = read_roster_change(fields, in.getRosterChanged());
+      break;
+    case schema::LogEntry::NODE_VOUCHED:
+      out.kind = entry_kind::node_vouched;
+      out.what = read_vouched(fields, in.getNodeVouched());
+      break;
     case schema::LogEntry::CLOCK_SET:
       out.kind = entry_kind::clock_set;
       out.what = clock_content{};
@@ -371,6 +392,8 @@ std::string_view name(entry_kind kind) {
     case entry_kind::level_raised: return "level_raised";
     case entry_kind::clock_set: return "clock_set";
     case entry_kind::member_ordered: return "member_ordered";
+    case entry_kind::roster_changed: return "roster_changed";
+    case entry_kind::node_vouched: return "node_vouched";
     case entry_kind::unreadable: return "unreadable";
   }
   return "unreadable";

@@ -22,6 +22,7 @@ struct opened_content {
   wall_ms expires{};
   token_claim token;
   bytes_view identity;
+  digest invitation{};
 };
 struct batch_content { bytes_view batch; };
 struct program_content {
@@ -49,7 +50,7 @@ struct entry_content {
   std::variant<std::monostate, founded_content, identity_content, opened_content, session_renewal,
                std::vector<session_closing>, batch_content, std::vector<cursor_moved>, std::vector<security_event>,
                program_content, bot_deployment, started_content, committed_content, bot_order_given, inbox_taking,
-               sealing_key_claim, tree_head, watch_grant, level_content, clock_content, member_ordered>
+               sealing_key_claim, tree_head, watch_grant, level_content, clock_content, member_ordered, roster_change, node_vouched>
     what;
 };
 

@@ -35,6 +35,8 @@ row about(ec code) {
     case ec::not_found: return {"not_found", "not found"};
     case ec::already_exists: return {"already_exists", "it exists already and is not overwritten"};
     case ec::configuration: return {"configuration", "the configuration is not valid"};
+    case ec::not_invited: return {"not_invited", "this cluster takes only who was invited"};
+    case ec::banned: return {"banned", "this identity is banned here"};
     case ec::internal: return {"internal", "a defect of this program"};
   }
   return {"internal", "a defect of this program"};

@@ -48,6 +48,9 @@ enum class ec : std::uint8_t {
   // people
   configuration,      ///< a configuration file or a command line that makes no sense
   internal,           ///< a defect of this program
+  // who is in; nodes tell each other these numbers, so new ones stand last
+  not_invited,        ///< a newcomer whom nobody has let in
+  banned,             ///< an identity that the operator has shut out
 };
 
 /// A sentence for people; ends without a full stop so that context can follow.

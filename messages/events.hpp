@@ -33,6 +33,8 @@ struct batch_answer {
   ec problem = ec::ok;    ///< the batch as a whole was refused: malformed, bad_signature, too_large, rate_limited…
   bool all_good = false;  ///< every message accepted or duplicate
   shared_bytes receipt;   ///< serialised Receipt for signet/v1/receipts; always there
+  std::string quota{};    ///< that has refused some of it, and until when, in words
+  bool any_good = false;
 };
 
 /// ANYBODY → REPLICA: append this entry. Answered when committed and applied, never before.

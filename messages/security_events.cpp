@@ -8,7 +8,7 @@ namespace {
 
 using enum security_kind;
 
-constexpr std::array<std::pair<security_kind, std::string_view>, 27> names{{
+constexpr std::array<std::pair<security_kind, std::string_view>, 28> names{{
   {identity_created, "identity_created"},
   {key_collision, "key_collision"},
   {login_ok, "login_ok"},
@@ -36,6 +36,7 @@ constexpr std::array<std::pair<security_kind, std::string_view>, 27> names{{
   {watch_granted, "watch_granted"},
   {watch_revoked, "watch_revoked"},
   {watch_begun, "watch_begun"},
+  {roster_changed, "roster_changed"},
 }};
 
 constexpr bool in_order() {

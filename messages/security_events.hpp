@@ -42,6 +42,8 @@ enum class security_kind : std::uint8_t {
   watch_granted,       ///< an identity may read status and metrics
   watch_revoked,       ///< and may no longer
   watch_begun,         ///< a watcher has subscribed to them
+  // who is in
+  roster_changed,      ///< the operator has decided something about people
 };
 
 /// The identifier as it stands above: what SecurityEvent.kind holds.

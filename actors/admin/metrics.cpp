@@ -59,6 +59,7 @@ constexpr plain plain_metrics[] = {
   {"signet_seal_age_seconds", "Since the newest tree head was signed; an idle cluster signs none", gauge, "/seals/age_s"},
   {"signet_seal_lag_seconds", "How long the oldest entry waits that no tree head covers", gauge, "/seals/lag_s"},
   {"signet_backup_age_seconds", "Since the newest backup of this cluster was taken from a running node", gauge, "/backup/age_s"},
+  {"signet_certificate_left_seconds", "Until the certificate ends that clients are shown", gauge, "/certificate/left_s"},
   {"signet_clock_ahead_seconds", "Of the machine's clock before the time by which the node goes; 0: it goes by that clock", gauge,
    "/clock/machine_ahead_s"},
   {"signet_cluster_members", "Members of the newest configuration", gauge, "/cluster_size/members"},

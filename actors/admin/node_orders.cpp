@@ -3,15 +3,15 @@
 #include "actors/admin/bot_desk.hpp"
 #include "actors/admin/live_settings.hpp"
 #include "actors/admin/node_status.hpp"
+#include "actors/admin/roster_desk.hpp"
 #include "actors/admin/watch_desk.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/links/peering.hpp"
 #include "actors/replica/operator_desk.hpp"
 #include "actors/supervision/guard.hpp"
-#include "storage/lmdb/damage.hpp"
 #include "storage/replica/rows.hpp"
-#include "storage/setup/logging.hpp"
 #include "storage/views/read.hpp"
+#include "storage/views/vouchers.hpp"
 
 #include <caf/scoped_actor.hpp>
 #include <nlohmann/json.hpp>
@@ -87,18 +87,12 @@ admin_answers answers_of(const running_node& at) {
   return {std::bind_front(status_json, at),      std::bind_front(is_alive, at),    std::bind_front(is_ready, at),
           std::bind_front(metrics_of, at),       std::bind_front(operate, at),     std::bind_front(operate_bots, at),
           std::bind_front(operate_watchers, at), std::bind_front(note_backup, at), std::bind_front(operate_clock, at),
-          std::bind_front(&live_settings::answer, &at.live)};
+          std::bind_front(&live_settings::answer, &at.live), std::bind_front(operate_roster, at)};
 }
 
 /// A wrong clock has led the time of the log astray, and was set right: who leads says so.
 void correct_log(const running_node& at) {
-  wall_ms log_time{};
-  try {
-    log_time = storage::read_applied(at.store.read()).last_time;
-  } catch (const storage::storage_failure& why) {
-    storage::note_damage(why);
-    fail_stop(why.what());
-  }
+  const auto log_time = storage::read_applied(at.store.read()).last_time;
   if (!at.clock.corrects(log_time))
     return;
   const auto said = ask_replica(at);
@@ -106,6 +100,21 @@ void correct_log(const running_node& at) {
     return;
   spdlog::warn("log_clock_set node={} back_by_s={}", at.settings.name, (value(log_time) - value(at.clock.wall())) / 1'000);
   caf::anon_send(caf::actor_cast<replica_actor>(at.child("replica")), propose_entry{share(clock_set_entry()), true, true});
+}
+
+void vouch_for_members(const running_node& at) {
+  if (!at.peers)
+    return;
+  std::vector<std::string> nodes;
+  for (const auto& each : at.peers->table())
+    nodes.push_back(each.name);
+  const auto missing = storage::missing_vouchers(at.store.read(), at.settings.name, at.key, nodes, at.clock.wall());
+  if (missing.empty() || !is_ready(at).first)
+    return;
+  const auto members = ask_replica(at).value("members", nlohmann::json::array());
+  for (const auto& each : missing)
+    if (std::any_of(members.begin(), members.end(), [&](const nlohmann::json& one) { return one.value("node", "") == each.node; }))
+      caf::anon_send(caf::actor_cast<replica_actor>(at.child("replica")), propose_entry{share(node_vouched_entry(each)), false, true});
 }
 
 /// Once in the life of a restored store, its log says that it was one: what had come later elsewhere is gone.

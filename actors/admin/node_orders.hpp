@@ -9,6 +9,8 @@ namespace signet {
 admin_answers answers_of(const running_node& at);
 /// About once a second.
 void correct_log(const running_node& at);
+/// Once a second: tells the log this node's key, and that it knows those of the other members.
+void vouch_for_members(const running_node& at);
 /// At the start.
 void tell_restored(const running_node& at);
 

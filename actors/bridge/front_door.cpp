@@ -40,6 +40,7 @@ bridge_settings bridge_settings_from(const node_settings& settings) {
   out.limits.connections_max = static_cast<std::size_t>(limits.connections);
   out.limits.strangers_per_address_max = static_cast<std::size_t>(limits.unauthenticated_per_address);
   out.limits.strangers_loopback_max = static_cast<std::size_t>(limits.unauthenticated_loopback);
+  out.first_packet_bytes_max = session_settings{}.connect_bytes_max;
   out.out_bytes_max = static_cast<std::size_t>(limits.output_buffer_bytes);
   return out;
 }

@@ -26,6 +26,10 @@ struct news_reader {
   }
   void operator()(const bot_order_given& what) const { out.identities.push_back(what.bot); }
   void operator()(const watch_grant& what) const { out.identities.push_back(what.watcher); }
+  void operator()(const roster_change& what) const {
+    if (what.what == roster_change::kind::ban)
+      out.identities.push_back(what.who);
+  }
   void operator()(const identity_content& what) const { add_identity(what.published); }
   void operator()(const opened_content& what) const {
     if (!what.identity.empty())

@@ -3,6 +3,7 @@
 
 #include "actors/sender/lane_gate.hpp"
 #include "storage/replica/rows.hpp"
+#include "storage/views/quota.hpp"
 #include "storage/views/read.hpp"
 
 namespace signet {
@@ -10,7 +11,7 @@ namespace signet {
 /// The applied state, through one short read transaction.
 class applied_lanes final : public lane_lookup {
 public:
-  explicit applied_lanes(const storage::read_txn& txn) : txn_{txn} {}
+  explicit applied_lanes(const storage::read_txn& txn, const storage::allowance* may = nullptr) : txn_{txn}, may_{may} {}
   lane_tail tail(const lane_id& lane) override {
     auto found = storage::read_lane(txn_, lane);
     return {found.n, found.link};
@@ -19,6 +20,7 @@ public:
     return storage::find_message(txn_, lane, n).value_or(storage::standing_message{});
   }
   bool recipient_known(const permalink& who) override { return storage::find_identity(txn_, who).has_value(); }
+  bool is_over_quota(const permalink& who) override { return may_ && (!may_->used_up().empty() || may_->is_full(who)); }
   bool fork_known(const lane_id& lane, lane_number n, const link& refused) override {
     return storage::get<storage::table::forks>(txn_, {lane, n, refused}).has_value();
   }
@@ -30,6 +32,7 @@ public:
 
 private:
   const storage::read_txn& txn_;
+  const storage::allowance* may_;
   std::optional<bool> complete_;
 };
 

@@ -15,7 +15,7 @@ struct lane_gate::lane_here {
   numbers in_doubt;               // and what may be
   numbers fresh;                  // of this batch, what stands nowhere yet
   storage::lane_judge judge;      // begins behind what is on its way
-  bool known_recipient = false;
+  bool known_recipient = false, over_quota = false;
   bool uncertain = false;         // what is on its way may not come
   bool moved = false;
 };
@@ -45,6 +45,7 @@ lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const me
         auto tail = applied.tail(id);
         last->applied_n = tail.n;
         last->known_recipient = applied.recipient_known(header.recipient);
+        last->over_quota = applied.is_over_quota(header.recipient);
         if (auto flying = in_flight_.find(id); flying != in_flight_.end()) {
           last->uncertain = flying->second.uncertain;
           if (flying->second.tail.n > tail.n)
@@ -59,6 +60,8 @@ lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const me
     auto why = barred;
     if (header.author != author_)
       why = outcome_code::malformed;
+    else if (last->over_quota)
+      why = barred.value_or(outcome_code::rate_limited);
     else if (header.cluster != cluster_ || !last->known_recipient)
       why = outcome_code::not_for_here;
     out.maybe = out.maybe || (header.n > last->applied_n && (header.n <= last->in_flight_n || last->in_doubt.hold(header.n)));

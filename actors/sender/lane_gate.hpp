@@ -33,6 +33,8 @@ public:
   /// 1 <= n <= tail.
   virtual storage::standing_message standing(const lane_id& lane, lane_number n) = 0;
   virtual bool recipient_known(const permalink& who) = 0;
+  /// A quota of the author or of this recipient is used up.
+  virtual bool is_over_quota(const permalink&) { return false; }
   /// The evidence of this fork stands in the log already.
   virtual bool fork_known(const lane_id& lane, lane_number n, const link& refused) = 0;
   /// Nothing is committed that this state lacks.

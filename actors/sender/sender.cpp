@@ -8,6 +8,7 @@
 #include "messages/security_events.hpp"
 #include "storage/views/read.hpp"
 
+#include <fmt/chrono.h>
 #include <nlohmann/json.hpp>
 
 namespace signet {
@@ -39,7 +40,25 @@ batch_answer sender_state::answer_with(const digest& root, std::span<const outco
   const auto bad = std::ranges::find_if_not(outcomes, &outcome::good);
   if (bad != outcomes.end() && bad->code != outcome_code::rate_limited)
     tell_refusal({"message", to_bytes(author_.view()), {}, std::string(signet::name(bad->code)), {}});
-  return {ec::ok, content.all_good(), share(make_receipt(content))};
+  const bool limited = std::ranges::count(outcomes, outcome_code::rate_limited, &outcome::code) > 0;
+  auto quota = limited ? name_quota(content) : std::string{};
+  return {ec::ok, content.all_good(), share(make_receipt(content)), std::move(quota), std::ranges::any_of(outcomes, &outcome::good)};
+}
+
+/// Says in the receipt which one it was, and when to try again; returns the same in words.
+std::string sender_state::name_quota(receipt& in) const {
+  constexpr std::uint32_t look_again_ms = 60'000;
+  const auto now = services_.clock->wall();
+  const auto txn = services_.store->read();
+  const storage::allowance may{txn, author_, now};
+  if (may.is_banned())
+    return std::string{signet::name(ec::banned)};
+  const bool daily = !may.used_up().empty();
+  in.quota = daily ? may.used_up() : "inbox_bytes";
+  in.retry_after_ms = daily ? static_cast<std::uint32_t>(storage::day_ms - value(now) % storage::day_ms) : look_again_ms;
+  report(security_kind::quota, author_, {}, in.quota);
+  const auto again = static_cast<std::time_t>((value(now) + in.retry_after_ms) / 1'000);
+  return "quota " + in.quota + " until " + (daily ? fmt::format("{:%FT%TZ}", fmt::gmtime(again)) : "the recipient has read");
 }
 
 batch_answer sender_state::refuse(ec problem, const digest& root, std::uint32_t retry_after_ms) const {
@@ -91,7 +110,8 @@ caf::result<batch_answer> sender_state::submit(const submit_batch& request) {
   lane_gate::verdict verdict;
   {
     auto txn = services_.store->read();
-    applied_lanes lanes(txn);
+    const storage::allowance may{txn, author_, services_.clock->wall()};
+    applied_lanes lanes(txn, &may);
     verdict = gate_->judge(signer, verified->messages(), barred, lanes);
   }
   if (verdict.uncertain)

@@ -4,6 +4,7 @@
 
 #include "actors/sender/lane_gate.hpp"
 #include "messages/actors.hpp"
+#include "messages/envelope/receipt.hpp"
 #include "messages/seams.hpp"
 #include "messages/security_events.hpp"
 #include "storage/lmdb/environment.hpp"
@@ -21,7 +22,7 @@ inline constexpr std::string_view sent_before = "an earlier sending of these mes
 /// What became of messages and batches on this node, for metrics: by outcome, and refused as a whole by error. Any thread.
 struct sender_counts {
   std::array<std::atomic<std::uint64_t>, static_cast<std::size_t>(outcome_code::bad_signature) + 1> messages{};
-  std::array<std::atomic<std::uint64_t>, static_cast<std::size_t>(ec::internal) + 1> refused_batches{};
+  std::array<std::atomic<std::uint64_t>, static_cast<std::size_t>(ec::banned) + 1> refused_batches{};
 };
 
 /// What a sender needs; references outlive the actors.
@@ -45,6 +46,7 @@ public:
 
 private:
   batch_answer answer_with(const digest& root, std::span<const outcome> outcomes, std::span<const link> links) const;
+  std::string name_quota(receipt& in) const;
   batch_answer refuse(ec problem, const digest& root, std::uint32_t retry_after_ms = 0) const;
   void report(security_kind kind, const permalink& subject, bytes_view object, std::string detail) const;
 

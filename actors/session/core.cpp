@@ -353,7 +353,7 @@ void session_core::close_with(close_reason why, reason_code code, std::string_vi
   if (phase_ != phase::attached)
     return;
   say_goodbye(why, code, detail);
-  leave(name(why), why != close_reason::revoked_key);
+  leave(name(why), why != close_reason::revoked_key && why != close_reason::banned);
 }
 
 void session_core::say_goodbye(close_reason why, reason_code code, std::string_view detail) {

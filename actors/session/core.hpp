@@ -87,6 +87,7 @@ private:
   void log_in(const disproved& why);
   void no_verifier();
   void refuse(mqtt::reason_code code);
+  void refuse_login(std::string_view why);
 
   // attached: packets (core_attached.cpp)
   void take_attached(mqtt::packet& packet);

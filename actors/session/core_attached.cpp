@@ -174,6 +174,10 @@ void session_core::take_identity_request(std::uint64_t slot, bytes_view payload)
       reply.chain = around_.reads.chain_of(version->permalink()).value_or(identity_chain{});
       return answer(ec::ok, reason_code::success);
     }
+    if (version->is_first() && !around_.reads.admits(version->permalink(), {}, now_.wall)) {
+      report(security_kind::permission_denied, name(ec::not_invited));
+      return answer(ec::not_invited, reason_code::not_authorized);
+    }
     if (version->is_first() && !around_.gate.may_create_identity(now_.steady))
       return limited();
     publications_.push_back({slot, request->correlation, version->permalink()});

@@ -31,9 +31,19 @@ void session_core::log_in(const disproved& why) {
   put(out::report{why.kind, why.subject, why.object, why.detail});
   if (why.rate_limited)
     return refuse(reason_code::connection_rate_exceeded);
-  if (!why.outdated)
+  if (!why.blameless)
     around_.gate.login_failed(now_.steady);
-  refuse(reason_code::not_authorized);
+  refuse_login(why.detail);
+}
+
+/// Two reasons are told. Both lie behind a signature that holds, and say nothing of anybody else.
+void session_core::refuse_login(std::string_view why) {
+  const bool banned = why == name(ec::banned);
+  auto refusal = make_refusal(banned && v5() ? reason_code::banned : reason_code::not_authorized, facts_.version, now_.wall);
+  if (v5() && (banned || why == name(ec::not_invited)))
+    refusal.props.add(property_id::reason_string, std::string{why});
+  put(out::send{std::move(refusal)});
+  close_silently();
 }
 
 void session_core::on(in::started&) {
@@ -96,7 +106,7 @@ void session_core::log_in(proven who) {
   expires_ = who.expires;
   phase_ = phase::opening;
   life_.end_step();
-  put(out::open_session{{key_, expires_, who.token, std::move(who.identity)}});
+  put(out::open_session{{key_, expires_, who.token, std::move(who.identity), who.invitation}});
 }
 
 void session_core::on(in::opening_answered& answer) {
@@ -116,7 +126,7 @@ void session_core::on(in::opening_answered& answer) {
       around_.gate.login_failed(now_.steady);
     if (applied.code != ec::token_spent && applied.code != ec::key_collision)  // apply has recorded those
       report(security_kind::login_failed, name(applied.code));
-    return lost_ ? close_silently() : refuse(reason_code::not_authorized);
+    return lost_ ? close_silently() : refuse_login(name(applied.code));
   }
   epoch_ = applied.epoch;
   if (is_unwritten(epoch_)) {
@@ -159,7 +169,9 @@ void session_core::on(in::attached& answer) {
   life_.keep_alive(now_.steady, facts_.keep_alive_s);
   put(out::limit_output{facts_.packet_bytes_max});
   put(out::allow{link_state::attached, settings_.inbound_packet_bytes});
-  send(make_connack(facts_, settings_, present, expires_, now_.wall));
+  auto welcome = make_connack(facts_, settings_, present, expires_, now_.wall);
+  login_.vouch_for_others(welcome, facts_.packet_bytes_max, means());
+  send(std::move(welcome));
   put(out::follow{key_.identity});
   if (subscribed_.has(topic_role::inbox)) {
     inbox_asked_ = true;

@@ -53,10 +53,10 @@ void inbound_window::answered(std::uint64_t number, std::uint32_t attempt, const
   if (answer.problem == ec::ok && answer.all_good)
     one->code = reason_code::success;
   else
-    one->code = answer.problem == ec::rate_limited ? reason_code::quota_exceeded
-                                                   : reason_code::implementation_specific_error;
-  if (answer.problem != ec::ok)
-    one->reason = name(answer.problem);
+    one->code = answer.problem == ec::rate_limited || (!answer.quota.empty() && !answer.any_good)
+                  ? reason_code::quota_exceeded
+                  : reason_code::implementation_specific_error;
+  one->reason = answer.problem != ec::ok ? name(answer.problem) : answer.quota;
   retry_ms_ = 0;
 }
 
@@ -105,7 +105,7 @@ void inbound_window::go_back_to(std::uint64_t number, moment now) {
       ++one.in_doubt;
     one.at = stage::waiting;
     one.receipt.reset();
-    one.reason = {};
+    one.reason.clear();
     ++one.attempt;
     ++waiting_;
   }

@@ -49,7 +49,7 @@ public:
   struct answer {
     mqtt::packet_id id = 0;        ///< 0: QoS 0, no PUBACK
     mqtt::reason_code code = mqtt::reason_code::success;
-    std::string_view reason;
+    std::string reason;
     shared_bytes receipt;          ///< to be published first; may be null
   };
   /// Answers that may leave now, in the order of arrival.
@@ -79,7 +79,7 @@ private:
     std::uint32_t attempt = 0;
     steady_ms submitted_at{};
     std::optional<steady_ms> no_leader_since;  ///< when the first attempt began that found no leader, and all since
-    std::string_view reason;
+    std::string reason;
     shared_bytes raw;              ///< batches, until they are answered
     shared_bytes receipt;
   };

@@ -1,11 +1,14 @@
 #include "actors/session/login.hpp"
 
+#include "messages/envelope/invitation.hpp"
+
 namespace signet {
 
 using mqtt::property_id;
 
 session_login::next session_login::take_connect(const mqtt::connect& packet, const connect_facts& facts, const proof_attempt::means& with,
                                                 random_source& random) {
+  known_nodes_ = packet.props.find_user(known_nodes_property);
   const auto password = packet.password ? as_text(*packet.password) : std::string_view{};
   if (!facts.enhanced) {
     password_ = hash(label::token, as_bytes(password));
@@ -33,6 +36,11 @@ session_login::next session_login::take_findings(signature_findings found, const
     challenge.code = mqtt::reason_code::continue_authentication;
     challenge.props.add(property_id::authentication_method, std::string{login_method});
     challenge.props.add(property_id::authentication_data, std::move(found.challenge));
+    for (const auto& each : vouchers(with))
+      if (each.key == with.context.node_key.public_half() && known_nodes_->find(each.by.hex()) != std::string::npos) {
+        challenge.props.add_user(std::string{voucher_property}, to_text(each));
+        break;  // a stranger gets 512 bytes
+      }
     return challenge;
   }
   if (!with.gate.may_try(with.now.steady))  // who makes all his guesses at once learns no more than who makes them in turn
@@ -51,12 +59,25 @@ session_login::next session_login::take_findings(signature_findings found, const
   return std::move(*verdict);
 }
 
+std::vector<voucher> session_login::vouchers(const proof_attempt::means& with) const {
+  return known_nodes_ ? with.reads.vouchers(with.now.wall) : std::vector<voucher>{};
+}
+
+void session_login::vouch_for_others(mqtt::connack& in, std::size_t packet_bytes_max, const proof_attempt::means& with) {
+  constexpr std::size_t part_bytes_max = 200;  // of a voucher, and of the rest of a CONNACK
+  auto size = part_bytes_max;
+  for (const auto& each : vouchers(with))
+    if (each.by == with.context.node_key.public_half() && (size += part_bytes_max) <= packet_bytes_max)
+      in.props.add_user(std::string{voucher_property}, to_text(each));
+  known_nodes_.reset();
+}
+
 std::optional<signature_task> session_login::take_answer(const mqtt::auth& packet) {
   const auto method = packet.props.find_text(property_id::authentication_method);
   if (packet.code != mqtt::reason_code::continue_authentication || !method || *method != login_method)
     return std::nullopt;
   const auto proof = packet.props.find_binary(property_id::authentication_data).value_or(bytes_view{});
-  attempt_ = std::make_unique<proof_attempt>(challenger_.take_answer(proof));
+  attempt_ = std::make_unique<proof_attempt>(challenger_.take_answer(proof, packet.props.find_user(invitation_property).value_or("")));
   return attempt_->first_task();
 }
 

@@ -16,8 +16,13 @@ public:
   next take_findings(signature_findings found, const proof_attempt::means& with);
   /// Nothing: this AUTH is no answer to the challenge.
   std::optional<signature_task> take_answer(const mqtt::auth& packet);
+  /// If the client has asked for vouchers.
+  void vouch_for_others(mqtt::connack& in, std::size_t packet_bytes_max, const proof_attempt::means& with);
 
 private:
+  std::vector<voucher> vouchers(const proof_attempt::means& with) const;
+
+  std::optional<std::string> known_nodes_;
   login_challenger challenger_;
   std::optional<digest> password_;
   std::unique_ptr<proof_attempt> attempt_;  // while a proof is checked

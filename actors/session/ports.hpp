@@ -23,6 +23,7 @@ struct key_standing {
   permalink owner;
   bool signs = false;    ///< published for signing
   bool revoked = false;
+  bool banned = false;   ///< its owner
 };
 struct session_standing {
   std::uint64_t epoch = 0;
@@ -52,6 +53,9 @@ public:
   virtual std::optional<permalink> owner_of(const signet::link& version) = 0;
   /// Until when this identity may read status and metrics; 0: it may not.
   virtual wall_ms watches_until(const permalink& who) = 0;
+  /// Whether an identity that is not published yet would be let in.
+  virtual bool admits(const permalink&, const digest& /* invitation */, wall_ms) { return true; }
+  virtual std::vector<voucher> vouchers(wall_ms) { return {}; }
   virtual bool is_spent(const public_key&, const token_nonce&) { return false; }
   /// What the machine's clock says while the node does not go by it; 0: it does.
   virtual wall_ms doubted_time() { return {}; }

@@ -1,32 +1,11 @@
 #include "actors/session/proof.hpp"
 
+#include "messages/envelope/invitation.hpp"
+
 #include <algorithm>
 
 namespace signet {
 namespace {
-
-// Steps 2 and 3 of the order of work, with the verdict in words. `good`: what came before was in order.
-struct standing_verdict {
-  bool verified = false, known = false;
-  std::string_view problem;  // empty: the key may speak for `who`
-};
-
-standing_verdict judge_key(bool signature_holds, const std::optional<key_standing>& found, const permalink& who) {
-  standing_verdict out;
-  out.verified = signature_holds;
-  out.known = found.has_value();
-  if (!signature_holds)
-    out.problem = "bad_signature";
-  else if (!found)
-    out.problem = "unknown_key";
-  else if (found->owner != who)
-    out.problem = "foreign_key";
-  else if (!found->signs)
-    out.problem = "wrong_key_purpose";
-  else if (found->revoked)
-    out.problem = "revoked_key";
-  return out;
-}
 
 proof_verdict refuse(std::string_view detail) {
   return tl::make_unexpected(disproved{security_kind::login_failed, detail, {}, {}, false});
@@ -37,9 +16,25 @@ proof_verdict refuse(std::string_view detail, const permalink& who, const public
     disproved{security_kind::login_failed, detail, to_bytes(who.view()), to_bytes(device.view()), false});
 }
 
-proof_verdict refuse_outdated(std::string_view detail, const permalink& who, const public_key& device,
+proof_verdict refuse_blameless(std::string_view detail, const permalink& who, const public_key& device,
                               security_kind kind = security_kind::login_failed) {
   return tl::make_unexpected(disproved{kind, detail, to_bytes(who.view()), to_bytes(device.view()), false, true});
+}
+
+// Steps 2 and 3 of the order of work. Nothing: the key may speak for `who`, or is new and comes with an identity.
+std::optional<proof_verdict> judge_key(bool signature_holds, const std::optional<key_standing>& found, const permalink& who,
+                                       const public_key& device, bool hands_in) {
+  if (!signature_holds)
+    return refuse("bad_signature");
+  if (!found)
+    return hands_in ? std::nullopt : std::optional{refuse("unknown_key", who, device)};
+  if (found->owner != who)
+    return refuse("foreign_key", who, device);
+  if (!found->signs)
+    return refuse("wrong_key_purpose", who, device);
+  if (found->revoked || found->banned)
+    return refuse_blameless(name(found->revoked ? ec::revoked_key : ec::banned), who, device);
+  return std::nullopt;
 }
 
 template <class Part>
@@ -82,41 +77,29 @@ std::optional<task::sign_challenge> login_challenger::challenge(const proof_cont
   return task::sign_challenge{std::move(transcript)};
 }
 
-proof_attempt login_challenger::take_answer(bytes_view answer) {
-  return {*std::exchange(transcript_, std::nullopt), answer};
+proof_attempt login_challenger::take_answer(bytes_view answer, std::string_view invitation) {
+  return {*std::exchange(transcript_, std::nullopt), answer, invitation};
 }
 
-proof_attempt::proof_attempt(login_transcript transcript, bytes_view answer)
-  : how_{by_login{std::move(transcript), if_readable(parse_login_proof(answer)), false}} {}
+proof_attempt::proof_attempt(login_transcript transcript, bytes_view answer, std::string_view invitation)
+  : how_{by_login{std::move(transcript), if_readable(parse_login_proof(answer)), invitation_hash(invitation)}} {}
 
 proof_attempt::next proof_attempt::judge(by_login& it, const signature_findings& found, const means& with) {
   const auto& who = it.transcript.hello.who;
   const auto& device = it.transcript.hello.device_key;
+  const auto standing = with.reads.find_key(device);
+  if (!it.given)
+    return refuse("malformed");
+  if (auto refused = judge_key(found.holds, standing, who, device, !it.given->identity.empty()))
+    return std::move(*refused);
   proven out;
-  if (it.handing_in) {
-    if (!found.identity)
-      return refuse("malformed_identity", who, device);
-    if (found.identity->permalink() != who || !found.identity->has(device, key_purpose::sign))
-      return refuse("foreign_identity", who, device);
-    out.identity = std::move(it.given->identity);
-  } else {
-    const auto standing = with.reads.find_key(device);
-    if (!it.given)
-      return refuse("malformed");
-    const auto verdict = judge_key(found.holds, standing, who);
-    if (verdict.verified && !verdict.known && !it.given->identity.empty()) {
-      if (!with.gate.may_create_identity(with.now.steady))
-        return tl::make_unexpected(disproved{security_kind::rate_limit, "identities", to_bytes(who.view()),
-                                             to_bytes(device.view()), true});
-      it.handing_in = true;
-      return task::open_identity{it.given->identity};
-    }
-    if (!verdict.problem.empty())
-      return verdict.verified ? refuse(verdict.problem, who, device) : refuse(verdict.problem);
-  }
   out.key = {who, device, it.transcript.client_id};
   out.expires = proof_end(with.context.settings, with.now.wall);
-  return out;
+  if (standing)
+    return out;
+  out.identity = std::move(it.given->identity);
+  out.invitation = it.invitation;
+  return hand_in(std::move(out), with);
 }
 
 // ---- tokens ---------------------------------------------------------------------------------------------------------
@@ -134,9 +117,8 @@ proof_attempt::next proof_attempt::judge(by_token& it, const signature_findings&
   const auto& claims = it.token->claims();
   const auto& who = *it.who;
   const auto& device = claims.device_key;
-  const auto verdict = judge_key(found.holds, standing, who);
-  if (!verdict.problem.empty())
-    return verdict.verified ? refuse(verdict.problem, who, device) : refuse(verdict.problem);
+  if (auto refused = judge_key(found.holds, standing, who, device, !claims.identity.empty()))
+    return std::move(*refused);
   if (claims.cluster != context.cluster)
     return refuse("foreign_cluster", who, device);
   if (claims.client_id != it.client_id)
@@ -146,13 +128,13 @@ proof_attempt::next proof_attempt::judge(by_token& it, const signature_findings&
     return refuse("token_life", who, device);
   const auto clock = clock_of(claims, with);
   if (!clock)
-    return refuse_outdated(claims.issued_at > with.now.wall ? "token_from_the_future" : "token_expired", who, device);
+    return refuse_blameless(claims.issued_at > with.now.wall ? "token_from_the_future" : "token_expired", who, device);
   const auto in_our_time = [&](wall_ms time) { return wall_ms{value(time) + value(with.now.wall) - value(*clock)}; };
   const bool tls = context.channel == channel_kind::tls || context.channel == channel_kind::wss;
   if (claims.reusable && (!context.settings.reusable_tokens || !(tls || context.loopback)))
     return refuse("reusable_token", who, device);
   if (!claims.reusable && with.reads.is_spent(device, claims.nonce))
-    return refuse_outdated("token", who, device, security_kind::replayed_login);
+    return refuse_blameless("token", who, device, security_kind::replayed_login);
 
   proven out;
   out.key = {who, device, it.client_id};
@@ -163,10 +145,33 @@ proof_attempt::next proof_attempt::judge(by_token& it, const signature_findings&
   out.token.ends = in_our_time(claims.ends_at());
   if (!claims.reusable)
     out.token.nonce = claims.nonce;
-  return out;
+  if (standing)
+    return out;
+  out.identity = claims.identity;
+  out.invitation = invitation_hash(claims.invitation);
+  return hand_in(std::move(out), with);
 }
 
 // ---- both -----------------------------------------------------------------------------------------------------------
+
+proof_attempt::next proof_attempt::hand_in(proven who, const means& with) {
+  const auto& key = who.key;
+  if (!with.reads.admits(key.identity, who.invitation, with.now.wall))  // who shows no word guesses none
+    return who.invitation.is_zero() ? refuse_blameless(name(ec::not_invited), key.identity, key.device)
+                                    : refuse(name(ec::not_invited), key.identity, key.device);
+  if (!with.gate.may_create_identity(with.now.steady))
+    return tl::make_unexpected(disproved{security_kind::rate_limit, "identities", to_bytes(key.identity.view()), to_bytes(key.device.view()), true});
+  return task::open_identity{newcomer_.emplace(std::move(who)).identity};
+}
+
+proof_verdict proof_attempt::judge_identity(const signature_findings& found) {
+  const auto& key = newcomer_->key;
+  if (!found.identity)
+    return refuse("malformed_identity", key.identity, key.device);
+  if (found.identity->permalink() != key.identity || !found.identity->has(key.device, key_purpose::sign))
+    return refuse("foreign_identity", key.identity, key.device);
+  return std::move(*newcomer_);
+}
 
 signature_task proof_attempt::first_task() const {
   if (const auto* login = std::get_if<by_login>(&how_))
@@ -176,6 +181,8 @@ signature_task proof_attempt::first_task() const {
 }
 
 proof_attempt::next proof_attempt::go_on(const signature_findings& found, const means& with) {
+  if (newcomer_)
+    return judge_identity(found);
   return std::visit([&](auto& it) { return judge(it, found, with); }, how_);
 }
 

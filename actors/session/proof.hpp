@@ -26,6 +26,7 @@ struct proven {
   wall_ms expires{};
   token_claim token;
   bytes identity;      ///< of a first-time client, opened and found to hold the key
+  digest invitation{};  ///< that it has shown
 };
 
 /// Why not, for the operator; the client is told one thing only.
@@ -35,7 +36,7 @@ struct disproved {
   /// Identity and device key as claimed, only if the key's signature verified: strangers put no names into the log.
   bytes subject, object;
   bool rate_limited = false; ///< refused before any work: may be said
-  bool outdated = false;     ///< the key is, or was, whose it claims to be: nobody guesses, and its address is not to blame
+  bool blameless = false;    ///< nobody guesses here, so it does not count against others at its address
 };
 
 using proof_verdict = tl::expected<proven, disproved>;
@@ -54,7 +55,7 @@ struct proof_context {
 class proof_attempt {
 public:
   /// The answer to the challenge of this transcript.
-  proof_attempt(login_transcript transcript, bytes_view answer);
+  proof_attempt(login_transcript transcript, bytes_view answer, std::string_view invitation);
   /// User name and password of a CONNECT, or a token published for renewal.
   proof_attempt(std::string_view user_name, std::string_view token, std::string client_id);
 
@@ -76,16 +77,19 @@ private:
   struct by_login {
     login_transcript transcript;
     std::optional<login_proof> given;
-    bool handing_in = false;  // the proof holds; what is looked at now is the identity
+    digest invitation;
   };
   struct by_token {
     std::optional<permalink> who;
     std::optional<unverified_token> token;
     std::string client_id;
   };
-  static next judge(by_login& it, const signature_findings& found, const means& with);
-  static next judge(by_token& it, const signature_findings& found, const means& with);
+  next judge(by_login& it, const signature_findings& found, const means& with);
+  next judge(by_token& it, const signature_findings& found, const means& with);
+  next hand_in(proven who, const means& with);
+  proof_verdict judge_identity(const signature_findings& found);
   std::variant<by_login, by_token> how_;
+  std::optional<proven> newcomer_;  // the proof holds; what is looked at now is the identity
 };
 
 /// A challenge in the air. Single use: an answer consumes it, right or wrong.
@@ -97,7 +101,7 @@ public:
                                                 const std::string& client_id, random_source& random);
   bool waiting() const { return transcript_.has_value(); }
   /// Only while waiting().
-  proof_attempt take_answer(bytes_view answer);
+  proof_attempt take_answer(bytes_view answer, std::string_view invitation = {});
 
 private:
   std::optional<login_transcript> transcript_;

@@ -15,7 +15,7 @@ struct session_settings {
   // before the proof
   std::uint32_t first_packet_ms = 5'000;       ///< CONNECT must be complete by then
   std::uint32_t proof_ms = 10'000;             ///< the answer to a challenge, at login and at renewal
-  std::size_t connect_bytes_max = 1'024;       ///< CONNECT, whole packet
+  std::size_t connect_bytes_max = 12'288;      ///< CONNECT, whole packet; its token may hold an identity
   std::size_t proof_bytes_max = 16'384;        ///< AUTH with an identity handed in
   std::size_t client_id_bytes_max = 128;
   bool reusable_tokens = true;                 ///< over TLS and loopback only, in any case

@@ -16,6 +16,8 @@ inline std::optional<close_reason> judge_standing(std::uint64_t epoch, const std
     return close_reason::taken_over;
   if (!key || key->revoked)
     return close_reason::revoked_key;
+  if (key->banned)
+    return close_reason::banned;
   if (row || is_unwritten(epoch))
     return std::nullopt;
   // Its row is gone: its proof ran out, or it made room for a newer one, or an entry says more.

@@ -35,6 +35,7 @@ std::string_view name(close_reason reason) {
     case close_reason::inbox_taken: return "inbox_taken";
     case close_reason::administrative: return "administrative";
     case close_reason::no_quorum: return "no_quorum";
+    case close_reason::banned: return "banned";
   }
   return "protocol_error";
 }
@@ -51,6 +52,7 @@ mqtt::reason_code disconnect_code(close_reason reason) {
     case close_reason::rate_limited: return reason_code::message_rate_too_high;
     case close_reason::keep_alive: return reason_code::keep_alive_timeout;
     case close_reason::inbox_taken: return reason_code::session_taken_over;
+    case close_reason::banned:
     case close_reason::administrative: return reason_code::administrative_action;
     case close_reason::no_quorum: return reason_code::use_another_server;
   }

@@ -75,7 +75,7 @@ struct parked_state {
 /// Why a connection is closed by this side: the words of SessionNotice.closing.
 enum class close_reason : std::uint8_t {
   session_expired, revoked_key, taken_over, shutting_down, slow_consumer, protocol_error, rate_limited, keep_alive,
-  inbox_taken, administrative, no_quorum,
+  inbox_taken, administrative, no_quorum, banned,
 };
 std::string_view name(close_reason reason);
 /// What DISCONNECT of 5.0 says.

@@ -2,6 +2,8 @@
 
 #include "actors/delivery/puller.hpp"
 #include "storage/views/read.hpp"
+#include "storage/views/roster.hpp"
+#include "storage/views/vouchers.hpp"
 
 namespace signet {
 
@@ -15,7 +17,7 @@ std::optional<key_standing> stored_reads::find_key(const public_key& key) {
   const auto row = storage::find_key(txn(), key);
   if (!row)
     return std::nullopt;
-  return key_standing{row->identity, row->purpose == key_purpose::sign, !row->stands()};
+  return key_standing{row->identity, row->purpose == key_purpose::sign, !row->stands(), storage::read_person(txn(), row->identity).banned};
 }
 
 std::optional<session_standing> stored_reads::find_session(const permalink& identity, const std::string& client_id) {
@@ -46,6 +48,12 @@ std::optional<permalink> stored_reads::owner_of(const signet::link& version) {
   const auto row = storage::find_version(txn(), version);
   return row ? std::optional{row->identity} : std::nullopt;
 }
+
+bool stored_reads::admits(const permalink& who, const digest& invitation, wall_ms now) {
+  return storage::judge_newcomer(txn(), who, invitation, now) != storage::entrance::refused;
+}
+
+std::vector<voucher> stored_reads::vouchers(wall_ms now) { return storage::read_vouchers(txn(), now); }
 
 bool stored_reads::is_spent(const public_key& device, const token_nonce& nonce) {
   return storage::get<storage::table::nonces>(txn(), {device, nonce}) || (beside_ && beside_->is_spent(device, nonce));

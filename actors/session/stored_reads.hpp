@@ -26,6 +26,8 @@ public:
   std::optional<identity_chain> chain_of(const permalink& who) override;
   std::optional<permalink> owner_of(const signet::link& version) override;
   wall_ms watches_until(const permalink& who) override;
+  bool admits(const permalink& who, const digest& invitation, wall_ms now) override;
+  std::vector<voucher> vouchers(wall_ms now) override;
   bool is_spent(const public_key& device, const token_nonce& nonce) override;
   wall_ms doubted_time() override { return doubted_ ? doubted_() : wall_ms{}; }
 

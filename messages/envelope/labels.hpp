@@ -34,6 +34,8 @@ enum class label : std::uint8_t {
   log_node,      ///< hash: node of that tree, over left · right
   sealing_key,   ///< signature of a sealing key, and of its node, over cluster id · sealing key · node key
   grant,         ///< signature of a node over who may watch the cluster: grant_content
+  invitation,    ///< hash: name of an invitation, over its word
+  voucher,       ///< signature of a node over cluster id · key of another node · end
 };
 
 struct label_row {
@@ -68,6 +70,8 @@ inline constexpr std::array label_table{
   label_row{label::log_node, "signet/v1/log-node\0"sv},
   label_row{label::sealing_key, "signet/v1/sealing-key\0"sv},
   label_row{label::grant, "signet/v1/grant\0"sv},
+  label_row{label::invitation, "signet/v1/invitation\0"sv},
+  label_row{label::voucher, "signet/v1/voucher\0"sv},
 };
 
 /// In the order of the enum; each prefix well-formed; no label the beginning of another, even without the 0x00.

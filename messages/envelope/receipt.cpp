@@ -13,8 +13,8 @@ bool receipt::all_good() const {
 }
 
 std::size_t receipt_size_bytes(const receipt& content) {
-  // Segment table, root pointer, Receipt (1 + 3 words), root, tag; per line Outcome (3 + 1 words) and link; text.
-  return 8 * (1 + 1 + 4 + 4 + 1 + content.lines.size() * 8) + (content.problem.size() + 8) / 8 * 8;
+  // Segment table, root pointer, Receipt (1 + 4 words), root, tag; per line Outcome (3 + 1 words) and link; text.
+  return 8 * (1 + 1 + 5 + 4 + 1 + content.lines.size() * 8) + (content.problem.size() + 8) / 8 * 8 + (content.quota.size() + 8) / 8 * 8;
 }
 
 bytes make_receipt(const receipt& content) {
@@ -34,6 +34,8 @@ bytes make_receipt(const receipt& content) {
   }
   if (!content.problem.empty())
     out.setProblem(capnp::Text::Reader{content.problem.c_str(), content.problem.size()});
+  if (!content.quota.empty())
+    out.setQuota(content.quota);
   out.setRetryAfterMs(content.retry_after_ms);
   return message.finish();
 }
@@ -59,7 +61,8 @@ result<receipt> open_receipt(bytes_view raw) {
     }
     const auto problem = from.getProblem();
     out.problem.assign(problem.begin(), problem.size());
-    if (!is_clean_text(as_bytes(out.problem), 256))
+    out.quota.assign(from.getQuota().begin(), from.getQuota().size());
+    if (!is_clean_text(as_bytes(out.problem), 256) || !is_clean_text(as_bytes(out.quota), 256))
       return fail(ec::malformed, "problem");
     out.retry_after_ms = from.getRetryAfterMs();
     return out;

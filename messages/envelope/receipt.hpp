@@ -22,6 +22,7 @@ struct receipt {
   std::vector<line> lines;  ///< in the order of the batch; empty: see problem
   std::string problem;      ///< name of the error that refused the whole batch; else empty
   std::uint32_t retry_after_ms = 0;
+  std::string quota{};      ///< name of the one that has made messages rate_limited; else empty
   bool operator==(const receipt&) const = default;
 
   bool all_good() const;

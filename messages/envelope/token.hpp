@@ -4,6 +4,7 @@
 //   version u8 = 1 · flags u8 · cluster id 16 · device key 32 · issued at u64 ms · life u32 s · nonce 16
 //   · length u8 · client id · signature 64          integers big-endian; text: base64url without padding
 //
+// Version 2, of a newcomer, has before the signature: length u8 · invitation · length u16 · first IdentityVersion.
 // flags: bit 0 = reusable; the others are 0. The signature is by the device key, label token, over permalink (32) · all
 // bytes before it. Clocks and lives are judged here; that a single-use nonce is claimed once is the log's part.
 
@@ -20,7 +21,7 @@ inline constexpr std::uint32_t token_life_reusable_s_max = 12 * 60 * 60;
 inline constexpr std::uint64_t token_skew_ms = 60'000;
 /// MQTT client identifiers, here and in logins: 1 to 128 bytes of clean UTF-8.
 inline constexpr std::size_t client_id_bytes_max = 128;
-inline constexpr std::size_t token_text_max = 512;
+inline constexpr std::size_t token_text_max = 11'374;
 
 struct token_claims {
   bool reusable = false;
@@ -30,6 +31,8 @@ struct token_claims {
   std::uint32_t life_s = 0;
   token_nonce nonce;
   std::string client_id;
+  bytes identity{};          ///< handed in, not opened yet; empty: version 1
+  std::string invitation{};  ///< only beside an identity
   bool operator==(const token_claims&) const = default;
 
   wall_ms ends_at() const { return wall_ms{value(issued_at) + std::uint64_t{life_s} * 1000}; }

@@ -29,6 +29,8 @@ struct LogEntry {
     levelRaised @18 :LevelRaised;
     clockSet @19 :Void;                # The time of this entry is right, however far the log had got.
     memberOrdered @20 :MemberOrdered;
+    rosterChanged @21 :RosterChanged;
+    nodeVouched @22 :NodeVouched;
   }
 }
 
@@ -53,6 +55,7 @@ struct SessionOpened {
   tokenEndsMs @4 :UInt64;     # The nonce row may be dropped from then on.
   identity @5 :Data;          # First-time client: serialised IdentityVersion that it handed in. Published in the same
                               # entry, before the session is judged. Else empty.
+  invitation @6 :Data;        # Beside an identity: hash of the word that it has shown. Else empty.
 }
 
 struct SessionRenewed {
@@ -257,4 +260,29 @@ struct MemberOrdered {
   store @3 :Data;      # 16 bytes: the store that the node had then. Empty: unknown.
   over @4 :Bool;       # Done, or refused for good.
   enum What { add @0; promote @1; remove @2; recover @3; }
+}
+
+struct RosterChanged {
+  # What an operator has decided about the people of a cluster.
+  what @0 :What;
+  node @1 :Text;                   # At which it was said.
+  who @2 :Identity.Permalink;      # add, ban, unban; quota, where empty means everybody.
+  admission @3 :Admission;
+  invitation @4 :Data;             # invite, withdraw: hash of the word, label "invitation".
+  endsMs @5 :UInt64;               # invite
+  uses @6 :UInt32;
+  messagesPerDay @7 :UInt64;       # quota. 0: as everybody, or as built in. All ones: no limit.
+  bytesPerDay @8 :UInt64;
+  inboxBytes @9 :UInt64;
+  enum What { admission @0; invite @1; withdraw @2; add @3; ban @4; unban @5; quota @6; }
+  enum Admission { open @0; invitation @1; closed @2; }
+}
+
+struct NodeVouched {
+  # A voucher (docs/protocol.md). With one for itself a node tells the others its key.
+  node @0 :Text;                   # Whose `key` is.
+  by @1 :Identity.PublicKey;
+  key @2 :Identity.PublicKey;
+  endsMs @3 :UInt64;
+  signature @4 :Identity.Signature;
 }

@@ -67,6 +67,7 @@ struct Receipt {
   problem @2 :Text;            # Why the batch as a whole was refused: malformed, bad_signature, too_large,
                                # rate_limited, not_authorized. Else empty.
   retryAfterMs @3 :UInt32;     # rate_limited: try again no earlier. Else 0.
+  quota @4 :Text;              # Which one has made messages rateLimited: messages_per_day, bytes_per_day, inbox_bytes.
 }
 
 struct Delivered {

@@ -157,7 +157,8 @@ std::span<const table_ref> all_tables() {
     table::letter_retries::ref, table::bot_charters::ref,    table::resting_letters::ref,
     table::presence_watches::ref, table::presence_changes::ref,
     table::partly_accepted::ref, table::log_nodes::ref,     table::tree_heads::ref,      table::sealing_keys::ref,
-    table::bot_seals::ref,    table::watchers::ref,
+    table::bot_seals::ref,    table::watchers::ref,     table::people::ref,         table::invitations::ref,
+    table::node_keys::ref,    table::vouchers::ref,
   };
   static_assert([] {
     for (std::size_t i = 0; i < std::size(all); ++i)

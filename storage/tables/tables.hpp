@@ -16,6 +16,7 @@
 // Values are copied out unless their comment says that they point into the map.
 
 #include "storage/tables/bot_rows.hpp"
+#include "storage/tables/roster_rows.hpp"
 #include "storage/tables/rows.hpp"
 #include "storage/tables/seal_rows.hpp"
 
@@ -41,7 +42,7 @@ struct log {
 };
 /// "applied" (applied_row): written with every entry, last. "cluster" (16 bytes): written once, by Founded. "level" (u32; none:
 /// 1): written by LevelRaised. "clock" (index u64 ‖ time u64): the newest ClockSet that has set the time back.
-/// "order NODE": see views/member_orders.hpp.
+/// "order NODE": see views/member_orders.hpp. "roster" (roster_rules_row): written by RosterChanged.
 struct state {
   static constexpr table_ref ref{2, "state"};
   using key = name_key;
@@ -284,6 +285,30 @@ struct watchers {
   static constexpr table_ref ref{38, "watchers"};
   using key = id_key<permalink>;
   using value = watcher_row;
+};
+/// What was decided about a person, and what they store; no row: defaults. Written by rosterChanged, and with `inbox` and `cursors`.
+struct people {
+  static constexpr table_ref ref{39, "people"};
+  using key = id_key<permalink>;
+  using value = person_row;
+};
+/// By the hash of their word. Written by rosterChanged and sessionOpened.
+struct invitations {
+  static constexpr table_ref ref{40, "invitations"};
+  using key = id_key<digest>;
+  using value = invitation_row;
+};
+/// Node name → the key with which it signs logins. Written by nodeVouched.
+struct node_keys {
+  static constexpr table_ref ref{41, "node_keys"};
+  using key = name_key;
+  using value = node_key_row;
+};
+/// The newest one of each node for each other. Written by nodeVouched.
+struct vouchers {
+  static constexpr table_ref ref{42, "vouchers"};
+  using key = voucher_key;
+  using value = voucher_row;
 };
 
 } // namespace table

@@ -119,6 +119,8 @@ struct describer {
   void operator()(const founded_content& what) const { out["cluster"] = what.cluster.hex(); }
   void operator()(const identity_content& what) const { out["identity"] = describe_version(what.published, options); }
   void operator()(const opened_content& what) const {
+    if (!what.invitation.is_zero())
+      out["invitation"] = what.invitation.hex();
     out["session"] = describe_key(what.key);
     out["expires_ms"] = value(what.expires);
     add_token(out, what.token);
@@ -208,6 +210,25 @@ struct describer {
     out["node"] = what.order.node;
     out["votes"] = what.order.votes;
     out["over"] = what.over;
+  }
+  void operator()(const roster_change& what) const {
+    using kind = roster_change::kind;
+    out["change"] = name(what.what);
+    out["node"] = what.node;
+    if (!what.who.is_zero())
+      out["who"] = what.who.hex();
+    if (what.what == kind::admission)
+      out["admission"] = name(what.rule);
+    if (!what.invitation.is_zero())
+      out["invitation"] = what.invitation.hex();
+    if (what.what == kind::invite)
+      out.update({{"ends_ms", value(what.ends)}, {"uses", what.uses}});
+    if (what.what == kind::quota)
+      for (const auto& [quota, field] : quota_fields)
+        out[std::string(quota)] = what.limits.*field;
+  }
+  void operator()(const node_vouched& what) const {
+    out.update({{"node", what.node}, {"by", what.what.by.hex()}, {"key", what.what.key.hex()}, {"ends_ms", value(what.what.ends)}});
   }
   void operator()(const watch_grant& what) const {
     out["watcher"] = what.watcher.hex();

@@ -6,6 +6,8 @@
 #include "storage/views/batch_plan.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/member_orders.hpp"
+#include "storage/views/roster.hpp"
+#include "storage/views/vouchers.hpp"
 #include "storage/views/watchers.hpp"
 
 #include <algorithm>
@@ -94,6 +96,22 @@ void take_entry(applying& at, const watch_grant& what, entry_result& out) {
   out.code = take_grant(at.txn, at.index, at.now, *cluster, what);
   if (out.code == ec::ok && (!before || before->step != what.step))
     at.note(value(what.ends) == 0 ? security_kind::watch_revoked : security_kind::watch_granted, what.watcher.view(), what.node.view());
+}
+
+void take_entry(applying& at, const roster_change& what, entry_result& out) {
+  out.identity = what.who;
+  out.code = change_roster(at.txn, at.index, what);
+  if (out.code != ec::ok)
+    return;
+  at.note(security_kind::roster_changed, what.who.is_zero() ? bytes_view{} : what.who.view(), {}, name(what.what));
+  if (what.what == roster_change::kind::ban)
+    for (const auto& session : read_sessions(at.txn, what.who))
+      erase_session(at, {what.who, session.client_id}, session.row);
+}
+
+void take_entry(applying& at, const node_vouched& what, entry_result& out) {
+  if (const auto cluster = find_cluster(at.txn))
+    out.code = take_voucher(at.txn, *cluster, at.now, what);
 }
 
 void take_entry(applying& at, const member_ordered& what, entry_result& out) { out.code = take_member_order(at.txn, at.index, what); }

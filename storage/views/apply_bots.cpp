@@ -114,7 +114,7 @@ void take_entry(applying& at, const committed_content& what, entry_result& out) 
   }
   write_turns(at.txn, at.index, at.now, what.bot, *bot, what.turns);
   if (batch)
-    at.batches.write_messages(at, *batch, what.bot);
+    at.batches.write_messages(at, *batch, what.batch.size(), what.bot);
 }
 
 } // namespace signet::storage

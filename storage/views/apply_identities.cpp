@@ -1,6 +1,7 @@
 // Versions of identities, and their keys.
 
 #include "storage/views/applying.hpp"
+#include "storage/views/roster.hpp"
 
 #include <algorithm>
 
@@ -106,7 +107,10 @@ void write_publication(applying& at, const publication& what, entry_result& out)
 }
 
 void take_entry(applying& at, const identity_content& what, entry_result& out) {
-  if (auto publish = judge_publication(at, what.published, out))
+  const auto publish = judge_publication(at, what.published, out);
+  if (publish && publish->is_newcomer() && judge_newcomer(at.txn, out.identity, {}, at.now) == entrance::refused)
+    out.code = ec::not_invited;
+  else if (publish)
     write_publication(at, *publish, out);
 }
 

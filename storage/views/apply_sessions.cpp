@@ -3,6 +3,7 @@
 #include "storage/log/times.hpp"
 #include "storage/views/applying.hpp"
 #include "storage/views/bots.hpp"
+#include "storage/views/quota.hpp"
 
 #include <algorithm>
 
@@ -107,9 +108,12 @@ void take_entry(applying& at, const opened_content& what, entry_result& out) {
     out.code = ec::session_expired;
     return;
   }
-  out.code = judge_token(at, who, device, what.token);
+  const auto comes = publish && publish->is_newcomer() ? judge_newcomer(at.txn, who, what.invitation, at.now) : entrance::free;
+  out.code = read_person(at.txn, who).banned ? ec::banned : comes == entrance::refused ? ec::not_invited : judge_token(at, who, device, what.token);
   if (out.code != ec::ok)
     return;
+  if (comes == entrance::by_invitation)
+    use_invitation(at.txn, what.invitation);
 
   if (publish)
     write_publication(at, *publish, out);
@@ -190,6 +194,7 @@ void take_entry(applying& at, const std::vector<cursor_moved>& what, entry_resul
         moved.position <= read_cursor(at.txn, moved.identity, moved.device))
       continue;
     put<table::cursors>(at.txn, {moved.identity, moved.device}, {moved.position});
+    count_read(at.txn, moved.identity, moved.position);
   }
   out.code = ec::ok;
 }

@@ -30,6 +30,7 @@ struct publication {
   std::vector<public_key> fresh;    ///< keys that get a row
   std::vector<public_key> revoked;  ///< keys of the version before that are missing
   bool repeated = false;            ///< it stands already
+  bool is_newcomer() const { return version.is_first() && !repeated; }
 };
 std::optional<publication> judge_publication(applying& at, bytes_view published, entry_result& out);
 void write_publication(applying& at, const publication& what, entry_result& out);

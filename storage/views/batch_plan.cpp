@@ -2,6 +2,7 @@
 
 #include "messages/hooks.hpp"
 #include "storage/views/bots.hpp"
+#include "storage/views/quota.hpp"
 
 #include <algorithm>
 
@@ -49,6 +50,10 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
     barred = outcome_code::revoked_key;
   if (signer)
     out.identity = signer->identity;
+  counts_ = signer && counts_traffic(at.txn);
+  std::optional<allowance> may;
+  if (counts_ && out.kind == entry_kind::batch_accepted)
+    may.emplace(at.txn, signer->identity, at.now);
 
   for (std::uint32_t leaf = 0; leaf < batch.size(); ++leaf) {
     const auto message = batch.message(leaf);
@@ -75,6 +80,9 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
       if (!barred && value(plan.stored.n) == 0 && !at.txn.get(table::identities::ref, plan.recipient.view()))
         plan.barred = outcome_code::not_for_here;
     }
+    // A batch that a ban has overtaken is put off like this, too: its client keeps it, and hears of the ban when it is closed.
+    if (may && !plan.barred && (may->is_banned() || !may->used_up().empty() || (is_new && may->is_full(plan.recipient))))
+      plan.barred = outcome_code::rate_limited;
     const auto n = message.header.n;
     verdict = plan.judge.judge({n, message.header.previous, message.link}, at.index, plan.barred,
                                [&](lane_number earlier_n) { return find_standing(at, batch, plan, earlier_n); });
@@ -83,6 +91,8 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
         plan.first = n;
       plan.leaves.add(static_cast<std::uint16_t>(leaf));
       plan.size_bytes += static_cast<std::uint32_t>(message.body.size());
+      if (may)
+        may->spend(message.body.size());
     } else if (verdict.code == outcome_code::gap) {
       ++plan.gaps;
     } else if (verdict.code == outcome_code::fork) {
@@ -98,7 +108,8 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
 }
 
 /// Only what is accepted. `author`: whose signing key it is.
-void batch_plan::write_messages(applying& at, const stored_batch& batch, const permalink& author) {
+void batch_plan::write_messages(applying& at, const stored_batch& batch, std::size_t batch_bytes, const permalink& author) {
+  traffic sent{0, batch_bytes};
   for (const auto& plan : plans_.all()) {
     if (plan.leaves.size() == 0)
       continue;
@@ -109,10 +120,16 @@ void batch_plan::write_messages(applying& at, const stored_batch& batch, const p
     const auto head = value(read_inbox_head(at.txn, plan.recipient));
     put<table::inbox>(at.txn, {plan.recipient, inbox_position{head + plan.leaves.size()}},
                       {at.index, inbox_position{head + 1}, plan.size_bytes, plan.leaves});
-    if (at.txn.get(table::bots::ref, plan.recipient.view()))
+    const bool to_bot = at.txn.get(table::bots::ref, plan.recipient.view()).has_value();
+    sent.messages += plan.leaves.size();
+    if (counts_)
+      count_received(at.txn, plan.recipient, inbox_position{head}, plan.size_bytes, !to_bot);
+    if (to_bot)
       queue_for_bot(at.txn, plan.recipient, author, inbox_position{head + plan.leaves.size()},
                     {at.index, inbox_position{head + 1}, plan.leaves});
   }
+  if (counts_)
+    count_sent(at.txn, author, at.now, sent);
 }
 /// What was refused: evidence and events.
 void batch_plan::write_refusals(applying& at, const stored_batch& batch, const entry_result& out) {
@@ -149,7 +166,7 @@ void take_entry(applying& at, const batch_content& what, entry_result& out) {
   if (!batch)
     return;
   at.batches.judge_batch(at, *batch, out);
-  at.batches.write_messages(at, *batch, out.identity);
+  at.batches.write_messages(at, *batch, what.batch.size(), out.identity);
   at.batches.write_refusals(at, *batch, out);
   out.code = ec::ok;
 }

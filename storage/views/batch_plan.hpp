@@ -57,7 +57,7 @@ private:
 class batch_plan {
 public:
   void judge_batch(applying& at, const stored_batch& batch, entry_result& out);
-  void write_messages(applying& at, const stored_batch& batch, const permalink& author);
+  void write_messages(applying& at, const stored_batch& batch, std::size_t batch_bytes, const permalink& author);
   void write_refusals(applying& at, const stored_batch& batch, const entry_result& out);
 
 private:
@@ -68,6 +68,7 @@ private:
   /// The batch of an earlier entry, kept while one entry is judged: re-sent messages mostly stand together.
   std::optional<loaded_batch> earlier_;
   log_index earlier_index_{};
+  bool counts_ = false;      ///< for quotas
   bool fresh_start_ = true;  ///< no batch has been applied since the process began
 };
 

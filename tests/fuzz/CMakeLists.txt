@@ -15,7 +15,7 @@ foreach(source IN LISTS targets)
   endif()
 endforeach()
 foreach(program IN ITEMS fuzz_websocket replay_websocket fuzz_session_preauth replay_session_preauth
-    fuzz_link_frame replay_link_frame)
+    fuzz_link_frame replay_link_frame fuzz_proxy_header replay_proxy_header)
   if(TARGET ${program})
     target_link_libraries(${program} PRIVATE signet_actors)
   endif()

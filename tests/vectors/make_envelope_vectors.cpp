@@ -5,9 +5,11 @@
 #include "messages/envelope/canonical.hpp"
 #include "messages/envelope/delivery.hpp"
 #include "messages/envelope/identity.hpp"
+#include "messages/envelope/invitation.hpp"
 #include "messages/envelope/login.hpp"
 #include "messages/envelope/receipt.hpp"
 #include "messages/envelope/token.hpp"
+#include "messages/envelope/voucher.hpp"
 #include "messages/schema/identity.capnp.h"
 #include "messages/schema/message.capnp.h"
 #include "storage/seals/seal_json.hpp"
@@ -452,6 +454,15 @@ json messages() {
   least.content.clear();
   hold("no time, no type, no content: an empty object", least);
 
+  capnp::MallocMessageBuilder twin;
+  first.fill(twin.initRoot<schema::MessageBody>());
+  twin.getRoot<schema::MessageBody>().initPrevious(0);
+  out["equal_in_fields"] = {{"about", "both canonical, two messages: `previous` is a null pointer in one, a list of no bytes in the other"}};
+  for (const auto& body : {first.canonical(), canonical_bytes(twin.getRoot<schema::MessageBody>().asReader())}) {
+    insist(read_header(body).has_value(), "equal in fields");
+    out["equal_in_fields"]["bodies"].push_back({{"body", to_hex(body)}, {"link", hash_link(label::message, body).hex()}});
+  }
+
   auto changed = first.canonical();
   changed.insert(changed.end(), 8, 0);
   refuse("not canonical: a word behind its end", ec::not_canonical, changed);
@@ -688,7 +699,8 @@ json tokens() {
   changed = raw;
   changed[2] ^= 1;
   refuse("cluster id changed", who, to_base64url(changed));
-  refuse("version 2", who, resigned([](auto& body) { body[0] = 2; }));
+  refuse("version 2 without its fields", who, resigned([](auto& body) { body[0] = 2; }));
+  refuse("version 3", who, resigned([](auto& body) { body[0] = 3; }));
   refuse("unknown flag", who, resigned([](auto& body) { body[1] = 2; }));
   refuse("single use, but 301 s", who, resigned([](auto& body) { body[61] = 0x2d; }));
   refuse("a life of 0 s", who, resigned([](auto& body) { body[60] = body[61] = 0; }));
@@ -982,6 +994,19 @@ json consistency_proofs() {
   return out;
 }
 
+json newcomers(const bytes& identity) {
+  const auto device = seeded(51), node = seeded(61);
+  const auto who = filled<permalink>(0xa1);
+  const token_claims claims{false, filled<cluster_id>(0xc1), device.key.public_half(), wall_ms{1'700'000'000'000}, 300, filled<token_nonce>(0x55),
+                            "alice-phone", identity, "K7mq-2xw9 HH4t-zc3e"};
+  const auto said = make_voucher(node.key, claims.cluster, seeded(62).key.public_half(), wall_ms{1'707'776'000'000});
+  return {{"about", "the first token of token.json as version 2 (its layout: `identity` stands for any bytes), and a voucher"},
+          {"identity", to_hex(identity)}, {"invitation", claims.invitation}, {"invitation_hash", invitation_hash(claims.invitation).hex()},
+          {"token", make_token(device.key, who, claims).value()},
+          {"voucher", {{"cluster_id", claims.cluster.hex()}, {"by", node.described()}, {"key", said.key.hex()}, {"ends_ms", value(said.ends)},
+                       {"text", to_text(said)}}}};
+}
+
 void write(const std::filesystem::path& file, const json& content) {
   std::ofstream out{file};
   out << content.dump(1) << '\n';
@@ -999,6 +1024,7 @@ void write_all(const std::filesystem::path& folder) {
   write(folder / "batch.json", batches());
   write(folder / "merkle.json", trees());
   write(folder / "token.json", tokens());
+  write(folder / "newcomer.json", newcomers(bytes(264, 0x1d)));
   write(folder / "login.json", logins());
   write(folder / "receipt.json", receipts());
   write(folder / "delivery.json", deliveries());

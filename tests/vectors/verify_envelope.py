@@ -471,7 +471,7 @@ class Judge:
             self.same("hash " + case["label"], case["hash"],
                       blake(case["label"], bytes.fromhex(case["content"])).hex())
             seen.add(case["label"])
-        self.same("number of labels", 23, len(seen))
+        self.same("number of labels", 25, len(seen))
         for one in seen:
             self.same("labels that begin with " + one, [one], [other for other in seen if other.startswith(one)])
 
@@ -616,6 +616,20 @@ class Judge:
             self.refused(case["why"], None,
                          lambda case=case: open_token(bytes.fromhex(case["permalink"]), case["token"]))
 
+    def newcomers(self):
+        def text(content):
+            return base64.urlsafe_b64encode(content).rstrip(b"=").decode()
+        file, tokens = self.load("newcomer.json"), self.load("token.json")
+        first, word, identity = tokens["tokens"][0], file["invitation"].encode(), bytes.fromhex(file["identity"])
+        token = b"\2" + bytes.fromhex(first["raw"])[1:-64] + bytes([len(word)]) + word + struct.pack(">H", len(identity)) + identity
+        self.same("token, version 2", file["token"],
+                  text(token + sign(bytes.fromhex(tokens["key"]["seed"]), "token", bytes.fromhex(first["permalink"]), token)))
+        self.same("invitation", file["invitation_hash"],
+                  hashlib.blake2b(b"signet/v1/invitation\0" + word.lower().translate(None, b" -"), digest_size=32).hexdigest())
+        voucher = file["voucher"]
+        seed, said = bytes.fromhex(voucher["by"]["seed"]), bytes.fromhex(voucher["key"]) + struct.pack(">Q", voucher["ends_ms"])
+        self.same("voucher", voucher["text"], text(public_half(seed) + said + sign(seed, "voucher", bytes.fromhex(voucher["cluster_id"]), said)))
+
     def logins(self):
         file = self.load("login.json")
         node, device = (bytes.fromhex(file[who]["seed"]) for who in ("node", "device"))
@@ -714,7 +728,7 @@ def main():
     judge = Judge(chosen.folder, Schemas(chosen.capnp, chosen.schemas))
     for part in (judge.labels, judge.signatures, judge.identities, judge.messages, judge.batches, judge.trees,
                  judge.tokens, judge.logins, judge.receipts, judge.deliveries, judge.seals, judge.consistency,
-                 judge.clients):
+                 judge.clients, judge.newcomers):
         before = judge.checks
         try:
             part()

@@ -106,10 +106,18 @@ class Signet(Server):
 
     def __init__(self, root, name, program=SIGNET):
         super().__init__(root, name)
-        # The only limit that is raised: how fast strangers may bring new identities, so that a run begins soon.
+        # The only limits that are raised: quotas, and how fast strangers may bring new identities, so that a run begins soon.
         self.start([program, "dev", "--home", str(self.directory / "home"), "--data", str(self.directory / "data"),
                     "--mqtt", str(self.port), "--ws", "0", "--no-echo"],
                    {"SIGNET_LIMITS_IDENTITIES_LOOPBACK": "100000", "SIGNET_LIMITS_VERIFICATIONS_LOOPBACK": "100000"})
+        lift_quotas(self.directory / "data")
+
+
+def lift_quotas(data):
+    """A release without quotas refuses this, and needs none of it."""
+    while not (data / "admin.sock").exists():
+        time.sleep(0.05)
+    subprocess.run([SIGNET, "member", "quota", "--data", data, "--messages-per-day", "unlimited", "--bytes-per-day", "unlimited"], capture_output=True)
 
 
 def bench(server, *arguments):

@@ -39,6 +39,7 @@ class Signet:
             raise SystemExit("compare: no Signet node leads")
         self.port, self.target, self.process = leader.mqtt[1], "signet", leader.process
         compare.wait_for(self.port, leader.process)
+        compare.lift_quotas(leader.data)
 
     def __enter__(self):
         return self

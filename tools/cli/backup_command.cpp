@@ -206,7 +206,7 @@ int restore(const backup_flags& flags, const common_flags& common) {
   }
   std::cout << paint(colour::green, "restored") << "  node " << harmless(work->node()) << " in " << data << "\n  as it was at "
             << utc_text(value(manifest.time)) << "; " << *signatures << " signatures hold\n  head " << head_text(manifest) << "\n"
-            << "What was accepted later is gone here. Authors are told when they write again; see \"Restore\" in docs/runbook.md.\n";
+            << "What was accepted later is gone here. Authors are told when they write again; see \"Restore\" in docs/operations.md.\n";
   if (manifest.members.size() > 1)
     std::cout << "for cluster.conf, on every node:\n  [nodes." << harmless(work->node()) << "]\n  link_key = \"" << link_key->hex()
               << "\"\nnext:  the same for the other nodes; start them when no node is left that runs with its old store\n";

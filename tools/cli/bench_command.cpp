@@ -166,6 +166,8 @@ int bench(bench_flags& flags, const common_flags& common) {
     print_idle(plan, *got, common);
   else
     print_load(plan, *got, common);
+  if (!got->ended_by.empty())
+    std::cerr << "signet: the run ended early, at the " << harmless(got->ended_by) << "; for a longer one: signet member quota --help\n";
   return got->good() ? exit_good : exit_refused;
 }
 

@@ -463,9 +463,14 @@ void load::acknowledged(publisher& by, const mqtt::puback& said) {
   flight.done = true;
   --by.in_flight;
   const auto now = steady_now();
-  if (mqtt::is_refusal(said.code)) {
+  const std::string reason{said.props.find_text(mqtt::property_id::reason_string).value_or("")};
+  if (reason.starts_with("quota ") && plan_.messages == 0 && now > measure_from_) {
+    report_.ended_by = reason;
+    measure_to_ = std::min(measure_to_, now);
+  } else if (mqtt::is_refusal(said.code)) {
     ++report_.refused;
-    note("a publish was refused: " + std::string(mqtt::name(said.code)));
+    note("a publish was refused: " + (reason.starts_with("quota ") ? reason + "; take more --pairs, or lift it: signet member quota --help"
+                                                                   : std::string(mqtt::name(said.code))));
   } else {
     by.acked += flight.messages;
     report_.acked += flight.messages;

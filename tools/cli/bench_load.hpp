@@ -38,6 +38,7 @@ struct load_plan {
 
 struct load_report {
   double seconds = 0;                ///< that were measured
+  std::string ended_by;              ///< the quota that has cut them short; else empty
   double sent_per_s = 0, acked_per_s = 0, received_per_s = 0;  ///< messages; received counts every reader
   std::uint64_t sent = 0, acked = 0, received = 0;             ///< whole run, messages
   std::uint64_t refused = 0;         ///< publishes answered with a refusal

@@ -1,7 +1,9 @@
 #include "tools/cli/client.hpp"
 
 #include "messages/envelope/canonical.hpp"
+#include "messages/envelope/invitation.hpp"
 #include "messages/envelope/login.hpp"
+#include "messages/envelope/voucher.hpp"
 #include "messages/schema/identity.capnp.h"
 #include "tools/cli/publishing.hpp"
 
@@ -33,6 +35,16 @@ mqtt::limits limits_of(const client_options& options) {
 std::filesystem::path known_marker(const own_identity& who, const cluster_id& cluster) {
   return who.directory / ("known-" + cluster.hex());
 }
+/// The keys for which this node vouches here.
+std::vector<public_key> vouched_by(const pinned_node& node, const mqtt::properties& props) {
+  std::vector<public_key> out;
+  for (const auto& each : props)
+    if (const auto* pair = std::get_if<mqtt::text_pair>(&each.value); pair && pair->first == voucher_property)
+      if (const auto said = parse_voucher(pair->second); said && said->by == node.node_key && verify(*said, node.cluster, system_clock().wall()))
+        out.push_back(said->key);
+  return out;
+}
+
 } // namespace
 
 client::client(client_options options)
@@ -60,7 +72,7 @@ result<std::optional<mqtt::packet>> client::receive(deadline until) {
         continue;
       if (auto* bye = std::get_if<mqtt::disconnect>(packet)) {
         auto reason = bye->props.find_text(mqtt::property_id::reason_string);
-        return fail(bye->code == mqtt::reason_code::session_taken_over ? ec::taken_over : ec::session_expired,
+        return fail(bye->code == mqtt::reason_code::session_taken_over ? ec::taken_over : reason == name(ec::banned) ? ec::banned : ec::session_expired,
                     "the node ended the connection: " + std::string(mqtt::name(bye->code)) + (reason ? " (" + std::string(*reason) + ")" : ""));
       }
       return std::optional(std::move(*packet));
@@ -144,12 +156,20 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     .add(mqtt::property_id::maximum_packet_size, options.packet_bytes_max)
     .add(mqtt::property_id::authentication_method, std::string(login_method))
     .add(mqtt::property_id::authentication_data, encode(transcript.hello));
+  const auto known = where.find_pin(options.url);
+  hello.props.add_user(std::string(known_nodes_property), known ? known->node_key.hex() : "none");
   if (auto sent = me.send(hello); !sent)
     return tl::make_unexpected(sent.error());
   auto is_login = [](const mqtt::packet& got) {
     return std::holds_alternative<mqtt::auth>(got) || std::holds_alternative<mqtt::connack>(got);
   };
   auto refused = [&](const mqtt::connack& said) {
+    if (said.code == mqtt::reason_code::banned)
+      return fail(ec::banned, who.name + " at " + options.url + "; ask its operator");
+    if (said.props.find_text(mqtt::property_id::reason_string) == name(ec::not_invited))
+      return fail(ec::not_invited, options.invitation.empty()
+                                     ? "ask its operator for an invitation, then: signet id publish " + who.name + " --invitation WORD"
+                                     : "this invitation is mistyped, used up or over, or the cluster is closed; ask its operator");
     return fail(ec::not_authorized, std::string(mqtt::name(said.code)) + " from " + options.url + " for " + who.name);
   };
   auto first = me.await(is_login, "challenge");
@@ -172,8 +192,10 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     return fail(ec::bad_signature, "the node at " + options.url + " does not prove its key");
   me.node_ = {challenge->cluster, challenge->node_key};
   // A node that we do not know yet is remembered when it has let us in, not when it has a key.
-  if (probe_only || where.find_pin(options.url))
-    if (auto pinned = where.pin(options.url, me.node_); !pinned)
+  const bool vouched = known && known->cluster == me.node_.cluster &&
+                       std::ranges::count(vouched_by(*known, std::get<mqtt::auth>(*first).props), me.node_.node_key) > 0;
+  if (probe_only || known)
+    if (auto pinned = where.pin(options.url, me.node_, vouched); !pinned)
       return tl::make_unexpected(pinned.error());
   if (probe_only) {
     me.transport_->close();
@@ -187,6 +209,8 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   answer.code = mqtt::reason_code::continue_authentication;
   answer.props.add(mqtt::property_id::authentication_method, std::string(login_method))
     .add(mqtt::property_id::authentication_data, encode(proof));
+  if (hand_in && !options.invitation.empty())
+    answer.props.add_user(std::string(invitation_property), options.invitation);
   if (auto sent = me.send(answer); !sent)
     return tl::make_unexpected(sent.error());
   auto second = me.await(is_login, "answer to the login");
@@ -196,8 +220,10 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   if (!said || said->code != mqtt::reason_code::success)
     return said ? refused(*said) : fail(ec::malformed, "an AUTH where a CONNACK belongs");
   me.session_present_ = said->session_present;
-  if (auto pinned = where.pin(options.url, me.node_); !pinned)
+  if (auto pinned = known ? status{} : where.pin(options.url, me.node_); !pinned)
     return tl::make_unexpected(pinned.error());
+  for (const auto& other : vouched_by(me.node_, said->props))
+    (void)where.pin("vouched:" + other.hex(), {me.node_.cluster, other});  // for their seals
   return out;
 }
 

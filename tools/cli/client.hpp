@@ -18,13 +18,14 @@ struct client_options {
   std::string client_id;                       ///< empty: drawn at random
   std::chrono::milliseconds patience{10'000};  ///< for connecting, for each login step, for an answer
   std::uint32_t packet_bytes_max = 1 << 20;    ///< Maximum Packet Size
+  std::string invitation{};                    ///< the word, for an identity that is handed in
 };
 
 class client {
 public:
   /// Connects, checks the node against the pin in `where` (and pins it at first use), logs in with the device key of
   /// `who`. Hands the identity in if this cluster has not seen it.
-  /// not_authorized: refused (the node says no more than that); configuration: it is another node than the pinned one.
+  /// not_authorized: refused (the node says no more than that), not_invited, banned; configuration: it is another node than the pinned one.
   static result<std::unique_ptr<client>> connect(const home& where, const own_identity& who, const client_options& options);
   /// As this identity of the home, at the node that the flags name.
   static result<std::unique_ptr<client>> connect_as(const std::string& as, const tls_trust& trust, const common_flags& common);

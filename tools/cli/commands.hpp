@@ -32,6 +32,7 @@ void add_node_commands(CLI::App& app, invocation& call);      // dev, node, reco
 void add_config_commands(CLI::App& app, invocation& call);    // config
 void add_doctor_command(CLI::App& app, invocation& call);     // doctor
 void add_cluster_commands(CLI::App& app, invocation& call);   // cluster
+void add_member_commands(CLI::App& app, invocation& call);    // member
 void add_clock_commands(CLI::App& app, invocation& call);     // clock
 void add_identity_commands(CLI::App& app, invocation& call);  // id, token
 void add_message_commands(CLI::App& app, invocation& call);   // send, inbox, encode, decode

@@ -360,8 +360,8 @@ std::vector<pinned_node> home::pins() const {
   return out;
 }
 
-status home::pin(const std::string& url, const pinned_node& node) const {
-  if (auto known = find_pin(url)) {
+status home::pin(const std::string& url, const pinned_node& node, bool vouched) const {
+  if (auto known = find_pin(url); known && !vouched) {
     if (known->cluster == node.cluster && known->node_key == node.node_key)
       return {};
     return fail(ec::configuration, "the node at " + url + " is not the one known here (" +

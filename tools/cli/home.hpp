@@ -91,7 +91,8 @@ public:
   /// All nodes that an identity of this home has logged in to.
   std::vector<pinned_node> pins() const;
   /// configuration: another node, or another cluster, was pinned under this URL. Says what to do.
-  status pin(const std::string& url, const pinned_node& node) const;
+  /// `vouched`: by the one known there, whose place it takes.
+  status pin(const std::string& url, const pinned_node& node, bool vouched = false) const;
 
   /// Lanes belong to the device key, so a rotated identity starts new ones.
   result<lane_file> load_lane(const own_identity& whose, const public_key& device, const cluster_id& cluster,

@@ -3,6 +3,7 @@
 #include "messages/envelope/token.hpp"
 #include "messages/seams.hpp"
 #include "tools/cli/commands.hpp"
+#include "tools/cli/invitation_link.hpp"
 #include "tools/cli/publishing.hpp"
 
 #include <iostream>
@@ -12,7 +13,7 @@ namespace signet::cli {
 namespace {
 
 struct identity_flags {
-  std::string name, as, client_id, permalink, save;
+  std::string name, as, client_id, permalink, save, invitation;
   std::string ca;
   bool insecure = false, reusable = false, options = false, permalink_only = false;
   std::uint32_t life_s = 300;
@@ -40,7 +41,23 @@ client_options options_from(const identity_flags& flags, const common_flags& com
   client_options out;
   out.url = common.node;
   out.trust = {flags.ca, flags.insecure};
+  out.invitation = flags.invitation;
   return out;
+}
+
+/// A link names the node, unless --node does, and the key by which it is trusted. Its word stays in `flags`.
+status follow_invitation(identity_flags& flags, common_flags& common, bool node_named) {
+  const auto link = parse_invitation(flags.invitation);
+  if (!link)
+    return tl::make_unexpected(link.error());
+  flags.invitation = link->word;
+  if (link->url.empty())
+    return {};
+  if (!node_named)
+    common.node = link->url;
+  const auto where = home::find(common.home);
+  const auto known = where.find_pin(common.node);
+  return known && known->cluster == link->node.cluster ? status{} : where.pin(common.node, link->node);
 }
 
 int id_new(const identity_flags& flags, const common_flags& common) {
@@ -110,6 +127,8 @@ int id_publish(const identity_flags& flags, const common_flags& common) {
     print({{"published", true}, {"permalink", who->who().hex()}, {"version", who->newest().version()}, {"index", value(answer->index)}});
   else
     std::cout << who->name << " is published: version " << who->newest().version() << " at log index " << value(answer->index) << "\n";
+  if (!common.json && !flags.invitation.empty())
+    std::cout << "  further commands reach this cluster with --node, or SIGNET_NODE: " << harmless(common.node) << "\n";
   return exit_good;
 }
 
@@ -156,9 +175,15 @@ int token(const identity_flags& flags, const common_flags& common) {
   auto key = where.load_key(*who, key_purpose::sign);
   if (!key)
     return report(key.error(), common);
-  // A token names the cluster; and a stock client cannot hand its identity in, so it is published here if need be.
+  // A token names the cluster; and unless it carries the identity, that is published here if need be.
   auto pin = where.find_pin(common.node);
-  if (!pin || !std::filesystem::exists(who->directory / ("known-" + pin->cluster.hex()))) {
+  const bool carries = !flags.invitation.empty() && who->versions.size() == 1;
+  if (carries && !pin) {
+    const auto asked = client::probe(where, *who, options_from(flags, common));
+    if (!asked)
+      return report(asked.error(), common);
+    pin = *asked;
+  } else if (!carries && (!pin || !std::filesystem::exists(who->directory / ("known-" + pin->cluster.hex())))) {
     auto to = client::connect(where, *who, options_from(flags, common));
     if (!to)
       return report(to.error(), common);
@@ -166,6 +191,10 @@ int token(const identity_flags& flags, const common_flags& common) {
     pin = where.find_pin(common.node);
   }
   token_claims claims;
+  if (carries) {
+    claims.identity = to_bytes(who->newest().serialised());
+    claims.invitation = flags.invitation;
+  }
   claims.reusable = flags.reusable;
   claims.cluster = pin->cluster;
   claims.device_key = key->public_half();
@@ -202,6 +231,13 @@ void add_identity_commands(CLI::App& app, invocation& call) {
     command.add_option("--ca", flags->ca, "PEM file of the authority that signed the node's certificate")->option_text("FILE");
     command.add_flag("--insecure", flags->insecure, "accept any TLS certificate; the node still proves its own key");
   };
+  auto for_newcomers = [flags, &call](CLI::App* command, int (*run)(const identity_flags&, const common_flags&)) {
+    command->add_option("--invitation", flags->invitation, "the word or the link that lets a newcomer in")->option_text("WORD|LINK");
+    command->callback([flags, command, run, &call] {
+      const auto followed = follow_invitation(*flags, call.flags, command->count("--node") > 0);
+      call.code = followed ? run(*flags, call.flags) : report(followed.error(), call.flags);
+    });
+  };
   auto* id = app.add_subcommand("id", "identities of yours: new, show, publish, rotate, alias");
   id->require_subcommand(1);
 
@@ -229,7 +265,7 @@ void add_identity_commands(CLI::App& app, invocation& call) {
   trust(*published);
   add_json(*published, call);
   example(*published, "signet id publish alice --node mqtt://127.0.0.1:1883");
-  published->callback([flags, &call] { call.code = id_publish(*flags, call.flags); });
+  for_newcomers(published, id_publish);
 
   auto* rotated = id->add_subcommand("rotate", "new keys: the next version, signed by the old update key; old keys are revoked");
   rotated->add_option("NAME", flags->name, "a name here")->required();
@@ -265,7 +301,7 @@ void add_identity_commands(CLI::App& app, invocation& call) {
   trust(*tokens);
   add_json(*tokens, call);
   example(*tokens, "mosquitto_sub $(signet token --as bob --options) -t signet/v1/inbox -q 1");
-  tokens->callback([flags, &call] { call.code = token(*flags, call.flags); });
+  for_newcomers(tokens, token);
 }
 
 } // namespace signet::cli

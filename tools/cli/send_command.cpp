@@ -95,8 +95,9 @@ result<built_batch> batch_of(const signing_key& key, const std::vector<lane_file
 }
 
 /// What a refused message needs its author to do.
-std::string advice(const outcome& said) {
+std::string advice(const outcome& said, const std::string& reason) {
   switch (said.code) {
+    case outcome_code::rate_limited: return harmless(reason) + "; it is kept and goes first with the next: signet send";
     case outcome_code::fork:
       return "another message stands under this number: was this home restored from a backup, or copied? Go on with new keys: signet id rotate";
     case outcome_code::gap:
@@ -176,7 +177,7 @@ int delivery_run::send(std::span<const std::string> texts) {
     if (!acked)
       return report({ec::unknown_outcome, acked.error().context + "; it is kept and goes first with the next: signet send"}, common);
     if (acked->code == mqtt::reason_code::quota_exceeded || acked->reason == "no_quorum") {
-      // Nothing of it has been taken, so there is no receipt.
+      // Nothing of it has been taken, so no receipt is waited for.
       std::cerr << "signet: not taken now: " << (acked->reason.empty() ? std::string(mqtt::name(acked->code)) : harmless(acked->reason))
                 << "; it is kept and goes first with the next: signet send\n";
       if (common.json)
@@ -248,11 +249,11 @@ int delivery_run::send(std::span<const std::string> texts) {
     if (common.json)
       print(to_json(refused.outcome, refused.link));
     std::cerr << "signet: " << paint(colour::red, std::string(name(refused.outcome.code)), 2) << " for message n "
-              << value(lane->waiting[begin + good].n) << ": " << advice(refused.outcome) << "\n";
+              << value(lane->waiting[begin + good].n) << ": " << advice(refused.outcome, acked->reason) << "\n";
     code = exit_refused;
     // It has no number in the lane: take it and what follows back, so that the next message gets the number.
     begin += good;
-    if (refused.outcome.code != outcome_code::gap && refused.outcome.code != outcome_code::fork)
+    if (refused.outcome.code != outcome_code::gap && refused.outcome.code != outcome_code::fork && refused.outcome.code != outcome_code::rate_limited)
       lane->refuse(lane->waiting.size() - begin);
     break;
   }

@@ -7,6 +7,7 @@ import { isAbout, readReceipt } from './envelope.js'
 import { SignetError } from './errors.js'
 import { makeVersion } from './identity.js'
 import { Inbox } from './inbox.js'
+import { readInvitation } from './login.js'
 import { Outbox } from './outbox.js'
 import { Prover } from './prover.js'
 import { State } from './state.js'
@@ -24,7 +25,7 @@ const final = ['store_failed', 'invalid_argument', 'closed']
 /** So do these, from a node of ours: to come back would put out whoever has come instead. */
 const farewells = ['taken_over', 'revoked_key']
 /** These end it only if every node says so in turn: one that lies must not keep us from the others. */
-const refusals = ['login_refused', 'node_key', 'other_cluster', 'protocol_error']
+const refusals = ['login_refused', 'not_invited', 'banned', 'node_key', 'other_cluster', 'protocol_error']
 
 const utf8 = new TextEncoder()
 const text = new TextDecoder()
@@ -92,15 +93,16 @@ export class Signet {
   #stopped = null
 
   /** See types/index.d.ts. Resolves when this device is logged in. */
-  static async open ({ url, store, identity, profile = '', nodeKey = [], channel, mqttOptions, timeoutMs = connectMsMax }) {
-    const urls = [url].flat()
+  static async open ({ url, store, identity, invitation = '', profile = '', nodeKey = [], channel, mqttOptions, timeoutMs = connectMsMax }) {
+    const invited = readInvitation(invitation)
+    const urls = [url ?? invited.url].flat()
     const nodeKeys = [nodeKey].flat()
     if (urls.length === 0 || !urls.every((each) => URL.canParse(each))) throw wrong(`${url} is no URL`)
     if (!nodeKeys.every(isHexId)) throw wrong('A nodeKey is 64 hexadecimal digits')
     if (!store) throw wrong('There is no store: give it a name, or memoryStore() to forget the identity at the end')
     await ready()
     const me = new Signet()
-    me.#options = { urls, nodeKeys, channel, mqttOptions }
+    me.#options = { urls, nodeKeys, invited, channel, mqttOptions }
     me.#state = await State.open(typeof store === 'string' ? Signet.namedStore(store) : store)
     me.#state.failed.then((error) => me.#stop(error))
     try {
@@ -340,6 +342,10 @@ export class Signet {
         const receipt = await this.#publish(connection, batch)
         const { changes, ended, untrue, delayed } = this.#outbox.judge(batch, receipt, Date.now())
         if (delayed) this.#report(new SignetError('delayed', `The node takes no messages in (${delayed})`))
+        if (receipt.quota) {
+          const { quota, retryAfterMs } = receipt
+          this.#report(new SignetError('quota', `The quota ${quota} is used up`, { quota, retryAt: new Date(Date.now() + retryAfterMs) }))
+        }
         if (delayed === 'no_quorum') this.#leave(connection)
         await this.#state.save(changes)
         for (const error of untrue) this.#report(error)
@@ -358,12 +364,12 @@ export class Signet {
 
   /** Publishes a batch. Resolves with its receipt, or with what stands for it where the node gives none. */
   async #publish (connection, batch) {
-    const without = (problem) => ({ problem, outcomes: [], retryAfterMs: 0 })
+    const without = (problem) => ({ problem, outcomes: [], retryAfterMs: 0, quota: '' })
     if (batch.bytes.length + publishHeaderBytes > connection.packetBytesMax) return without('too_large')
     this.#sent = batch
     this.#receipt = null
     const { reason } = await connection.publish('outbox', batch.bytes)
-    return this.#receipt ?? without(reason || 'unknown_outcome')
+    return this.#receipt ?? without(reason.startsWith('quota ') ? 'rate_limited' : reason || 'unknown_outcome')
   }
 
   #takeReceipt (payload) {
@@ -422,7 +428,9 @@ export class Signet {
     this.#latest = connection
     await connection.open(url, {
       login: { permalink: unhex(this.permalink), device: this.#device, clientId, channel: this.#options.channel },
-      isTrusted: (nodeKey, cluster) => this.#trust(url, hex(nodeKey), hex(cluster)),
+      known: this.#knownAt(url),
+      isTrusted: (nodeKey, cluster, isVouched) => this.#trust(url, hex(nodeKey), hex(cluster), isVouched),
+      invitation: this.#options.invited.word,
       identity: unpublished && unbase64(unpublished),
       mqttOptions: this.#options.mqttOptions,
       on: {
@@ -435,6 +443,7 @@ export class Signet {
     })
     delete this.#identity.unpublished
     const nodes = { ...this.#state.get('trust')?.nodes, [url]: hex(connection.nodeKey) }
+    for (const key of connection.vouched) nodes[`vouched:${key}`] = key  // for their seals
     await this.#state.save({ identity: this.#identity, trust: { cluster: hex(connection.cluster), nodes } })
     this.#connection = connection
     this.#connectedAt = Date.now()
@@ -446,12 +455,17 @@ export class Signet {
     return connection.ended
   }
 
-  /** Throws if this is not the node that we know, or that the application named. */
-  #trust (url, nodeKey, cluster) {
+  /** The node keys that the application has named, else the one that we have met there, else that of the invitation. */
+  #knownAt (url) {
+    const { nodeKeys, invited } = this.#options
+    return nodeKeys.length > 0 ? nodeKeys : [this.#state.get('trust')?.nodes[url] ?? invited.nodeKey ?? []].flat()
+  }
+
+  /** Throws if this is no node that we know, and none that such a one vouches for. */
+  #trust (url, nodeKey, cluster, isVouched) {
     const known = this.#state.get('trust')
-    const { nodeKeys } = this.#options
-    const trusted = nodeKeys.length > 0 ? nodeKeys : [known?.nodes[url] ?? nodeKey]
-    if (!trusted.includes(nodeKey)) {
+    const trusted = this.#knownAt(url)
+    if (trusted.length > 0 && !trusted.includes(nodeKey) && !isVouched) {
       throw new SignetError('node_key', `The node at ${url} has the key ${nodeKey}, not ${trusted.join(' or ')}`)
     }
     if (known && known.cluster !== cluster) {

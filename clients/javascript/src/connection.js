@@ -1,8 +1,8 @@
 import { connect } from 'mqtt'
 import { decode, encode } from './capnp.js'
-import { equal, random } from './crypto.js'
+import { equal, hex, random } from './crypto.js'
 import { SignetError } from './errors.js'
-import { answerChallenge, channels, makeHello, method } from './login.js'
+import { answerChallenge, channels, makeHello, method, vouchedBy } from './login.js'
 import * as schema from './schema.js'
 
 /** Past this a connection counts as dead. What it had to answer is unknown, and asked again on the next one. */
@@ -15,9 +15,9 @@ const topic = (name) => `signet/v1/${name}`
 /** What CONNACK and DISCONNECT codes of MQTT 5 mean to a client; all others mean: come back later. */
 const codes = {
   0x81: 'protocol_error', 0x82: 'protocol_error', 0x84: 'protocol_error', 0x85: 'protocol_error', 0x8C: 'protocol_error',
-  0x87: 'login_refused', 0x8E: 'taken_over'
+  0x87: 'login_refused', 0x8A: 'banned', 0x8E: 'taken_over'
 }
-const closings = { revoked_key: 'revoked_key', taken_over: 'taken_over', inbox_taken: 'taken_over', protocol_error: 'protocol_error' }
+const closings = { banned: 'banned', revoked_key: 'revoked_key', taken_over: 'taken_over', inbox_taken: 'taken_over', protocol_error: 'protocol_error' }
 
 /**
  * One attached MQTT connection. It never reconnects: every attempt is a new one, with a new proof. Until whoever answers has
@@ -29,6 +29,8 @@ const closings = { revoked_key: 'revoked_key', taken_over: 'taken_over', inbox_t
 export class Connection {
   cluster
   nodeKey
+  /** Keys of the other nodes of its cluster, in hex. */
+  vouched = []
   /** Bytes of the largest packet that the node takes. */
   packetBytesMax
   /** Has whoever answers proved the key that he names? Else his reasons are nobody's. */
@@ -43,10 +45,10 @@ export class Connection {
   ended = new Promise((resolve) => { this.#end = resolve })
 
   /**
-   * Attaches. login: {permalink, device, clientId, channel}; isTrusted(nodeKey, cluster) throws if not; identity: first
-   * version, to hand in. Rejects with a SignetError.
+   * Attaches. login: {permalink, device, clientId, channel}; known: node keys, in hex; isTrusted(nodeKey, cluster, isVouched) throws if
+   * not; identity: first version, to hand in, with the word of an invitation. Rejects with a SignetError.
    */
-  async open (url, { login, isTrusted, identity, mqttOptions, on }) {
+  async open (url, { login, known = [], isTrusted, identity, invitation, mqttOptions, on }) {
     this.#on = on
     const channel = channels[login.channel ?? new URL(url).protocol.slice(0, -1)]
     if (!channel) throw new SignetError('invalid_argument', `${url} begins with none of ws, wss, mqtt, mqtts`)
@@ -59,7 +61,7 @@ export class Connection {
       reconnectPeriod: 0,
       resubscribe: false,
       connectTimeout: answerMsMax,
-      properties: { authenticationMethod: method, authenticationData: makeHello(this.#login) }
+      properties: { authenticationMethod: method, authenticationData: makeHello(this.#login), userProperties: { 'known-nodes': known.join() || 'none' } }
     })
     this.#client = client
     client.handleAuth = (packet, answer) => {
@@ -69,19 +71,25 @@ export class Connection {
         if (!nonce) throw new SignetError('untrue', 'The node asks for a proof that was not offered')
         const proof = answerChallenge(this.#login, packet.properties?.authenticationData ?? new Uint8Array(0), (nodeKey, cluster) => {
           this.isProven = true
-          isTrusted(nodeKey, cluster)
-          if (this.nodeKey && !equal(this.nodeKey, nodeKey)) throw new SignetError('untrue', 'Another node renews the login than the one that gave it')
+          if (!this.nodeKey) isTrusted(nodeKey, cluster, vouchedBy(known, cluster, packet).includes(hex(nodeKey)))
+          else if (!equal(this.nodeKey, nodeKey) || !equal(this.cluster, cluster)) {
+            throw new SignetError('untrue', 'Another node renews the login than the one that gave it')
+          }
           Object.assign(this, { nodeKey, cluster })
         }, identity)
         this.#login.nonce = null
+        const shown = identity && invitation && { userProperties: { invitation } }
         identity = undefined
         const authenticationData = /** @type {Buffer} */ (proof)
-        answer(null, { cmd: 'auth', reasonCode: 0x18, properties: { authenticationMethod: method, authenticationData } })
+        answer(null, { cmd: 'auth', reasonCode: 0x18, properties: { authenticationMethod: method, authenticationData, ...shown } })
       } catch (problem) {
         this.#over(problem)
         answer(problem)
       }
     }
+    client.on('packetreceive', (packet) => {
+      if (packet.cmd === 'connack' && packet.properties?.reasonString === 'not_invited') this.#over(new SignetError('not_invited', 'The cluster does not let us join'))
+    })
     client.on('error', (/** @type {any} */ problem) => this.#over(this.#explain(problem.code, problem.message || problem.code, problem)))
     client.on('disconnect', ({ reasonCode, properties }) => {
       this.#over(this.#explain(reasonCode, properties?.reasonString ?? `reason code 0x${reasonCode.toString(16)}`))
@@ -99,6 +107,7 @@ export class Connection {
       this.ended.then((error) => { throw error })
     ])
     if (!this.nodeKey) throw this.#over(new SignetError('untrue', `What answers at ${url} lets us in without proving that it is a node`))
+    this.vouched = vouchedBy([hex(this.nodeKey)], this.cluster, connack)
     this.packetBytesMax = connack.properties?.maximumPacketSize ?? packetBytesMin
     if (this.packetBytesMax < packetBytesMin) throw this.#over(new SignetError('untrue', 'The node says that it takes no messages of any size'))
     await this.#subscribe('receipts', 'session', 'identity')

@@ -13,6 +13,8 @@ const advice = {
   // Of the client: it has stopped. Messages that were not accepted yet stay in the store.
   unreachable: 'Check the URL, and that a node listens there. A page needs its origin in listen.origins of cluster.conf.',
   login_refused: 'The node does not know this device or its key was removed. If the node was founded anew, open with a new store.',
+  not_invited: 'Pass a word or link of its operator as invitation. If you did: it is mistyped, used up or over, or the cluster is closed.',
+  banned: 'The operator has shut this identity out. Its inbox waits.',
   node_key: 'Somebody else may be answering. If you trust the new key, pass it as nodeKey; after founding a node anew, use a new store.',
   other_cluster: 'This store belongs to another cluster: open with a store of its own for each.',
   taken_over: 'This device is open a second time, somewhere else. Give each place a store of its own (addDevice).',
@@ -24,6 +26,7 @@ const advice = {
   // The client goes on by itself.
   disconnected: 'Nothing to do: the client comes back by itself, and nothing is lost.',
   delayed: 'Nothing to do: the node takes nothing in at the moment; the client tries again.',
+  quota: 'The messages wait, and leave by themselves when it works again. The operator can raise it.',
   not_found: 'This node has not caught up with what you have read at another one. The client asks again.',
   handler_failed: 'The handler is called again with the same message, and later ones wait. Catch what should not be tried again.',
   not_delivered: 'The message is too large for what this node delivers: the operator can raise limits.outbound_packet_bytes.',

@@ -1,5 +1,5 @@
 // docs/protocol.md, section 5: how a device proves itself, and a node to it.
-import { equal, hex, join, number, verifies } from './crypto.js'
+import { equal, hex, join, number, unbase64, verifies } from './crypto.js'
 import { SignetError } from './errors.js'
 
 export const method = 'signet-ed25519'
@@ -29,4 +29,24 @@ export function answerChallenge (login, challenge, isTrusted, identity = new Uin
   }
   isTrusted(nodeKey, cluster)
   return join(login.device.sign('login-client', content), identity)
+}
+
+/** The node keys, in hex, for which one of these keys vouches in the user properties of a packet. */
+export function vouchedBy (keys, cluster, packet, now = Date.now()) {
+  return [packet.properties?.userProperties?.voucher ?? []].flat()
+    .filter((text) => /^[\w-]{181}[AQgw]$/.test(text))
+    .map(unbase64)
+    .filter((raw) => keys.includes(hex(raw.subarray(0, 32))) && now < parseInt(hex(raw.subarray(64, 72)), 16) &&
+      verifies(raw.subarray(0, 32), 'voucher', raw.subarray(72), join(cluster, raw.subarray(32, 72))))
+    .map((raw) => hex(raw.subarray(32, 64)))
+}
+
+/** An invitation to a cluster: {word}, and of a link also {url, nodeKey}. */
+export function readInvitation (text) {
+  const [url, fields] = String(text).replace(/\s/g, '').split('#')
+  if (!url.includes('://')) return { word: url }
+  const named = new URLSearchParams(fields)
+  const link = { url, word: named.get('invitation'), nodeKey: named.get('node') }
+  if (!link.word || link.nodeKey?.length !== 64) throw new SignetError('invalid_argument', 'The link of the invitation is not whole')
+  return link
 }

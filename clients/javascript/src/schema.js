@@ -18,7 +18,7 @@ export const messageBody = layout({
 export const batch = layout({ signingKey: ['data', 0], signature: ['data', 1], bodies: ['datas', 2] })
 
 const outcome = layout({ code: ['u16', 0], index: ['u64', 8], expected: ['u64', 16], link: ['data', 0] })
-export const receipt = layout({ retryAfterMs: ['u32', 0], root: ['data', 0], outcomes: [[outcome], 1], problem: ['text', 2] })
+export const receipt = layout({ retryAfterMs: ['u32', 0], root: ['data', 0], outcomes: [[outcome], 1], problem: ['text', 2], quota: ['text', 3] })
 /** The names of OutcomeCode, written as the errors of the protocol are. */
 export const outcomeCodes = ['malformed', 'accepted', 'duplicate', 'fork', 'gap', 'not_for_here', 'revoked_key',
   'wrong_key_purpose', 'too_large', 'rate_limited', 'bad_signature']

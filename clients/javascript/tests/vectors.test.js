@@ -141,6 +141,7 @@ test('receipts', () => {
       root,
       problem,
       retryAfterMs,
+      quota: '',
       outcomes: outcomes.map(({ code, link, ...numbers }) =>
         ({ code: code.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`), link: unhex(link), ...numbers }))
     })

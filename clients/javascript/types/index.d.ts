@@ -2,7 +2,7 @@
 
 export interface OpenOptions {
   /** ws://, wss://, mqtt:// or mqtts:// of a node; several nodes of one cluster are tried in turn. Browsers: ws and wss. */
-  url: string | string[]
+  url?: string | string[]
   /**
    * Where the identity, its keys and the messages on their way are kept. A name is a file in Node.js and a database in
    * browsers. One store is one device: never use copies of it.
@@ -14,9 +14,11 @@ export interface OpenOptions {
   profile?: string | Uint8Array
   /**
    * Public keys of the nodes that are trusted, 64 hexadecimal digits each (`signet dev --json` prints it). Without it
-   * the key that a URL shows first is remembered, and no other is accepted there.
+   * the key that a URL shows first is remembered, and no other is accepted there. A node for which a trusted one vouches is trusted, too.
    */
   nodeKey?: string | string[]
+  /** The word or the link of `signet member invite`, with which a new identity joins. A link names `url` and a node key, too. */
+  invitation?: string
   /** How the node itself listens, if a proxy in front of it ends TLS: for wss://… in front of a plain listener 'ws'. */
   channel?: 'mqtt' | 'mqtts' | 'ws' | 'wss'
   /** Passed on to MQTT.js, for example `ca` for a private certificate. */
@@ -136,7 +138,7 @@ export class Signet {
 
 export type ErrorCode =
   | 'not_for_here' | 'too_large' | 'malformed' | 'bad_signature' | 'revoked_key' | 'wrong_key_purpose' | 'not_authorized' | 'fork' | 'gap'
-  | 'unreachable' | 'login_refused' | 'node_key' | 'other_cluster' | 'taken_over' | 'protocol_error'
+  | 'unreachable' | 'login_refused' | 'not_invited' | 'banned' | 'quota' | 'node_key' | 'other_cluster' | 'taken_over' | 'protocol_error'
   | 'store_in_use' | 'store_damaged' | 'store_failed' | 'closed'
   | 'disconnected' | 'delayed' | 'not_found' | 'handler_failed' | 'not_delivered' | 'withheld' | 'bad_delivery' | 'untrue'
   | 'unknown_identity' | 'version_conflict' | 'key_collision' | 'no_possession' | 'not_canonical' | 'rate_limited' | 'overloaded'
@@ -148,6 +150,9 @@ export class SignetError extends Error {
   readonly code: ErrorCode
   /** What happened, without what to do. */
   readonly what: string
+  /** With the code `quota`: which one, and when it works again or is worth another try. */
+  readonly quota?: 'messages_per_day' | 'bytes_per_day' | 'inbox_bytes'
+  readonly retryAt?: Date
 }
 
 /** A place of your own for what a client remembers. */

@@ -14,6 +14,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #ifdef __SANITIZE_ADDRESS__
@@ -45,6 +46,13 @@ int main(int argc, char** argv) {
   tell("signals for data, hidden", ::syscall(SYS_fcntl, pair[0], 0x100000000L | F_SETSIG, SIGKILL));
   tell("truncate", ::truncate(argv[2], 0));
   tell("chmod", ::chmod(argv[2], 0777));
+  // The file has no attributes, and an older kernel not all calls: only a refusal tells.
+  const auto unless_refused = [](long answer) { return answer < 0 && errno == EPERM ? -1 : 0; };
+  tell("remove an attribute", unless_refused(::removexattr(argv[2], "user.x")));
+  tell("remove an attribute of a link", unless_refused(::lremovexattr(argv[2], "user.x")));
+  tell("remove an attribute by descriptor", unless_refused(::fremovexattr(-1, "user.x")));
+  tell("removexattrat", unless_refused(::syscall(466, AT_FDCWD, argv[2], 0, "user.x")));
+  tell("file_setattr", unless_refused(::syscall(469, AT_FDCWD, argv[2], nullptr, 0, 0)));
   tell("outlive the node", ::prctl(PR_SET_PDEATHSIG, 0));
   const int memory = ::shmget(IPC_PRIVATE, 4096, 0600 | IPC_CREAT);
   tell("memory that stays", memory);

@@ -3,8 +3,10 @@ import http.server
 import json
 import os
 import pathlib
+import signal
 import sys
 import threading
+import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "bots/python"))
@@ -89,6 +91,10 @@ class Service(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         question = self.rfile.read(int(self.headers["Content-Length"])).decode()
         self.seen.append((question, self.headers["Idempotency-Key"]))
+        if question.startswith("pause "):  # as the node does with a bot that has used too much time
+            for each in (signal.SIGSTOP, signal.SIGCONT, 0):
+                time.sleep(0.1)
+                os.kill(int(question.split()[1]), each)
         status, answer = {"capital of France": (200, "Paris, bien sûr"), "crash": (500, "")}.get(question, (404, ""))
         self.send_response(status)
         self.end_headers()
@@ -129,6 +135,9 @@ class Lookup(unittest.TestCase):
         known = self.bot.ask(1, "capital of France", outside=[{"name": "lookup", "answer": "Lyon"}])
         self.assertEqual(known["send"], [{"text": "Lyon"}])
         self.assertEqual(len(Service.seen), 3)
+
+    def test_a_pause_breaks_no_question(self):
+        self.assertNotIn("error", self.bot.ask(1, f"pause {self.bot.process.pid}"))
 
     def test_a_service_that_is_down_fails_the_turn(self):
         self.assertEqual(self.bot.ask(1, "crash"), {"id": 1, "error": "the lookup service has answered with status 500"})

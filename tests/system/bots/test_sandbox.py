@@ -61,6 +61,9 @@ class Sandbox(unittest.TestCase):
         self.file.write_text("everything")
         os.chown(self.file, self.user, -1)
 
+    def test_the_unit_lets_bots_compile_while_they_run(self):
+        self.assertNotRegex(UNIT.read_text(), "(?m)^MemoryDenyWriteExecute")
+
     def test_a_bot_cannot_harm_a_node_of_the_same_user(self):
         for network in ("no-network", "network"):
             got = answers(in_sandbox(self.node.pid, self.file, network=network))

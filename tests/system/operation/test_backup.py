@@ -1,4 +1,4 @@
-"""Backups that operators take while clients send, and what is made of them when the node is gone. docs/runbook.md, "Backup"."""
+"""Backups that operators take while clients send, and what is made of them when the node is gone. docs/operations.md, "Backup"."""
 import json
 import os
 import pathlib

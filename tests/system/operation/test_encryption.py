@@ -1,4 +1,4 @@
-"""What a stolen disk or backup shows of a node. docs/runbook.md, "Encryption at rest"."""
+"""What a stolen disk or backup shows of a node. docs/operations.md, "Encryption at rest"."""
 import base64
 import hashlib
 import os

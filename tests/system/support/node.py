@@ -24,6 +24,20 @@ def binary():
     return os.path.abspath(path)
 
 
+def make_certificate(directory, days=90):
+    """cert.pem and key.pem for 127.0.0.1, in place of those that stand. Returns the settings that serve them."""
+    certificate, key = directory / "cert.pem", directory / "key.pem"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=node", "-days", str(days),
+                    "-addext", "subjectAltName=IP:127.0.0.1", "-out", certificate, "-keyout", key], check=True, capture_output=True)
+    return {"mqtts": "127.0.0.1:0", "certificate": str(certificate), "key": str(key)}
+
+
+def javascript(program, *arguments):
+    """What a program prints that has Signet and memoryStore of the client library, and its arguments as `given`."""
+    program = "import { Signet, memoryStore } from 'signet-client'\nconst given = process.argv.slice(1)\n" + program
+    return subprocess.check_output([SOURCE / "clients/javascript/tests/run", "program", program, *map(str, arguments)], text=True, timeout=90).strip()
+
+
 class Node:
     """with Node() as node: node.address is (host, port) for MQTT, node.ws the URL for WebSocket.
 
@@ -134,6 +148,13 @@ class Node:
         if check and done.returncode != 0:
             raise RuntimeError(f"signet {' '.join(map(str, arguments))}: {done.returncode}\n{done.stdout}{done.stderr}")
         return done
+
+    def status(self):
+        return json.loads(self.signet("status", "--data", self.data, "--json").stdout)
+
+    def words(self):
+        """What it has written to its terminal."""
+        return self.logfile.read_text()
 
     def log(self):
         """The entries of `signet log --json`, also while the node runs."""

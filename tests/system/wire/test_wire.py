@@ -184,10 +184,10 @@ class BeforeLogin(unittest.TestCase):
 
     def test_a_connect_that_is_too_large_gets_no_byte(self):
         for version in (4, 5):
-            self.assertEqual(self.said_to(mqtt.connect(version, "x", username="u" * 1100, password="p")), b"")
+            self.assertEqual(self.said_to(mqtt.connect(version, "x", username="u" * 12300, password="p")), b"")
         self.assertEqual(self.said_to(b"\x10\xff\xff\xff\x7f"), b"")       # announced, never sent
-        self.assertEqual(self.said_to(b"\x10\x80\x08"), b"")               # 1024 bytes and a header: above
-        self.assertGreater(len(self.said_to(mqtt.connect(5, "x", username="u" * 900, password="p"))), 0)
+        self.assertEqual(self.said_to(b"\x10\x80\x60"), b"")               # 12,288 bytes and a header: above
+        self.assertGreater(len(self.said_to(mqtt.connect(5, "x", username="u" * 12000, password="p"))), 0)
 
     def test_a_slow_connect_gets_no_byte_and_is_closed(self):
         whole = enhanced(self.known)

@@ -85,13 +85,13 @@ BOOST_AUTO_TEST_CASE(certificates_can_be_changed_while_it_runs) {
   raw_client before{w.port()};
   BOOST_REQUIRE(before.start_tls());
   make_certificate(directory.path());  // in the same place
-  BOOST_TEST(w.it().reload_certificates().has_value());
+  BOOST_TEST(w.it().reload(secured(channel_kind::tls, files)).has_value());
   raw_client after{w.port()};
   BOOST_REQUIRE(after.start_tls());
   attach(before);
   attach(after);
   std::ofstream{files.key} << "no key";
-  BOOST_TEST(!w.it().reload_certificates().has_value());
+  BOOST_TEST(!w.it().reload(secured(channel_kind::tls, files)).has_value());
   raw_client still{w.port()};
   BOOST_REQUIRE(still.start_tls());
   attach(still);

@@ -579,14 +579,14 @@ BOOST_AUTO_TEST_CASE(limits_refuse_before_any_work) {
   BOOST_TEST(second.reported(security_kind::rate_limit, "failed_logins"));
 }
 
-BOOST_AUTO_TEST_CASE(every_failed_login_counts) {
+BOOST_AUTO_TEST_CASE(every_guess_counts_and_a_spent_token_does_not) {
   session_client maker{world};
   token_refusal(world, alice, "x", "garbage");
   token_refusal(world, alice, "x", maker.token(mallory, "x"));
   const auto spent = maker.token(alice, "x");
   token_refusal(world, alice, "x", spent);
   token_refusal(world, alice, "x", spent);
-  BOOST_TEST(world.failures == 3U);
+  BOOST_TEST(world.failures == 2U);
 }
 
 BOOST_AUTO_TEST_CASE(who_cannot_be_let_in_is_told_to_come_again_or_elsewhere) {

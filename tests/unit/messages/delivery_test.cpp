@@ -226,7 +226,7 @@ BOOST_AUTO_TEST_CASE(a_receipt_for_1024_messages_fits_its_limit) {
   receipt made;
   made.root = filled<digest>(1);
   made.lines.assign(1024, {{outcome_code::accepted, log_index{1}, {}}, filled<link>(1)});
-  BOOST_TEST(make_receipt(made).size() == receipt_size_bytes(made) - 8);
+  BOOST_TEST(make_receipt(made).size() == receipt_size_bytes(made) - 16);
   BOOST_TEST(receipt_size_bytes(made) <= receipt_bytes_max);
   BOOST_TEST(open_receipt(make_receipt(made)).value().lines.size() == 1024U);
 }

@@ -7,7 +7,7 @@ namespace {
 
 using testing::replicator_world;
 
-constexpr std::uint64_t low = 1ULL << 30;   ///< new messages are refused; what may use the reserve is not
+constexpr std::uint64_t low = 2ULL << 30;   ///< new messages are refused; what may use the reserve is not
 constexpr std::uint64_t full = 1ULL << 20;  ///< nothing goes any more
 
 std::string told(const testing::world_answer* answer) {

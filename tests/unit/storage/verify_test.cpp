@@ -73,6 +73,10 @@ struct sample {
     world.apply(security_events_entry(event));
     let_work(echo, alice.id());
     world.apply(testing::granted(world.cluster, bob.id(), 1, wall_ms{value(world.now) + 60'000}));
+    world.apply(roster_changed_entry({.what = roster_change::kind::add, .who = bob.id()}));
+    world.apply(roster_changed_entry({.what = roster_change::kind::invite, .invitation = random_id<digest>(world.random), .uses = 1}));
+    for (const auto& key : {alice.device(), bob.device()})
+      world.apply(node_vouched_entry({"a", make_voucher(alice.sign, world.cluster, key, wall_ms{value(world.now) + 60'000})}));
     std::vector<session_closing> closings;  // she goes, and comes back
     for (const auto& each : read_sessions(world.txn(), alice.id()))
       closings.push_back({{alice.id(), alice.device(), each.client_id}, each.row.epoch, "disconnected"});

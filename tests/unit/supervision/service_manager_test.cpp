@@ -4,6 +4,7 @@
 #include <boost/test/unit_test.hpp>
 #include <cstdlib>
 #include <cstring>
+#include <thread>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -61,6 +62,23 @@ BOOST_AUTO_TEST_CASE(where_nobody_asked_nothing_is_said) {
   nobody.ready();
   service_manager too_long{std::string(500, 'x')};
   too_long.ready();
+}
+
+BOOST_AUTO_TEST_CASE(a_manager_whose_queue_is_full_hears_of_readiness_all_the_same) {
+  testing::scratch_directory scratch;
+  const auto path = (scratch.path() / "notify").string();
+  ear manager(path);
+  const service_manager told{path};
+  for (int i = 0; i < 2'000; ++i)
+    told.stopping();
+  std::thread node{[&] { told.ready(); }};
+  std::this_thread::sleep_for(std::chrono::milliseconds{100});
+  manager.heard();
+  node.join();
+  std::string last;
+  for (std::string each; (each = manager.heard()) != "nothing";)
+    last = each;
+  BOOST_TEST(last == "READY=1");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -29,7 +29,7 @@ IDENTITY_REQUEST = Layout(2, {"correlation": (0, "Q")},
 IDENTITY_ANSWER = Layout(2, {"correlation": (0, "Q"), "index": (8, "Q")},
                          {"code": "text", "standing": "data", "versions": "datas"})
 OUTCOME = Layout(3, {"code": (0, "H"), "index": (8, "Q"), "expected": (16, "Q")}, {"link": "data"})
-RECEIPT = Layout(1, {"retryAfterMs": (0, "I")}, {"root": "data", "outcomes": [OUTCOME], "problem": "text"})
+RECEIPT = Layout(1, {"retryAfterMs": (0, "I")}, {"root": "data", "outcomes": [OUTCOME], "problem": "text", "quota": "text"})
 DELIVERED = Layout(2, {"position": (0, "Q"), "leaf": (8, "I")}, {"body": "data"})
 BUNDLE = Layout(2, {"index": (0, "Q"), "leafCount": (8, "I")},
                 {"signingKey": "data", "signature": "data", "messages": [DELIVERED], "proof": "datas"})
@@ -302,10 +302,12 @@ def _check_bundle(bundle, recipient, cluster, key_is_authors):
 
 # --- 4: connect token ---------------------------------------------------------------------------------------------
 
-def make_token(cluster, permalink, key, client_id, life_s=300, reusable=False, issued_ms=None, nonce=None):
+def make_token(cluster, permalink, key, client_id, life_s=300, reusable=False, issued_ms=None, nonce=None, identity=b"", invitation=""):
     """The password; the user name is the permalink in hex."""
     client_id = client_id.encode()
     issued = int(time.time() * 1000) if issued_ms is None else issued_ms
-    raw = struct.pack(">BB", 1, 1 if reusable else 0) + cluster + key.public + struct.pack(">QI", issued, life_s) + \
+    raw = struct.pack(">BB", 2 if identity else 1, 1 if reusable else 0) + cluster + key.public + struct.pack(">QI", issued, life_s) + \
         (nonce or os.urandom(16)) + bytes([len(client_id)]) + client_id
+    if identity:
+        raw += bytes([len(invitation)]) + invitation.encode() + struct.pack(">H", len(identity)) + identity
     return base64.urlsafe_b64encode(raw + key.sign("token", permalink + raw)).rstrip(b"=").decode()

@@ -1,0 +1,29 @@
+#include "messages/envelope/invitation.hpp"
+
+namespace signet {
+
+std::string draw_invitation(random_source& random) {
+  constexpr std::string_view letters = "23456789abcdefghijkmnpqrstuvwxyz";
+  static_assert(letters.size() == 32);
+  std::array<std::uint8_t, 16> drawn{};
+  random.fill(drawn);
+  std::string out;
+  for (const auto each : drawn) {
+    if (out.size() % 5 == 4)
+      out += '-';
+    out += letters[each % letters.size()];
+  }
+  return out;
+}
+
+std::string bare_invitation(std::string_view word) {
+  std::string out;
+  for (const char c : word)
+    if (c != '-' && static_cast<unsigned char>(c) > ' ')
+      out += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return out;
+}
+
+digest invitation_hash(std::string_view word) { return word.empty() ? digest{} : hash(label::invitation, as_bytes(bare_invitation(word))); }
+
+} // namespace signet

@@ -1,0 +1,43 @@
+#pragma once
+// QUOTAS: how much a person sends in a day, and how much waits for one. Apply counts and refuses, so the limits hold over all nodes
+// together; the sender asks first, so that what is refused mostly costs no entry. Nothing is counted below level 2, and bots have no limits.
+//
+// A message is taken as long as anything is left, so no size is refused for ever. Bytes of a day are those of whole batches as the log holds
+// them, with what was refused in them.
+#include "storage/views/roster.hpp"
+
+namespace signet::storage {
+
+/// Apply goes by them: other numbers need another level.
+inline constexpr quotas built_in_quotas{500'000, 256ULL << 20, 1ULL << 30};
+inline constexpr std::uint64_t day_ms = 86'400'000;
+
+/// Of `own`, else of `everybody`, else built in.
+quotas quotas_in_force(const quotas& own, const quotas& everybody);
+traffic sent_today(const person_row& person, wall_ms now);
+
+/// What one author may still send, as a transaction has it.
+class allowance {
+public:
+  allowance(const read_txn& txn, const permalink& author, wall_ms now);
+  bool is_banned() const { return banned_; }
+  /// The name of the quota of the day that is used up; empty: none is.
+  std::string_view used_up() const;
+  void spend(std::size_t body_bytes);
+  bool is_full(const permalink& recipient) const;
+
+private:
+  const read_txn& txn_;
+  quotas everybody_, limits_;
+  traffic today_;
+  bool banned_ = false;
+};
+
+bool counts_traffic(const read_txn& txn);
+void count_sent(write_txn& txn, const permalink& author, wall_ms now, traffic what);
+/// A run of so many bytes has come to stand behind `head`.
+void count_received(write_txn& txn, const permalink& recipient, inbox_position head, std::uint64_t size_bytes, bool waits);
+/// A device has acknowledged up to there.
+void count_read(write_txn& txn, const permalink& reader, inbox_position position);
+
+} // namespace signet::storage

@@ -1,0 +1,116 @@
+"""Readers beside a node, and a store that is full. MESSAGES=200000 is the long form."""
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from cluster import wait_for  # noqa: E402
+from node import Node, binary  # noqa: E402
+from signet_client import envelope  # noqa: E402
+from signet_client.client import OUTBOX, Client  # noqa: E402
+from visitors import Visited, batch  # noqa: E402
+
+# Begins a read transaction with LMDB itself, says so, and waits.
+HOLD = """
+import ctypes, sys
+lmdb, env, txn, read_only = ctypes.CDLL("liblmdb.so.0"), ctypes.c_void_p(), ctypes.c_void_p(), 0x20000
+print(lmdb.mdb_env_create(ctypes.byref(env)) or lmdb.mdb_env_open(env, sys.argv[1].encode(), read_only, 0)
+      or lmdb.mdb_txn_begin(env, None, read_only, ctypes.byref(txn)), flush=True)
+sys.stdin.read()
+"""
+
+
+def used(node):
+    return node.status()["replica"]["map_used_bytes"]
+
+
+class Readers(unittest.TestCase):
+    def start(self, *command):
+        process = self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        self.addCleanup(process.kill)
+        return process, process.stdout.readline()
+
+    def hold(self, node):
+        return self.start(sys.executable, "-Sc", HOLD, node.data)
+
+    def test_the_file_grows_as_without_them(self):
+        def load(count):
+            before = used(node)
+            node.signet("bench", "--node", node.url, "--pairs", 4, "--batch", 1, "--messages", count // 4, timeout=600)
+            return used(node) - before
+        node, count = self.enterContext(Node()), int(os.environ.get("MESSAGES", 10_000))
+        load(2000)
+        alone = load(count)
+        paged, _ = self.start(binary(), "log", node.data, "--json", "--contents")
+        for _ in range(50):
+            reader, said = self.hold(node)
+            self.assertEqual(said, b"0\n")
+            reader.kill()
+        beside = load(count)
+        print(f"{count} messages add {alone} bytes alone, {beside} beside a paused log and 50 killed readers")
+        self.assertIsNone(paged.poll())
+        self.assertLess(beside, 1.5 * alone)
+
+    def test_killed_ones_stop_no_backup(self):
+        node = self.enterContext(Node())
+        node.process.send_signal(signal.SIGSTOP)  # so it clears none of them
+        for _ in range(130):
+            reader, said = self.hold(node)
+            reader.kill()
+            reader.wait()
+        self.assertNotEqual(said, b"0\n")
+        self.assertTrue(node.log())
+        node.process.send_signal(signal.SIGCONT)
+        node.signet("backup", "backup", "--data", node.data)
+
+    def test_who_holds_one_for_long_is_named(self):
+        node = self.enterContext(Node())
+        reader, _ = self.hold(node)
+        wait_for("its name", lambda: f"process {reader.pid} (python" in str(node.status()["problems"]))
+        reader.kill()
+        wait_for("its end", lambda: not node.status()["problems"])
+
+
+class Full(Visited):
+    def test_people_log_in_read_acknowledge_and_revoke_without_end(self):
+        node = self.enterContext(Node({"storage.map_bytes": 64 << 20, "limits.verifications_loopback": 100_000}))
+        bob = envelope.Identity(devices=2)
+        early, alice = self.attach(node, bob, topics=()), self.attach(node, topics=())
+        alice.request(OUTBOX, batch(alice, alice.lane(bob.permalink), b"1", b"2", b"3").serialised)
+        lane = alice.lane(alice.identity.permalink)
+        while alice.request(OUTBOX, batch(alice, lane, bytes(150_000)).serialised)["code"] == 0:
+            pass
+        self.assertEqual([each["what"] for each in node.status()["problems"]], ["the store has reached storage.map_bytes: new messages are refused"])
+        phone = Client(node.address, bob)
+        phone.cluster = node.cluster
+        for _ in range(6000):
+            token = phone.token()
+            phone.login_by_token(token)
+            phone.disconnect()
+        self.assertLess(node.status()["security_events"]["login_ok"], 5000)
+        self.assertEqual(self.refusal(lambda: phone.login_by_token(token))[0], 0x87)
+
+        early.auto_ack = False
+        early.subscribe()
+        self.assertEqual(len(early.messages(3)), 3)
+        early.acknowledge(2)
+        again = self.attach(node, bob)
+        self.assertEqual([each["content"] for each in again.messages(1)], [b"3"])
+
+        stolen = self.attach(node, bob, device=1)
+        bob.next_version(devices=bob.devices[:1])
+        self.assertEqual(again.ask_identity(publish=bob.versions[-1])[0]["code"], "ok")
+        self.assertEqual(self.closing(stolen), "revoked_key")
+        node.kill()
+        last = self.attach(node.start(), bob)
+        node.signet("member", "ban", bob.permalink.hex(), "--data", node.data)
+        self.assertEqual(self.closing(last), "banned")
+        node.stop()
+        self.assertEqual(node.verify(), "verify OK")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,101 @@
+# Alerts for Prometheus. One job is one cluster, and its name begins with "signet": see prometheus.yml.
+groups:
+  - name: signet
+    rules:
+      - alert: SignetDown
+        expr: up{job=~"signet.*"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer"
+          next: "systemctl status signet@NODE; its log says why it has ended"
+      - alert: SignetNotReady
+        expr: signet_ready == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} serves no clients"
+          next: "signet status says why"
+      - alert: SignetNoLeader
+        expr: sum by (job) (signet_raft_leads_surely) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "no node of {{ $labels.job }} leads"
+          next: "are a majority running and linked? signet cluster status"
+      - alert: SignetLinkDown
+        expr: signet_peer_linked == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has no link to {{ $labels.peer }}"
+          next: "look at that node, the network, and its link_key in cluster.conf"
+      - alert: SignetPeerBehind
+        expr: signet_peer_lag_entries > 10000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} waits for {{ $labels.peer }}"
+          next: "look at its disk and its network"
+      - alert: SignetSlowDisk
+        expr: histogram_quantile(0.99, rate(signet_sync_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} syncs slowly"
+          next: "look at the disk; meanwhile signet cluster transfer"
+      - alert: SignetNoRoom
+        expr: signet_disk_low == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no room for messages"
+          next: "signet status says whether it is the disk or the map"
+      - alert: SignetMapFilling
+        expr: signet_map_used_bytes / signet_map_bytes > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has used 80 % of its map"
+          next: "raise storage.map_bytes and restart it"
+      - alert: SignetDeadLetters
+        expr: signet_bot_dead_letters > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} holds dead letters of {{ $labels.bot }}"
+          next: "signet bot dead-letters NAME"
+      - alert: SignetNotSealed
+        expr: signet_seal_lag_seconds > 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has entries that are not sealed"
+          next: "at seal_refused in the log of the leader, stop that node and run signet verify"
+      - alert: SignetClockWrong
+        expr: signet_clock_ahead_seconds != 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not follow the clock of its machine"
+          next: "signet clock"
+      # Also when there never was one, and so no age.
+      - alert: SignetNoBackup
+        expr: signet_ready unless signet_backup_age_seconds < 2 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} knows of no backup in the last two days"
+          next: "signet backup"
+      - alert: SignetCertificateEnds
+        expr: signet_certificate_left_seconds < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has a certificate that ends within 14 days"
+          next: "renew its files; the node serves them by itself"
+      - alert: SignetLoginsFail
+        expr: rate(signet_security_events_total{kind="login_failed"}[10m]) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sees logins fail again and again"
+          next: "the lines `refused` in the logs of the nodes name reason and address"

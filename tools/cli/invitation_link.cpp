@@ -1,0 +1,25 @@
+#include "tools/cli/invitation_link.hpp"
+
+namespace signet::cli {
+
+std::string to_text(const invitation_link& what) {
+  return what.url + "#invitation=" + what.word + "&cluster=" + what.node.cluster.hex() + "&node=" + what.node.node_key.hex();
+}
+
+result<invitation_link> parse_invitation(std::string text) {
+  std::erase_if(text, [](unsigned char c) { return c <= ' '; });  // mail breaks long lines
+  if (text.find("://") == std::string::npos)
+    return invitation_link{text, {}, {}};
+  const auto hash = text.find('#');
+  const auto field = [&](const std::string& name) {
+    const auto at = text.find(name, hash);
+    return at == std::string::npos ? "" : text.substr(at + name.size(), text.find('&', at) - at - name.size());
+  };
+  const auto cluster = cluster_id::parse(field("cluster="));
+  const auto key = public_key::parse(field("node="));
+  if (!cluster || !key || field("invitation=").empty())
+    return fail(ec::configuration, "this link is not whole; put it in quotes, or a shell cuts it off at its &");
+  return invitation_link{field("invitation="), text.substr(0, hash), {*cluster, *key}};
+}
+
+} // namespace signet::cli

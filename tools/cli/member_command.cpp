@@ -1,0 +1,204 @@
+// signet member: who is in, and how much each may store.
+#include "messages/envelope/invitation.hpp"
+#include "messages/roster.hpp"
+#include "tools/cli/ask_node.hpp"
+#include "tools/cli/commands.hpp"
+#include "tools/cli/invitation_link.hpp"
+
+#include <iostream>
+
+#include <fmt/format.h>
+
+namespace signet::cli {
+namespace {
+
+using nlohmann::json;
+
+struct member_flags {
+  std::string data = "signet-data", who, rule, word, url;
+  double days = 7;
+  std::uint32_t uses = 1;
+  std::uint64_t number = 0;
+  std::map<std::string, std::string> limits;
+};
+
+std::string size_text(std::uint64_t count) {
+  for (const auto& [shift, unit] : {std::pair{30, "GiB"}, {20, "MiB"}, {10, "KiB"}})
+    if (count >> shift != 0)
+      return fmt::format("{:.1f} {}", static_cast<double>(count) / static_cast<double>(1 << shift), unit);
+  return std::to_string(count) + " B";
+}
+
+result<std::uint64_t> read_quota(const std::string& text) {
+  if (text == "unlimited" || text == "default")
+    return text == "default" ? 0 : quotas::unlimited;
+  static const std::map<std::string, double> units{{"", 1}, {"b", 1}, {"k", 1e3}, {"m", 1e6}, {"g", 1e9}, {"kb", 1e3}, {"mb", 1e6}, {"gb", 1e9},
+                                                   {"kib", 1 << 10}, {"mib", 1 << 20}, {"gib", 1 << 30}};
+  char* end = nullptr;
+  const auto number = std::strtod(text.c_str(), &end);
+  const auto unit = units.find(CLI::detail::to_lower(CLI::detail::trim_copy(end)));
+  const bool grouped = unit != units.end() && unit->second == 1 && text.find('.') != std::string::npos;  // 10.000 is not 10
+  if (const auto amount = unit == units.end() || grouped ? 0 : number * unit->second; amount >= 1 && amount < 1e18)
+    return static_cast<std::uint64_t>(amount);
+  return fail(ec::configuration, "\"" + text + "\" is no quota; type a number from 1 on, such as 5000, 20MB or 1.5GiB, or unlimited, or default");
+}
+
+/// Empty: people reach this node under a name that it does not know.
+std::string url_for_link(const std::vector<std::string>& listening) {
+  for (const auto* scheme : {"mqtts:", "wss:", "mqtt:", "ws:"})
+    for (const auto& url : listening)
+      if (url.starts_with(scheme))
+        return url.find("//0.0.0.0:") == std::string::npos && url.find("//[::]:") == std::string::npos ? url : "";
+  return {};
+}
+
+struct member_run {
+  const member_flags& flags;
+  const common_flags& common;
+
+  result<json> ask(json request) const {
+    if (!flags.who.empty()) {
+      const auto who = home::find(common.home).resolve(flags.who);
+      if (!who)
+        return tl::make_unexpected(who.error());
+      request["who"] = who->hex();
+    }
+    return ask_node(flags.data, "/roster", request.dump());
+  }
+
+  void say(const json& facts, const std::string& words) const { common.json ? print(facts) : void(std::cout << words << "\n"); }
+  static void warn(const std::string& words) { std::cerr << paint(colour::yellow, "signet: warning: ", 2) << words << "\n"; }
+
+  status list() const {
+    constexpr auto columns = "{:<64}  {:>9} {:>10}  {:>7} {:>10}  {:>9} {:>10}  {:>10}  {}";
+    for (json request{{"do", "list"}};;) {
+      const auto page = ask(request);
+      if (page && !common.json && !request.contains("after"))
+        std::cout << fmt::format(columns, "permalink", "sent", "", "today", "", "inbox", "", "unread", "") << "\n";
+      if (!page || page->empty())
+        return page.map([](const json&) {});
+      for (const auto& each : *page) {
+        const auto count = [&](const char* key) { return each.at(key).get<std::uint64_t>(); };
+        say(each, fmt::format(columns, each.value("who", ""), count("sent_messages"), size_text(count("sent_bytes")), count("today_messages"),
+                              size_text(count("today_bytes")), count("inbox_messages"), size_text(count("inbox_bytes")), size_text(count("waiting_bytes")),
+                              each["bot"].is_string() ? "bot " + harmless(each.value("bot", "")) : each.value("banned", false) ? "banned" : ""));
+      }
+      request["after"] = page->back()["who"];
+    }
+  }
+
+  status admission() const {
+    return ask({{"do", flags.rule.empty() ? "show" : "admission"}, {"rule", flags.rule}}).map([&](const json& done) {
+      const auto rule = done.value("admission", "");
+      say({{"admission", rule}}, rule == "open"     ? "open: whoever reaches a node may join"
+                                 : rule == "closed" ? "closed: who is in stays; nobody joins unless you add them: signet member add PERMALINK"
+                                                    : "invitation: who is in stays; newcomers need a word: signet member invite");
+    });
+  }
+
+  status invite() const {
+    const auto word = flags.word.empty() ? draw_invitation(system_random()) : flags.word;
+    const auto is_plain = [](unsigned char c) { return std::isalnum(c) || c == '-'; };
+    if (bare_invitation(word).size() < 10 || word.size() > invitation_bytes_max || !std::ranges::all_of(word, is_plain))
+      return fail(ec::configuration, "--word takes 10 to 64 of A-Z a-z 0-9, with dashes where you like (write ue for ü); without it one is drawn");
+    if (const auto url = parse_node_url(flags.url); !url && !flags.url.empty())
+      return tl::make_unexpected(url.error());
+    const auto for_ms = static_cast<std::uint64_t>(flags.days * 86'400'000);
+    return ask({{"do", "invite"}, {"invitation", invitation_hash(word).hex()}, {"for_ms", for_ms}, {"uses", flags.uses}}).map([&](const json& done) {
+      const auto url = flags.url.empty() ? url_for_link(done["listening"]) : flags.url;
+      const auto link = to_text({word, url, {*cluster_id::parse(done.value("cluster", "")), *public_key::parse(done.value("node_key", ""))}});
+      say({{"number", done["number"]}, {"word", word}, {"link", url.empty() ? json() : json(link)}, {"uses", flags.uses}, {"ends_ms", done["ends_ms"]}},
+          fmt::format("invitation {} for {} until {}; it is shown only now\n  word  {}\n  link  {}\n  a newcomer types:  signet id publish NAME --invitation {}",
+                      done["number"].dump(), flags.uses, utc_text(done["ends_ms"]), word,
+                      url.empty() ? "none: name the address under which people reach this node with --url" : link, url.empty() ? "WORD" : "'LINK'"));
+      if (done["admission"] != "invitation")
+        warn("this cluster is " + done.value("admission", "") + "; invitations count after: signet member admission invitation");
+    });
+  }
+
+  status invitations() const {
+    return ask({{"do", "show"}}).map([&](const json& done) {
+      for (const auto& each : done["invitations"])
+        say(each, fmt::format("{}  used {} of {}  until {}", each["number"].dump(), each["used"].dump(), each["uses"].dump(), utc_text(each["ends_ms"])));
+      if (done["invitations"].empty() && !common.json)
+        std::cout << "no invitation is open; make one with: signet member invite\n";
+    });
+  }
+
+  status decide(const std::string& what, const std::string& outcome) const {
+    return ask({{"do", what}, {"number", flags.number}}).map([&](const json& done) {
+      say({{"done", what}, {"index", done["index"]}, {"admission", done["admission"]}}, outcome + ", from log index " + done["index"].dump() + " on");
+      if (what == "ban" && done["admission"] == "open")
+        warn("this cluster is open, so they can come back as somebody new. Next: signet member admission invitation");
+      else if (what == "ban" && done["admission"] == "invitation" && !done["invitations"].empty())
+        warn("with an invitation that is still open they can come back as somebody new. Next: signet member invitations, and withdraw");
+    });
+  }
+  status withdraw() const { return decide("withdraw", "withdrawn"); }
+  status add() const { return decide("add", flags.who + " may join"); }
+  status ban() const { return decide("ban", flags.who + " is banned"); }
+  status unban() const { return decide("unban", flags.who + " may log in"); }
+
+  status quota() const {
+    json request{{"do", "show"}};
+    for (const auto& [name, text] : flags.limits) {
+      const auto amount = read_quota(text);
+      if (amount)
+        request.update({{"do", "quota"}, {name, *amount}});
+      else if (!text.empty())
+        return tl::make_unexpected(amount.error());
+    }
+    return ask(request).map([&](const json& done) {
+      auto words = "quotas of " + (flags.who.empty() ? "everybody" : flags.who);
+      for (const auto& [name, amount] : done["quotas"].items())
+        words += fmt::format("\n  {:<18}{}", name, amount.is_null() ? "unlimited" : name.starts_with("messages") ? amount.dump() : size_text(amount));
+      say(done["quotas"], words);
+    });
+  }
+};
+
+} // namespace
+
+void add_member_commands(CLI::App& app, invocation& call) {
+  auto flags = std::make_shared<member_flags>();
+  auto* member = app.add_subcommand("member", "the people of a cluster, on any of its nodes: list, invite, ban, quotas");
+  member->require_subcommand(1);
+  const auto add = [&](const std::string& name, const char* what, const char* arguments, status (member_run::*run)() const) {
+    auto* command = member->add_subcommand(name, what);
+    command->add_option("--data", flags->data, "data directory of a running node")->capture_default_str()->option_text("DIR");
+    add_json(*command, call);
+    example(*command, "signet member " + name + arguments + " --data signet-data");
+    command->callback([flags, run, &call] {
+      const auto done = (member_run{*flags, call.flags}.*run)();
+      call.code = done ? exit_good : report(done.error(), call.flags);
+    });
+    return command;
+  };
+  const auto about_somebody = [&](CLI::App* command) {
+    add_home(*command, call);
+    return command->add_option("PERMALINK", flags->who, "who; or a name of your identity home");
+  };
+  add("list", "who is in, and what each one stores", "", &member_run::list);
+  add("admission", "who may join; without RULE: as it is", " invitation", &member_run::admission)
+    ->add_option("RULE", flags->rule, "who is in stays, whichever it is")
+    ->check(CLI::IsMember(std::vector<std::string>(admission_names.begin(), admission_names.end())));
+  auto* invite = add("invite", "make a word and a link with which newcomers join", " --uses 30 --days 14", &member_run::invite);
+  invite->add_option("--uses", flags->uses, "how many may join with it; 1 unless given")->check(CLI::Range(1, 1'000'000))->option_text("N");
+  invite->add_option("--days", flags->days, "how long it holds, such as 0.5; 7 unless given")->check(CLI::Range(0.00001, 3660.0))->option_text("DAYS");
+  invite->add_option("--word", flags->word, "one of your own, that nobody guesses; else one is drawn")->option_text("WORD");
+  invite->add_option("--url", flags->url, "for the link: where people reach this node; else where it listens")->option_text("URL");
+  add("invitations", "those that can still be used", "", &member_run::invitations);
+  add("withdraw", "end an invitation; who has joined with it stays", " 41", &member_run::withdraw)
+    ->add_option("NUMBER", flags->number, "as invite and invitations print it")->required();
+  about_somebody(add("add", "let this identity join without an invitation, also a closed cluster", " 3b1f…", &member_run::add))->required();
+  about_somebody(add("ban", "close its sessions, refuse its logins and messages; what it has said stays", " 3b1f…", &member_run::ban))->required();
+  about_somebody(add("unban", "let it in again; its inbox has waited", " 3b1f…", &member_run::unban))->required();
+  auto* quota = add("quota", "show or set the limits of one person, or of everybody: a number, unlimited, or default", " --bytes-per-day 50MB",
+                    &member_run::quota);
+  about_somebody(quota);
+  quota->add_option("--messages-per-day", flags->limits["messages_per_day"], "sent in a day of UTC")->option_text("N");
+  quota->add_option("--bytes-per-day", flags->limits["bytes_per_day"], "likewise")->option_text("SIZE");
+  quota->add_option("--inbox-bytes", flags->limits["inbox_bytes"], "that wait unread")->option_text("SIZE");
+}
+
+} // namespace signet::cli
