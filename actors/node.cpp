@@ -16,6 +16,7 @@
 #include "actors/healing/store_watch.hpp"
 #include "actors/links/peering.hpp"
 #include "actors/replica/replica.hpp"
+#include "actors/retention/reaper.hpp"
 #include "actors/sealing/prover.hpp"
 #include "actors/sealing/sealer.hpp"
 #include "actors/security/refusals.hpp"
@@ -187,6 +188,9 @@ std::vector<supervision::child_spec> node::state::children() {
   out.push_back(worker("sealer", "sealer", [this, disk](starting& at) {
     return at.self().spawn<caf::detached>(sealer, sealer_services{disk, at.get<replica_actor>("replica"), at.get<security_actor>("security"),
                                                                   sealing_key, key, clock.get(), fail_stop});
+  }));
+  out.push_back(worker("reaper", "reaper", [this, disk](starting& at) {
+    return at.self().spawn(reaper, reaper_services{disk, at.get<replica_actor>("replica"), clock.get(), fail_stop});
   }));
   return out;
 }

@@ -118,6 +118,11 @@ using security_actor = caf::typed_actor<
   caf::replies_to<drain_atom>::with<caf::unit_t>,
   caf::replies_to<status_asked>::with<std::string>>;
 
+/// REAPER: proposes the steps in which contents go, where this node leads.
+using reaper_actor = caf::typed_actor<
+  caf::reacts_to<leadership>,  // REPLICA
+  caf::reacts_to<tick_atom>>;
+
 /// SEALER: signs tree heads over the log, where this node leads.
 using sealer_actor = caf::typed_actor<
   caf::reacts_to<leadership>,  // REPLICA

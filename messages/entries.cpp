@@ -54,23 +54,6 @@ void set_token(Builder& out, const token_claim& token) {
   out.setTokenEndsMs(value(token.ends));
 }
 
-// A flat message of one segment: segment count - 1 (u32 = 0), segment size (u32), root pointer (word), then the root's
-// data section, whose first word is timeMs (@0 :UInt64). All little-endian.
-constexpr std::size_t time_offset = 16;
-// The word behind it begins with the number of the union's member (u16).
-constexpr std::size_t kind_offset = time_offset + 8;
-
-/// Whether the root pointer is a struct right behind it with at least one data word.
-bool has_time(bytes_view entry) {
-  if (entry.size() < time_offset + 8 || entry.size() % 8 != 0)
-    return false;
-  auto u32 = [&](std::size_t at) {
-    return static_cast<std::uint32_t>(entry[at]) | static_cast<std::uint32_t>(entry[at + 1]) << 8 |
-           static_cast<std::uint32_t>(entry[at + 2]) << 16 | static_cast<std::uint32_t>(entry[at + 3]) << 24;
-  };
-  return u32(0) == 0 && u32(4) == (entry.size() - 8) / 8 && u32(8) == 0 && (u32(12) & 0xffff) >= 1;
-}
-
 } // namespace
 
 bytes founded_entry(const cluster_id& cluster) {
@@ -405,26 +388,21 @@ bytes node_vouched_entry(const node_vouched& what) {
   });
 }
 
-status set_entry_time(std::span<std::uint8_t> entry, wall_ms time) {
-  if (!has_time(entry))
-    return fail(ec::malformed, "not a log entry of one segment");
-  for (std::size_t i = 0; i < 8; ++i)
-    entry[time_offset + i] = static_cast<std::uint8_t>(value(time) >> 8 * i);
-  return {};
-}
-result<wall_ms> entry_time(bytes_view entry) {
-  if (!has_time(entry))
-    return fail(ec::malformed, "not a log entry of one segment");
-  std::uint64_t time = 0;
-  for (std::size_t i = 0; i < 8; ++i)
-    time |= static_cast<std::uint64_t>(entry[time_offset + i]) << 8 * i;
-  return wall_ms{time};
-}
-std::optional<std::uint16_t> entry_kind_number(bytes_view entry) {
-  if (!has_time(entry) || entry.size() < kind_offset + 8)
-    return std::nullopt;
-  const bool has_kind = (static_cast<unsigned>(entry[12]) | static_cast<unsigned>(entry[13]) << 8) >= 2;  // words of data
-  return has_kind ? static_cast<std::uint16_t>(entry[kind_offset] | entry[kind_offset + 1] << 8) : std::uint16_t{0};
+bytes forgetting_entry(const forgetting& what) {
+  return build(256, [&](auto& entry) {
+    const auto or_none = [](const auto& id) { return octets(id.is_zero() ? bytes_view{} : id.view()); };
+    auto out = entry.initForgetting();
+    out.setWhat(static_cast<schema::Forgetting::What>(what.what));
+    out.setNode(what.node);
+    out.setWho(or_none(what.who));
+    out.setDeviceKey(or_none(what.device));
+    out.setMessage(or_none(what.message));
+    out.setPlace(what.place);
+    out.setUntilMs(value(what.until));
+    auto all = out.initLives(what.what == forgetting::kind::rules ? life_fields.size() : 0);
+    for (unsigned i = 0; i < all.size(); ++i)
+      all.set(i, what.rules.*life_fields[i].second);
+  });
 }
 
 } // namespace signet

@@ -4,6 +4,7 @@
 
 #include "messages/envelope/voucher.hpp"
 #include "messages/events.hpp"
+#include "messages/forgetting.hpp"
 #include "messages/member_order.hpp"
 #include "messages/roster.hpp"
 
@@ -222,6 +223,7 @@ inline constexpr std::uint32_t level_newest = 2;
 bytes level_raised_entry(std::uint32_t level);
 bytes roster_changed_entry(const roster_change& what);
 bytes node_vouched_entry(const node_vouched& what);
+bytes forgetting_entry(const forgetting& what);
 bytes clock_set_entry();
 bytes member_ordered_entry(const member_ordered& what);
 

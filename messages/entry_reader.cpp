@@ -199,6 +199,15 @@ node_vouched read_vouched(field_reader& fields, schema::NodeVouched::Reader in) 
           {fields.as<public_key>(in.getBy()), fields.as<public_key>(in.getKey()), wall_ms{in.getEndsMs()}, fields.as<signature>(in.getSignature())}};
 }
 
+forgetting read_forgetting(field_reader& fields, schema::Forgetting::Reader in) {
+  fields.good = in.getWhat() <= schema::Forgetting::What::STEP && in.getLives().size() <= life_fields.size();
+  forgetting out{static_cast<forgetting::kind>(in.getWhat()), fields.text(in.getNode(), peer::node_name_bytes_max), fields.as_or_none<permalink>(in.getWho()),
+                 fields.as_or_none<public_key>(in.getDeviceKey()), fields.as_or_none<link>(in.getMessage()), in.getPlace(), wall_ms{in.getUntilMs()}};
+  for (unsigned i = 0; fields.good && i < in.getLives().size(); ++i)
+    out.rules.*life_fields[i].second = in.getLives()[i];
+  return out;
+}
+
 result<entry_content> read_content(schema::LogEntry::Reader in) {
   field_reader fields;
   entry_content out;
@@ -356,6 +365,10 @@ result<entry_content> read_content(schema::LogEntry::Reader in) {
       out.kind = entry_kind::node_vouched;
       out.what = read_vouched(fields, in.getNodeVouched());
       break;
+    case schema::LogEntry::FORGETTING:
+      out.kind = entry_kind::forgetting;
+      out.what = read_forgetting(fields, in.getForgetting());
+      break;
     case schema::LogEntry::CLOCK_SET:
       out.kind = entry_kind::clock_set;
       out.what = clock_content{};
@@ -370,58 +383,42 @@ result<entry_content> read_content(schema::LogEntry::Reader in) {
 
 } // namespace
 
-std::string_view name(entry_kind kind) {
-  switch (kind) {
-    case entry_kind::founded: return "founded";
-    case entry_kind::identity_published: return "identity_published";
-    case entry_kind::session_opened: return "session_opened";
-    case entry_kind::session_renewed: return "session_renewed";
-    case entry_kind::sessions_closed: return "sessions_closed";
-    case entry_kind::batch_accepted: return "batch_accepted";
-    case entry_kind::cursors_advanced: return "cursors_advanced";
-    case entry_kind::security_events: return "security_events";
-    case entry_kind::bot_deployed: return "bot_deployed";
-    case entry_kind::bot_committed: return "bot_committed";
-    case entry_kind::bot_ordered: return "bot_ordered";
-    case entry_kind::bot_started: return "bot_started";
-    case entry_kind::inbox_taken: return "inbox_taken";
-    case entry_kind::program_stored: return "program_stored";
-    case entry_kind::sealing_key_named: return "sealing_key_named";
-    case entry_kind::tree_head_signed: return "tree_head_signed";
-    case entry_kind::watch_granted: return "watch_granted";
-    case entry_kind::level_raised: return "level_raised";
-    case entry_kind::clock_set: return "clock_set";
-    case entry_kind::member_ordered: return "member_ordered";
-    case entry_kind::roster_changed: return "roster_changed";
-    case entry_kind::node_vouched: return "node_vouched";
-    case entry_kind::unreadable: return "unreadable";
-  }
-  return "unreadable";
-}
-
 result<entry_content> read_entry(bytes_view aligned) {
-  return read_outer_aligned<schema::LogEntry>(aligned, entry_bytes_max, read_content);
+  auto left = remains_of(aligned);
+  auto out = read_outer_aligned<schema::LogEntry>(left ? bare_entry(aligned) : aligned, entry_bytes_max, read_content);
+  if (out)
+    out->left = std::move(left);
+  return out;
 }
 
 bytes_view batch_in_entry(bytes_view aligned) {
-  return read_outer_aligned<schema::LogEntry>(aligned, entry_bytes_max, [](schema::LogEntry::Reader in) -> result<bytes_view> {
+  return read_outer_aligned<schema::LogEntry>(bare_entry(aligned), entry_bytes_max, [](schema::LogEntry::Reader in) -> result<bytes_view> {
     return in.isBatchAccepted() ? view_of(in.getBatchAccepted()) : in.isBotCommitted() ? view_of(in.getBotCommitted().getBatch()) : bytes_view{};
   }).value_or(bytes_view{});
+}
+
+std::optional<stored_batch> batch_of(const entry_content& entry) {
+  const auto* accepted = std::get_if<batch_content>(&entry.what);
+  const auto* committed = std::get_if<committed_content>(&entry.what);
+  const auto raw = accepted ? accepted->batch : committed ? committed->batch : bytes_view{};
+  auto opened = raw.empty() ? fail(ec::not_found) : stored_batch::view(raw);
+  return opened && (!entry.left || opened->note_gone(entry.left->messages)) ? std::optional{std::move(*opened)} : std::nullopt;
+}
+
+std::optional<identity_version> version_of(const entry_content& entry) {
+  const auto* published = std::get_if<identity_content>(&entry.what);
+  const auto* session = std::get_if<opened_content>(&entry.what);
+  const auto raw = published ? published->published : session ? session->identity : bytes_view{};
+  auto opened = raw.empty() ? fail(ec::not_found) : identity_version::open_stored(raw);
+  if (opened && entry.left && !entry.left->messages.empty())
+    opened->restore_link(entry.left->messages.front().link);
+  return opened ? std::optional{std::move(*opened)} : std::nullopt;
 }
 
 std::optional<loaded_batch> load_batch(bytes_view payload) {
   aligned_bytes raw{payload};
   auto entry = read_entry(raw.view());
-  if (!entry)
-    return std::nullopt;
-  bytes_view batch;
-  if (auto* accepted = std::get_if<batch_content>(&entry->what))
-    batch = accepted->batch;
-  else if (auto* committed = std::get_if<committed_content>(&entry->what))
-    batch = committed->batch;
-  if (batch.empty())
-    return std::nullopt;
-  auto opened = stored_batch::view(batch);
+  auto opened = entry ? batch_of(*entry) : std::nullopt;
   if (!opened)
     return std::nullopt;
   return loaded_batch{std::move(raw), std::move(*opened)};

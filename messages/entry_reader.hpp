@@ -4,7 +4,9 @@
 
 #include "messages/entries.hpp"
 #include "messages/envelope/batch.hpp"
+#include "messages/envelope/identity.hpp"
 #include "messages/envelope/seal.hpp"
+#include "messages/husk.hpp"
 
 #include <optional>
 #include <variant>
@@ -50,8 +52,9 @@ struct entry_content {
   std::variant<std::monostate, founded_content, identity_content, opened_content, session_renewal,
                std::vector<session_closing>, batch_content, std::vector<cursor_moved>, std::vector<security_event>,
                program_content, bot_deployment, started_content, committed_content, bot_order_given, inbox_taking,
-               sealing_key_claim, tree_head, watch_grant, level_content, clock_content, member_ordered, roster_change, node_vouched>
+               sealing_key_claim, tree_head, watch_grant, level_content, clock_content, member_ordered, roster_change, node_vouched, forgetting>
     what;
+  std::optional<remains> left;  ///< of a husk
 };
 
 /// `aligned` must stand on a word boundary and outlive what is returned. `too_large`, `malformed`; `wrong_format`: a kind,
@@ -60,6 +63,11 @@ result<entry_content> read_entry(bytes_view aligned);
 
 /// Only the batch of an entry, of an author or of a bot. Empty: it has none.
 bytes_view batch_in_entry(bytes_view aligned);
+
+/// With what is known of its messages that are gone. Nothing: it has none that can be read. Lives as long as the bytes of the entry.
+std::optional<stored_batch> batch_of(const entry_content& entry);
+/// Likewise the version of a person that it publishes.
+std::optional<identity_version> version_of(const entry_content& entry);
 
 /// The batch of one entry, and the memory it lives in.
 struct loaded_batch {

@@ -37,6 +37,7 @@ row about(ec code) {
     case ec::configuration: return {"configuration", "the configuration is not valid"};
     case ec::not_invited: return {"not_invited", "this cluster takes only who was invited"};
     case ec::banned: return {"banned", "this identity is banned here"};
+    case ec::acknowledged: return {"acknowledged", "its recipient has it already"};
     case ec::internal: return {"internal", "a defect of this program"};
   }
   return {"internal", "a defect of this program"};

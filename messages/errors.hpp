@@ -51,6 +51,7 @@ enum class ec : std::uint8_t {
   // who is in; nodes tell each other these numbers, so new ones stand last
   not_invited,        ///< a newcomer whom nobody has let in
   banned,             ///< an identity that the operator has shut out
+  acknowledged,       ///< too late to take it back
 };
 
 /// A sentence for people; ends without a full stop so that context can follow.

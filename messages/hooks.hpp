@@ -11,6 +11,9 @@
 //   ELECT_UNPERSISTED an entry or a vote is reported durable before its transaction is committed
 //   TRUNC_COMMITTED   a conflict in the log truncates down to the commit index
 //   SHIP_OVER_NEWER   a range of the log that comes in replaces what stands behind it, too
+//   KEYS_STAY         the key of a row that has gone is not destroyed
+//   REMAINS_DIFFER    a husk holds something that only this node knows
+//   RESENT_STAYS      a message that is sent again keeps its contents in the log
 //   APPLY_NONDET      apply reads a clock
 //   DEDUP_FORGET      the first batch that a process applies leaves no lane heads
 //   ANSWER_BY_INDEX   a proposal is answered by whatever stands at its index, of whatever term

@@ -102,6 +102,7 @@ void answer(const request_type& request, const admin_answers& answers, window wh
                       : target == "/backup"   ? &answers.backup
                       : target == "/clock"    ? &answers.clock
                       : target == "/roster"   ? &answers.roster
+                      : target == "/retention" ? &answers.retention
                       : target == "/settings" ? &answers.settings
                                               : nullptr;
   if (everything && order) {
@@ -141,7 +142,7 @@ void answer(const request_type& request, const admin_answers& answers, window wh
     say(out, "text/plain; version=0.0.4; charset=utf-8", answers.metrics());
   } else {
     out.result(http::status::not_found);
-    out.body() = everything ? "there are /, /status, /healthz, /readyz, /metrics, /cluster, /bots, /watchers, /backup, /roster, /settings and /clock\n"
+    out.body() = everything ? "there are /, /status, /healthz, /readyz, /metrics, /cluster, /bots, /watchers, /backup, /roster, /retention, /settings and /clock\n"
                             : "there are /, /status, /healthz, /readyz and /metrics\n";
   }
 }

@@ -155,6 +155,15 @@ void judge_readers(const json& status, problems& out) {
   }
 }
 
+void judge_retention(const json& status, problems& out) {
+  const auto& retention = part_of(status, "retention");
+  if (const auto late = retention.value("waits_for_clock_s", 0.0); late > other_clock_s_max)
+    out.notice("contents expire " + span(late) + " late: this node was off, or its clock has jumped",
+               "is `date` right on this machine? Then signet clock accept");
+  for (const auto& each : list(retention, "leftovers"))
+    out.notice(text(each, "what"), text(each, "next"));
+}
+
 void judge_certificate(const json& status, problems& out) {
   constexpr double soon_s = 14 * 86'400;
   const auto left = part_of(status, "certificate").value("left_s", soon_s);
@@ -225,6 +234,7 @@ json problems_of(const json& status) {
   judge_majority(part_of(status, "replica"), out);
   judge_peers(status, out);
   judge_clock(status, out);
+  judge_retention(status, out);
   if (part_of(status, "seals").value("lag_s", 0.0) > seal_lag_s_max)
     out.notice("new entries are not sealed",
                "look at the log of the node that leads; at seal_refused stop that node and run signet verify");

@@ -8,6 +8,7 @@
 #include "actors/clock/node_clock.hpp"
 #include "actors/links/peering.hpp"
 #include "actors/replica/operator_desk.hpp"
+#include "actors/retention/retention_desk.hpp"
 #include "actors/supervision/guard.hpp"
 #include "storage/replica/rows.hpp"
 #include "storage/views/read.hpp"
@@ -87,7 +88,7 @@ admin_answers answers_of(const running_node& at) {
   return {std::bind_front(status_json, at),      std::bind_front(is_alive, at),    std::bind_front(is_ready, at),
           std::bind_front(metrics_of, at),       std::bind_front(operate, at),     std::bind_front(operate_bots, at),
           std::bind_front(operate_watchers, at), std::bind_front(note_backup, at), std::bind_front(operate_clock, at),
-          std::bind_front(&live_settings::answer, &at.live), std::bind_front(operate_roster, at)};
+          std::bind_front(&live_settings::answer, &at.live), std::bind_front(operate_roster, at), std::bind_front(operate_retention, at)};
 }
 
 /// A wrong clock has led the time of the log astray, and was set right: who leads says so.

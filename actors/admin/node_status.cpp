@@ -9,6 +9,7 @@
 #include "actors/healing/healing.hpp"
 #include "actors/healing/store_watch.hpp"
 #include "actors/links/peering.hpp"
+#include "actors/retention/retention_desk.hpp"
 #include "actors/supervision/guard.hpp"
 #include "actors/supervision/supervisor.hpp"
 #include "storage/lmdb/damage.hpp"
@@ -100,6 +101,7 @@ std::string status_json(const running_node& at) {
   if (at.peers)
     out["links"] = nlohmann::json::parse(at.peers->picture(), nullptr, false);
   out["long_readers"] = at.readers.long_readers(at.clock.steady());
+  out["retention"] = retention_picture(at);
   out["healed"] = healings_of(at.settings.data);
   out["looked_through"] = at.disk_watch ? at.disk_watch->passes() : 0;
   out["damage"] = nlohmann::json::array();

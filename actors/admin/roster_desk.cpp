@@ -3,6 +3,7 @@
 #include "actors/bridge/front_door.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/replica/propose_and_wait.hpp"
+#include "storage/forgetting/erasure.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/read.hpp"
 
@@ -50,7 +51,7 @@ json list_people(const running_node& at, const permalink& after) {
     const auto person = storage::read_person(txn, who);
     const auto today = storage::sent_today(person, at.clock.wall());
     const auto bot = storage::find_bot(txn, who);
-    out.push_back({{"who", who.hex()}, {"banned", person.banned}, {"bot", bot ? json(bot->name) : json()},
+    out.push_back({{"who", who.hex()}, {"banned", person.banned}, {"erased", storage::is_erased(txn, who)}, {"bot", bot ? json(bot->name) : json()},
                    {"sent_messages", person.sent.messages}, {"sent_bytes", person.sent.size_bytes}, {"today_messages", today.messages},
                    {"today_bytes", today.size_bytes}, {"inbox_messages", value(storage::read_inbox_head(txn, who))},
                    {"inbox_bytes", person.received_bytes}, {"waiting_bytes", person.waiting_bytes},

@@ -3,6 +3,7 @@
 #include "actors/bots/stored_bot.hpp"
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/labels.hpp"
+#include "storage/forgetting/erasure.hpp"
 #include "storage/log/event_log.hpp"
 #include "messages/entry_reader.hpp"
 #include "storage/views/read.hpp"
@@ -28,7 +29,8 @@ public:
       return true;
     std::uint32_t first_message = 0;
     for (const auto& turn : committed->turns) {
-      if (turn.user == user_ && turn.what != bot_turn::outcome::failed && !take({index, turn, first_message}))
+      const bool gone = entry.left && entry.left->items.contains(static_cast<std::uint16_t>(&turn - committed->turns.data()));
+      if (turn.user == user_ && turn.what != bot_turn::outcome::failed && !take({index, turn, first_message, gone}))
         return false;
       first_message += turn.messages;
     }
@@ -44,6 +46,7 @@ private:
     log_index index{};
     bot_turn turn;
     std::uint32_t first_message = 0;
+    bool gone = false;
   };
 
   /// Of several entries for one turn the last one counted: an entry that apply has refused was made anew, and one that came
@@ -66,8 +69,16 @@ private:
     out.result = result_of(found.turn);
     if (found.turn.messages > 0)
       out.result.messages = messages_of(storage::load_batch(store_.read(), found.index).batch, found.first_message, found.turn.messages);
-    remember(found.turn);
-    return visit_(out);
+    const bool whole = is_whole(found, out);
+    remember(found);
+    return !whole || visit_(out);
+  }
+
+  /// A turn of which anything is gone could not be run again to the same end.
+  bool is_whole(const found_turn& found, const past_turn& read) const {
+    const auto* came = std::get_if<bots::message_arrived>(&read.request.cause);
+    return !found.gone && !memory_gone_ && !(came && came->type == gone_type) && read.result.messages.size() == found.turn.messages &&
+           !timers_gone_.contains({found.turn.cause.timer, found.turn.cause.due});
   }
 
   bots::turn_request request_of(const bot_turn& turn) {
@@ -104,7 +115,7 @@ private:
 
   static std::vector<bots::outgoing> messages_of(const stored_batch& batch, std::uint32_t first, std::uint32_t count) {
     std::vector<bots::outgoing> out;
-    for (auto leaf = first; leaf < first + count; ++leaf) {
+    for (auto leaf = first; leaf < first + count && !batch.is_gone(leaf); ++leaf) {
       const auto message = batch.message(leaf);
       const auto object = read_object(message.body);
       bots::outgoing one;
@@ -121,13 +132,19 @@ private:
     return out;
   }
 
-  void remember(const bot_turn& turn) {
+  void remember(const found_turn& found) {
+    const auto& turn = found.turn;
     if (turn.what != bot_turn::outcome::done)
       return;
-    if (turn.state)
+    if (turn.state) {
       memory_ = *turn.state;
+      memory_gone_ = found.gone;
+    }
     for (const auto& timer : turn.timers)
-      payloads_[{timer.name, timer.due}] = timer.payload;
+      if (found.gone)
+        timers_gone_.emplace(timer.name, timer.due);
+      else
+        payloads_[{timer.name, timer.due}] = timer.payload;
   }
 
   const storage::environment& store_;
@@ -138,6 +155,8 @@ private:
   std::optional<found_turn> newest_;
   bot_memory memory_;  // never "what the views say": they are newer
   std::map<std::pair<std::string, wall_ms>, bytes> payloads_;
+  std::set<std::pair<std::string, wall_ms>> timers_gone_;
+  bool memory_gone_ = false;
 };
 
 } // namespace
@@ -185,6 +204,8 @@ std::shared_ptr<const bytes> find_in_log(const storage::environment& store, cons
 
 void visit_conversation(const storage::environment& store, const permalink& bot, const permalink& user,
                         const std::function<bool(const past_turn&)>& visit) {
+  if (storage::is_erased(store.read(), user))
+    return;
   conversation_walk walk{store, bot, user, visit};
   const auto end = storage::read_applied(store.read()).index;
   if (visit_log(store, log_index{1}, end, [&](log_index at, const auto& entry) { return walk.take(at, entry); }))

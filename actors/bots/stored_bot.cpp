@@ -1,9 +1,11 @@
 #include "actors/bots/stored_bot.hpp"
 
 #include "signet/turn_json.hpp"
+#include "storage/forgetting/erasure.hpp"
 #include "storage/seals/seal_json.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/views/read.hpp"
+#include "storage/views/runs.hpp"
 
 #include <algorithm>
 
@@ -41,14 +43,13 @@ inbox_position stored_bot::inbox_end() { return storage::read_inbox_head(store_.
 std::vector<permalink> stored_bot::arrivals(inbox_position& seen, std::size_t runs_max) {
   std::vector<permalink> out;
   auto txn = store_.read();
-  const auto first = storage::encode_key(storage::inbox_run_key{who_, next(seen)});
-  storage::scan<storage::table::inbox>(txn, first, [&](const storage::inbox_run_key& key, const storage::inbox_run& run) {
-    if (key.recipient != who_ || out.size() >= runs_max)
+  storage::scan_inbox(txn, who_, next(seen), [&](const storage::inbox_run& run) {
+    if (out.size() >= runs_max)
       return false;
     // All messages of a run come from one batch, and so from one author.
     if (auto signer = storage::find_key(txn, batch(txn, run.index).batch.signer()))
       out.push_back(signer->identity);
-    seen = key.last;
+    seen = storage::last_of(run);
     return true;
   });
   return out;
@@ -96,6 +97,11 @@ lane_tail stored_bot::lane(const permalink& recipient) {
 }
 
 const loaded_batch& stored_bot::batch(const storage::read_txn& txn, log_index index) {
+  if (const auto newest = storage::read_lives(txn).newest; std::exchange(batches_as_of_, newest) != newest) {
+    batches_.clear();
+    batches_at_.clear();
+    batches_bytes_ = 0;
+  }
   if (const auto known = batches_at_.find(value(index)); known != batches_at_.end()) {
     batches_.splice(batches_.begin(), batches_, known->second);
     return batches_.front().second;
@@ -115,7 +121,9 @@ bots::message_arrived stored_bot::message(const storage::read_txn& txn, inbox_po
   if (slices.empty())
     throw storage::storage_failure(ec::corrupt, "inbox of bot " + who_.hex() + " lacks position " + to_string(position) +
                                                   "; run: signet verify DATA");
-  const auto message = batch(txn, slices.front().index).batch.message(slices.front().leaves.front());
+  const auto& from = batch(txn, slices.front().index).batch;
+  const auto leaf = slices.front().leaves.front();
+  const auto message = from.message(leaf);
   const auto object = read_object(message.body);
   bots::message_arrived out;
   out.link = message.link;
@@ -124,7 +132,9 @@ bots::message_arrived stored_bot::message(const storage::read_txn& txn, inbox_po
   out.position = position;
   out.index = slices.front().index;
   out.time = message.header.time;
-  if (object) {
+  if (!storage::is_served(txn, from, leaf)) {
+    out.type = gone_type;
+  } else if (object) {
     out.type = object->type;
     out.content_type = object->content_type;
     out.body = to_bytes(object->body);

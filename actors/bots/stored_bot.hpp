@@ -47,6 +47,7 @@ private:
   std::list<std::pair<log_index, loaded_batch>> batches_;
   std::unordered_map<std::uint64_t, decltype(batches_)::iterator> batches_at_;
   std::size_t batches_bytes_ = 0;
+  log_index batches_as_of_{};  // the newest entry that has let contents go
   storage::stored_tree tree_;
 };
 

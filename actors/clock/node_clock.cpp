@@ -56,14 +56,29 @@ judged_clock begin(std::optional<std::int64_t> kept, wall_ms log_time) {
   return value(log_time) == 0 ? judged_clock{now, machine, false} : judged_clock{now, log_time, true};
 }
 
+sure_clock begin_sure(const std::filesystem::path& file, const std::string& boot, wall_ms judged) {
+  std::ifstream in{file};
+  std::string of, ahead;
+  std::uint64_t at = 0, time = 0;
+  if (in >> of >> ahead >> at >> time)
+    return {of == boot ? std::min(running_ms{at}, running_now()) : running_now(), wall_ms{time}};
+  return {running_now(), judged};
+}
+
 } // namespace
 
 node_clock::node_clock(std::string name, const std::filesystem::path& data, wall_ms log_time)
-  : name_{std::move(name)}, boot_{boot_of_machine()}, file_{data / "clock"}, judged_{begin(kept_in(file_, boot_), log_time)} {
+  : name_{std::move(name)}, boot_{boot_of_machine()}, file_{data / "clock"}, judged_{begin(kept_in(file_, boot_), log_time)},
+    sure_{begin_sure(file_, boot_, judged_.at(running_now()))} {
   ahead_ = judged_.ahead();
 }
 
 wall_ms node_clock::wall() const { return wall_of(signed_ms(running_now()) + ahead_); }
+
+wall_ms node_clock::sure() const {
+  const std::lock_guard lock{mutex_};
+  return sure_.time();
+}
 
 wall_ms node_clock::doubted() const {
   const auto machine = system_clock().wall();
@@ -85,6 +100,7 @@ void node_clock::look(std::size_t clocks, std::vector<named_reading> others, con
   const auto asked = judged_.asks();
   const auto expected = judged_.at(now.at);
   judged_.step(now);
+  sure_.step(now, judged_.at(now.at));
   ahead_ = judged_.ahead();
   const auto by = judged_.machine() ? signed_ms(now.machine) - signed_ms(judged_.at(now.at)) : 0;
   unknown_at_ = by < 0 && !was_before(now.machine) ? by : 0;
@@ -121,14 +137,15 @@ void node_clock::tell(const std::optional<judged_clock::gap>& before, bool asked
 
 void node_clock::keep() {
   const auto ahead = judged_.ahead();
-  if (boot_.empty() || (kept_ && std::abs(*kept_ - ahead) < keep_again_ms))
+  if (boot_.empty() || (kept_ && std::abs(*kept_ - ahead) < keep_again_ms && sure_.last_step() < keep_at_))
     return;
+  keep_at_ = running_ms{value(sure_.last_step()) + 60'000};
   kept_ = ahead;  // also if it fails: without the file a node goes on from its log
   auto fresh = file_;
   fresh += ".new";
-  std::ofstream{fresh} << boot_ << ' ' << ahead << '\n';
   std::error_code ignored;
-  std::filesystem::rename(fresh, file_, ignored);
+  if (std::ofstream{fresh} << boot_ << ' ' << ahead << ' ' << value(sure_.last_step()) << ' ' << value(sure_.time()) << std::endl)
+    std::filesystem::rename(fresh, file_, ignored);
 }
 
 result<std::string> node_clock::accept() {
@@ -136,14 +153,17 @@ result<std::string> node_clock::accept() {
   const auto now = running_now();
   const auto before = judged_.machine();
   const auto expected = judged_.at(now);
-  if (!before)
+  if (!before && near(signed_ms(sure_.time()), signed_ms(expected)))
     return fail(ec::configuration, "nothing is to be decided: node " + name_ + " goes by the clock of this machine");
-  if (!judged_.accept())
+  if (before && !judged_.accept())
     return fail(ec::configuration, "the clocks of the other nodes say something else; set this one right: timedatectl");
   ahead_ = judged_.ahead();
   unknown_at_ = 0;
+  sure_ = {now, judged_.at(now)};
+  kept_.reset();
   const auto moved_by = signed_ms(judged_.at(now)) - signed_ms(expected);
-  past_ = past_jump{before->by_ms, before->since, now};
+  if (before)
+    past_ = past_jump{before->by_ms, before->since, now};
   spdlog::warn("clock_moved node={} by_s={} why=\"the operator says so\"", name_, moved_by / 1'000);
   keep();
   return nlohmann::json{{"node", name_}, {"time_ms", value(judged_.at(now))}, {"moved_by_s", seconds(moved_by)}}.dump();

@@ -3,9 +3,10 @@
 // machine; so do entries of the log. What jumps, and what became of it, goes to the operational log and to `signet status`.
 //
 // DATA/clock holds how far the judged time is from the machine's running clock: with it a node that is started again knows what time it
-// is, whatever the machine's clock says meanwhile. It means nothing after a reboot, and nothing is lost with it.
+// is, whatever the machine's clock says meanwhile. That means nothing after a reboot. Behind it stands the sure time, from which a node
+// goes on after one. Nothing is lost with the file.
 
-#include "actors/clock/judged_clock.hpp"
+#include "actors/clock/sure_clock.hpp"
 #include "messages/errors.hpp"
 #include "messages/seams.hpp"
 
@@ -27,6 +28,8 @@ public:
   /// What the machine's clock says while this one does not follow it; 0: it does, or the log knows that time from before. A connect token
   /// that is fresh by it is fresh, so that a paused machine, or a log that a wrong clock has led astray, locks nobody out.
   wall_ms doubted() const;
+  /// See sure_clock.hpp. Any thread.
+  wall_ms sure() const;
 
   struct named_reading {
     std::string node;
@@ -56,6 +59,8 @@ private:
   const std::filesystem::path file_;
   mutable std::mutex mutex_;  // of all that follows, but for what is atomic
   judged_clock judged_;
+  sure_clock sure_;
+  running_ms keep_at_{};
   std::optional<std::int64_t> kept_;
   std::optional<past_jump> past_;
   std::vector<named_reading> others_;

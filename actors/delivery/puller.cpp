@@ -1,6 +1,7 @@
 #include "actors/delivery/puller.hpp"
 
 #include "messages/envelope/delivery.hpp"
+#include "storage/forgetting/erasure.hpp"
 #include "storage/views/read.hpp"
 
 #include <algorithm>
@@ -24,23 +25,23 @@ bool goes_whole_into_the_next(const stored_batch& batch, std::uint32_t leaf, std
 }
 
 /// A batch to many people is read by all of them at about the same time. The first one checks its row and hashes its tree; the others
-/// of this thread find that here. An applied record never changes.
-std::shared_ptr<const loaded_batch> batch_of(const storage::read_txn& txn, log_index index, std::size_t leaves_wanted) {
+/// of this thread find that here. An applied record changes only with an entry that lets go: `as_of` is the newest.
+std::shared_ptr<const loaded_batch> batch_of(const storage::read_txn& txn, log_index index, log_index as_of, std::size_t leaves_wanted) {
   constexpr std::size_t batches_max = 64, bytes_max = 4U << 20;
   struct kept {
     std::uint64_t store;
-    log_index index;
+    log_index index, as_of;
     std::shared_ptr<const loaded_batch> loaded;
   };
   thread_local std::deque<kept> recent;
   thread_local std::size_t recent_bytes = 0;
   for (const auto& each : recent)
-    if (each.index == index && each.store == txn.opening())
+    if (each.index == index && each.as_of == as_of && each.store == txn.opening())
       return each.loaded;
   auto out = std::make_shared<const loaded_batch>(storage::load_batch(txn, index));
   if (leaves_wanted == out->batch.size())
     return out;
-  recent.push_front({txn.opening(), index, out});
+  recent.push_front({txn.opening(), index, as_of, out});
   for (recent_bytes += out->raw.view().size(); recent.size() > batches_max || recent_bytes > bytes_max; recent.pop_back())
     recent_bytes -= recent.back().loaded->raw.view().size();
   return out;
@@ -51,6 +52,8 @@ std::optional<pulled_delivery> pull_inbox(const storage::read_txn& txn, const pe
                                           inbox_position last, std::size_t payload_bytes_max) {
   delivery_builder builder{payload_bytes_max};
   std::vector<std::shared_ptr<const loaded_batch>> batches;  // must live until finish()
+  const auto as_of = storage::read_lives(txn).newest;
+  const auto cleared = value(as_of) == 0 ? inbox_position{} : storage::inbox_gone(txn, who);
   bool full = false;
   auto position = first;
   while (!full && position <= last) {
@@ -60,7 +63,7 @@ std::optional<pulled_delivery> pull_inbox(const storage::read_txn& txn, const pe
       break;
     const auto before = position;
     for (const auto& slice : slices) {
-      batches.push_back(batch_of(txn, slice.index, slice.leaves.size()));
+      batches.push_back(batch_of(txn, slice.index, as_of, slice.leaves.size()));
       const auto& batch = batches.back()->batch;
       if (!builder.empty() && !slice.leaves.empty() &&
           goes_whole_into_the_next(batch, slice.leaves.front(), builder.size_bytes(), payload_bytes_max)) {
@@ -72,10 +75,10 @@ std::optional<pulled_delivery> pull_inbox(const storage::read_txn& txn, const pe
           full = true;
           break;
         }
-        const bool fitted = fits_alone(payload_bytes_max, batch, leaf)
+        const bool gone = position <= cleared || !storage::is_served(txn, batch, leaf);
+        const bool fitted = !gone && fits_alone(payload_bytes_max, batch, leaf)
                               ? builder.add(position, slice.index, batch, leaf)
-                              : builder.add_reference(position, slice.index, batch.link(leaf),
-                                                      static_cast<std::uint32_t>(batch.body(leaf).size()));
+                              : builder.add_reference(position, slice.index, batch.link(leaf), batch.size_of(leaf), gone);
         if (!fitted) {
           full = true;
           break;

@@ -30,6 +30,10 @@ struct news_reader {
     if (what.what == roster_change::kind::ban)
       out.identities.push_back(what.who);
   }
+  void operator()(const forgetting& what) const {
+    if (what.what == forgetting::kind::person)
+      out.identities.push_back(what.who);
+  }
   void operator()(const identity_content& what) const { add_identity(what.published); }
   void operator()(const opened_content& what) const {
     if (!what.identity.empty())

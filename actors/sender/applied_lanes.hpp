@@ -2,6 +2,7 @@
 // What the lane gate asks, answered by the views.
 
 #include "actors/sender/lane_gate.hpp"
+#include "storage/forgetting/erasure.hpp"
 #include "storage/replica/rows.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/read.hpp"
@@ -19,7 +20,7 @@ public:
   storage::standing_message standing(const lane_id& lane, lane_number n) override {
     return storage::find_message(txn_, lane, n).value_or(storage::standing_message{});
   }
-  bool recipient_known(const permalink& who) override { return storage::find_identity(txn_, who).has_value(); }
+  bool recipient_known(const permalink& who) override { return storage::find_identity(txn_, who) && !storage::is_erased(txn_, who); }
   bool is_over_quota(const permalink& who) override { return may_ && (!may_->used_up().empty() || may_->is_full(who)); }
   bool fork_known(const lane_id& lane, lane_number n, const link& refused) override {
     return storage::get<storage::table::forks>(txn_, {lane, n, refused}).has_value();

@@ -66,6 +66,7 @@ private:
   void on(in::opening_answered&);
   void on(in::renewal_answered&);
   void on(in::identity_answered&);
+  void on(in::erasure_answered&);
   void on(in::batch_answered&);
   void on(in::proof_answered&);
   void on(in::picture_came&);

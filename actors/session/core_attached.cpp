@@ -101,6 +101,15 @@ void session_core::take_session_request(std::uint64_t slot, bytes_view payload) 
     report(security_kind::rate_limit, "requests");
     return refuse_request(slot, ec::rate_limited, reason_code::quota_exceeded);
   }
+  if (const auto* asked = std::get_if<forgetting>(&*request)) {
+    auto wish = *asked;
+    wish.who = key_.identity;
+    wish.device = key_.device;
+    const auto settled = around_.reads.settle(std::move(wish));  // what would change nothing costs no entry
+    if (!settled)
+      return refuse_request(slot, settled.error(), reason_code::implementation_specific_error);
+    return *settled ? put(out::erase{slot, **settled}) : inbound_.complete(slot, reason_code::success);
+  }
   if (const auto* mode = std::get_if<explicit_acks_request>(&*request)) {
     explicit_acks_ = mode->on;
   } else if (const auto* from = std::get_if<deliver_from_request>(&*request)) {
@@ -115,6 +124,16 @@ void session_core::take_session_request(std::uint64_t slot, bytes_view payload) 
     publish_if_subscribed(topic_role::session,
                           cursor_notice(now_.wall, around_.reads.cursor_of(key_.identity, key_.device)));
   inbound_.complete(slot, reason_code::success);
+}
+
+void session_core::on(in::erasure_answered& what) {
+  if (phase_ != phase::attached)
+    return;
+  if (what.code == ec::ok)
+    inbound_.complete(what.slot, reason_code::success);
+  else
+    refuse_request(what.slot, what.code, reason_code::implementation_specific_error);
+  pump_inbound();
 }
 
 void session_core::renew_by_token(std::uint64_t slot, const std::string& token) {

@@ -35,6 +35,14 @@ result<session_request> read_session_request(bytes_view raw) {
       case schema::SessionRequest::DELIVER_FROM:
         return session_request{deliver_from_request{inbox_position{in.getDeliverFrom()}}};
       case schema::SessionRequest::WHERE: return session_request{where_request{}};
+      case schema::SessionRequest::ERASE: {
+        const auto given = view_of(in.getErase().getLink());
+        const auto which = given.empty() ? link{} : link::from(given);
+        if (!which)
+          return fail(ec::malformed, "link");
+        return session_request{forgetting{.what = forgetting::kind::message, .message = *which, .place = in.getErase().getIndex()}};
+      }
+      case schema::SessionRequest::EMPTY_INBOX: return session_request{forgetting{.what = forgetting::kind::inbox, .place = in.getEmptyInbox()}};
     }
     return fail(ec::malformed, "a request of an unknown kind");
   });

@@ -56,6 +56,8 @@ public:
   /// Whether an identity that is not published yet would be let in.
   virtual bool admits(const permalink&, const digest& /* invitation */, wall_ms) { return true; }
   virtual std::vector<voucher> vouchers(wall_ms) { return {}; }
+  /// As storage::settle_wish.
+  virtual tl::expected<std::optional<forgetting>, ec> settle(forgetting wish) { return std::optional{std::move(wish)}; }
   virtual bool is_spent(const public_key&, const token_nonce&) { return false; }
   /// What the machine's clock says while the node does not go by it; 0: it does.
   virtual wall_ms doubted_time() { return {}; }
@@ -100,6 +102,7 @@ struct verified { std::optional<signature_findings> found; };
 struct opening_answered { entry_outcome outcome; };
 struct renewal_answered { entry_outcome outcome; };
 struct identity_answered { std::uint64_t slot = 0; entry_outcome outcome; };
+struct erasure_answered { std::uint64_t slot = 0; ec code = ec::ok; };
 struct batch_answered {
   std::uint64_t slot = 0;
   std::uint32_t attempt = 0;
@@ -123,7 +126,7 @@ struct yield {};
 } // namespace in
 using session_input =
   std::variant<in::started, in::packet_came, in::read_done, in::malformed, in::lost, in::ticked, in::output_refused,
-               in::verified, in::opening_answered, in::renewal_answered, in::identity_answered, in::batch_answered,
+               in::verified, in::opening_answered, in::renewal_answered, in::identity_answered, in::erasure_answered, in::batch_answered,
                in::proof_answered, in::picture_came, in::attached, in::inbox_answered, in::inbox_grew, in::identity_moved,
                in::stale, in::close, in::yield>;
 
@@ -139,6 +142,7 @@ struct verify { signature_task task; };                  ///< for a stranger: se
 struct open_session { session_opening opening; };        ///< propose; answer: opening_answered
 struct renew_session { session_renewal renewal; };       ///< propose; answer: renewal_answered
 struct publish_identity { std::uint64_t slot = 0; bytes version; bool own = false; };  ///< propose; answer: identity_answered
+struct erase { std::uint64_t slot = 0; forgetting wish; };  ///< propose; answer: erasure_answered
 struct find_proof { std::uint64_t slot = 0; proof_request asked; };  ///< of the prover; answer: proof_answered
 struct ask_picture {};                                   ///< of the reporter; answer: picture_came
 struct submit { std::uint64_t slot = 0; std::uint32_t attempt = 0; submit_batch batch; };
@@ -160,7 +164,7 @@ struct leave { std::string_view reason; std::uint32_t park_s = 0; parked_state s
 using session_output = std::variant<out::allow, out::limit_output, out::send, out::give_credit, out::close_link,
                                     out::verify, out::open_session, out::renew_session, out::publish_identity, out::find_proof,
                                     out::ask_picture, out::submit, out::attach, out::follow, out::ask_inbox, out::leave_inbox,
-                                    out::move_cursor, out::report, out::hand_over, out::leave>;
+                                    out::erase, out::move_cursor, out::report, out::hand_over, out::leave>;
 using session_outputs = std::vector<session_output>;
 
 } // namespace signet

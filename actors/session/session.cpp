@@ -90,6 +90,7 @@ private:
   void act(out::open_session& what);
   void act(out::renew_session& what);
   void act(out::publish_identity& what);
+  void act(out::erase& what);
   void act(out::find_proof& what);
   void act(out::ask_picture&);
   void act(out::submit& what);
@@ -280,6 +281,13 @@ void session_state::act(out::publish_identity& what) {
     if (own && outcome.no_room && services_->beside_log->may_revoke(core_->key().identity))
       return propose({entry, true, true}, answered);
     answered(std::move(outcome));
+  });
+}
+
+void session_state::act(out::erase& what) {
+  propose({share(forgetting_entry(what.wish)), true, true}, [this, slot = what.slot](const entry_outcome& outcome) {
+    const auto& [problem, applied, no_room] = outcome;
+    step(in::erasure_answered{slot, problem != ec::ok ? problem : applied.code});
   });
 }
 

@@ -1,6 +1,7 @@
 #include "actors/session/stored_reads.hpp"
 
 #include "actors/delivery/puller.hpp"
+#include "storage/forgetting/erasure.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/roster.hpp"
 #include "storage/views/vouchers.hpp"
@@ -54,6 +55,8 @@ bool stored_reads::admits(const permalink& who, const digest& invitation, wall_m
 }
 
 std::vector<voucher> stored_reads::vouchers(wall_ms now) { return storage::read_vouchers(txn(), now); }
+
+tl::expected<std::optional<forgetting>, ec> stored_reads::settle(forgetting wish) { return storage::settle_wish(txn(), std::move(wish)); }
 
 bool stored_reads::is_spent(const public_key& device, const token_nonce& nonce) {
   return storage::get<storage::table::nonces>(txn(), {device, nonce}) || (beside_ && beside_->is_spent(device, nonce));

@@ -30,6 +30,7 @@ result<message_header> header_of(schema::MessageBody::Reader body) {
   if (!optional_id(body.getThread(), out.thread) || !optional_id(body.getReplyTo(), out.reply_to))
     return fail(ec::malformed, "thread or reply link");
   out.time = wall_ms{body.getTimeMs()};
+  out.expires = wall_ms{body.getExpiresMs()};
   // Nodes do not use the object, but what they store is well-formed for everybody.
   const auto object = body.getObject();
   permalink object_permalink;
@@ -205,6 +206,17 @@ stored_batch::stored_batch(const verified_batch& batch)
   }
 }
 
+bool stored_batch::note_gone(std::span<const gone_message> all) {
+  for (const auto& each : all) {
+    if (each.leaf >= size())
+      return false;
+    gone_.resize(size());
+    gone_[each.leaf] = each.size_bytes;
+    links_[each.leaf] = each.link;
+  }
+  return true;
+}
+
 const signet::link& stored_batch::link(std::uint32_t leaf) const {
   auto& link = links_[leaf];
   if (!link)
@@ -216,6 +228,8 @@ message_view stored_batch::message(std::uint32_t leaf) const {
   if (!known_.empty())
     return known_[leaf];
   auto out = view_message(bodies_[leaf]);
+  if (size_of(leaf) > body_bytes_max)
+    out.problem = outcome_code::too_large;
   out.link = link(leaf);
   return out;
 }
@@ -246,6 +260,7 @@ result<built_message> make_message(const message_draft& draft, lane_number n, co
   body.setRecipient(data_of(draft.recipient.view()));
   body.setN(value(n));
   set_link(previous, [&](auto data) { body.setPrevious(data); });
+  body.setExpiresMs(value(draft.expires));
   body.setTimeMs(value(draft.time));
   auto object = body.initObject();
   if (!draft.type.empty())
@@ -274,6 +289,20 @@ result<built_message> make_message(const message_draft& draft, lane_tail& tail) 
   return out;
 }
 
+bytes serialise_batch(const public_key& signer, const signature& proof, std::span<const bytes_view> bodies) {
+  std::size_t size = 256;
+  for (const auto body : bodies)
+    size += body.size() + 16;
+  outer_builder<schema::Batch> message{size};
+  auto batch = message.root();
+  batch.setSigningKey(data_of(signer.view()));
+  batch.setSignature(data_of(proof.view()));
+  auto list = batch.initBodies(static_cast<capnp::uint>(bodies.size()));
+  for (capnp::uint i = 0; i < list.size(); ++i)
+    list.set(i, data_of(bodies[i]));
+  return message.finish();
+}
+
 result<built_batch> make_batch(const signing_key& key, std::span<const built_message> messages) {
   if (messages.empty())
     return fail(ec::malformed, "no messages");
@@ -281,23 +310,18 @@ result<built_batch> make_batch(const signing_key& key, std::span<const built_mes
     return fail(ec::too_large, std::to_string(messages.size()) + " messages, limit " +
                                  std::to_string(batch_messages_max));
   built_batch out;
+  std::vector<bytes_view> bodies;
   std::size_t size = 256;
   for (const auto& message : messages) {
     size += message.body.size() + 8;
     out.links.push_back(message.link);
+    bodies.push_back(message.body);
   }
   if (size > batch_bytes_max + 256)
     return fail(ec::too_large, std::to_string(size) + " bytes, limit " + std::to_string(batch_bytes_max));
   out.root = merkle_root(out.links);
   const auto proof = key.sign(label::batch, {out.root.view(), big_endian(std::uint64_t{messages.size()})});
-  outer_builder<schema::Batch> message{size};
-  auto batch = message.root();
-  batch.setSigningKey(data_of(key.public_half().view()));
-  batch.setSignature(data_of(proof.view()));
-  auto bodies = batch.initBodies(static_cast<capnp::uint>(messages.size()));
-  for (capnp::uint i = 0; i < bodies.size(); ++i)
-    bodies.set(i, data_of(messages[i].body));
-  out.serialised = message.finish();
+  out.serialised = serialise_batch(key.public_half(), proof, bodies);
   if (out.serialised.size() > batch_bytes_max)
     return fail(ec::too_large, std::to_string(out.serialised.size()) + " bytes, limit " +
                                  std::to_string(batch_bytes_max));

@@ -36,6 +36,14 @@ struct message_header {
   wall_ms time{};         ///< data only
   signet::link thread;
   signet::link reply_to;
+  wall_ms expires{};
+};
+
+/// What is known of a message whose contents are gone.
+struct gone_message {
+  std::uint16_t leaf = 0;
+  std::uint32_t size_bytes = 0;
+  signet::link link;
 };
 
 /// What a message carries. The views live as long as the bytes they were read from.
@@ -126,6 +134,11 @@ public:
   const public_key& signer() const { return signer_; }
   const signature& proof() const { return proof_; }
   bytes_view body(std::uint32_t leaf) const { return bodies_[leaf]; }
+  /// Of a husk: the bodies of these hold only their place in the lane. Before anything else is asked. False: it has no such leaves.
+  bool note_gone(std::span<const gone_message> all);
+  bool is_gone(std::uint32_t leaf) const { return !gone_.empty() && gone_[leaf]; }
+  /// Of the body as it was signed.
+  std::uint32_t size_of(std::uint32_t leaf) const { return is_gone(leaf) ? *gone_[leaf] : static_cast<std::uint32_t>(bodies_[leaf].size()); }
   /// Computed at the first call, then kept.
   const signet::link& link(std::uint32_t leaf) const;
   /// Parsed at each call unless it is known, and well-formed or not as on arrival: the same problem is found again.
@@ -142,6 +155,7 @@ private:
   signature proof_;
   std::span<const message_view> known_;  ///< of a verified batch: all of them; else none
   std::vector<bytes_view> bodies_;
+  std::vector<std::optional<std::uint32_t>> gone_;  ///< sizes, by leaf; or none
   mutable std::vector<std::optional<signet::link>> links_;
   mutable std::unique_ptr<merkle_tree> tree_;
 };
@@ -166,6 +180,7 @@ struct message_draft {
   signet::link object_previous;
   signet::link thread;
   signet::link reply_to;
+  wall_ms expires{};
 };
 
 struct built_message {
@@ -182,6 +197,8 @@ struct built_batch {
   digest root;
   std::vector<link> links;
 };
+/// Nothing is checked.
+bytes serialise_batch(const public_key& signer, const signature& proof, std::span<const bytes_view> bodies);
 /// `too_large`: more than 1024 messages or 1 MiB; `malformed`: none.
 result<built_batch> make_batch(const signing_key& key, std::span<const built_message> messages);
 /// Drafts, chained lane by lane: `tails` holds where each recipient's lane stands, and moves on. On failure it stays.

@@ -77,7 +77,7 @@ bool delivery_builder::add(inbox_position position, log_index index, const store
 }
 
 bool delivery_builder::add_reference(inbox_position position, log_index index, const signet::link& link,
-                                     std::uint32_t body_size_bytes) {
+                                     std::uint32_t body_size_bytes, bool gone) {
   if (!items_.empty() && position != next(last_))
     throw std::logic_error{"delivery: position " + to_string(position) + " after " + to_string(last_)};
   const auto words = words_ + words_item + words_reference;
@@ -85,7 +85,7 @@ bool delivery_builder::add_reference(inbox_position position, log_index index, c
     return false;
   words_ = words;
   moved_to(position);
-  items_.emplace_back(reference{position, index, link, body_size_bytes});
+  items_.emplace_back(reference{position, index, link, body_size_bytes, gone});
   return true;
 }
 
@@ -99,6 +99,7 @@ bytes delivery_builder::finish() {
       to.setIndex(value(from->index));
       to.setLink(data_of(from->link.view()));
       to.setSizeBytes(from->body_size_bytes);
+      to.setGone(from->gone);
       continue;
     }
     const auto& from = std::get<bundle>(items_[i]);
@@ -171,7 +172,7 @@ result<delivered_reference> read_reference(schema::Reference::Reader from) {
   if (!link)
     return fail(ec::malformed, "link");
   return delivered_reference{inbox_position{from.getPosition()}, log_index{from.getIndex()}, *link,
-                             from.getSizeBytes()};
+                             from.getSizeBytes(), from.getGone()};
 }
 } // namespace
 

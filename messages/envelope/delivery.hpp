@@ -22,9 +22,9 @@ public:
   /// call to call. A message of the same entry as the one before, at a higher leaf, joins its bundle. `batch` must
   /// live, and not move, until finish().
   [[nodiscard]] bool add(inbox_position position, log_index index, const stored_batch& batch, std::uint32_t leaf);
-  /// Stands for a message that would not fit even alone: see fits_alone().
+  /// Stands for a message that is gone, or would not fit even alone: see fits_alone().
   [[nodiscard]] bool add_reference(inbox_position position, log_index index, const signet::link& link,
-                                   std::uint32_t body_size_bytes);
+                                   std::uint32_t body_size_bytes, bool gone = false);
 
   bool empty() const { return items_.empty(); }
   std::size_t message_count() const { return count_; }
@@ -51,6 +51,7 @@ private:
     log_index index;
     signet::link link;
     std::uint32_t body_size_bytes;
+    bool gone;
   };
   void reset();
   void moved_to(inbox_position position);
@@ -94,6 +95,7 @@ struct delivered_reference {
   log_index index{};
   signet::link link;
   std::uint32_t body_size_bytes = 0;
+  bool gone = false;  ///< else it is too large
 };
 
 using delivery_item = std::variant<unverified_bundle, delivered_reference>;

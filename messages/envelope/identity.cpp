@@ -100,6 +100,27 @@ result<identity_version> identity_version::parse(bytes_view serialised, bool che
 }
 
 result<identity_version> identity_version::open(bytes_view serialised) { return parse(serialised, true); }
+bytes identity_version::without_profile() const {
+  return read_outer<schema::IdentityVersion>(serialised(), identity_bytes_max, [](schema::IdentityVersion::Reader whole) {
+    return read_body<schema::IdentityBody>(view_of(whole.getBody()), identity_bytes_max, [&](schema::IdentityBody::Reader body) -> result<bytes> {
+      capnp::MallocMessageBuilder bare;
+      bare.setRoot(body);
+      bare.getRoot<schema::IdentityBody>().disownProfile();
+      outer_builder<schema::IdentityVersion> out{2 * identity_bytes_max};
+      out.root().setBody(data_of(canonical_bytes(bare.getRoot<schema::IdentityBody>().asReader())));
+      out.root().setPossession(whole.getPossession());
+      out.root().setUpdateSignature(whole.getUpdateSignature());
+      return out.finish();
+    });
+  }).value();
+}
+
+void identity_version::restore_link(const signet::link& was) {
+  link_ = was;
+  if (is_first())
+    permalink_ = signet::permalink{was.raw};
+}
+
 result<identity_version> identity_version::open_stored(bytes_view serialised) {
   auto out = parse(serialised, false);
   if (!out)

@@ -42,6 +42,10 @@ public:
 
   /// Link of this version.
   const signet::link& link() const { return link_; }
+  /// Serialised, without its profile: that has another link, so it proves nothing.
+  bytes without_profile() const;
+  /// For such a one: the link that it had.
+  void restore_link(const signet::link& was);
   /// Name of the identity: the link of its first version.
   const signet::permalink& permalink() const { return permalink_; }
   /// All zero in the first version.

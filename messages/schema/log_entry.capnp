@@ -31,6 +31,7 @@ struct LogEntry {
     memberOrdered @20 :MemberOrdered;
     rosterChanged @21 :RosterChanged;
     nodeVouched @22 :NodeVouched;
+    forgetting @23 :Forgetting;
   }
 }
 
@@ -285,4 +286,17 @@ struct NodeVouched {
   key @2 :Identity.PublicKey;
   endsMs @3 :UInt64;
   signature @4 :Identity.Signature;
+}
+
+struct Forgetting {
+  # Contents go, or get a life. Which fields count for what: messages/forgetting.hpp.
+  what @0 :What;
+  node @1 :Text;
+  who @2 :Identity.Permalink;
+  deviceKey @3 :Identity.PublicKey;
+  message @4 :Identity.Link;
+  place @5 :UInt64;
+  untilMs @6 :UInt64;
+  lives @7 :List(UInt32);   # Seconds: read, unread, events, turns, backups.
+  enum What { rules @0; message @1; inbox @2; person @3; step @4; }
 }

@@ -30,6 +30,7 @@ struct MessageBody {
   object @6 :Object;
   thread @7 :Identity.Link;           # First message of the conversation; else empty.
   replyTo @8 :Identity.Link;          # Message this one answers; else empty.
+  expiresMs @9 :UInt64;  # Nodes let its contents go from this time on, read or not. 0: no end.
 }
 
 struct Batch {
@@ -89,11 +90,12 @@ struct Bundle {
 }
 
 struct Reference {
-  # Stands for a message that does not fit into the largest packet this client accepts.
+  # Stands for a message that does not fit into the largest packet this client accepts, or that is gone.
   position @0 :UInt64;
   index @1 :UInt64;
   link @2 :Identity.Link;
   sizeBytes @3 :UInt32;    # Of its body. Attach with a larger Maximum Packet Size, then ask for it again (deliverFrom).
+  gone @4 :Bool;  # Its contents have expired or were erased: no client will get them.
 }
 
 struct Delivery {

@@ -27,5 +27,12 @@ struct SessionRequest {
     explicitAcks @1 :Bool;   # From now on only signet/v1/ack moves the cursor, not PUBACK. For this connection.
     deliverFrom @2 :UInt64;  # Deliver again from this position on. The durable cursor stays where it is.
     where @3 :Void;          # Tell me my durable cursor.
+    erase @4 :Erasure;       # Let the contents of one message go: one to me, or one of mine that nobody has acknowledged.
+    emptyInbox @5 :UInt64;   # Let the contents of my inbox go, up to this position or its end.
   }
+}
+
+struct Erasure {
+  index @0 :UInt64;  # Of its log entry, as receipt and delivery name it.
+  link @1 :Data;     # May be left out if that entry holds one message.
 }

@@ -4,8 +4,11 @@
 
 #include "messages/descriptor.hpp"
 #include "messages/hooks.hpp"
+#include "storage/lmdb/calls.hpp"
 #include "storage/lmdb/data_file.hpp"
 #include "storage/lmdb/map_fault.hpp"
+#include "storage/lmdb/packing.hpp"
+#include "storage/lmdb/row_keys.hpp"
 
 #include <algorithm>
 #include <array>
@@ -79,46 +82,9 @@ row_check check_of(std::string_view table, bytes_view key, bytes_view value) {
   return hash_of(text.view().data(), text.view().size());
 }
 
-ec code_of(int rc) {
-  switch (rc) {
-    case MDB_CORRUPTED:
-    case MDB_PAGE_NOTFOUND:
-    case MDB_CURSOR_FULL:  // pages that lead back to themselves
-    case MDB_PAGE_FULL:
-    case MDB_BAD_TXN:
-    case MDB_INVALID:
-    case MDB_VERSION_MISMATCH:
-    case MDB_INCOMPATIBLE: return ec::corrupt;
-    case MDB_MAP_FULL: return ec::disk_full;
-    case MDB_BAD_VALSIZE: return ec::too_large;
-    default: return ec::io;
-  }
-}
-
-std::string sentence(int rc, std::string_view doing) {
-  std::string out{doing};
-  out.append(": ").append(mdb_strerror(rc));
-  if (rc == MDB_MAP_FULL)
-    out += ". The data file has reached the size of its map. Nothing committed is lost. Next: raise the map size in the "
-           "storage part of cluster.conf, check that the disk has room, and start the node again";
-  else if (rc == MDB_READERS_FULL)
-    out += ". Too many programs read this store at once. Next: end some of them; fuser -v DATA/data.mdb names them";
-  return out;
-}
-
-[[noreturn]] void give_up(int rc, std::string_view doing) { throw storage_failure(code_of(rc), sentence(rc, doing)); }
-
-void must(int rc, std::string_view doing) {
-  if (rc != MDB_SUCCESS)
-    give_up(rc, doing);
-}
-
 std::string about(table_ref where, bytes_view key) {
   return std::string{"table "} + std::string{where.name} + ", key " + to_hex(key);
 }
-
-MDB_val to_val(bytes_view raw) { return {raw.size(), const_cast<std::uint8_t*>(raw.data())}; }
-bytes_view to_view(const MDB_val& raw) { return {static_cast<const std::uint8_t*>(raw.mv_data), raw.mv_size}; }
 
 [[noreturn]] void refuse_row(table_ref where, bytes_view key) {
   throw storage_failure(ec::corrupt, about(where, key) +
@@ -150,9 +116,13 @@ public:
     left_ -= size;
     return std::exchange(next_, next_ + size);
   }
-  void clear() {
-    blocks_.clear();
+  std::size_t size() const { return blocks_.size(); }
+  void clear(std::size_t kept) {
+    if (kept >= blocks_.size())
+      return;
+    blocks_.resize(kept);
     left_ = 0;
+    block_bytes_ = 1024;
   }
 
 private:
@@ -283,7 +253,7 @@ result<env_ptr> open_env(const environment_options& options, const fs::path& pat
   if (rc == 0)
     rc = mdb_env_set_maxreaders(raw, options.readers_max);
   if (rc == 0)
-    rc = mdb_env_set_maxdbs(raw, static_cast<MDB_dbi>(tables + 1));  // and the mark
+    rc = mdb_env_set_maxdbs(raw, static_cast<MDB_dbi>(tables + row_keys::tables + 1));  // and the mark
   if (rc == 0)
     rc = mdb_env_open(raw, path.c_str(), flags, 0600);
   if (rc != 0)
@@ -401,6 +371,8 @@ status create_data_file(const environment_options& options, std::span<const tabl
     handles unused{};
     if (auto made = open_tables(env->get(), tables, true, unused); !made)
       return made;
+    if (options.with_row_keys)
+      row_keys::create(env->get());
     if (options.encrypted_by)
       if (auto marked = mark_as_encrypted(env->get(), *options.encrypted_by); !marked)
         return marked;
@@ -443,6 +415,8 @@ struct environment::state {
   env_ptr env;
   descriptor writer_lock;
   handles tables{};
+  row_keys keys;
+  bool has_row_keys = false;
   latency_histogram commits{latency_bounds};
   std::atomic<bool> failed = false;  // a write or commit went wrong: nobody may write again
 
@@ -557,8 +531,35 @@ struct read_txn::state {
   }
   const data_key* key() const { return owner->options.encrypted_by.get(); }
 
+  bool is_wrapped(table_ref where) const { return where.perishable && owner->has_row_keys; }
+  /// Before a row is replaced or erased. The slot of a damaged one may be another row's, so its key stays.
+  void end_key_of(table_ref where, bytes_view key_) {
+    auto name = to_val(key_);
+    MDB_val stored{};
+    if (!is_wrapped(where) || mdb_get(live(), handle(where), &name, &stored) != 0)
+      return;
+    const auto before = decrypted.size();
+    try {
+      (void)value_of(where, key_, to_view(stored));
+      owner->keys.end_key_of(to_view(stored));
+    } catch (const storage_failure&) {
+      // It is being repaired.
+    }
+    decrypted.clear(before);
+  }
   /// What was put there, or storage_failure.
   bytes_view value_of(table_ref where, bytes_view key_, bytes_view stored) {
+    if (!is_wrapped(where))
+      return plain_of(where, key_, stored);
+    constexpr std::size_t row_bytes_max = 64U << 20;  // a damaged length may say anything
+    const auto size = stored.size() - row_keys::slot_bytes;
+    auto* room = size <= row_bytes_max ? decrypted.room_for(size) : nullptr;
+    if (room != nullptr && owner->keys.unwrap(live(), stored, room))
+      if (const auto value = unpack(plain_of(where, key_, {room, size}), [this](std::size_t wanted) { return decrypted.room_for(wanted); }))
+        return *value;
+    refuse_row(where, key_);
+  }
+  bytes_view plain_of(table_ref where, bytes_view key_, bytes_view stored) {
     if (key() == nullptr)
       return checked(where, key_, stored);
     if (stored.size() >= data_key::box_overhead && key_.size() <= key_bytes_max) {
@@ -693,7 +694,11 @@ std::optional<row> read_txn::last_with_prefix(table_ref where, bytes_view prefix
   return last && starts_with(last->key, prefix) ? last : std::nullopt;
 }
 
-void read_txn::forget_rows() const { state_->decrypted.clear(); }
+std::size_t read_txn::rows_so_far() const { return state_->decrypted.size(); }
+
+void read_txn::forget_rows(std::size_t since) const { state_->decrypted.clear(since); }
+
+bool read_txn::has_row_keys() const { return state_->owner->has_row_keys; }
 
 std::uint64_t read_txn::count(table_ref where) const {
   const auto table = state_->handle(where);
@@ -715,41 +720,45 @@ void write_txn::put(table_ref where, bytes_view key, bytes_view value) {
   if (key.empty() || key.size() > key_bytes_max)
     throw storage_failure(ec::too_large, "a key of " + std::to_string(key.size()) + " bytes, " + about(where, key));
   // Key and value, and behind them the check, or the encrypted value.
-  const auto value_end = key.size() + value.size();
-  const auto check = s.key() ? row_check{} : check_of(where.name, key, value);
   s.scratch.clear();
   append(s.scratch, key);
-  append(s.scratch, value);
+  s.is_wrapped(where) ? append_packed(s.scratch, value) : append(s.scratch, value);
+  const auto value_end = s.scratch.size(), size = value_end - key.size();
   if (s.key()) {
     const auto name = row_name{where.name, key};
-    s.scratch.resize(value_end + value.size() + data_key::box_overhead);
-    s.key()->encrypt(s.nonces.next(), name.view(), bytes_view{s.scratch}.subspan(key.size(), value.size()), s.scratch.data() + value_end);
+    s.scratch.resize(value_end + size + data_key::box_overhead);
+    s.key()->encrypt(s.nonces.next(), name.view(), bytes_view{s.scratch}.subspan(key.size(), size), s.scratch.data() + value_end);
   } else {
-    append(s.scratch, check);
+    append(s.scratch, check_of(where.name, key, bytes_view{s.scratch}.last(size)));
   }
   auto safe_key = bytes_view{s.scratch}.first(key.size());
-  auto safe_value = bytes_view{s.scratch}.subspan(key.size(), value.size());
   auto stored = bytes_view{s.scratch}.subspan(s.key() ? value_end : key.size());
 #ifdef SIGNET_TEST_HOOKS
   s.split.note(s.live(), s.handle(where), where, safe_key);
   if (SIGNET_BUG("VOTE_LOST") && as_text(safe_key) == "hard-state" && get(where, safe_key))
     return;
 #endif
+  if (s.observer != nullptr)  // first: `value` may lie in a page that is about to change
+    s.observer->put(where, safe_key, value);
   const reading_map here;
   auto name = to_val(safe_key);
-  auto data = to_val(stored);
-  if (int rc = mdb_put(s.live(), s.handle(where), &name, &data, 0); rc != 0) {
+  s.end_key_of(where, safe_key);
+  auto data = to_val(s.is_wrapped(where) ? s.owner->keys.wrap(s.live(), stored) : stored);
+  // Told that a row is the last one, LMDB leaves the page before it full. Log and events grow so.
+  int rc = where.perishable ? mdb_put(s.live(), s.handle(where), &name, &data, MDB_APPEND) : MDB_KEYEXIST;
+  if (rc == MDB_KEYEXIST)
+    rc = mdb_put(s.live(), s.handle(where), &name, &data, 0);
+  if (rc != 0) {
     s.owner->failed = true;
     give_up(rc, "write " + about(where, safe_key));
   }
-  if (s.observer != nullptr)
-    s.observer->put(where, safe_key, safe_value);
 }
 
 bool write_txn::erase(table_ref where, bytes_view key) {
   auto& s = *state_;
   const reading_map here;
   s.scratch.assign(key.begin(), key.end());
+  s.end_key_of(where, s.scratch);
   auto name = to_val(s.scratch);
   int rc = mdb_del(s.live(), s.handle(where), &name, nullptr);
   if (rc == MDB_NOTFOUND) {
@@ -768,17 +777,19 @@ bool write_txn::erase(table_ref where, bytes_view key) {
 void write_txn::commit() {
   auto& s = *state_;
   auto* txn = s.live();
+  const reading_map here;
+  s.owner->keys.before_commit(txn);
 #ifdef SIGNET_TEST_HOOKS
   tell_commit(commit_moment::before, s.owner->options);
   s.split.commit_first(s.owner->env.get(), s.owner->tables, txn);
 #endif
   s.txn = nullptr;  // freed by mdb_txn_commit, whatever it returns
-  const reading_map here;
   const auto begun = std::chrono::steady_clock::now();
   if (int rc = mdb_txn_commit(txn); rc != 0 && !SIGNET_BUG("COMMIT_BLIND")) {
     s.owner->failed = true;
     give_up(rc, "commit");
   }
+  s.owner->keys.committed();
   s.owner->commits.observe(std::chrono::steady_clock::now() - begun);
 #ifdef SIGNET_TEST_HOOKS
   tell_commit(commit_moment::after, s.owner->options);
@@ -793,7 +804,7 @@ environment::environment(std::unique_ptr<state> s) : state_{std::move(s)} {}
 environment::~environment() = default;
 
 result<std::unique_ptr<environment>> environment::open(const environment_options& options,
-                                                       std::span<const table_ref> tables) {
+                                                       std::span<const table_ref> tables) try {
   if (sodium_init() < 0)
     return fail(ec::internal, "libsodium does not start");
   if (auto sound = check_tables(tables); !sound)
@@ -842,7 +853,10 @@ result<std::unique_ptr<environment>> environment::open(const environment_options
     opened = open_tables(s->env.get(), tables, true, s->tables);  // a newer program brings a new table
   if (!opened)
     return tl::make_unexpected(opened.error());
+  s->has_row_keys = s->keys.open(s->env.get());
   return std::unique_ptr<environment>(new environment(std::move(s)));
+} catch (const storage_failure& failure) {
+  return tl::make_unexpected(failure.why());
 }
 
 status environment::set_aside(const fs::path& directory, const std::string& name) {
@@ -911,6 +925,7 @@ write_txn environment::write() {
     state_->failed = true;
     give_up(rc, "begin to write");
   }
+  state_->keys.begin();
   return write_txn{std::make_unique<read_txn::state>(state_.get(), txn, true)};
 }
 
@@ -941,6 +956,26 @@ std::vector<store_reader> environment::readers() const {
     return 0;
   }, &out);
   return out;
+}
+
+/// The oldest commit that anybody reads.
+static std::size_t oldest_seen(const environment& store) {
+  auto out = ~std::size_t{0};
+  for (const auto& each : store.readers())
+    out = std::min(out, each.sees);
+  return out;
+}
+
+bool environment::has_ended_keys(bool unread) const {
+  const auto txn = read();
+  const reading_map here;
+  return state_->has_row_keys && state_->keys.can_destroy(txn.state_->live(), unread ? oldest_seen(*this) : ~std::size_t{0});
+}
+
+void environment::destroy_ended_keys(write_txn& txn) {
+  const reading_map here;
+  if (state_->has_row_keys)
+    state_->keys.destroy(txn.state_->live(), oldest_seen(*this));
 }
 
 int environment::clear_stale_readers() const {

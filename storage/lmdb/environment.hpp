@@ -43,6 +43,7 @@ private:
 struct table_ref {
   std::uint8_t slot;
   std::string_view name;
+  bool perishable = false;  ///< it holds what people have said: nothing readable stays of a row that goes (row_keys.hpp)
 };
 
 /// A row as it stands in the map, or decrypted beside it: valid until the transaction ends, in a write transaction until its next write.
@@ -57,6 +58,7 @@ struct environment_options {
   unsigned readers_max = 126;
   bool read_only = false;                 ///< for signet log and verify; the file is not created
   std::shared_ptr<const data_key> encrypted_by = nullptr;  ///< null: rows stand in the clear
+  bool with_row_keys = true;              ///< of a file that is created; false: as release 0.1.0 made them
 };
 
 /// How full the map and the disk are: for the disk guard, metrics and status.
@@ -99,9 +101,11 @@ public:
   std::uint64_t count(table_ref where) const;
   /// Tells this store, as long as it is open, from every other one of this process: for who remembers what he has read.
   std::uint64_t opening() const;
-  /// No row that was read so far is looked at again. For who walks over whole tables of an encrypted store in one transaction: its
-  /// memory would hold all of them.
-  void forget_rows() const;
+  /// No row that was read so far is looked at again. For who walks over whole tables in one transaction: its
+  /// memory would hold all that it has decrypted. With what rows_so_far() said, rows from before that stay.
+  void forget_rows(std::size_t since = 0) const;
+  std::size_t rows_so_far() const;
+  bool has_row_keys() const;
 
   /// Rows in key order from `from` on, until `visit` returns false. `visit` must not write.
   template <class Visit>
@@ -184,6 +188,10 @@ public:
   /// Drops reader slots of killed processes, as open() and write() do. Returns how many.
   int clear_stale_readers() const;
   std::vector<store_reader> readers() const;
+  /// Whether rows that are gone could still be read from free pages. `unread`: only those that no open transaction sees.
+  bool has_ended_keys(bool unread = false) const;
+  /// Puts an end to that for a bounded number of the unread ones; durable with `txn`.
+  void destroy_ended_keys(write_txn& txn);
   /// The data file of `other`, which nobody has open, takes the place of this one, which is not read or written any more. Durable when it
   /// returns; a crash leaves one or the other.
   status replace_with(const std::filesystem::path& other);

@@ -24,6 +24,7 @@ log_index replica_store::state::apply_target() const {
 
 void replica_store::state::apply_next(write_txn& to) {
   SIGNET_FAILPOINT("before_apply");
+  to.forget_rows();
   auto index = next(applied.index);
   raft::entry copied;
   const raft::entry* e = nullptr;

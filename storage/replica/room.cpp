@@ -5,6 +5,7 @@
 // The idea: a member that is full takes no entries. For consensus they were lost on the way, and are sent again when there is
 // room; what is left goes into terms and votes, so the member votes, answers and serves what it has.
 
+#include "messages/entry_reader.hpp"
 #include "storage/replica/disk_reserve.hpp"
 #include "storage/replica/state.hpp"
 
@@ -28,6 +29,16 @@ bool is_routine(bytes_view entry) {
   using enum entry_kind;
   constexpr entry_kind routine[] = {session_opened, session_renewed, sessions_closed, inbox_taken, cursors_advanced, security_events};
   return std::ranges::count(routine, static_cast<entry_kind>(entry_kind_number(entry).value_or(0))) > 0;
+}
+
+/// Letting go takes room before it gives any: records are written anew, and one of them may be as large as records get.
+std::uint64_t bytes_to_let_go(bytes_view entry) {
+  if (entry_kind_number(entry) != static_cast<std::uint16_t>(entry_kind::forgetting))
+    return 0;
+  const aligned_bytes copy{entry};
+  const auto content = read_entry(copy.view());
+  const auto* what = content ? std::get_if<forgetting>(&content->what) : nullptr;
+  return entry_bytes_max + (what && what->what == forgetting::kind::step ? what->place << 10 : 0);
 }
 
 std::uint64_t above(std::uint64_t free, std::uint64_t kept) { return free > kept ? free - kept : 0; }
@@ -73,7 +84,7 @@ status replica_store::state::may_propose(bytes_view entry, bool from_reserve, bo
   if (majority.room >= refused_at)
     return fail(ec::disk_full, "no majority has room for it: " + majority.short_of);
   const auto parts = refused_at == peer::room::full ? last_parts : from_reserve || majority.of_several ? routine_parts : 1;
-  return free_above(parts) == 0 ? fail(ec::disk_full, here()) : status{};
+  return free_above(parts) == 0 || free_above(last_parts) < bytes_to_let_go(entry) ? fail(ec::disk_full, here()) : status{};
 }
 
 void replica_store::state::keep_what_fits(raft::append_entries& range) {
@@ -82,7 +93,7 @@ void replica_store::state::keep_what_fits(raft::append_entries& range) {
   const auto free = free_above(last_parts);
   std::size_t fit = 0;
   for (; fit < range.entries.size(); ++fit) {
-    const auto needed = bytes_of_entry + bytes_of_payload_byte * range.entries[fit].payload.size();
+    const auto needed = bytes_of_entry + bytes_of_payload_byte * range.entries[fit].payload.size() + bytes_to_let_go(range.entries[fit].payload);
     if (taken_bytes + needed > free) {
       missing_bytes = taken_bytes == 0 ? needed : 0;
       break;

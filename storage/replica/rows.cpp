@@ -74,7 +74,7 @@ bool holds_all_that_is_committed(const read_txn& txn) {
 }
 
 void put_format(write_txn& txn) {
-  const auto format = find_level(txn) + 1;
+  const auto format = std::max(find_level(txn) + 1, txn.has_row_keys() ? 3U : 2U);
   bytes raw;
   format_row{format, format}.encode(raw);
   put_meta(txn, format_name, raw);

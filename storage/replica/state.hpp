@@ -79,6 +79,7 @@ struct replica_store::state {
   std::optional<space> free_space;  ///< measured since the last turn
   std::uint64_t taken_bytes = 0;    ///< what entries of peers may take of it
   std::uint64_t missing_bytes = 0;  ///< so much would have to be free for the next entry of a peer; 0: it has room
+  steady_ms keys_looked_at{};
   room_of_majority majority;
 
   /// A failure of the disk, or of this program: see replica_store.hpp.
@@ -90,6 +91,7 @@ struct replica_store::state {
   void append(raft::update::append added);
   void truncate(write_txn& to, log_index from);
   void note_level(log_index index, raft::entry_type type, bytes_view payload);
+  void destroy_ended_keys(steady_ms now);
   void take_messages(steady_ms now, turn_result& out);
 #ifdef SIGNET_TEST_HOOKS
   /// Known bug: a range of the log that comes in replaces whatever stands behind it, too.

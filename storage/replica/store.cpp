@@ -122,6 +122,7 @@ turn_result replica_store::turn(steady_ms now, wall_ms wall, early_messages earl
     return out;
   }
   s.hand_early = std::move(early);
+  s.destroy_ended_keys(now);
   s.take_messages(now, out);
   if (s.core->next_timeout() <= now)
     s.absorb(s.core->timeout(now), out);
@@ -202,6 +203,8 @@ std::optional<peer::checkpoint> replica_store::checkpoint_at(log_index index) co
   if (hashes.empty() || index < hashes.front().first || index > hashes.back().first || index == log_index{})
     return std::nullopt;
   const auto& found = hashes[value(index) - value(hashes.front().first)];
+  if (found.second.is_zero())  // not known here
+    return std::nullopt;
   return peer::checkpoint{index, state_->chain_at(state_->env->read(), index), found.second};
 }
 

@@ -102,6 +102,16 @@ void replica_store::state::note_level(log_index index, entry_type type, bytes_vi
       rises = level_ahead{index, raised->level};
 }
 
+/// With the commit of this turn. A crash before it: they are still listed, and are overwritten again.
+void replica_store::state::destroy_ended_keys(steady_ms now) {
+  constexpr std::uint64_t look_every_ms = 1'000;
+  if (value(now) < value(keys_looked_at) + look_every_ms)
+    return;
+  keys_looked_at = now;
+  if (env->has_ended_keys(true) && !disk_low(true))
+    env->destroy_ended_keys(writing());
+}
+
 void replica_store::state::take_messages(steady_ms now, turn_result& out) {
   for (std::size_t i = 0; i < messages_per_turn_max && !inbox.empty(); ++i) {
     auto message = std::move(inbox.front());

@@ -2,6 +2,7 @@
 
 #include "storage/tables/tables.hpp"
 #include "messages/entry_reader.hpp"
+#include "storage/views/runs.hpp"
 
 #include <algorithm>
 
@@ -63,7 +64,8 @@ digest leaf_of(const digest& record, const std::optional<sealed_batch>& batch) {
 /// Adds leaves until there are `count`; out[0] is that of record `first`.
 void read_leaves(const read_txn& txn, std::uint64_t first, std::size_t count, std::vector<digest>& out) {
   const auto since = kept_since(txn);
-  std::optional<log_record> before;  // its hash stands in the record behind it
+  const auto rows = txn.rows_so_far();
+  bool before = false;  // a record, whose hash stands in the one behind it
   std::optional<sealed_batch> batch;
   auto next = first + out.size();
   scan<table::log>(txn, encode_key(log_key{log_index{next}}), [&](const log_key& key, const log_record& record) {
@@ -73,13 +75,14 @@ void read_leaves(const read_txn& txn, std::uint64_t first, std::size_t count, st
       out.push_back(leaf_of(record.previous, batch));
     if (out.size() == count)
       return false;
-    before = record;
+    before = true;
     batch = find_batch(txn, key.index, record, since);
+    txn.forget_rows(rows);
     ++next;
     return true;
   });
   if (out.size() + 1 == count && before)  // the log ends here
-    out.push_back(leaf_of(record_hash(log_index{next - 1}, *before), batch));
+    out.push_back(leaf_of(record_hash(log_index{next - 1}, *get<table::log>(txn, {log_index{next - 1}})), batch));
   if (out.size() < count)
     throw_hole(next);
 }
@@ -115,15 +118,8 @@ digest leaf_from_bytes(const read_txn& txn, log_index index) {
 }
 
 bool is_placed(const read_txn& txn, log_index index, const lane_id& lane, lane_number n, std::uint32_t leaf) {
-  auto found = txn.at_or_after(table::lanes::ref, encode_key(lane_run_key{lane, n}));
-  if (!found)
-    return false;
-  auto key = decode_key<table::lanes>(*found);
-  auto run = decode_value<table::lanes>(*found);
-  if (key.lane != lane || run.index != index || n < run.first)
-    return false;
-  const auto at = value(n) - value(run.first);
-  return at < run.leaves.size() && run.leaves.at(at) == leaf;
+  const auto place = find_place(txn, lane, n);
+  return place && place->index == index && place->leaf == leaf;
 }
 
 std::span<const digest> stored_tree::leaves(const read_txn& txn, std::uint64_t first, std::size_t count) {

@@ -25,7 +25,7 @@ template <>
 struct own_field<leaf_list> {
   static void write(bytes& out, const leaf_list& what) { what.encode(out); }
   static void read(reader& in, leaf_list& what) {
-    auto found = leaf_list::decode(in.rest());
+    auto found = leaf_list::decode(in.raw(2 + std::size_t{4} * reader{in}.u16()));
     in.insist(found.has_value());
     if (found)
       what = std::move(*found);

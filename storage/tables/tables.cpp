@@ -1,6 +1,7 @@
 #include "storage/tables/tables.hpp"
 
 #include "messages/envelope/labels.hpp"
+#include "messages/husk.hpp"
 #include "storage/tables/row_codec.hpp"
 
 #include <algorithm>
@@ -115,8 +116,24 @@ struct own_field<std::vector<peer::store_id>> {
   }
 };
 
+template <>
+struct own_field<std::vector<folded_run>> {
+  static void write(bytes& out, const std::vector<folded_run>& what) {
+    for (const auto& each : what)
+      codec::write(out, each, false);
+  }
+  static void read(reader& in, std::vector<folded_run>& what) {
+    while (in.good() && !in.done()) {
+      codec::read(in, what.emplace_back(), false);
+      in.insist(what.back().count > 0);
+    }
+  }
+};
+
 SIGNET_VALUE(log_record)
 digest record_hash(log_index index, const log_record& record) {
+  if (const auto left = record.type == 1 ? remains_of(record.payload) : std::nullopt)
+    return left->hash;
   bytes head;
   head.reserve(8 + 8 + 1 + 32);
   append_u64(head, value(index));
@@ -158,7 +175,8 @@ std::span<const table_ref> all_tables() {
     table::presence_watches::ref, table::presence_changes::ref,
     table::partly_accepted::ref, table::log_nodes::ref,     table::tree_heads::ref,      table::sealing_keys::ref,
     table::bot_seals::ref,    table::watchers::ref,     table::people::ref,         table::invitations::ref,
-    table::node_keys::ref,    table::vouchers::ref,
+    table::node_keys::ref,    table::vouchers::ref,     table::erased::ref,         table::dues::ref,
+    table::clearing::ref,     table::cleared::ref,      table::aged_cursors::ref,   table::memory_sources::ref,
   };
   static_assert([] {
     for (std::size_t i = 0; i < std::size(all); ++i)

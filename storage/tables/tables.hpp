@@ -16,6 +16,7 @@
 // Values are copied out unless their comment says that they point into the map.
 
 #include "storage/tables/bot_rows.hpp"
+#include "storage/tables/forgetting_rows.hpp"
 #include "storage/tables/roster_rows.hpp"
 #include "storage/tables/rows.hpp"
 #include "storage/tables/seal_rows.hpp"
@@ -34,15 +35,15 @@ struct meta {
   using value = raw_value;
 };
 /// Local. The event log: group ‖ index → record. Written by the replica's turn, in the transaction that makes the entry
-/// durable; a conflicting uncommitted tail is erased there too. Never anything below the applied index.
+/// durable; a conflicting uncommitted tail is erased there too. Never anything below the applied index; there apply makes husks.
 struct log {
-  static constexpr table_ref ref{1, "log"};
+  static constexpr table_ref ref{1, "log", true};
   using key = log_key;
   using value = log_record;
 };
 /// "applied" (applied_row): written with every entry, last. "cluster" (16 bytes): written once, by Founded. "level" (u32; none:
 /// 1): written by LevelRaised. "clock" (index u64 ‖ time u64): the newest ClockSet that has set the time back.
-/// "order NODE": see views/member_orders.hpp. "roster" (roster_rules_row): written by RosterChanged.
+/// "order NODE": see views/member_orders.hpp. "roster" (roster_rules_row): written by RosterChanged. "lives" (lives_row): by Forgetting.
 struct state {
   static constexpr table_ref ref{2, "state"};
   using key = name_key;
@@ -54,9 +55,9 @@ struct identities {
   using key = id_key<permalink>;
   using value = identity_row;
 };
-/// Permalink ‖ version → the version as it was published. Never erased. Written with `identities`.
+/// Permalink ‖ version → the version as it was published. Erased only with its person. Written with `identities`.
 struct identity_versions {
-  static constexpr table_ref ref{4, "identity_versions"};
+  static constexpr table_ref ref{4, "identity_versions", true};
   using key = identity_version_key;
   using value = identity_version_row;
 };
@@ -123,7 +124,7 @@ struct cursors {
 /// What was tried: index ‖ ordinal → event. Written by securityEvents, and by entries whose refusal is an event itself
 /// (key_collision, fork, gap, replayed_login, takeover, identity_created…).
 struct security_events {
-  static constexpr table_ref ref{14, "security_events"};
+  static constexpr table_ref ref{14, "security_events", true};
   using key = event_key;
   using value = event_row;
 };
@@ -149,7 +150,7 @@ struct bots {
 /// What a bot gave up, by number. Written by botCommitted; erased when a later turn handles it after all, by botOrdered, and when
 /// there are too many.
 struct dead_letters {
-  static constexpr table_ref ref{18, "dead_letters"};
+  static constexpr table_ref ref{18, "dead_letters", true};
   using key = bot_number_key;
   using value = dead_letter_row;
 };
@@ -182,13 +183,13 @@ struct bot_releases {
 };
 /// Bot ‖ user → where their conversation stands. Written by botCommitted and botOrdered.
 struct conversations {
-  static constexpr table_ref ref{23, "conversations"};
+  static constexpr table_ref ref{23, "conversations", true};
   using key = bot_user_key;
   using value = conversation_row;
 };
 /// Bot ‖ user → what the bot remembers of the user. Written by botCommitted.
 struct bot_states {
-  static constexpr table_ref ref{24, "bot_states"};
+  static constexpr table_ref ref{24, "bot_states", true};
   using key = bot_user_key;
   using value = bot_state_row;
 };
@@ -201,7 +202,7 @@ struct bot_queue {
 };
 /// Timers of conversations by the time at which they are due → payload. Written by botCommitted.
 struct bot_timers {
-  static constexpr table_ref ref{26, "bot_timers"};
+  static constexpr table_ref ref{26, "bot_timers", true};
   using key = bot_timer_key;
   using value = raw_value;
 };
@@ -309,6 +310,42 @@ struct vouchers {
   static constexpr table_ref ref{42, "vouchers"};
   using key = voucher_key;
   using value = voucher_row;
+};
+/// People who were forgotten, and by which entry. This and the next four are written by Forgetting.
+struct erased {
+  static constexpr table_ref ref{43, "erased"};
+  using key = id_key<permalink>;
+  using value = index_row;
+};
+/// Messages with an end, written with them; and turns that were still needed when their life was over.
+struct dues {
+  static constexpr table_ref ref{44, "dues"};
+  using key = due_key;
+  using value = empty_value;
+};
+/// Inboxes that are gone up to a position, while their messages are not all husks yet.
+struct clearing {
+  static constexpr table_ref ref{45, "clearing"};
+  using key = id_key<permalink>;
+  using value = cursor_row;
+};
+/// Up to where they are.
+struct cleared {
+  static constexpr table_ref ref{46, "cleared"};
+  using key = id_key<permalink>;
+  using value = cursor_row;
+};
+/// The cursors as they stood one life of read messages ago.
+struct aged_cursors {
+  static constexpr table_ref ref{47, "aged_cursors"};
+  using key = cursor_key;
+  using value = cursor_row;
+};
+/// Bot ‖ user → the entry that holds what the bot remembers. Written with `bot_states`, from level 2 on.
+struct memory_sources {
+  static constexpr table_ref ref{48, "memory_sources"};
+  using key = bot_user_key;
+  using value = index_row;
 };
 
 } // namespace table

@@ -49,6 +49,7 @@ result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options
   backup_manifest out;
   out.written_by = SIGNET_VERSION;
   out.store = *format;
+  out.encrypted_store = options.encrypted_by != nullptr;
   out.cluster = whose->cluster;
   out.members = members->members;
   for (const auto& each : out.members)
@@ -63,16 +64,19 @@ result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options
   return out;
 }
 
-/// Records from `behind` on, as many as fit; `behind` moves on.
-bytes read_part(const read_txn& txn, event_log::head& behind, log_index end) {
+/// Records from `behind` on, as many as fit; `behind` moves on, and `needed` to the newest entry that has let go of any of them.
+bytes read_part(const read_txn& txn, event_log::head& behind, log_index end, log_index& needed) {
   bytes out;
   const auto records = event_log::range(txn, next(behind.index), end, part_payload_bytes);
   if (records.empty())
     throw storage_failure(ec::corrupt, "log record " + to_string(next(behind.index)) + " is missing");
   if (records.front().record.previous != behind.hash)
     throw storage_failure(ec::corrupt, "log record " + to_string(next(behind.index)) + " does not name the hash of the one before it");
-  for (const auto& each : records)
+  for (const auto& each : records) {
     append_to_log_part(out, each.record);
+    if (const auto left = each.record.type == 1 ? remains_of(each.record.payload) : std::nullopt)
+      needed = std::max(needed, left->by);
+  }
   behind = {records.back().index, records.back().record.term, records.back().hash};
   return out;
 }
@@ -91,14 +95,14 @@ result<backup_manifest> take_backup(const backup_options& options) {
     auto manifest = begin_manifest((*store)->read(), options);
     if (!manifest)
       return manifest;
-    manifest->encrypted_store = options.encrypted_by != nullptr;
     auto out = backup_writer::create(options.file, options.locked_with);
     if (!out)
       return tl::make_unexpected(out.error());
+    log_index needed{};
     for (event_log::head behind; behind.index < manifest->index;) {
       const auto begun = std::chrono::steady_clock::now();
       // A transaction for each part: a long reader would make the node's file grow.
-      const auto part = read_part((*store)->read(), behind, next(manifest->index));
+      const auto part = read_part((*store)->read(), behind, next(manifest->index), needed);
       if (auto added = out->add(backup_part_kind::log, part); !added)
         return tl::make_unexpected(added.error());
       if (options.progress)
@@ -107,6 +111,11 @@ result<backup_manifest> take_backup(const backup_options& options) {
         std::this_thread::sleep_for(std::chrono::steady_clock::now() - begun);
       if (behind.index == manifest->index && behind.hash != manifest->head)
         return fail(ec::corrupt, "log record " + to_string(behind.index) + " has changed while it was read");
+      if (behind.index == manifest->index && needed > behind.index) {  // contents went meanwhile: it must hold the entry that says why
+        manifest = begin_manifest((*store)->read(), options);
+        if (!manifest || manifest->index < needed)
+          return manifest ? fail(ec::overloaded, "this node has not caught up with its cluster; wait, or take the backup on another one") : manifest;
+      }
     }
     if (options.keys != nullptr)
       if (auto added = out->add(backup_part_kind::keys, options.keys->view()); !added)
@@ -243,7 +252,10 @@ result<std::uint64_t> restoration::replay(environment& into) {
     return true;
   };
 
-  log_replay store{into};
+  log_replay store{into, [&](const husk_doubt& doubt) {
+    if (doubt.what != husk_doubt::kind::still_there)  // that was copied before it went, and goes now
+      throw storage_failure(ec::corrupt, "log record " + to_string(doubt.index) + " " + doubt.text());
+  }};
   for (std::size_t part = 0; part < manifest.parts.size(); ++part) {
     if (manifest.parts[part].kind != backup_part_kind::log)
       continue;

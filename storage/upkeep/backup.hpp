@@ -3,7 +3,7 @@
 //
 // The problem: a node writes all the time, and its file cannot be copied while it does; a copy that nobody has checked is worth
 // nothing on the day it is needed; and a store that is put back has forgotten what its node has promised to others.
-// The idea: records that are applied never change. They are read in short transactions up to an index that was applied when the
+// The idea: records that are applied only lose contents. They are read in short transactions up to an index that was applied when the
 // backup began; of a stopped node to the end of its log, because what lies behind may have been acknowledged. Restoring replays
 // them into a new store, as `signet verify` does: chain, signatures and state hash are checked before the store gets its name.
 //

@@ -15,13 +15,15 @@ using json = nlohmann::json;
 
 json or_null(const auto& id) { return id.is_zero() ? json(nullptr) : json(id.hex()); }
 
-json describe_version(bytes_view published, const describe_options& options) {
+json describe_version(bytes_view published, const entry_content& entry, const describe_options& options) {
   json out{{"size_bytes", published.size()}};
   auto version = identity_version::open_stored(published);
   if (!version) {
     out["problem"] = name(version.error().code);
     return out;
   }
+  if (const auto husked = entry.left ? version_of(entry) : std::nullopt)
+    version = *husked;
   out["permalink"] = version->permalink().hex();
   out["version"] = version->version();
   out["link"] = version->link().hex();
@@ -35,19 +37,23 @@ json describe_version(bytes_view published, const describe_options& options) {
   return out;
 }
 
-json describe_batch(bytes_view raw, const describe_options& options) {
+json describe_batch(bytes_view raw, const entry_content& entry, const describe_options& options) {
   json out{{"size_bytes", raw.size()}};
   auto batch = stored_batch::view(raw);
   if (!batch) {
     out["problem"] = name(batch.error().code);
     return out;
   }
+  if (entry.left)
+    batch->note_gone(entry.left->messages);
   out["signing_key"] = batch->signer().hex();
   out["root"] = batch->tree().root().hex();
   out["messages"] = json::array();
   for (std::uint32_t leaf = 0; leaf < batch->size(); ++leaf) {
     const auto message = batch->message(leaf);
-    json one{{"leaf", leaf}, {"link", message.link.hex()}, {"size_bytes", message.body.size()}};
+    json one{{"leaf", leaf}, {"link", message.link.hex()}, {"size_bytes", batch->size_of(leaf)}};
+    if (batch->is_gone(leaf))
+      one["gone"] = true;
     if (message.problem) {
       one["problem"] = name(*message.problem);
     } else {
@@ -56,11 +62,13 @@ json describe_batch(bytes_view raw, const describe_options& options) {
       one["recipient"] = header.recipient.hex();
       one["n"] = value(header.n);
       one["previous"] = or_null(header.previous);
+      if (value(header.expires) != 0)
+        one["expires_ms"] = value(header.expires);
       if (!header.thread.is_zero())
         one["thread"] = header.thread.hex();
       if (!header.reply_to.is_zero())
         one["reply_to"] = header.reply_to.hex();
-      if (auto object = read_object(message.body); object && options.with_content) {
+      if (auto object = read_object(message.body); object && options.with_content && !batch->is_gone(leaf)) {
         one["type"] = object->type;
         one["content_type"] = object->content_type;
         one["body"] = to_hex(object->body);
@@ -113,11 +121,12 @@ json describe_turn(const bot_turn& turn, const describe_options& options) {
 /// Adds the fields of one kind.
 struct describer {
   json& out;
+  const entry_content& entry;
   const describe_options& options;
 
   void operator()(std::monostate) const {}
   void operator()(const founded_content& what) const { out["cluster"] = what.cluster.hex(); }
-  void operator()(const identity_content& what) const { out["identity"] = describe_version(what.published, options); }
+  void operator()(const identity_content& what) const { out["identity"] = describe_version(what.published, entry, options); }
   void operator()(const opened_content& what) const {
     if (!what.invitation.is_zero())
       out["invitation"] = what.invitation.hex();
@@ -125,7 +134,7 @@ struct describer {
     out["expires_ms"] = value(what.expires);
     add_token(out, what.token);
     if (!what.identity.empty())
-      out["identity"] = describe_version(what.identity, options);
+      out["identity"] = describe_version(what.identity, entry, options);
   }
   void operator()(const session_renewal& what) const {
     out["session"] = describe_key(what.key);
@@ -146,7 +155,7 @@ struct describer {
     out["session"] = describe_key(what.key);
     out["epoch"] = what.epoch;
   }
-  void operator()(const batch_content& what) const { out["batch"] = describe_batch(what.batch, options); }
+  void operator()(const batch_content& what) const { out["batch"] = describe_batch(what.batch, entry, options); }
   void operator()(const std::vector<cursor_moved>& what) const {
     out["cursors"] = json::array();
     for (const auto& each : what)
@@ -167,7 +176,7 @@ struct describer {
     out["signer"] = or_null(what.signer);
     out["step"] = what.step;
     out["manifest"] = json::parse(what.manifest, nullptr, false);
-    out["identity"] = describe_version(what.identity, options);
+    out["identity"] = describe_version(what.identity, entry, options);
   }
   void operator()(const started_content& what) const { out["bot"] = what.bot.hex(); }
   void operator()(const committed_content& what) const {
@@ -177,7 +186,7 @@ struct describer {
     for (const auto& turn : what.turns)
       out["turns"].push_back(describe_turn(turn, options));
     if (!what.batch.empty())
-      out["batch"] = describe_batch(what.batch, options);
+      out["batch"] = describe_batch(what.batch, entry, options);
   }
   void operator()(const bot_order_given& what) const {
     static constexpr std::string_view orders[] = {"pause", "resume", "retry", "drop", "release", "hand_over"};
@@ -227,6 +236,22 @@ struct describer {
       for (const auto& [quota, field] : quota_fields)
         out[std::string(quota)] = what.limits.*field;
   }
+  void operator()(const forgetting& what) const {
+    using kind = forgetting::kind;
+    out["what"] = name(what.what);
+    switch (what.what) {
+      case kind::rules:
+        out["node"] = what.node;
+        for (const auto& [life, field] : life_fields)
+          out[std::string(life) + "_s"] = what.rules.*field;
+        return;
+      case kind::message: out.update({{"link", what.message.hex()}, {"index", what.place}}); break;
+      case kind::inbox: out["position"] = what.place; break;
+      case kind::person: return out.update({{"node", what.node}, {"who", what.who.hex()}});
+      case kind::step: return out.update({{"until_ms", value(what.until)}, {"budget", what.place}});
+    }
+    out.update({{"who", what.who.hex()}, {"device_key", what.device.hex()}});
+  }
   void operator()(const node_vouched& what) const {
     out.update({{"node", what.node}, {"by", what.what.by.hex()}, {"key", what.what.key.hex()}, {"ends_ms", value(what.what.ends)}});
   }
@@ -274,7 +299,9 @@ json describe_entry(bytes_view entry, const describe_options& options) {
   if (!content)
     return {{"kind", name(entry_kind::unreadable)}, {"problem", name(content.error().code)}, {"size_bytes", entry.size()}};
   json out{{"time_ms", value(content->time)}, {"kind", name(content->kind)}};
-  std::visit(describer{out, options}, content->what);
+  if (content->left)
+    out["let_go_by"] = value(content->left->by);
+  std::visit(describer{out, *content, options}, content->what);
   return out;
 }
 

@@ -8,25 +8,34 @@ constexpr std::size_t bytes_per_commit = 32 << 20;
 
 } // namespace
 
-log_replay::log_replay(environment& into) : into_{into}, txn_{std::make_unique<write_txn>(into.write())} {}
+log_replay::log_replay(environment& into, husk_audit::listener on_doubt)
+  : into_{into}, txn_{std::make_unique<write_txn>(into.write())}, audit_{apply_, std::move(on_doubt)} {}
 
 void log_replay::take(log_index index, const log_record& record) {
+  txn_->forget_rows();
   put<table::log>(*txn_, {index}, record);
   if (record.type == 1)
-    apply_.apply(*txn_, index, record.payload);
+    audit_.applied(*txn_, record.payload, apply_.apply(*txn_, index, record.payload));
   else
     apply_.pass(*txn_, index);
   bytes_written_ += record.payload.size();
   if (++entries_ % entries_per_commit == 0 || bytes_written_ >= bytes_per_commit) {
-    finish();
+    txn_->commit();
+    txn_.reset();
     txn_ = std::make_unique<write_txn>(into_.write());
     bytes_written_ = 0;
   }
 }
 
 void log_replay::finish() {
+  audit_.finish(*txn_);
   txn_->commit();
   txn_.reset();
+  while (into_.has_ended_keys(true)) {
+    auto txn = into_.write();
+    into_.destroy_ended_keys(txn);
+    txn.commit();
+  }
 }
 
 } // namespace signet::storage

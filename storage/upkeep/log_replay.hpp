@@ -2,6 +2,7 @@
 // LOG REPLAY: an empty store becomes what its log says, entry by entry: for `signet verify`, which compares it, and for restore,
 // which keeps it.
 
+#include "storage/forgetting/audit.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/views/apply.hpp"
 
@@ -13,7 +14,7 @@ namespace signet::storage {
 /// this thread may be open. Throws what the disk and apply throw.
 class log_replay {
 public:
-  explicit log_replay(environment& into);
+  log_replay(environment& into, husk_audit::listener on_doubt);
 
   /// The record behind the one before; the first is record 1. Its place in the chain is not looked at.
   void take(log_index index, const log_record& record);
@@ -26,6 +27,7 @@ private:
   environment& into_;
   std::unique_ptr<write_txn> txn_;
   applier apply_;
+  husk_audit audit_;
   std::uint64_t entries_ = 0;
   std::size_t bytes_written_ = 0;
 };

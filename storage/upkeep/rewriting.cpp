@@ -107,7 +107,8 @@ status rewrite_store(const rewriting_options& options) {
       return fail(ec::disk_full, options.data.string() + " needs room for a second store: " +
                                    std::to_string((size.map_used_bytes >> 20) * 3 / 2 + 1) + " MiB, and " +
                                    std::to_string(size.disk_free_bytes >> 20) + " are free");
-    auto fresh = environment::open({.directory = fresh_directory, .map_bytes = std::max(options.map_bytes, 2 * size.map_used_bytes), .encrypted_by = options.to},
+    auto fresh = environment::open({.directory = fresh_directory, .map_bytes = std::max(options.map_bytes, 2 * size.map_used_bytes),
+                                    .encrypted_by = options.to, .with_row_keys = options.adds_row_keys || (*old)->read().has_row_keys()},
                                    all_tables());
     if (!fresh)
       return tl::make_unexpected(fresh.error());

@@ -18,6 +18,7 @@ struct rewriting_options {
   std::function<void(std::uint64_t rows, std::uint64_t total)> progress = {};
   /// What else belongs to it, done while no node can start: when the new file is whole, and when it has taken the old one's place.
   std::function<status()> before_swap = [] { return status{}; }, after_swap = [] { return status{}; };
+  bool adds_row_keys = false;  ///< else the new file has them if the old one has
 };
 
 /// locked: a node runs. disk_full: no room for a second store. Else as environment::open. Of the old file nothing is left but what the

@@ -299,7 +299,10 @@ private:
   /// Fills `into` by applying the log up to `end`. False: an entry stopped it (noted).
   bool replay(const read_txn& from, environment& into, log_index end) {
     out_.progress({"replay", 0, value(end)});
-    log_replay entries{into};
+    log_replay entries{into, [&](const husk_doubt& doubt) {
+      if (const bool ahead = doubt.what == husk_doubt::kind::ahead; !ahead || doubt.by > report_.head)
+        note(ahead ? verify_level::needs_resync : verify_level::tampering, "husk", "log", to_string(doubt.index), "the record " + doubt.text());
+    }};
     for (log_index index{1}; index <= end; index = next(index)) {
       auto record = get<table::log>(from, {index});
       if (!record)

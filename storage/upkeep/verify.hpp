@@ -37,6 +37,7 @@ struct verify_finding {
   /// chain      a log record is missing, or does not name the one before it
   /// signature  a batch or an identity version in the log is not signed by its keys
   /// view       a row is missing, additional, or another than the log gives
+  /// husk       a record lacks contents that no entry has let go, or holds some that one has
   /// state_hash the rolling hash is another than the log gives
   /// local      a row of this node alone (format, term and vote) is missing or makes no sense
   /// head       a known head stands no more

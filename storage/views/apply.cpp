@@ -1,6 +1,7 @@
 #include "storage/views/apply.hpp"
 
 #include "messages/hooks.hpp"
+#include "storage/forgetting/erasure.hpp"
 #include "storage/log/times.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/views/batch_plan.hpp"
@@ -21,9 +22,17 @@ namespace {
 ///   0 ‖ slot u8 ‖ key size u16 ‖ key                               an erasure
 class state_fold : public write_observer {
 public:
-  void clear() { writes_.clear(); }
+  /// From level 2 on, contents are left out: a node may never have had them.
+  void clear(std::uint32_t level) {
+    writes_.clear();
+    with_contents_ = level == level_first;
+  }
   bytes_view writes() const { return writes_; }
   void put(table_ref where, bytes_view key, bytes_view value) override {
+    if (!is_replicated(where))
+      return;
+    if (where.perishable && !with_contents_)
+      value = {};
     begin(1, where, key);
     append_u32(writes_, static_cast<std::uint32_t>(value.size()));
     append(writes_, value);
@@ -38,13 +47,14 @@ private:
     append(writes_, key);
   }
   bytes writes_;
+  bool with_contents_ = true;
 };
 
 /// Tells the transaction's changes to the fold as long as it lives.
 class observed {
 public:
-  observed(write_txn& txn, state_fold& fold) : txn_{txn} {
-    fold.clear();
+  observed(write_txn& txn, state_fold& fold, std::uint32_t level) : txn_{txn} {
+    fold.clear(level);
     txn_.observe(&fold);
   }
   ~observed() { txn_.observe(nullptr); }
@@ -105,8 +115,7 @@ void take_entry(applying& at, const roster_change& what, entry_result& out) {
     return;
   at.note(security_kind::roster_changed, what.who.is_zero() ? bytes_view{} : what.who.view(), {}, name(what.what));
   if (what.what == roster_change::kind::ban)
-    for (const auto& session : read_sessions(at.txn, what.who))
-      erase_session(at, {what.who, session.client_id}, session.row);
+    erase_sessions(at, what.who);
 }
 
 void take_entry(applying& at, const node_vouched& what, entry_result& out) {
@@ -141,21 +150,24 @@ void applying::note(security_kind kind, bytes_view subject, bytes_view object, s
 struct applier::state {
   state_fold fold;
   batch_plan batches;
+  husk_listener on_husk;
   digest state_hash;  ///< after the newest entry
 
   /// Last of all, not part of the hash that it holds.
-  void write_applied(write_txn& txn, log_index index, wall_ms now, const applied_state& before, bytes_view writes) {
+  void write_applied(write_txn& txn, log_index index, wall_ms now, const digest& before, bytes_view writes, bool known) {
     bytes head;
     head.reserve(32 + 8 + 8);
-    append(head, before.state_hash.view());
+    append(head, before.view());
     append_u64(head, value(index));
     append_u64(head, value(now));
     bytes row;
     row.reserve(8 + 32 + 8);
-    state_hash = hash(label::state, {head, writes});
+    state_hash = known ? hash(label::state, {head, writes}) : digest{};
     applied_row{index, state_hash, now}.encode(row);
     put<table::state>(txn, {"applied"}, {row});
   }
+
+  static bool is_known(const applied_state& at) { return value(at.index) == 0 || !at.state_hash.is_zero(); }
 
   static applied_state expect(const write_txn& txn, log_index index) {
     auto before = read_applied(txn);
@@ -173,7 +185,7 @@ applier::applier(applier&&) noexcept = default;
 entry_result applier::apply(write_txn& txn, log_index index, bytes_view entry, const verified_batch* verified) {
   const auto before = state::expect(txn, index);
   std::optional<aligned_bytes> copy;
-  if (!is_word_aligned(entry) && entry.size() <= entry_bytes_max)
+  if (!is_word_aligned(entry) && bare_entry(entry).size() <= entry_bytes_max)
     entry = copy.emplace(entry).view();
   auto content = read_entry(entry);
   if (!content && content.error().code == ec::wrong_format)
@@ -184,25 +196,34 @@ entry_result applier::apply(write_txn& txn, log_index index, bytes_view entry, c
   out.index = index;
   const bool sets_clock = content && content->kind == entry_kind::clock_set;
   const auto now = sets_clock ? content->time : content ? std::max(content->time, before.last_time) : before.last_time;
-  applying at{txn, index, now, state_->batches, verified};
+  const entry_content unreadable;
+  applying at{txn, index, now, state_->batches, verified, content ? *content : unreadable, find_level(txn), state_->on_husk};
   {
-    observed while_applying{txn, state_->fold};
+    observed while_applying{txn, state_->fold, at.level};
     if (content) {
       out.kind = content->kind;
       std::visit([&](const auto& what) { take_entry(at, what, out); }, content->what);
       tell_bots(at);
       keep_acceptance(txn, index, *content, out.outcomes);
+      if (at.level > level_first)
+        keep_only_what_counts(at, out);
     }
     drop_nonces(at);
   }
-  state_->write_applied(txn, index, now, before, state_->fold.writes());
+  // At level 1 contents went into the hash. Who replays it without them knows none until it begins anew, with the rise.
+  const auto& left = at.entry.left;
+  const bool rises = at.level == level_first && out.kind == entry_kind::level_raised && out.code == ec::ok;
+  const bool lacks = at.level == level_first && left && (!left->items.empty() || left->batch_bytes == 0);
+  state_->write_applied(txn, index, now, rises ? digest{} : before.state_hash, state_->fold.writes(), rises || (state::is_known(before) && !lacks));
   return out;
 }
 
 void applier::pass(write_txn& txn, log_index index) {
   const auto before = state::expect(txn, index);
-  state_->write_applied(txn, index, before.last_time, before, {});
+  state_->write_applied(txn, index, before.last_time, before.state_hash, {}, state::is_known(before));
 }
+
+void applier::listen(husk_listener to) { state_->on_husk = std::move(to); }
 
 const digest& applier::state_hash() const { return state_->state_hash; }
 

@@ -26,11 +26,13 @@
 #include "messages/entry_result.hpp"
 #include "storage/lmdb/environment.hpp"
 
+#include <functional>
 #include <memory>
 #include <vector>
 
 namespace signet {
 class verified_batch;
+struct husk_parts;
 }
 
 namespace signet::storage {
@@ -55,6 +57,9 @@ public:
   /// the entry, changes nothing but the time that it takes, and may be null.
   entry_result apply(write_txn& txn, log_index index, bytes_view entry, const verified_batch* verified = nullptr);
 
+  /// Told of all that an entry lets go of a record, and whether any of it was still there.
+  using husk_listener = std::function<void(log_index, const husk_parts&, bool was_there)>;
+  void listen(husk_listener to);
   /// Passes an entry that is no command (barrier, change of members): only applied index and state hash move.
   void pass(write_txn& txn, log_index index);
 
@@ -69,7 +74,7 @@ private:
 /// Applied index, state hash and last entry time; all zero in an empty store.
 struct applied_state {
   log_index index{};
-  digest state_hash;
+  digest state_hash;  ///< zero behind the first entry: unknown, since contents of level 1 that went into it are gone
   wall_ms last_time{};
   bool operator==(const applied_state&) const = default;
 };

@@ -113,6 +113,9 @@ void take_entry(applying& at, const committed_content& what, entry_result& out) 
     return;
   }
   write_turns(at.txn, at.index, at.now, what.bot, *bot, what.turns);
+  for (const auto& turn : what.turns)
+    if (turn.state && at.level > level_first)
+      put<table::memory_sources>(at.txn, {what.bot, turn.user}, {at.index});
   if (batch)
     at.batches.write_messages(at, *batch, what.batch.size(), what.bot);
 }

@@ -1,5 +1,6 @@
 // Versions of identities, and their keys.
 
+#include "storage/forgetting/erasure.hpp"
 #include "storage/views/applying.hpp"
 #include "storage/views/roster.hpp"
 
@@ -14,7 +15,13 @@ std::optional<publication> judge_publication(applying& at, bytes_view published,
     out.code = ec::malformed;
     return std::nullopt;
   }
+  if (at.entry.left && !at.entry.left->messages.empty())
+    version->restore_link(at.entry.left->messages.front().link);
   out.identity = version->permalink();
+  if (is_erased(at.txn, out.identity)) {
+    out.code = ec::banned;
+    return std::nullopt;
+  }
   auto newest = find_identity(at.txn, version->permalink());
   if (newest)
     out.standing = newest->link;
@@ -40,6 +47,7 @@ std::optional<publication> judge_publication(applying& at, bytes_view published,
     if (!before)
       throw storage_failure(ec::corrupt, "identity " + version->permalink().hex() +
                                            " lacks its newest version; run: signet verify DATA");
+    before->restore_link(newest->link);  // it may have come as a husk
     if (auto may = check_succession(*before, *version); !may) {
       out.code = may.error().code;
       if (out.code == ec::bad_signature)

@@ -34,6 +34,11 @@ void erase_session(applying& at, const session_row_key& key, const session_row& 
   erase<table::session_ends>(at.txn, {row.expires, key});
 }
 
+void erase_sessions(applying& at, const permalink& who) {
+  for (const auto& session : read_sessions(at.txn, who))
+    erase_session(at, {who, session.client_id}, session.row);
+}
+
 static ec judge_token(applying& at, const permalink& who, const public_key& device, const token_claim& token) {
   if (value(token.issued) == 0)
     return ec::ok;

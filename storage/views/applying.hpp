@@ -1,5 +1,5 @@
 #pragma once
-// One entry while it is applied, and what each subject does with it. For the files of apply alone.
+// One entry while it is applied, and what each subject does with it. For the files of apply and of storage/forgetting alone.
 
 #include "messages/entry_reader.hpp"
 #include "messages/security_events.hpp"
@@ -15,6 +15,9 @@ struct applying {
   wall_ms now;
   batch_plan& batches;
   const verified_batch* verified;  ///< see applier::apply
+  const entry_content& entry;
+  std::uint32_t level;             ///< before it
+  const applier::husk_listener& on_husk;
   std::uint32_t event_ordinal = 0;
   /// Whose sessions this entry changes, and whether there were any. Of nobody, while no bot wants to know.
   std::vector<std::pair<permalink, bool>> moved{};
@@ -43,6 +46,7 @@ void take_entry(applying& at, const std::vector<session_closing>& what, entry_re
 void take_entry(applying& at, const inbox_taking& what, entry_result& out);
 void take_entry(applying& at, const std::vector<cursor_moved>& what, entry_result& out);
 void erase_session(applying& at, const session_row_key& key, const session_row& row);
+void erase_sessions(applying& at, const permalink& who);
 void tell_bots(applying& at);
 void drop_nonces(applying& at);
 

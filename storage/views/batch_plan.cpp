@@ -1,8 +1,10 @@
 #include "storage/views/batch_plan.hpp"
 
 #include "messages/hooks.hpp"
+#include "storage/forgetting/erasure.hpp"
 #include "storage/views/bots.hpp"
 #include "storage/views/quota.hpp"
+#include "storage/views/runs.hpp"
 
 #include <algorithm>
 
@@ -15,21 +17,15 @@ standing_message batch_plan::find_standing(applying& at, const stored_batch& bat
   if (n == plan.stored.n)
     return {plan.stored.link, plan.stored.index};
   const lane_id lane{batch.signer(), plan.recipient};
-  auto found = at.txn.at_or_after(table::lanes::ref, encode_key(lane_run_key{lane, n}));
-  if (found) {
-    auto key = decode_key<table::lanes>(*found);
-    auto run = decode_value<table::lanes>(*found);
-    if (key.lane == lane && n >= run.first && n <= key.last) {
-      if (n == key.last)
-        return {run.last_link, run.index};
-      if (!earlier_ || earlier_index_ != run.index) {
-        earlier_ = load_batch(at.txn, run.index);
-        earlier_index_ = run.index;
-      }
-      auto leaf = run.leaves.at(value(n) - value(run.first));
-      if (leaf < earlier_->batch.size())
-        return {earlier_->batch.link(leaf), run.index};
+  if (const auto place = find_place(at.txn, lane, n)) {
+    if (!place->link.is_zero())
+      return {place->link, place->index};
+    if (!earlier_ || earlier_index_ != place->index) {
+      earlier_ = load_batch(at.txn, place->index);
+      earlier_index_ = place->index;
     }
+    if (place->leaf < earlier_->batch.size())
+      return {earlier_->batch.link(place->leaf), place->index};
   }
   throw storage_failure(ec::corrupt, "lane " + lane.signer.hex() + " to " + lane.recipient.hex() + " lacks n = " +
                                        to_string(n) + "; run: signet verify DATA");
@@ -40,6 +36,7 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
   plans_.clear();
   earlier_.reset();
   forks_.clear();
+  ends_.clear();
   out.outcomes.assign(batch.size(), outcome{});
   const auto cluster = find_cluster(at.txn);
   const auto signer = find_key(at.txn, batch.signer());
@@ -50,7 +47,7 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
     barred = outcome_code::revoked_key;
   if (signer)
     out.identity = signer->identity;
-  counts_ = signer && counts_traffic(at.txn);
+  counts_ = signer && at.level > level_first;
   std::optional<allowance> may;
   if (counts_ && out.kind == entry_kind::batch_accepted)
     may.emplace(at.txn, signer->identity, at.now);
@@ -76,8 +73,10 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
       plan.stored = read_lane(at.txn, {batch.signer(), plan.recipient});
       plan.judge = lane_judge{plan.stored.n, plan.stored.link};
       plan.barred = barred;
-      // Who has a lane is known: identities are never erased.
+      // Who has a lane is known: the row of an identity stays.
       if (!barred && value(plan.stored.n) == 0 && !at.txn.get(table::identities::ref, plan.recipient.view()))
+        plan.barred = outcome_code::not_for_here;
+      if (!barred && may && is_erased(at.txn, plan.recipient))
         plan.barred = outcome_code::not_for_here;
     }
     // A batch that a ban has overtaken is put off like this, too: its client keeps it, and hears of the ban when it is closed.
@@ -90,9 +89,11 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
       if (value(plan.first) == 0)
         plan.first = n;
       plan.leaves.add(static_cast<std::uint16_t>(leaf));
-      plan.size_bytes += static_cast<std::uint32_t>(message.body.size());
+      plan.size_bytes += batch.size_of(leaf);
+      if (value(message.header.expires) != 0 && at.level > level_first)
+        ends_.insert(message.header.expires);
       if (may)
-        may->spend(message.body.size());
+        may->spend(batch.size_of(leaf));
     } else if (verdict.code == outcome_code::gap) {
       ++plan.gaps;
     } else if (verdict.code == outcome_code::fork) {
@@ -109,17 +110,17 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
 
 /// Only what is accepted. `author`: whose signing key it is.
 void batch_plan::write_messages(applying& at, const stored_batch& batch, std::size_t batch_bytes, const permalink& author) {
-  traffic sent{0, batch_bytes};
+  for (const auto end : ends_)
+    put<table::dues>(at.txn, {end, at.index, due_kind::expiry}, {});
+  traffic sent{0, at.entry.left ? at.entry.left->batch_bytes : batch_bytes};
   for (const auto& plan : plans_.all()) {
     if (plan.leaves.size() == 0)
       continue;
     if (SIGNET_BUG("DEDUP_FORGET") && fresh_start_)
       continue;
-    put<table::lanes>(at.txn, {{batch.signer(), plan.recipient}, plan.judge.tail_n()},
-                      {at.index, plan.first, plan.judge.tail_link(), plan.leaves});
+    add_run(at.txn, {batch.signer(), plan.recipient}, {at.index, plan.first, plan.judge.tail_link(), plan.leaves}, at.level > level_first);
     const auto head = value(read_inbox_head(at.txn, plan.recipient));
-    put<table::inbox>(at.txn, {plan.recipient, inbox_position{head + plan.leaves.size()}},
-                      {at.index, inbox_position{head + 1}, plan.size_bytes, plan.leaves});
+    add_run(at.txn, plan.recipient, {at.index, inbox_position{head + 1}, plan.size_bytes, plan.leaves}, at.level > level_first);
     const bool to_bot = at.txn.get(table::bots::ref, plan.recipient.view()).has_value();
     sent.messages += plan.leaves.size();
     if (counts_)
@@ -155,10 +156,10 @@ void batch_plan::write_refusals(applying& at, const stored_batch& batch, const e
   }
 }
 
-result<stored_batch> open_batch(const applying& at, bytes_view raw) {
+std::optional<stored_batch> open_batch(const applying& at, bytes_view raw) {
   if (at.verified != nullptr && as_text(at.verified->serialised()) == as_text(raw))
     return stored_batch{*at.verified};
-  return stored_batch::view(raw);
+  return batch_of(at.entry);
 }
 
 void take_entry(applying& at, const batch_content& what, entry_result& out) {

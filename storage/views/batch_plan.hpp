@@ -65,6 +65,7 @@ private:
 
   lane_plans plans_;
   std::vector<fork_found> forks_;
+  std::set<wall_ms> ends_;  ///< that authors have given to what is accepted
   /// The batch of an earlier entry, kept while one entry is judged: re-sent messages mostly stand together.
   std::optional<loaded_batch> earlier_;
   log_index earlier_index_{};
@@ -73,6 +74,6 @@ private:
 };
 
 /// What is known of it already is not found out again.
-result<stored_batch> open_batch(const applying& at, bytes_view raw);
+std::optional<stored_batch> open_batch(const applying& at, bytes_view raw);
 
 } // namespace signet::storage

@@ -287,6 +287,30 @@ void queue_for_bot(write_txn& txn, const permalink& bot, const permalink& user, 
   put<table::bot_queue>(txn, {bot, user, last}, run);
 }
 
+void forget_user(write_txn& txn, const permalink& bot, const permalink& user) {
+  const auto prefix = encode_key(bot_user_key{bot, user});
+  while (const auto timer = txn.last_with_prefix(table::bot_timer_names::ref, prefix))
+    erase_timer(txn, bot, user, decode_key<table::bot_timer_names>(*timer).name);
+  for (const auto where : {table::bot_queue::ref, table::bot_states::ref, table::memory_sources::ref, table::presence_changes::ref})
+    while (const auto last = txn.last_with_prefix(where, prefix))
+      txn.erase(where, last->key);
+  if (const auto stood = get<table::conversations>(txn, {bot, user})) {
+    conversation_row bare;
+    bare.turn = stood->turn;
+    bare.handled = stood->handled;
+    put<table::conversations>(txn, {bot, user}, bare);
+  }
+  auto row = get<table::bots>(txn, {bot}).value_or(bot_row{});
+  auto charter = read_charter(txn, bot);
+  for (const auto& letter : read_dead_letters(txn, bot, 0, row.dead_letters))
+    if (letter.row.user == user) {
+      wake_letter(txn, bot, charter, letter.number);
+      forget_letter(txn, bot, row, letter.number);
+      put<table::bots>(txn, {bot}, row);
+    }
+  write_charter(txn, bot, charter);
+}
+
 void move_on(conversation_row& row, const bot_turn& turn, std::uint64_t new_letter) {
   if (turn.what == bot_turn::outcome::failed) {
     row.attempts = turn.attempt;

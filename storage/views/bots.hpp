@@ -41,6 +41,8 @@ log_index write_deployment(write_txn& txn, log_index index, wall_ms now, const b
 
 /// A run of messages from `user` has come into the inbox of this bot.
 void queue_for_bot(write_txn& txn, const permalink& bot, const permalink& user, inbox_position last, const bot_queue_row& run);
+/// Memory, timers, waiting messages and dead letters of one conversation go. Its numbers stay, so no turn of it counts twice.
+void forget_user(write_txn& txn, const permalink& bot, const permalink& user);
 
 /// Of one bot: dead letters at which no conversation stands, and which nobody tries again. One more, and the oldest goes.
 inline constexpr std::size_t dead_letters_at_rest_max = 1'000;

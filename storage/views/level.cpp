@@ -46,6 +46,8 @@ status check_readable(bytes_view entry, std::uint32_t level) {
 }
 
 status check_writable(bytes_view entry, std::uint32_t level) {
+  if (remains_of(entry))
+    return fail(ec::malformed, "a husk is no new entry");
   if (auto good = check_readable(entry); !good)
     return good;
   const auto kind = static_cast<entry_kind>(entry_kind_number(entry).value_or(0));

@@ -1,7 +1,7 @@
 #include "storage/views/quota.hpp"
 
-#include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
+#include "storage/views/runs.hpp"
 
 namespace signet::storage {
 
@@ -35,8 +35,6 @@ bool allowance::is_full(const permalink& recipient) const {
   return person.waiting_bytes >= quotas_in_force(person.limits, everybody_).inbox_bytes;
 }
 
-bool counts_traffic(const read_txn& txn) { return find_level(txn) >= level_of(entry_kind::roster_changed); }
-
 void count_sent(write_txn& txn, const permalink& author, wall_ms now, traffic what) {
   auto person = read_person(txn, author);
   person.today = sent_today(person, now);
@@ -64,8 +62,8 @@ void count_read(write_txn& txn, const permalink& reader, inbox_position position
   if (position == read_inbox_head(txn, reader))
     person.waiting_bytes = 0;
   else
-    scan<table::inbox>(txn, encode_key(inbox_run_key{reader, next(person.read)}), [&](const inbox_run_key& key, const inbox_run& run) {
-      const bool passed = key.recipient == reader && key.last <= position;
+    scan_inbox(txn, reader, next(person.read), [&](const inbox_run& run) {
+      const bool passed = last_of(run) <= position;
       person.waiting_bytes -= passed ? run.size_bytes : 0;
       return passed;
     });

@@ -33,7 +33,6 @@ private:
   bool banned_ = false;
 };
 
-bool counts_traffic(const read_txn& txn);
 void count_sent(write_txn& txn, const permalink& author, wall_ms now, traffic what);
 /// A run of so many bytes has come to stand behind `head`.
 void count_received(write_txn& txn, const permalink& recipient, inbox_position head, std::uint64_t size_bytes, bool waits);

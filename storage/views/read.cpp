@@ -1,19 +1,10 @@
 #include "storage/views/read.hpp"
 
+#include "storage/forgetting/erasure.hpp"
+#include "storage/views/runs.hpp"
+
 namespace signet::storage {
 namespace {
-
-bool starts_with(bytes_view key, bytes_view prefix) {
-  return key.size() >= prefix.size() && std::equal(prefix.begin(), prefix.end(), key.begin());
-}
-
-bytes lane_prefix(const lane_id& lane) {
-  bytes out;
-  out.reserve(64);
-  append(out, lane.signer.view());
-  append(out, lane.recipient.view());
-  return out;
-}
 
 [[noreturn]] void throw_hole(std::string_view where, const std::string& at) {
   throw storage_failure(ec::corrupt, std::string{where} + " has a hole at " + at + "; run: signet verify DATA");
@@ -65,7 +56,7 @@ ec judge_key(const read_txn& txn, const permalink& who, const public_key& key, k
 identity_chain read_identity_chain(const read_txn& txn, const permalink& who, std::size_t size_bytes_max) {
   identity_chain out;
   auto newest = find_identity(txn, who);
-  if (!newest)
+  if (!newest || is_erased(txn, who))
     return out;
   out.index = newest->index;
   std::size_t size_bytes = 0;
@@ -101,22 +92,15 @@ lane_state read_lane(const read_txn& txn, const lane_id& lane) {
 }
 
 std::optional<standing_message> find_message(const read_txn& txn, const lane_id& lane, lane_number n) {
-  if (value(n) == 0)
+  const auto place = find_place(txn, lane, n);
+  if (!place)
     return std::nullopt;
-  auto found = txn.at_or_after(table::lanes::ref, encode_key(lane_run_key{lane, n}));
-  if (!found || !starts_with(found->key, lane_prefix(lane)))
-    return std::nullopt;
-  auto last = decode_key<table::lanes>(*found).last;
-  auto run = decode_value<table::lanes>(*found);
-  if (n < run.first || value(last) - value(run.first) + 1 != run.leaves.size())
-    throw_hole("lane " + lane.signer.hex() + " to " + lane.recipient.hex(), "n = " + to_string(n));
-  if (n == last)
-    return standing_message{run.last_link, run.index};
-  auto loaded = load_batch(txn, run.index);
-  auto leaf = run.leaves.at(value(n) - value(run.first));
-  if (leaf >= loaded.batch.size())
-    throw_hole("log record " + to_string(run.index), "leaf " + std::to_string(leaf));
-  return standing_message{loaded.batch.link(leaf), run.index};
+  if (!place->link.is_zero())
+    return standing_message{place->link, place->index};
+  const auto loaded = load_batch(txn, place->index);
+  if (place->leaf >= loaded.batch.size())
+    throw_hole("log record " + to_string(place->index), "leaf " + std::to_string(place->leaf));
+  return standing_message{loaded.batch.link(place->leaf), place->index};
 }
 
 // ---- inboxes ---------------------------------------------------------------------------------------------------------
@@ -131,12 +115,9 @@ std::vector<inbox_slice> read_inbox(const read_txn& txn, const permalink& who, i
   std::vector<inbox_slice> out;
   std::size_t messages = 0, size_bytes = 0;
   auto expected = std::max(from, inbox_position{1});
-  scan<table::inbox>(txn, encode_key(inbox_run_key{who, expected}), [&](const inbox_run_key& key, const inbox_run& run) {
-    if (key.recipient != who)
-      return false;
+  scan_inbox(txn, who, expected, [&](const inbox_run& run) {
     // Only the first run may begin before what was asked for; all others join without a hole.
-    if (run.first > expected || (!out.empty() && run.first != expected) ||
-        value(key.last) - value(run.first) + 1 != run.leaves.size())
+    if (run.first > expected || (!out.empty() && run.first != expected))
       throw_hole("the inbox of " + who.hex(), "position " + to_string(expected));
     const auto skipped = value(expected) - value(run.first);
     const auto size_each = run.size_bytes / run.leaves.size();
@@ -156,7 +137,7 @@ std::vector<inbox_slice> read_inbox(const read_txn& txn, const permalink& who, i
         size_bytes += size_each;
       }
     out.push_back(std::move(slice));
-    expected = next(key.last);
+    expected = next(last_of(run));
     return messages < messages_max && size_bytes < size_bytes_max;
   });
   return out;

@@ -1,5 +1,6 @@
 #include "storage/views/roster.hpp"
 
+#include "storage/forgetting/erasure.hpp"
 #include "storage/views/read.hpp"
 
 namespace signet::storage {
@@ -41,6 +42,8 @@ ec change_person(write_txn& txn, const roster_change& what) {
     return ec::malformed;
   if (find_bot(txn, what.who))
     return ec::not_authorized;
+  if (is_erased(txn, what.who))
+    return ec::unknown_identity;
   auto person = read_person(txn, what.who);
   if (what.what == kind::add)
     person.added = true;

@@ -44,7 +44,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
            table::conversations, table::bot_states, table::bot_queue, table::bot_timers, table::bot_timer_names,
            table::letter_retries, table::bot_charters, table::resting_letters, table::presence_watches,
            table::presence_changes, table::partly_accepted, table::log_nodes, table::tree_heads, table::sealing_keys,
-           table::bot_seals, table::watchers, table::people, table::invitations, table::node_keys, table::vouchers>(data[0], key, value);
+           table::bot_seals, table::watchers, table::people, table::invitations, table::node_keys, table::vouchers, table::erased, table::dues,
+           table::clearing, table::cleared, table::aged_cursors, table::memory_sources>(data[0], key, value);
   if (data[0] == table::state::ref.slot)
     if (auto applied = applied_row::decode(value)) {
       bytes again;

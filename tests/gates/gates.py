@@ -38,7 +38,7 @@ for f in code:
 
 # 2. Libraries stay in their rooms.
 rooms = {
-    "lmdb.h": (r"^storage/lmdb/",),
+    "lmdb.h": (r"^storage/lmdb/", r"^tests/support/living_keys\.hpp$"),
     "raft.h": (r"^storage/raft/",),
     "xxhash.h": (r"^storage/lmdb/",),
     "caf/": (r"^actors/", r"^messages/actors\.hpp$", r"^tests/", r"^tools/bench/"),

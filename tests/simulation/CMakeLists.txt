@@ -2,9 +2,9 @@
 if(NOT SIGNET_TEST_HOOKS)
   return()
 endif()
-add_executable(simulation main.cpp bots.cpp campaign.cpp cast.cpp client.cpp decisions.cpp deeds.cpp front.cpp judge.cpp member.cpp
+add_executable(simulation main.cpp bots.cpp campaign.cpp cast.cpp client.cpp decisions.cpp deeds.cpp forgetting.cpp front.cpp judge.cpp member.cpp
   network.cpp nodes.cpp operators.cpp phone.cpp scenarios.cpp world.cpp)
-target_link_libraries(simulation PRIVATE signet_decisions signet_flags)
+target_link_libraries(simulation PRIVATE signet_decisions Lmdb::Lmdb signet_flags)
 signet_compile_by_room(simulation)
 
 # The slice that every run of the tests takes; campaigns of more seeds: tests/simulation/run, tools/test sim.

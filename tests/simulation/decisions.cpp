@@ -305,6 +305,7 @@ std::string_view name(happening what) {
     case happening::order_inherited: return "order_inherited";
     case happening::session_expired: return "session_expired";
     case happening::token_expired: return "token_expired";
+    case happening::husk_left: return "husk_left";
   }
   return "?";
 }

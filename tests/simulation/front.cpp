@@ -139,6 +139,13 @@ void front::act(connection& c, out::publish_identity& what) {
   });
 }
 
+void front::act(connection& c, out::erase& what) {
+  propose(forgetting_entry(what.wish), true, true, [number = c.number, slot = what.slot](front& me, const entry_outcome& said) {
+    const auto& [problem, applied, no_room] = said;
+    me.post(number, in::erasure_answered{slot, problem != ec::ok ? problem : applied.code});
+  });
+}
+
 /// As a sender does it.
 void front::act(connection& c, out::submit& what) {
   const auto answer = [number = c.number, slot = what.slot, attempt = what.attempt](front& me, ec problem, batch_answer said) {

@@ -75,6 +75,7 @@ private:
   void act(connection& c, out::open_session& what);
   void act(connection& c, out::renew_session& what);
   void act(connection& c, out::publish_identity& what);
+  void act(connection& c, out::erase& what);
   void act(connection& c, out::submit& what);
   void act(connection& c, out::attach& what);
   void act(connection& c, out::follow& what) { c.follows = what.who; }

@@ -17,6 +17,18 @@ bytes without_time(bytes_view entry) {
   return copy;
 }
 
+/// Of a husk its hash tells.
+bool was_proposed_as(log_index index, log_record record, bytes_view proposed) {
+  const auto left = remains_of(record.payload);
+  if (!left)
+    return as_text(without_time(record.payload)) == as_text(proposed);
+  auto whole = to_bytes(proposed);
+  if (left->entry_bytes != whole.size() || !set_entry_time(whole, read_entry(aligned_bytes{record.payload}.view()).value().time))
+    return false;
+  record.payload = whole;
+  return record_hash(index, record) == left->hash;
+}
+
 std::string name_of(const permalink& who) { return who.hex().substr(0, 8); }
 
 } // namespace
@@ -33,8 +45,8 @@ std::uint64_t model::lane_length(const lane_id& lane) const {
 }
 
 /// `only_from`: a bot's batch, which happens as a whole or not at all. Whether it happened.
-bool model::take_batch(bytes_view raw, log_index index, const permalink* only_from) {
-  auto batch = stored_batch::view(raw);
+bool model::take_batch(const entry_content& entry, log_index index, const permalink* only_from) {
+  auto batch = batch_of(entry);
   if (!batch)
     return false;
   auto signer = sign_keys_.find(batch->signer());
@@ -87,8 +99,7 @@ bool model::take_batch(bytes_view raw, log_index index, const permalink* only_fr
   return true;
 }
 
-void model::take_identity(bytes_view published) {
-  auto version = identity_version::open_stored(published);
+void model::take_identity(const std::optional<identity_version>& version) {
   if (!version)
     return;
   known_.insert(version->permalink());
@@ -98,7 +109,7 @@ void model::take_identity(bytes_view published) {
 }
 
 /// All of them, or none: each the next one of its conversation, about the message that has waited longest.
-void model::take_turns(const committed_content& what, log_index index) {
+void model::take_turns(const entry_content& entry, const committed_content& what, log_index index) {
   auto bot = bots_.find(what.bot);
   if (bot == bots_.end() || bot->second.epoch != what.epoch)
     return;
@@ -117,7 +128,7 @@ void model::take_turns(const committed_content& what, log_index index) {
       conversation.waiting.pop_front();
     }
   }
-  if (!good || (!what.batch.empty() && !take_batch(what.batch, index, &what.bot)))
+  if (!good || (!what.batch.empty() && !take_batch(entry, index, &what.bot)))
     bot->second.conversations = before;
 }
 
@@ -139,10 +150,10 @@ void model::take(log_index index, const log_record& record) {
   if (!entry)
     throw finding("log record " + to_string(index) + " cannot be read: " + render(entry.error()));
   time_ = std::max(time_, entry->time);
-  if (auto* published = std::get_if<identity_content>(&entry->what)) {
-    take_identity(published->published);
-  } else if (auto* batch = std::get_if<batch_content>(&entry->what)) {
-    take_batch(batch->batch, index, nullptr);
+  if (std::holds_alternative<identity_content>(entry->what)) {
+    take_identity(version_of(*entry));
+  } else if (entry->kind == entry_kind::batch_accepted) {
+    take_batch(*entry, index, nullptr);
   } else if (auto* moved = std::get_if<std::vector<cursor_moved>>(&entry->what)) {
     for (const auto& each : *moved) {
       auto key = sign_keys_.find(each.device);
@@ -168,13 +179,13 @@ void model::take(log_index index, const log_record& record) {
         sessions_.erase(found);
     }
   } else if (auto* deployed = std::get_if<bot_deployment>(&entry->what)) {
-    take_identity(deployed->identity);
+    take_identity(identity_version::open_stored(deployed->identity).value());
     bots_.try_emplace(deployed->bot);
   } else if (auto* started = std::get_if<started_content>(&entry->what)) {
     if (auto bot = bots_.find(started->bot); bot != bots_.end())
       bot->second.epoch = value(index);
   } else if (auto* committed = std::get_if<committed_content>(&entry->what)) {
-    take_turns(*committed, index);
+    take_turns(*entry, *committed, index);
   }
 }
 
@@ -311,7 +322,7 @@ void judge::after_turn(const shown& what) {
     find(what, "it has applied " + std::to_string(applied) + ", but its log ends at " + std::to_string(mine.log.size()));
   if (applied > value(what.committed) && !what.sole_voter)
     find(what, "it has applied " + std::to_string(applied) + ", but only " + to_string(what.committed) + " is committed");
-  if (applied > 0) {
+  if (applied > 0 && !what.state_hash.is_zero()) {
     if (state_hashes_.size() < applied)
       state_hashes_.resize(applied);
     auto& known = state_hashes_[applied - 1];
@@ -346,7 +357,7 @@ void judge::acknowledged_message(const read_txn& seen_by, const lane_id& lane, s
 
 void judge::acknowledged_entry(const read_txn& seen_by, bytes_view proposed, log_index index, log_index floor) {
   auto record = event_log::find(seen_by, index);
-  if (!record || without_time(record->payload) != to_bytes(proposed))
+  if (!record || !was_proposed_as(index, *record, proposed))
     throw finding("an entry was acknowledged at " + to_string(index) + ", but the node that answered has another there");
   if (index > read_applied(seen_by).index)
     throw finding("an entry was acknowledged at " + to_string(index) + " before it was applied");
@@ -383,22 +394,30 @@ void judge::check_acknowledged(const environment& store) {
   }
   for (const auto& [index, proposed] : entries_) {
     auto record = event_log::find(from, index);
-    if (!record || without_time(record->payload) != proposed)
+    if (!record || !was_proposed_as(index, *record, proposed))
       throw finding("the entry acknowledged at " + to_string(index) + " does not stand there at the end");
   }
   std::map<bytes, std::uint64_t> times;
-  scan<table::log>(from, encode_key(log_key{log_index{1}}), [&](const log_key&, const log_record& record) {
-    if (record.type == static_cast<std::uint8_t>(raft::entry_type::command))
-      if (auto known = expected_times_.find(without_time(record.payload)); known != expected_times_.end())
-        ++times[known->first];
+  scan<table::log>(from, encode_key(log_key{log_index{1}}), [&](const log_key& key, const log_record& record) {
+    if (record.type != static_cast<std::uint8_t>(raft::entry_type::command))
+      return true;
+    if (remains_of(record.payload))
+      for (const auto& each : expected_times_)
+        times[each.first] += was_proposed_as(key.index, record, each.first);
+    else if (auto known = expected_times_.find(without_time(record.payload)); known != expected_times_.end())
+      ++times[known->first];
     return true;
   });
   for (const auto& [proposed, expected] : expected_times_)
     if (auto stands = times[proposed]; stands < expected.first || stands > expected.second)
       throw finding("an entry stands " + std::to_string(stands) + " times in the log; a node's answer allows " +
                     std::to_string(expected.first) + " to " + std::to_string(expected.second));
-  for (const auto& [question, answers] : views_.answered())
-    if (answers != 1)
+  // An answer that is gone does not say to what: there must be as many of those as questions without one.
+  const auto& answered = views_.answered();
+  const auto gone = answered.contains({}) ? answered.at({}) : 0;
+  const bool made_up = std::cmp_equal(gone, std::ranges::count_if(answered, [](const auto& each) { return each.second == 0; }));
+  for (const auto& [question, answers] : answered)
+    if (answers != 1 && !(made_up && (answers == 0 || question.is_zero())))
       throw finding("a bot has answered message " + question.hex().substr(0, 8) + " " + std::to_string(answers) + " times");
 }
 

@@ -84,9 +84,9 @@ private:
     wall_ms expires{};
   };
   bool take_token(const public_key& device, const token_claim& token);
-  bool take_batch(bytes_view batch, log_index index, const permalink* only_from);
-  void take_identity(bytes_view published);
-  void take_turns(const committed_content& what, log_index index);
+  bool take_batch(const entry_content& entry, log_index index, const permalink* only_from);
+  void take_identity(const std::optional<identity_version>& version);
+  void take_turns(const entry_content& entry, const committed_content& what, log_index index);
 
   log_index upto_{};
   wall_ms time_{};

@@ -41,6 +41,7 @@ constexpr known_bug known_bugs[] = {
   {"REFUSE_MAYBE", 5'000},  {"VOTE_LOST", 2'000},       {"ELECT_UNPERSISTED", 5'000}, {"TRUNC_COMMITTED", 2'000},
   {"DEDUP_FORGET", 2'000},  {"SHIP_OVER_NEWER", 2'000}, {"APPLY_NONDET", 500},        {"ANSWER_BY_INDEX", 2'000},
   {"BOT_EPOCH", 2'000},     {"RECOVER_OLD_ID", 2'000},  {"ORDERS_FORGOTTEN", 2'000},
+  {"KEYS_STAY", 500},       {"REMAINS_DIFFER", 500},    {"RESENT_STAYS", 500},
   {"FIG8", 0, "figure_8"},  {"CHANGE_EARLY", 0, "two_changes"}, {"CHECKPOINT_OF_ONE", 0, "lying_member"},
   {"PROMISES_FORGOTTEN", 0, "rolled_back_disk_after_restarts"},
 };

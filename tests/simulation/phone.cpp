@@ -219,10 +219,11 @@ void phone::read_inbox(const mqtt::publish& packet) {
   if (!items)
     throw finding("a delivery cannot be opened: " + render(items.error()));
   for (const auto& item : *items) {
-    const auto* bundle = std::get_if<unverified_bundle>(&item);
-    if (bundle == nullptr)
+    const auto* reference = std::get_if<delivered_reference>(&item);
+    if (reference && !(reference->gone && world_.lets_go()))
       throw finding("a short message is delivered by reference");
-    const auto messages = verify_bundle(*bundle);
+    const auto messages = reference ? std::vector{delivered_message{reference->position, reference->index, {}, reference->link, {}, {}}}
+                                    : verify_bundle(std::get<unverified_bundle>(item));
     if (!messages)
       throw finding("a delivery does not verify: " + render(messages.error()));
     for (const auto& each : *messages) {

@@ -1,3 +1,5 @@
+#include "storage/forgetting/erasure.hpp"
+#include "storage/forgetting/steps.hpp"
 #include "tests/simulation/campaign.hpp"
 #include "tests/simulation/chance.hpp"
 #include "tests/support/test_sealer.hpp"
@@ -290,6 +292,55 @@ void sealed_log(const std::filesystem::path& scratch, const trace_sink& trace) {
       throw finding("node " + std::to_string(node) + " has another tree");
 }
 
+/// One node is away, one disk is put back to before it, the leader changes in the middle, and the message is sent again.
+void erased_person(const std::filesystem::path& scratch, const trace_sink& trace) {
+  stage play{calm(5, 64), scratch, trace};
+  auto& on = play.on;
+  const auto done = [&](const bytes& entry) {
+    bool answered = false;
+    on.insist({entry, false, true}, 0, [&](std::size_t, const entry_result&) { answered = true; });
+    play.until("an answer", [&] { return answered; });
+  };
+  const auto &he = cast::get().who(0), &she = cast::get().who(cast::silent);
+  on.run_until(3'000 * ms);
+  done(he.identity_entry);
+  done(she.identity_entry);
+  message_draft draft;
+  draft.cluster = the_cluster;
+  draft.author = he.id();
+  draft.recipient = she.id();
+  draft.body = to_bytes(as_bytes("to be forgotten"));
+  bytes said;
+  for (lane_tail tail; value(tail.n) < 20; done(said))
+    said = batch_entry(make_batch(he.sign, std::array{*make_message(draft, tail)})->serialised);
+  const auto leader = *on.find_leader(), away = (leader + 1) % 5, put_back = (leader + 2) % 5;
+  on.keep_disk(put_back);
+  on.crash_node(away);
+  done(forgetting_entry({.what = forgetting::kind::person, .node = "n0", .who = he.id()}));
+  for (int step = 0; step < 20; ++step) {
+    done(forgetting_entry({.what = forgetting::kind::step, .place = storage::small_step_budget}));
+    if (step == 2)
+      on.crash_node(leader);
+  }
+  done(said);
+  on.start_node(leader);
+  on.start_node(away);
+  on.run_until(on.now() + 2'000 * ms);
+  on.roll_back(put_back);
+  play.until("it is fenced", [&] { return on.fenced(put_back); });
+  on.recover(put_back);
+  on.heal_and_settle();
+  on.run_until(on.now() + 3'000 * ms);
+  for (std::size_t node = 0; node < 5; ++node) {
+    bool found = on.store(node).has_ended_keys();
+    on.store(node).read().scan(storage::table::log::ref, {}, [&](const storage::row& each) {
+      return !(found = found || as_text(each.value).find("forgotten") != std::string_view::npos);
+    });
+    if (found)
+      throw finding(node_name(node) + " still has what was erased");
+  }
+}
+
 } // namespace
 
 const std::vector<scenario>& all_scenarios() {
@@ -299,6 +350,7 @@ const std::vector<scenario>& all_scenarios() {
     {"sealed_log", "one root for each size of the log, on every node", sealed_log},
     {"rolled_back_disk", "a node whose disk was put back is fenced, and nothing is lost", rolled_back_disk},
     {"rolled_back_disk_after_restarts", "also if the others start anew meanwhile", rolled_back_disk_after_restarts},
+    {"erased_person", "nothing of a person comes back, from whatever node", erased_person},
     {"lying_member", "what one member says of the log is believed by nobody", lying_member},
     {"two_changes", "who has just been elected changes no members", two_changes},
   };

@@ -244,6 +244,8 @@ void world::run() {
     });
   for (micros when = 500 * ms; when < frame_.faults_end; when += 500 * ms)
     at(when, [this] { operate(); });
+  for (micros when = 100 * ms; lets_go() && when < frame_.faults_end; when += 100 * ms)
+    at(when, [this] { let_go(); });
   run_until(frame_.faults_end);
   heal_and_settle();
 }
@@ -361,7 +363,8 @@ void world::heal_and_settle() {
   }
   counts_.committed = value(judge_.committed());
   counts_.leaderships = judge_.leaderships();
-  if (frame_.seed % 64 == 0)
+  check_remains();
+  if (frame_.seed % 64 == 0 || lets_go())
     verify_stores();
 }
 
@@ -378,7 +381,8 @@ void world::verify_stores() {
     auto report = verify_here(x.directory, how);
     if (!report)
       throw finding("verify of " + node_name(x.number) + ": " + render(report.error()));
-    if (report->level != verify_level::clean)
+    const bool catches_up = x.stays_down && report->level == verify_level::needs_resync && report->findings.front().kind == "husk";
+    if (report->level != verify_level::clean && !catches_up)
       throw finding("verify of " + node_name(x.number) + " finds: " + report->findings.front().what);
   }
 }

@@ -104,6 +104,8 @@ public:
   // -- for clients -----------------------------------------------------------------------------------------------------
   std::size_t nodes() const { return frame_.nodes; }
   bool quiet() const { return quiet_; }
+  /// Whether contents have lives of seconds in this run, and people erase.
+  bool lets_go() const { return frame_.seed % 7 == 0; }
   std::uint64_t seed() const { return frame_.seed; }
   void count(happening what, std::uint64_t times = 1) { counts_.happenings[static_cast<std::size_t>(what)] += times; }
   bool equivocates(std::size_t client) const { return equivocators_.contains(client); }
@@ -240,6 +242,8 @@ private:
   void insist_again(std::shared_ptr<struct errand> what);
   bool all_well(std::string* why_not);
   bool clock_of_log_is_right() const;
+  void let_go();
+  void check_remains();
   void verify_stores();
 
   frame_of_run frame_;

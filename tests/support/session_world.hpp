@@ -450,6 +450,7 @@ private:
   void take(out::submit& what) { submitted.push_back(std::move(what)); }
   void take(out::attach& what) { attaches.push_back(std::move(what)); }
   void take(out::follow&) {}
+  void take(out::erase&) {}
   void take(out::ask_inbox&) { ++inbox_asked; }
   void take(out::leave_inbox&) { ++inbox_left; }
   void take(out::move_cursor& what) {

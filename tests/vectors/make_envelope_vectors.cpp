@@ -360,7 +360,7 @@ struct body_fields {
   bytes recipient = to_bytes(filled<permalink>(0xb2).view());
   std::uint64_t n = 1;
   bytes previous;
-  std::uint64_t time_ms = 1'700'000'000'000;
+  std::uint64_t time_ms = 1'700'000'000'000, expires_ms = 0;
   std::string type = "text";
   bytes object_permalink, object_previous;
   std::string content_type;
@@ -382,6 +382,7 @@ struct body_fields {
     body.setN(n);
     set(previous, [&](auto data) { body.setPrevious(data); });
     body.setTimeMs(time_ms);
+    body.setExpiresMs(expires_ms);
     auto object = body.initObject();
     set_text(type, [&](auto text) { object.setType(text); });
     set(object_permalink, [&](auto data) { object.setPermalink(data); });
@@ -409,6 +410,7 @@ struct body_fields {
             {"n", n},
             {"previous", to_hex(previous)},
             {"time_ms", time_ms},
+            {"expires_ms", expires_ms},
             {"type", type},
             {"object_permalink", to_hex(object_permalink)},
             {"object_previous", to_hex(object_previous)},
@@ -453,6 +455,9 @@ json messages() {
   least.type.clear();
   least.content.clear();
   hold("no time, no type, no content: an empty object", least);
+  auto fleeting = first;
+  fleeting.expires_ms = first.time_ms + 60'000;
+  hold("one that ends after a minute", fleeting);
 
   capnp::MallocMessageBuilder twin;
   first.fill(twin.initRoot<schema::MessageBody>());
@@ -797,6 +802,7 @@ json deliveries() {
     insist(builder.add(inbox_position{position++}, log_index{100}, nine, leaf), "fits");
   insist(builder.add_reference(inbox_position{position++}, log_index{101}, filled<link>(5), 180'000), "fits");
   insist(builder.add(inbox_position{position++}, log_index{102}, one, 0), "fits");
+  insist(builder.add_reference(inbox_position{position++}, log_index{103}, filled<link>(6), 216, true), "fits");
   const auto raw = builder.finish();
   json items = json::array();
   const auto opened = open_delivery(raw).value();
@@ -806,6 +812,7 @@ json deliveries() {
                         {{"position", value(reference->position)},
                          {"index", value(reference->index)},
                          {"link", reference->link.hex()},
+                         {"gone", reference->gone},
                          {"size_bytes", reference->body_size_bytes}}}});
       continue;
     }

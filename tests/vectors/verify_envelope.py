@@ -327,7 +327,7 @@ def open_delivery(schemas, raw):
             from_ = item["reference"]
             follows(int(from_["position"]))
             items.append({"reference": {"position": int(from_["position"]), "index": int(from_["index"]),
-                                        "link": ident(data(from_, "link")).hex(), "size_bytes": from_["sizeBytes"]}})
+                                        "link": ident(data(from_, "link")).hex(), "size_bytes": from_["sizeBytes"], "gone": from_["gone"]}})
             continue
         from_ = item["bundle"]
         key, signature = ident(data(from_, "signingKey")), data(from_, "signature")
@@ -543,6 +543,7 @@ class Judge:
             stated = case["fields"]
             fields = {theirs: list(bytes.fromhex(stated[ours])) for ours, theirs in names if stated[ours]}
             fields["n"], fields["timeMs"] = str(stated["n"]), str(stated["time_ms"])
+            fields["expiresMs"] = str(stated["expires_ms"])
             content = {}
             for ours, theirs in (("type", "type"), ("content_type", "contentType")):
                 if stated[ours]:

@@ -6,6 +6,8 @@
 #include "storage/setup/founding.hpp"
 #include "storage/setup/kept_keys.hpp"
 #include "storage/upkeep/backup.hpp"
+#include "storage/upkeep/old_backups.hpp"
+#include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/heads.hpp"
 #include "tools/cli/unlocking.hpp"
@@ -68,6 +70,20 @@ result<std::optional<operator_key>> choose_lock(const backup_flags& flags, std::
   return with ? result<std::optional<operator_key>>{std::move(*with)} : tl::make_unexpected(with.error());
 }
 
+/// By the time that the node is sure of: with a wrong clock, or without a node, none goes.
+std::vector<std::string> delete_old_backups(const backup_flags& flags, const storage::backup_manifest& newest, std::uint64_t life_ms) {
+  std::error_code ignored;
+  if (life_ms == 0 || !fs::is_directory(flags.file, ignored))
+    return {};
+  const auto deleted = ask_node(flags.data, "/retention", R"({"do":"show"})").and_then([&](const nlohmann::json& said) {
+    const auto now = std::min(said.at("sure_ms").get<std::uint64_t>(), value(newest.time));
+    return storage::delete_backups_before(flags.file, newest.cluster, wall_ms{now - std::min(now, life_ms)});
+  });
+  if (!deleted)
+    std::cerr << "signet: the backup is good, but older ones were not deleted: " << harmless(render(deleted.error())) << "\n";
+  return deleted.value_or(std::vector<std::string>{});
+}
+
 int backup(const backup_flags& flags, const common_flags& common) {
   storage::exit_on_map_fault(flags.data);
   ::setpriority(PRIO_PROCESS, 0, 10);  // the node's threads go first
@@ -94,15 +110,22 @@ int backup(const backup_flags& flags, const common_flags& common) {
   const auto noted = ask_admin(how.data / "admin.sock", "/backup", manifest_json(*done).dump());
   if (!noted && noted.error().code != ec::not_found)
     std::cerr << "signet: the backup is good, but the node could not note it: " << harmless(render(noted.error())) << "\n";
+  const auto life_ms = std::uint64_t{1'000} * storage::read_backup_life_s(how.data, how.encrypted_by).value_or(0);
+  const auto deleted = delete_old_backups(flags, *done, life_ms);
   const auto file = fs::absolute(how.file).string();
   if (common.json) {
     auto out = manifest_json(*done);
     out["file"] = file;
+    if (life_ms != 0)
+      out.update({{"keep_until_ms", value(done->time) + life_ms}, {"deleted", deleted}});
     print(out);
     return exit_good;
   }
   std::cout << paint(colour::green, "backup") << "  " << file << "\n  node " << harmless(done->node) << "  cluster " << done->cluster.hex()
-            << "\n  head " << head_text(*done) << "\n";
+            << "\n  head " << head_text(*done) << "\n  contents as of " << utc_text(value(done->time))
+            << (life_ms == 0 ? "" : "; to be deleted at " + utc_text(value(done->time) + life_ms)) << "\n";
+  for (const auto& name : deleted)
+    std::cout << "  deleted, as the rule for backups says: " << harmless(name) << "\n";
   std::cout << (done->lock.empty() ? "  in the clear: keep it as you keep the data directory, or lock it with --passphrase-file\n"
                                    : "  locked: keep what opens it as long as the backup, and elsewhere\n");
   if (!done->holds_keys())
@@ -206,7 +229,8 @@ int restore(const backup_flags& flags, const common_flags& common) {
   }
   std::cout << paint(colour::green, "restored") << "  node " << harmless(work->node()) << " in " << data << "\n  as it was at "
             << utc_text(value(manifest.time)) << "; " << *signatures << " signatures hold\n  head " << head_text(manifest) << "\n"
-            << "What was accepted later is gone here. Authors are told when they write again; see \"Restore\" in docs/operations.md.\n";
+            << "What was accepted later is gone here. Authors are told when they write again; see \"Restore\" in docs/operations.md.\n"
+            << "What was erased later is back: erase it again before clients attach (docs/retention.md).\n";
   if (manifest.members.size() > 1)
     std::cout << "for cluster.conf, on every node:\n  [nodes." << harmless(work->node()) << "]\n  link_key = \"" << link_key->hex()
               << "\"\nnext:  the same for the other nodes; start them when no node is left that runs with its old store\n";

@@ -33,9 +33,10 @@ void add_config_commands(CLI::App& app, invocation& call);    // config
 void add_doctor_command(CLI::App& app, invocation& call);     // doctor
 void add_cluster_commands(CLI::App& app, invocation& call);   // cluster
 void add_member_commands(CLI::App& app, invocation& call);    // member
+void add_retention_commands(CLI::App& app, invocation& call);  // retention, member erase
 void add_clock_commands(CLI::App& app, invocation& call);     // clock
 void add_identity_commands(CLI::App& app, invocation& call);  // id, token
-void add_message_commands(CLI::App& app, invocation& call);   // send, inbox, encode, decode
+void add_message_commands(CLI::App& app, invocation& call);   // send, inbox, erase, encode, decode
 void add_bot_commands(CLI::App& app, invocation& call);       // bot
 void add_new_commands(CLI::App& app, invocation& call);       // new
 void add_replay_commands(CLI::App& app, invocation& call);    // replay, capture

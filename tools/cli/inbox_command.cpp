@@ -1,6 +1,7 @@
 // signet inbox, signet decode: what a node has sent, checked and printed.
 
 #include "messages/envelope/receipt.hpp"
+#include "messages/forgetting.hpp"
 #include "messages/schema/identity.capnp.h"
 #include "messages/schema/message.capnp.h"
 #include "messages/schema/session.capnp.h"
@@ -73,7 +74,10 @@ const char* word(authors::verdict verdict) {
 
 void print_reference(const delivered_reference& what, const common_flags& common) {
   if (common.json)
-    print({{"position", value(what.position)}, {"index", value(what.index)}, {"reference", what.link.hex()}, {"size_bytes", what.body_size_bytes}});
+    print({{"position", value(what.position)}, {"index", value(what.index)}, {"reference", what.link.hex()}, {"size_bytes", what.body_size_bytes},
+           {"gone", what.gone}});
+  else if (what.gone)
+    std::cout << value(what.position) << "  (a message was here; it has expired or was erased)\n";
   else
     std::cout << value(what.position) << "  (too large for this client: " << what.body_size_bytes << " bytes, link " << what.link.hex() << ")\n";
 }
@@ -96,6 +100,8 @@ status print_message(const delivered_message& message, authors::verdict verdict,
       line["problem"] = word(verdict);
     if (!header.reply_to.is_zero())
       line["reply_to"] = header.reply_to.hex();
+    if (value(header.expires) != 0)
+      line["expires_ms"] = value(header.expires);
     if (!header.thread.is_zero())
       line["thread"] = header.thread.hex();
     if (!object->content_type.empty())
@@ -111,6 +117,9 @@ status print_message(const delivered_message& message, authors::verdict verdict,
   std::cout << value(message.position) << "  " << where.name_of(header.author).substr(0, 16)
             << (with_recipient ? " to " + where.name_of(header.recipient).substr(0, 16) : "") << "  n " << value(header.n) << "  " << mark << "  "
             << (text ? harmless(as_text(object->body)) : "(" + harmless(object->type) + ", " + std::to_string(object->body.size()) + " bytes)") << "\n";
+  if (object->type == erase_type)
+    std::cout << "   asks you to erase a message. If it is theirs and you agree: signet erase --as NAME --index "
+              << std::strtoull(std::string(as_text(object->body)).c_str(), nullptr, 10) << " --link " << header.reply_to.hex() << "\n";
   return {};
 }
 

@@ -81,7 +81,8 @@ struct member_run {
         const auto count = [&](const char* key) { return each.at(key).get<std::uint64_t>(); };
         say(each, fmt::format(columns, each.value("who", ""), count("sent_messages"), size_text(count("sent_bytes")), count("today_messages"),
                               size_text(count("today_bytes")), count("inbox_messages"), size_text(count("inbox_bytes")), size_text(count("waiting_bytes")),
-                              each["bot"].is_string() ? "bot " + harmless(each.value("bot", "")) : each.value("banned", false) ? "banned" : ""));
+                              each["bot"].is_string() ? "bot " + harmless(each.value("bot", ""))
+                              : each.value("erased", false) ? "erased" : each.value("banned", false) ? "banned" : ""));
       }
       request["after"] = page->back()["who"];
     }
@@ -161,7 +162,7 @@ struct member_run {
 
 void add_member_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<member_flags>();
-  auto* member = app.add_subcommand("member", "the people of a cluster, on any of its nodes: list, invite, ban, quotas");
+  auto* member = app.add_subcommand("member", "the people of a cluster, on any of its nodes: list, invite, ban, erase, quotas");
   member->require_subcommand(1);
   const auto add = [&](const std::string& name, const char* what, const char* arguments, status (member_run::*run)() const) {
     auto* command = member->add_subcommand(name, what);

@@ -1,4 +1,4 @@
-// signet send, inbox, encode, decode: their flags.
+// signet send, inbox, erase, encode, decode: their flags.
 
 #include "tools/cli/commands.hpp"
 #include "tools/cli/messages.hpp"
@@ -15,6 +15,7 @@ void add_message_commands(CLI::App& app, invocation& call) {
     command.add_option("--count", flags->count, "so many times")->capture_default_str()->option_text("N");
     command.add_option("--type", flags->type, "type of the object")->capture_default_str()->option_text("TYPE");
     command.add_option("--content-type", flags->content_type, "media type of the body")->option_text("TYPE");
+    command.add_option("--expires", flags->expires, "nodes let its contents go after this, read or not: 10min, 7d")->option_text("SPAN");
     command.add_option("--reply-to", flags->reply_to, "link of the message that this one answers")->option_text("LINK");
   };
   auto network = [flags](CLI::App& command) {
@@ -45,6 +46,20 @@ void add_message_commands(CLI::App& app, invocation& call) {
   add_json(*read, call);
   example(*read, "signet inbox --as bob --follow --json");
   read->callback([flags, &call] { call.code = inbox(*flags, call.flags); });
+
+  auto* erased = app.add_subcommand("erase", "take back a message that nobody has acknowledged, erase one to you, or empty your inbox");
+  erased->add_option("--as", flags->as, "which identity of yours")->required()->option_text("NAME");
+  auto* index = erased->add_option("--index", flags->index, "log index of the message")->option_text("N");
+  auto* which = erased->add_option("--link", flags->reply_to, "which one, where several stand at that index")->option_text("LINK")->needs(index);
+  erased->add_option("--ask", flags->to, "ask its recipient to erase it")->option_text("WHO")->needs(which);
+  auto* whole = erased->add_flag("--inbox", flags->whole_inbox, "all that has come to you, read or not")->excludes(index);
+  erased->add_option("--up-to", flags->up_to, "only up to this position")->option_text("POSITION")->needs(whole)->check(CLI::PositiveNumber);
+  network(*erased);
+  add_home(*erased, call);
+  add_node(*erased, call);
+  add_json(*erased, call);
+  example(*erased, "signet erase --as alice --index 41");
+  erased->callback([flags, &call] { call.code = erase(*flags, call.flags); });
 
   auto* encoded = app.add_subcommand("encode", "a signed batch on standard output, for mosquitto_pub -s");
   sender(*encoded);

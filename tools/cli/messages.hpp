@@ -10,12 +10,12 @@
 namespace signet::cli {
 
 struct message_flags {
-  std::string as, to, text, type = "text", content_type, client_id, reply_to;
+  std::string as, to, text, type = "text", content_type, client_id, reply_to, expires = "forever";
   std::vector<std::string> recipients;
   std::string ca;
-  bool insecure = false, follow = false, lines = false, hex = false, no_wait = false;
+  bool insecure = false, follow = false, lines = false, hex = false, no_wait = false, whole_inbox = false;
   std::uint32_t count = 1, limit = 0;
-  std::uint64_t from = 0;
+  std::uint64_t from = 0, index = 0, up_to = UINT64_MAX;
   double wait_s = 1.0, patience_s = 10.0;
 };
 
@@ -27,6 +27,7 @@ nlohmann::json to_json(const outcome& said, const link& which);
 int send(const message_flags& flags, const common_flags& common);
 int encode(const message_flags& flags, const common_flags& common);
 int inbox(const message_flags& flags, const common_flags& common);
+int erase(const message_flags& flags, const common_flags& common);
 int decode(const message_flags& flags, const common_flags& common);
 
 } // namespace signet::cli

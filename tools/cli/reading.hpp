@@ -44,7 +44,7 @@ private:
   std::filesystem::path file_;
   std::map<public_key, printed> printed_;   // of all runs
   std::map<public_key, place> lanes_;       // of this run
-  std::set<signet::link> left_out_;         // too large for this client
+  std::set<signet::link> left_out_;         // gone, or too large for this client
 };
 
 } // namespace signet::cli

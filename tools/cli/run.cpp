@@ -56,6 +56,7 @@ int run(int argc, char** argv) {
   add_doctor_command(app, call);
   add_cluster_commands(app, call);
   add_member_commands(app, call);
+  add_retention_commands(app, call);
   add_clock_commands(app, call);
   add_identity_commands(app, call);
   add_message_commands(app, call);

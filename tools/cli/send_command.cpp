@@ -2,6 +2,7 @@
 
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/receipt.hpp"
+#include "messages/spans.hpp"
 #include "tools/cli/messages.hpp"
 
 #include <iostream>
@@ -68,8 +69,12 @@ result<lane_file> append_to_lane(const home& where, const own_identity& who, con
       return fail(ec::configuration, "--reply-to takes a link (64 hexadecimal digits)");
     draft.reply_to = *reply_to;
   }
+  const auto life_s = read_span(flags.expires);
+  if (!life_s)
+    return fail(ec::configuration, "--expires: " + life_s.error().context);
   for (const auto& text : texts) {
     draft.time = system_clock().wall();
+    draft.expires = wall_ms{*life_s == 0 ? 0 : value(draft.time) + std::uint64_t{*life_s} * 1'000};
     draft.body = to_bytes(as_bytes(text));
     auto made = make_message(draft, lane->tail);
     if (!made)
@@ -129,7 +134,7 @@ status make_room_for_refused(lane_file& lane, std::size_t at) {
     if (!header || !object)
       return fail(ec::corrupt, "a message that waits cannot be read");
     message_draft draft{header->cluster, header->author, header->recipient, header->time, std::string(object->type), std::string(object->content_type),
-                        to_bytes(object->body), object->permalink, object->previous, header->thread, header->reply_to};
+                        to_bytes(object->body), object->permalink, object->previous, header->thread, header->reply_to, header->expires};
     auto made = make_message(draft, lane.tail);
     if (!made)
       return tl::make_unexpected(made.error());

@@ -5,7 +5,7 @@ target_include_directories(crash_recorder PRIVATE "${PROJECT_SOURCE_DIR}")
 
 add_library(crash_stores STATIC crash_store.cpp promises.cpp log_store.cpp key_store.cpp replica_parts.cpp replica_case.cpp
   follower_case.cpp)
-target_link_libraries(crash_stores PUBLIC signet_storage PRIVATE signet_flags)
+target_link_libraries(crash_stores PUBLIC signet_storage PRIVATE Lmdb::Lmdb signet_flags)
 add_executable(crash_workload workload.cpp)
 target_link_libraries(crash_workload PRIVATE crash_stores signet_flags)
 add_executable(crash_explorer explorer.cpp trace.cpp disk_model.cpp)
@@ -23,7 +23,7 @@ endif()
 if(NOT SIGNET_SANITIZE)
   add_test(NAME failing_disk COMMAND "${PROJECT_SOURCE_DIR}/tests/system/syscalls/run" --build "${CMAKE_BINARY_DIR}" --max 50)
   set_tests_properties(failing_disk PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 LABELS system)
-  foreach(store replica follower log keys)
+  foreach(store replica forgetting follower log keys)
     add_test(NAME crash_states_${store}
       COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" --build "${CMAKE_BINARY_DIR}" --states 5000 --store ${store})
     set_tests_properties(crash_states_${store} PROPERTIES TIMEOUT 600 LABELS system)

@@ -1,14 +1,18 @@
 // The replica's turn over the real apply, as a cluster of one: people publish themselves, write to one another, open
 // sessions, move cursors; some batches have gaps or come twice; a bot answers, remembers, sets timers, fails and gives up.
+// As the store "forgetting", contents also expire and are erased, and no key of a row that went may outlive a restart.
 //
 // It says E (promises.hpp). A restart must show every such record, an unbroken chain, and views that are those of the log up
 // to the applied index: all replicated rows are computed again from the log and compared one by one.
 
 #include "messages/entries.hpp"
 #include "messages/hooks.hpp"
+#include "storage/forgetting/erasure.hpp"
+#include "storage/forgetting/steps.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/views/read.hpp"
 #include "tests/support/bot_turns.hpp"
+#include "tests/support/living_keys.hpp"
 #include "tests/system/crash/replica_parts.hpp"
 
 #include <map>
@@ -51,7 +55,7 @@ private:
 
 class workload {
 public:
-  workload(open_replica& store, std::uint64_t seed, const acknowledge& say) : store_{store}, random_{seed}, say_{say} {
+  workload(open_replica& store, std::uint64_t seed, const acknowledge& say, bool lets_go) : store_{store}, random_{seed}, say_{say}, lets_go_{lets_go} {
     for (std::uint8_t n = 0; n < 4; ++n)
       people_.push_back(person::number(n));
     propose(bot_deployed_entry(testing::deployment_of(people_[3].version, "echo")));
@@ -66,6 +70,8 @@ public:
     const auto count = 1 + random_() % 6;
     for (std::uint64_t n = 0; n < count; ++n)
       propose_something();
+    if (lets_go_)
+      let_go();
     finish_turn();
   }
 
@@ -111,6 +117,23 @@ private:
     }
   }
 
+  void let_go() {
+    using kind = forgetting::kind;
+    if (store_->level() == level_first)
+      return propose(level_raised_entry(2));
+    const auto txn = store_->store().read();
+    const auto& who = people_[pick(3)];
+    if (read_lives(txn).rules == lives{})
+      propose(forgetting_entry({.what = kind::rules, .node = "one", .rules = {1, 1, 1, 1}}));
+    if (value(store_->applied()) > 180 && !is_erased(txn, people_[0].id()))
+      propose(forgetting_entry({.what = kind::person, .node = "one", .who = people_[0].id()}));
+    const auto wish = settle_wish(txn, {.what = pick(6) == 0 ? kind::inbox : kind::message, .who = who.id(), .device = who.device.public_half(),
+                                        .place = value(store_->applied()) - pick(4)});
+    if (wish && *wish)
+      propose(forgetting_entry(**wish));
+    propose(forgetting_entry({.what = kind::step, .place = pick(2) == 0 ? small_step_budget : step_budget, .until = store_.wall()}));
+  }
+
   /// Messages to several people; now and then one that does not follow.
   bytes batch_of(const person& who) {
     std::vector<built_message> messages;
@@ -122,6 +145,8 @@ private:
       draft.recipient = people_[pick(people_.size())].id();
       draft.time = store_.wall();
       draft.body.assign(pick(20) == 0 ? 5'000 + pick(20'000) : 10 + pick(200), static_cast<std::uint8_t>(random_()));
+      if (lets_go_ && pick(5) == 0)
+        draft.expires = wall_ms{value(store_.wall()) + pick(500)};
       auto& tail = tail_of({who.device.public_half(), draft.recipient});
       if (pick(40) == 0)
         messages.push_back(must(make_message(draft, lane_number{value(tail.n) + 5}, *link::from(who.id().view())), "a gap"));
@@ -198,6 +223,7 @@ private:
   open_replica& store_;
   std::mt19937_64 random_;
   const acknowledge& say_;
+  bool lets_go_;
   std::vector<person> people_;
   std::map<lane_id, lane_tail> tails_;
   bytes last_batch_;
@@ -206,9 +232,11 @@ private:
 
 class replica_case final : public crash_store {
 public:
+  explicit replica_case(bool lets_go) : lets_go_{lets_go} {}
+
   void run(const fs::path& directory, std::uint64_t seed, unsigned steps, const acknowledge& say) override {
     open_replica store{directory};
-    workload work{store, seed, say};
+    workload work{store, seed, say, lets_go_};
     for (unsigned step = 0; step < steps; ++step)
       work.step();
   }
@@ -216,16 +244,24 @@ public:
   std::string check(const fs::path& directory, std::span<const std::string> said) override {
     open_replica store{directory};
     judge(*store, store->store(), directory, said);
+    for (int n = 0; lets_go_ && n < 25; ++n)
+      store.turn();
+    if (lets_go_ && (store->store().has_ended_keys() || testing::count_stray_keys(options_of(directory).directory) != 0))
+      throw broken_promise("what has gone can still be read in free pages");
     return digest_of_content(store->store().read());
   }
 
   std::string show(const fs::path& directory) override {
     return digest_of_content(open_replica{directory}->store().read());
   }
+
+private:
+  bool lets_go_;
 };
 
 } // namespace
 
-std::unique_ptr<crash_store> make_replica_case() { return std::make_unique<replica_case>(); }
+std::unique_ptr<crash_store> make_replica_case() { return std::make_unique<replica_case>(false); }
+std::unique_ptr<crash_store> make_forgetting_case() { return std::make_unique<replica_case>(true); }
 
 } // namespace signet::crash

@@ -12,6 +12,7 @@ import zipapp
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from cluster import Cluster, wait_for
+from forensics import opened
 from node import SOURCE, Node
 from signet_client import envelope
 from signet_client.client import Client
@@ -49,6 +50,8 @@ def found(where, secrets_):
     """How many of them stand in a file, or in any file below a directory."""
     files = [where] if where.is_file() else [each for each in where.rglob("*") if each.is_file()]
     content = b"\0".join(each.read_bytes() for each in files)
+    for raw in (each.read_bytes() for each in files if each.suffix == ".mdb"):
+        content += b"\0".join(opened(raw, raw))
     return sum(any(form in content for form in forms(secret)) for secret in secrets_)
 
 

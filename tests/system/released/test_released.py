@@ -15,6 +15,7 @@ import unittest
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "support"))
 from cluster import wait_for
+from forensics import count_marks
 from node import SOURCE, Node
 
 APP = """
@@ -93,6 +94,24 @@ class Released(unittest.TestCase):
                 self.assertIn("2", count(node))
                 node.stop()
                 self.assertEqual(node.verify(), "verify OK")
+                self.let_go(node)
+
+    def let_go(self, node):
+        node.start()
+        self.assertIn("retention prepare", node.signet("retention", "set", "--read", "1s", "--turns", "1s", "--events", "1s", "--data", "data").stderr)
+        node.stop()
+        self.assertIn("rewritten", node.signet("retention", "prepare", "--data", "data").stdout)
+        node.start()
+        node.signet("clock", "accept", "--data", "data")  # it has been off since its release
+        self.assertEqual(inbox(node, "bob"), ["from an app"])
+        wait_for("what was read is gone", lambda: count_marks(node.data, b"from an app") == 0)
+        self.assertIn("3", count(node))
+        self.assertEqual(node.signet("member", "erase", "alice", "--data", "data").stderr, "")
+        self.assertEqual(app_sends(node, SOURCE), 3)
+        node.signet("backup", "later", "--data", "data")
+        node.signet("restore", "later", "--data", "third", "--new-keys")
+        node.stop()
+        self.assertEqual(node.verify(), "verify OK")
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 // A member whose store is damaged asks before it puts it aside.
 
 #include "storage/upkeep/log_repair.hpp"
+#include "tests/support/records_on_disk.hpp"
 #include "tests/support/replicator_world.hpp"
 
 #include <fstream>
@@ -76,17 +77,18 @@ BOOST_AUTO_TEST_CASE(of_two_voters_nobody_can_be_spared) {
   BOOST_TEST((w.ask(w.followers()[0]).error().code == ec::overloaded));
 }
 
-/// Changes one bit of every copy of `what` in a file.
-std::size_t spoil(const std::filesystem::path& file, bytes_view what) {
+/// Changes one bit of every copy of a record in a file.
+std::size_t spoil(const std::filesystem::path& file, log_index index) {
   std::fstream open{file, std::ios::binary | std::ios::in | std::ios::out};
   const std::string whole{std::istreambuf_iterator<char>{open}, {}};
   open.clear();
-  std::size_t copies = 0;
-  for (auto at = whole.find(as_text(what)); at != std::string::npos; at = whole.find(as_text(what), at + 1), ++copies) {
+  const auto copies = signet::testing::find_on_disk(whole, index);
+  for (const auto& each : copies) {
+    const auto at = each.at + 20;
     open.seekp(static_cast<std::streamoff>(at));
     open.put(static_cast<char>(whole[at] ^ 4));
   }
-  return copies;
+  return copies.size();
 }
 
 BOOST_AUTO_TEST_CASE(damaged_log_records_come_back_from_another_node_and_only_the_right_ones) {
@@ -96,14 +98,11 @@ BOOST_AUTO_TEST_CASE(damaged_log_records_come_back_from_another_node_and_only_th
   w.run(2'000);
   const auto damaged = w.followers()[0], other = w.wait_for_leader();
   const std::vector<log_index> hit{log_index{9}, log_index{10}, log_index{20}};
-  std::vector<digest> named;  // by these records: it stands nowhere else in the file
-  for (const auto index : hit)
-    named.push_back(event_log::find(w.nodes.at(damaged).running->store().read(), index)->previous);
   const auto last = w.nodes.at(damaged).running->picture().last;
   w.kill(damaged);
   const auto& options = w.nodes.at(damaged).options.store;
-  for (const auto& each : named)
-    BOOST_REQUIRE(spoil(options.directory / "data.mdb", each.view()) > 0);
+  for (const auto each : hit)
+    BOOST_REQUIRE(spoil(options.directory / "data.mdb", each) > 0);
 
   // Whoever meets it says which one it is.
   const auto opened = replicator::open(w.nodes.at(damaged).options, steady_ms{w.now}, world_noon);

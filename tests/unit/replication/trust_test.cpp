@@ -38,17 +38,20 @@ void put_store_back(replicator_world& w, const std::string& node, const std::str
                         std::filesystem::copy_options::recursive);
 }
 
-/// A batch that its author has signed, as an entry that any node takes.
-bytes signed_entry() {
-  signet::testing::view_world people;
-  auto alice = signet::testing::person::make(people.random), bob = signet::testing::person::make(people.random);
-  return batch_entry(people.batch(alice, bob.id(), 3, "what alice said").serialised);
-}
 void write_entry(replicator_world& w, const std::string& node, std::uint64_t number, bytes entry) {
   auto ticket = w.nodes[node].running->propose({share(std::move(entry)), false, true}, steady_ms{w.now});
   BOOST_REQUIRE(ticket.has_value());
   w.nodes[node].asked[*ticket] = number;
   BOOST_REQUIRE(w.run_until([&] { return w.answer_of(number) != nullptr; }, 5'000));
+}
+
+/// One that is accepted: of others no contents stay.
+void write_signed_batch(replicator_world& w, const std::string& node) {
+  signet::testing::view_world people;
+  people.cluster = w.nodes[node].running->picture().cluster;
+  auto alice = signet::testing::person::make(people.random);
+  write_entry(w, node, 5'000, alice.entry());
+  write_entry(w, node, 5'001, batch_entry(people.batch(alice, alice.id(), 3, "what alice said").serialised));
 }
 
 /// Leaders that alter what alice said on its way to one node, and make the chain fit.
@@ -94,7 +97,7 @@ std::string forge_what_is_shipped(replicator_world& w, forger& hand, bool with_c
   write_notes(w, leader, 1, 20);
   w.kill(away);
   write_notes(w, w.wait_for_leader(), 20, 700);
-  write_entry(w, w.wait_for_leader(), 5'000, signed_entry());
+  write_signed_batch(w, w.wait_for_leader());
   write_notes(w, w.wait_for_leader(), 700, 1'500);
   for (auto& [name, node] : w.nodes)
     if (node.running) {

@@ -1,6 +1,7 @@
 #include "storage/log/event_log.hpp"
 
 #include "messages/envelope/labels.hpp"
+#include "tests/support/records_on_disk.hpp"
 #include "tests/support/scratch_directory.hpp"
 #include "tests/support/walk_log.hpp"
 
@@ -231,7 +232,6 @@ BOOST_AUTO_TEST_CASE(a_flip_of_any_stored_byte_of_a_record_on_disk_is_found) {
   std::string needle = "a payload that stands nowhere else";
   s.append(term{1}, "before");
   s.append(term{0x11}, needle);
-  auto value = s.raw(log_index{2});
   s.env.reset();
   auto path = s.scratch.path() / "data" / "data.mdb";
   std::string whole;
@@ -239,15 +239,12 @@ BOOST_AUTO_TEST_CASE(a_flip_of_any_stored_byte_of_a_record_on_disk_is_found) {
     std::ifstream file{path, std::ios::binary};
     whole.assign(std::istreambuf_iterator<char>{file}, {});
   }
-  // The whole value and the row check behind it, wherever a page holds a copy.
-  std::vector<std::size_t> copies;
-  for (auto at = whole.find(as_text(value)); at != std::string::npos; at = whole.find(as_text(value), at + 1))
-    copies.push_back(at);
+  const auto copies = signet::testing::find_on_disk(whole, log_index{2});
   BOOST_REQUIRE(!copies.empty());
-  for (std::size_t at = 0; at < value.size() + 8; ++at) {
+  for (std::size_t at = 0; at < copies.front().size; ++at) {
     auto damaged = whole;
     for (auto copy : copies)
-      damaged[copy + at] = static_cast<char>(damaged[copy + at] ^ (1 << (at % 8)));
+      damaged[copy.at + at] = static_cast<char>(damaged[copy.at + at] ^ (1 << (at % 8)));
     std::ofstream{path, std::ios::binary}.write(damaged.data(), static_cast<std::streamsize>(damaged.size()));
     s.env = s.open();
     {

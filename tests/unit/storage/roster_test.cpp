@@ -1,5 +1,6 @@
 // What apply decides about people by itself, whatever sessions and senders have let through.
 #include "storage/views/quota.hpp"
+#include "storage/views/runs.hpp"
 #include "storage/views/vouchers.hpp"
 #include "tests/support/view_world.hpp"
 
@@ -71,8 +72,8 @@ BOOST_AUTO_TEST_CASE(what_waits_is_what_has_come_since_level_2_and_is_not_acknow
     else
       acknowledge(read = std::min(read + random.below(6), value(read_inbox_head(txn(), bob.id()))));
     std::uint64_t waits = 0;
-    scan<table::inbox>(txn(), {}, [&](const inbox_run_key& key, const inbox_run& run) {
-      waits += value(key.last) > std::max<std::uint64_t>(read, 5) ? run.size_bytes : 0;
+    scan_inbox(txn(), bob.id(), inbox_position{1}, [&](const inbox_run& run) {
+      waits += value(last_of(run)) > std::max<std::uint64_t>(read, 5) ? run.size_bytes : 0;
       return true;
     });
     BOOST_REQUIRE_EQUAL(read_person(txn(), bob.id()).waiting_bytes, waits);

@@ -4,6 +4,7 @@
 #include "storage/replica/store.hpp"
 #include "storage/upkeep/describe.hpp"
 #include "tests/support/bot_turns.hpp"
+#include "tests/support/records_on_disk.hpp"
 #include "tests/support/test_sealer.hpp"
 #include "tests/support/view_world.hpp"
 #include "tests/support/watchers.hpp"
@@ -88,6 +89,7 @@ struct sample {
     world.apply(identity_entry(must(make_next_identity(bob.version, draft, bob.update)).serialised()));
     world.apply(batch_entry(world.batch(alice, bob.id(), 4).serialised));
 
+    let_go(alice, bob, echo);
     for (auto where : all_tables())
       world.txn().scan(where, {}, [&](const row& found) {
         rows[{where.name, to_bytes(found.key)}] = to_bytes(found.value);
@@ -121,6 +123,26 @@ struct sample {
     world.apply(bot_deployed_entry(vouched_for(testing::deployment_of(bot.version, "echo", R"({"wants_presence":true})"), part.program,
                                                world.cluster, by)));
   }
+  /// Rows of what lets contents go.
+  void let_go(testing::person& alice, const testing::person& bob, const testing::person& bot) {
+    using kind = forgetting::kind;
+    world.apply(level_raised_entry(2));
+    auto guest = world.join();
+    auto draft = world.draft(guest, bot.id());
+    draft.expires = wall_ms{UINT64_MAX};
+    world.apply(batch_entry(must(make_batch(guest.sign, std::array{draft}, guest.tails)).serialised));
+    auto turn = testing::turn_of(guest.id(), 1, testing::message_at(read_inbox_head(world.txn(), bot.id())));
+    turn.state = bot_memory{false, bytes(8, 1)};
+    world.apply(bot_committed_entry(bot.id(), find_bot(world.txn(), bot.id())->epoch, {&turn, 1}, {}));
+    world.apply(forgetting_entry({.what = kind::rules, .node = "a", .rules = {.read = 1}}));
+    world.apply(forgetting_entry({.what = kind::person, .node = "a", .who = world.join().id()}));
+    world.now = wall_ms{value(world.now) + 1'000};
+    for (int i = 0; i < 2; ++i)
+      world.apply(forgetting_entry({.what = kind::step, .place = 4'096, .until = world.now}));
+    world.apply(forgetting_entry({.what = kind::inbox, .who = alice.id(), .device = alice.device(), .place = 4}));
+    world.apply(batch_entry(world.batch(alice, bob.id(), 4).serialised));
+  }
+
   /// Answers one message, remembers something, sets a timer; gives up two, and tries one of them again.
   void let_work(person& bot, const permalink& user) {
     const auto epoch = world.apply(bot_started_entry(bot.id())).epoch;
@@ -421,13 +443,13 @@ BOOST_AUTO_TEST_CASE(a_history_rewritten_with_all_that_follows_is_found_by_a_hea
         else
           apply.pass(txn, log_index{i});
     });
-    const auto alone = copy.check();
-    BOOST_CHECK_MESSAGE(alone.level == verify_level::clean, told(alone));
+    const auto alone = copy.check();  // unless a husk names an entry that was cut off
+    BOOST_CHECK_MESSAGE(std::ranges::all_of(alone.findings, [](const auto& each) { return each.kind == "husk"; }), told(alone));
     const auto known = keep + random.below(origin.records() - keep) + 1;
     const auto report = copy.check({{log_index{known}, origin.record_hashes[known - 1]}});
     BOOST_CHECK(report.level == verify_level::tampering);
     BOOST_CHECK(mentions(report, "head", "log"));
-    BOOST_CHECK(copy.check({{log_index{keep}, origin.record_hashes[keep - 1]}}).level == verify_level::clean);
+    BOOST_CHECK(copy.check({{log_index{keep}, origin.record_hashes[keep - 1]}}).level == alone.level);
   }
 }
 
@@ -459,13 +481,13 @@ BOOST_AUTO_TEST_CASE(a_record_with_a_signature_that_does_not_hold_is_named) {
 BOOST_AUTO_TEST_CASE(an_accident_in_a_view_is_repairable_and_one_in_the_log_is_not) {
   const auto& origin = sample::one();
   seeded_random random{16};
-  const auto flip_behind = [](const copy_of_sample& copy, bytes_view needle, std::size_t offset) {
+  const auto flip_behind = [](const copy_of_sample& copy, bytes_view needle) {
     auto content = copy.file();
     std::size_t flipped = 0;
     // Every copy: LMDB keeps older versions of a page.
     for (auto at = content.begin();
          (at = std::search(at, content.end(), needle.begin(), needle.end())) != content.end(); ++at) {
-      content[static_cast<std::size_t>(at - content.begin()) + needle.size() + offset] ^= 0x10;
+      content[static_cast<std::size_t>(at - content.begin()) + needle.size()] ^= 0x10;
       ++flipped;
     }
     copy.write_file(content);
@@ -486,7 +508,7 @@ BOOST_AUTO_TEST_CASE(an_accident_in_a_view_is_repairable_and_one_in_the_log_is_n
       continue;
     tried.insert(where.name);
     copy_of_sample copy;
-    BOOST_REQUIRE(flip_behind(copy, key, 0) > 0);
+    BOOST_REQUIRE(flip_behind(copy, key) > 0);
     const auto report = copy.check_in_child();
     BOOST_CHECK_MESSAGE(report.level == verify_level::repairable, where.name << "\n" << told(report));
     BOOST_CHECK_EQUAL(report.findings_total, 1U);
@@ -498,8 +520,10 @@ BOOST_AUTO_TEST_CASE(an_accident_in_a_view_is_repairable_and_one_in_the_log_is_n
 
   copy_of_sample copy;
   const auto key = encode_key(log_key{log_index{4}});
-  const auto record = origin.rows.at({"log", to_bytes(key.view())});
-  BOOST_REQUIRE(flip_behind(copy, bytes_view{record}.subspan(9, 32), 40) > 0);
+  auto content = copy.file();
+  for (const auto& each : testing::find_on_disk(as_text(content), log_index{4}))
+    content[each.at + 40] ^= 0x10;
+  copy.write_file(content);
   const auto report = copy.check_in_child();
   BOOST_CHECK_MESSAGE(report.level == verify_level::needs_resync, told(report));
   BOOST_REQUIRE(mentions(report, "row", "log"));

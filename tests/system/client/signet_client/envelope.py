@@ -14,7 +14,7 @@ from .capnp import Layout
 # --- layouts, from messages/schema/*.capnp ------------------------------------------------------------------------
 
 OBJECT = Layout(0, {}, {"type": "text", "permalink": "data", "previous": "data", "contentType": "text", "body": "data"})
-MESSAGE = Layout(2, {"n": (0, "Q"), "timeMs": (8, "Q")},
+MESSAGE = Layout(3, {"n": (0, "Q"), "timeMs": (8, "Q"), "expiresMs": (16, "Q")},
                  {"clusterId": "data", "author": "data", "recipient": "data", "previous": "data", "object": OBJECT,
                   "thread": "data", "replyTo": "data"})
 BATCH = Layout(0, {}, {"signingKey": "data", "signature": "data", "bodies": "datas"})
@@ -33,7 +33,7 @@ RECEIPT = Layout(1, {"retryAfterMs": (0, "I")}, {"root": "data", "outcomes": [OU
 DELIVERED = Layout(2, {"position": (0, "Q"), "leaf": (8, "I")}, {"body": "data"})
 BUNDLE = Layout(2, {"index": (0, "Q"), "leafCount": (8, "I")},
                 {"signingKey": "data", "signature": "data", "messages": [DELIVERED], "proof": "datas"})
-REFERENCE = Layout(3, {"position": (0, "Q"), "index": (8, "Q"), "sizeBytes": (16, "I")}, {"link": "data"})
+REFERENCE = Layout(3, {"position": (0, "Q"), "index": (8, "Q"), "sizeBytes": (16, "I"), "gone": (20, "?")}, {"link": "data"})
 ITEM = Layout(1, {}, {"bundle": BUNDLE, "reference": REFERENCE}, union=(0, ["bundle", "reference"]),
               slots={"bundle": 0, "reference": 0})
 DELIVERY = Layout(0, {}, {"items": [ITEM]})

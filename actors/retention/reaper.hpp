@@ -1,0 +1,30 @@
+#pragma once
+// REAPER: on the node that leads, proposes a step (storage/forgetting/steps.hpp) whenever one has work. It remembers nothing, and a step too
+// many does no harm.
+
+#include "actors/clock/node_clock.hpp"
+#include "messages/actors.hpp"
+#include "storage/lmdb/environment.hpp"
+
+#include <caf/all.hpp>
+
+namespace signet {
+
+/// Pointers outlive the actor.
+struct reaper_services {
+  const storage::environment* store = nullptr;
+  replica_actor replica;
+  const node_clock* clock = nullptr;
+  /// Called when a row of the store is not what was written; must end the process.
+  std::function<void(const std::string&)> fail_stop;
+};
+
+struct reaper_state {
+  static inline const char* name = "reaper";
+  reaper_services services;
+  bool leads = false;
+};
+
+reaper_actor::behavior_type reaper(reaper_actor::stateful_pointer<reaper_state> self, reaper_services services);
+
+} // namespace signet

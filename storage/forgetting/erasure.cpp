@@ -1,0 +1,180 @@
+#include "storage/forgetting/erasure.hpp"
+
+#include "messages/hooks.hpp"
+#include "storage/forgetting/husking.hpp"
+#include "storage/forgetting/steps.hpp"
+#include "storage/views/bots.hpp"
+#include "storage/views/quota.hpp"
+#include "storage/views/runs.hpp"
+
+namespace signet::storage {
+namespace {
+
+bool is_signed_by_erased(const read_txn& txn, const stored_batch& batch) {
+  const auto key = txn.count(table::erased::ref) == 0 ? std::nullopt : find_key(txn, batch.signer());
+  return key && is_erased(txn, key->identity);
+}
+
+/// A bot may be at work on it from the moment that it is accepted.
+bool is_acknowledged(const read_txn& txn, const permalink& recipient, inbox_position position) {
+  bool out = find_bot(txn, recipient).has_value();
+  scan<table::cursors>(txn, recipient.view(), [&](const cursor_key& key, const cursor_row& row) {
+    out = out || (key.identity == recipient && row.position >= position);
+    return !out && key.identity == recipient;
+  });
+  return out;
+}
+
+tl::expected<std::uint16_t, ec> find_own_message(const read_txn& txn, const forgetting& what) {
+  const log_index index{what.place};
+  if (what.place == 0 || index > read_applied(txn).index)
+    return tl::make_unexpected(ec::not_found);
+  const auto record = read_past(txn, index);
+  const auto batch = batch_of(record.entry);
+  for (std::uint16_t leaf = 0; batch && leaf < batch->size(); ++leaf) {
+    const auto header = read_header(batch->body(leaf));
+    if (!header || (header->author != what.who && header->recipient != what.who) || batch->link(leaf) != what.message)
+      continue;
+    const auto position = position_of(txn, header->recipient, index, leaf);
+    if (value(position) != 0 && header->recipient != what.who && is_acknowledged(txn, header->recipient, position))
+      return tl::make_unexpected(ec::acknowledged);
+    if (value(position) != 0)
+      return leaf;
+  }
+  return tl::make_unexpected(ec::not_found);
+}
+
+bool is_cleared(const read_txn& txn, const permalink& who, inbox_position up_to) {
+  return up_to <= std::max(inbox_gone(txn, who), get<table::cleared>(txn, {who}).value_or(cursor_row{}).position);
+}
+
+void erase_person(applying& at, const permalink& who) {
+  put<table::erased>(at.txn, {who}, {at.index});
+  erase_sessions(at, who);
+  at.moved.clear();  // no bot is told of him any more
+  for (const auto& each : read_bots(at.txn))
+    forget_user(at.txn, each.bot, who);
+  for (auto version = find_identity(at.txn, who)->version; version > 0; --version)
+    erase<table::identity_versions>(at.txn, {who, version});
+  clear_inbox(at.txn, who, read_inbox_head(at.txn, who));
+  person_row nobody;
+  nobody.banned = true;
+  put<table::people>(at.txn, {who}, nobody);
+}
+
+} // namespace
+
+lives_row read_lives(const read_txn& txn) {
+  const auto row = get<table::state>(txn, {"lives"});
+  const auto read = row ? lives_row::decode(row->raw) : lives_row{};
+  if (!read)
+    detail::throw_undecodable(table::state::ref, as_bytes("lives"));
+  return *read;
+}
+
+bool is_erased(const read_txn& txn, const permalink& who) { return txn.count(table::erased::ref) > 0 && get<table::erased>(txn, {who}); }
+
+inbox_position inbox_gone(const read_txn& txn, const permalink& who) { return get<table::clearing>(txn, {who}).value_or(cursor_row{}).position; }
+
+bool is_served(const read_txn& txn, const stored_batch& batch, std::uint32_t leaf) {
+  return !batch.is_gone(leaf) && !is_signed_by_erased(txn, batch);
+}
+
+void clear_inbox(write_txn& txn, const permalink& who, inbox_position up_to) {
+  if (is_cleared(txn, who, up_to))
+    return;
+  put<table::clearing>(txn, {who}, {up_to});
+  count_read(txn, who, up_to);
+}
+
+void purge_record(husking& work, const past_record& record) {
+  const auto& txn = work.at.txn;
+  if (const auto batch = batch_of(record.entry))
+    each_header(*batch, [&, all = is_signed_by_erased(txn, *batch)](std::uint16_t leaf, const message_header& header) {
+      if (all || is_erased(txn, header.recipient))
+        work.parts_of(record).leaves.insert(leaf);
+    });
+  if (const auto* bot = std::get_if<committed_content>(&record.entry.what))
+    for (std::uint16_t i = 0; i < bot->turns.size(); ++i)
+      if (is_erased(txn, bot->turns[i].user))
+        work.parts_of(record).items.insert(i);
+  if (const auto version = version_of(record.entry); version && is_erased(txn, version->permalink()))
+    work.parts_of(record).leaves.insert(0);
+  if (record.entry.kind == entry_kind::security_events)  // only these name addresses
+    work.drop_events(record, [&](const event_row& event) { return is_erased(txn, permalink::from(event.subject).value_or(permalink{})); });
+}
+
+ec judge_forgetting(const read_txn& txn, const forgetting& what) {
+  using kind = forgetting::kind;
+  if (what.what == kind::person)
+    return !find_identity(txn, what.who) ? ec::unknown_identity : find_bot(txn, what.who) ? ec::not_authorized : ec::ok;
+  if (what.what != kind::message && what.what != kind::inbox)
+    return ec::ok;
+  if (const auto may = read_person(txn, what.who).banned ? ec::banned : judge_key(txn, what.who, what.device, key_purpose::sign); may != ec::ok)
+    return may;
+  if (what.what == kind::inbox)
+    return ec::ok;
+  const auto leaf = find_own_message(txn, what);
+  return leaf ? ec::ok : leaf.error();
+}
+
+tl::expected<std::optional<forgetting>, ec> settle_wish(const read_txn& txn, forgetting wish) {
+  if (wish.what == forgetting::kind::inbox) {
+    wish.place = std::min(wish.place, value(read_inbox_head(txn, wish.who)));
+    return is_cleared(txn, wish.who, inbox_position{wish.place}) ? std::nullopt : std::optional{wish};
+  }
+  if (wish.place == 0 || wish.place > value(read_applied(txn).index))
+    return tl::make_unexpected(ec::not_found);
+  const auto record = read_past(txn, log_index{wish.place});
+  const auto batch = batch_of(record.entry);
+  if (wish.message.is_zero() && batch && batch->size() == 1)
+    wish.message = batch->link(0);
+  return find_own_message(txn, wish).map([&](std::uint16_t leaf) { return batch->is_gone(leaf) ? std::nullopt : std::optional{wish}; });
+}
+
+void take_entry(applying& at, const forgetting& what, entry_result& out) {
+  using kind = forgetting::kind;
+  out.identity = what.who;
+  out.code = judge_forgetting(at.txn, what);
+  if (out.code != ec::ok)
+    return;
+  auto standing = read_lives(at.txn);
+  husking work{at, std::min(what.place, step_budget)};
+  switch (what.what) {
+    case kind::rules: standing.rules = what.rules; break;
+    case kind::message: work.parts_of(log_index{what.place}).leaves.insert(*find_own_message(at.txn, what)); break;
+    case kind::inbox: clear_inbox(at.txn, what.who, std::min(inbox_position{what.place}, read_inbox_head(at.txn, what.who))); break;
+    case kind::step: take_step(work, standing, std::min(what.until, at.now)); break;
+    case kind::person:
+      if (!is_erased(at.txn, what.who)) {
+        erase_person(at, what.who);
+        standing.people.wanted = at.index;
+      }
+  }
+  work.finish();
+  standing.newest = at.index;
+  bytes row;
+  standing.encode(row);
+  put<table::state>(at.txn, {"lives"}, {row});
+}
+
+void keep_only_what_counts(applying& at, const entry_result& out) {
+  husking work{at};
+  const auto* bot = std::get_if<committed_content>(&at.entry.what);
+  for (std::uint16_t leaf = 0; leaf < out.outcomes.size(); ++leaf)
+    if (const auto code = out.outcomes[leaf].code; code != outcome_code::accepted && code != outcome_code::fork && !SIGNET_BUG("RESENT_STAYS"))
+      work.parts_of(at.index).leaves.insert(leaf);
+  if (const auto refused = bot && out.code != ec::ok ? batch_of(at.entry) : std::nullopt)
+    for (std::uint16_t leaf = 0; leaf < refused->size(); ++leaf)
+      work.parts_of(at.index).leaves.insert(leaf);
+  // Of a person's batch, all that is from or to the erased was refused.
+  if (out.kind != entry_kind::batch_accepted && at.txn.count(table::erased::ref) > 0) {
+    purge_record(work, work.read(at.index));
+    for (std::size_t i = 0; bot && i < bot->turns.size(); ++i)
+      if (is_erased(at.txn, bot->turns[i].user))
+        forget_user(at.txn, bot->bot, bot->turns[i].user);
+  }
+  work.finish();
+}
+
+} // namespace signet::storage

@@ -1,0 +1,32 @@
+#pragma once
+// ERASURE: contents go because somebody wants it. What is small goes with the entry that says so. An inbox or a person is not served from that entry
+// on, and goes in the steps that follow (steps.hpp).
+#include "storage/views/read.hpp"
+
+namespace signet::storage {
+
+struct applying;
+struct past_record;
+class husking;
+
+lives_row read_lives(const read_txn& txn);
+bool is_erased(const read_txn& txn, const permalink& who);
+/// Up to here nothing of this inbox is served, whatever its records still hold.
+inbox_position inbox_gone(const read_txn& txn, const permalink& who);
+/// Whether a message that was accepted may be shown, but for inbox_gone().
+bool is_served(const read_txn& txn, const stored_batch& batch, std::uint32_t leaf);
+
+/// What apply would say. message: not_found (also: of somebody else), acknowledged. person: unknown_identity, not_authorized (a bot). Of the
+/// device: what judge_key says, banned.
+ec judge_forgetting(const read_txn& txn, const forgetting& what);
+/// What a client wants, made exact: the link of a record's only message, the end of the inbox. Nothing: it is gone already.
+tl::expected<std::optional<forgetting>, ec> settle_wish(const read_txn& txn, forgetting wish);
+void take_entry(applying& at, const forgetting& what, entry_result& out);
+/// Behind every entry: what it holds of the erased goes at once, and so does what was refused in it, but for the evidence of forks.
+void keep_only_what_counts(applying& at, const entry_result& out);
+
+// -- for steps.cpp
+void clear_inbox(write_txn& txn, const permalink& who, inbox_position up_to);
+void purge_record(husking& work, const past_record& record);
+
+} // namespace signet::storage

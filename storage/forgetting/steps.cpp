@@ -1,0 +1,281 @@
+#include "storage/forgetting/steps.hpp"
+
+#include "storage/forgetting/erasure.hpp"
+#include "storage/forgetting/husking.hpp"
+#include "storage/seals/stored_tree.hpp"
+#include "storage/views/quota.hpp"
+#include "storage/views/runs.hpp"
+
+namespace signet::storage {
+namespace {
+
+wall_ms after(wall_ms time, std::uint32_t life_s) { return wall_ms{value(time) + std::uint64_t{life_s} * 1'000}; }
+
+bool is_over(const past_record& record, std::uint32_t life_s, wall_ms until) {
+  return life_s != 0 && record.entry.time <= until && after(record.entry.time, life_s) <= until;
+}
+
+std::optional<due_key> first_due(const read_txn& txn, wall_ms until) {
+  const auto first = txn.at_or_after(table::dues::ref, {});
+  return first && decode_key<table::dues>(*first).time <= until ? std::optional{decode_key<table::dues>(*first)} : std::nullopt;
+}
+
+class step {
+public:
+  step(husking& work, lives_row& standing, wall_ms until) : work_{work}, txn_{work.at.txn}, standing_{standing}, until_{until} {}
+
+  void pass_read(const past_record& record) {
+    if (const auto* moves = std::get_if<std::vector<cursor_moved>>(&record.entry.what))
+      for (const auto& each : *moves)
+        age(each, record.index);
+    if (const auto version = version_of(record.entry); version && !version->is_first())  // the device that was waited for may be gone
+      clear_read(version->permalink());
+    pass_handled(record);
+    (void)accepted_of(record);
+  }
+
+  void pass_unread(const past_record& record) {
+    std::map<permalink, inbox_position> positions;  // of the message before, in this record
+    std::map<permalink, inbox_position> read, gone;
+    for (const auto& [leaf, header] : accepted_of(record)) {
+      const auto& who = header.recipient;
+      if (!positions.contains(who)) {
+        work_.spend(4);
+        positions[who] = inbox_head_before(txn_, who, record.index);
+        if (!find_bot(txn_, who))
+          read[who] = read_by_all(txn_, who);
+      }
+      const auto position = positions[who] = next(positions[who]);
+      if (read.contains(who) ? position > read[who] : waits_for_bot(who, header.author, position)) {
+        work_.parts_of(record).leaves.insert(leaf);
+        gone[who] = position;
+      }
+    }
+    for (const auto& [who, position] : gone)
+      count_read(txn_, who, position);
+  }
+
+  void pass_events(const past_record& record) {
+    using enum security_kind;
+    work_.drop_events(record, [](const event_row& event) {
+      return std::ranges::count(std::array{backup, restore, watch_granted, watch_revoked, roster_changed}, find_security_kind(event.kind)) == 0;
+    });
+  }
+
+  void pass_turns(const past_record& record) {
+    const auto* entry = std::get_if<committed_content>(&record.entry.what);
+    for (std::uint16_t i = 0; entry && i < entry->turns.size(); ++i)
+      if (is_needed(entry->bot, entry->turns[i], record.index))
+        look_again(record, due_kind::turns, standing_.rules.turns);
+      else
+        work_.parts_of(record).items.insert(i);
+  }
+
+  void walk(std::uint32_t life_s, log_index& passed, void (step::*pass)(const past_record&)) {
+    for (; life_s != 0 && work_.may_go_on() && next(passed) < work_.at.index; passed = next(passed)) {
+      const auto record = work_.read(next(passed));
+      if (!is_over(record, life_s, until_))
+        return;
+      (this->*pass)(record);
+    }
+  }
+
+  void clear_inboxes() {
+    for (std::optional<row> first; work_.may_go_on() && (first = txn_.at_or_after(table::clearing::ref, {}));) {
+      const auto who = decode_key<table::clearing>(*first).id;
+      const auto goal = decode_value<table::clearing>(*first).position;
+      auto done = get<table::cleared>(txn_, {who}).value_or(cursor_row{}).position;
+      work_.spend(2);
+      scan_inbox(txn_, who, next(done), [&](const inbox_run& run) {
+        for (auto& parts = work_.parts_of(run.index); done < std::min(goal, last_of(run)); done = next(done))
+          parts.leaves.insert(run.leaves.at(value(next(done)) - value(run.first)));
+        return done < goal && work_.may_go_on();
+      });
+      put<table::cleared>(txn_, {who}, {done});
+      if (done == goal)
+        erase<table::clearing>(txn_, {who});
+    }
+  }
+
+  void take_dues() {
+    for (std::optional<due_key> due; work_.may_go_on() && (due = first_due(txn_, until_));) {
+      erase<table::dues>(txn_, *due);
+      const auto record = work_.read(due->index);
+      const auto life_s = due->what == due_kind::turns ? standing_.rules.turns : standing_.rules.read;
+      if (due->what == due_kind::expiry)
+        pass_ends(record);
+      else if (!is_over(record, life_s, until_))  // the rule has changed
+        look_again(record, due->what, life_s);
+      else if (due->what == due_kind::turns)
+        pass_turns(record);
+      else
+        pass_handled(record);
+    }
+  }
+
+  void purge_people() {
+    for (auto& people = standing_.people; work_.may_go_on() && people.done < people.wanted;) {
+      if (people.end == people.done)
+        people.at = people.end = people.wanted;
+      purge_record(work_, work_.read(people.at));
+      people.at = log_index{value(people.at) - 1};
+      if (value(people.at) == 0)
+        people.done = people.end;
+    }
+  }
+
+private:
+  /// What was refused in it goes: forks, and what level 1 has kept.
+  std::vector<std::pair<std::uint16_t, message_header>> accepted_of(const past_record& record) {
+    std::vector<std::pair<std::uint16_t, message_header>> out;
+    if (const auto batch = batch_of(record.entry))
+      each_header(*batch, [&, accepted = find_sealed_batch(txn_, record.index).value().accepted](std::uint16_t leaf, const message_header& header) {
+        if (out.size() < accepted.size() && accepted.at(out.size()) == leaf)
+          out.emplace_back(leaf, header);
+        else
+          work_.parts_of(record).leaves.insert(leaf);
+      });
+    return out;
+  }
+
+  void pass_ends(const past_record& record) {
+    each_header(batch_of(record.entry).value(), [&](std::uint16_t leaf, const message_header& header) {
+      if (value(header.expires) == 0 || header.expires > until_)
+        return;
+      work_.parts_of(record).leaves.insert(leaf);
+      erase<table::dues>(txn_, {header.expires, record.index, due_kind::expiry});
+    });
+  }
+
+  void age(const cursor_moved& moved, log_index at) {
+    const cursor_key key{moved.identity, moved.device};
+    work_.spend(8);
+    // Only what apply has taken when it came.
+    if (moved.position <= get<table::aged_cursors>(txn_, key).value_or(cursor_row{}).position ||
+        moved.position > read_cursor(txn_, moved.identity, moved.device) || read_inbox(txn_, moved.identity, moved.position, 1, 1).at(0).index > at)
+      return;
+    put<table::aged_cursors>(txn_, key, {moved.position});
+    clear_read(moved.identity);
+  }
+
+  void clear_read(const permalink& who) { clear_inbox(txn_, who, read_by_all(txn_, who, table::aged_cursors::ref)); }
+
+  void pass_handled(const past_record& record) {
+    const auto* entry = std::get_if<committed_content>(&record.entry.what);
+    for (std::size_t i = 0; entry && i < entry->turns.size(); ++i) {
+      const auto& turn = entry->turns[i];
+      if (turn.cause.what != bot_cause::kind::message || turn.what == bot_turn::outcome::failed || is_erased(txn_, turn.user))
+        continue;
+      if (waits_for_bot(entry->bot, turn.user, turn.cause.position))
+        look_again(record, due_kind::handled, standing_.rules.read);
+      else
+        for (const auto& came : read_inbox(txn_, entry->bot, turn.cause.position, 1, 1))
+          work_.parts_of(came.index).leaves.insert(static_cast<std::uint16_t>(came.leaves.front()));
+    }
+  }
+
+  bool has_letter(const permalink& bot, const permalink& user, const std::function<bool(const dead_letter_row&)>& fits) {
+    const auto [known, is_new] = letters_.try_emplace(bot);
+    if (is_new)
+      for (auto& each : read_dead_letters(txn_, bot, 0, SIZE_MAX))
+        known->second.emplace(permalink{each.row.user}, std::move(each.row));
+    const auto [first, last] = known->second.equal_range(user);
+    return std::any_of(first, last, [&](const auto& each) { return fits(each.second); });
+  }
+
+  bool waits_for_bot(const permalink& bot, const permalink& user, inbox_position position) {
+    return position > read_conversation(txn_, bot, user).handled ||
+           has_letter(bot, user, [&](const dead_letter_row& letter) { return letter.cause.position == position; });
+  }
+
+  /// Whether a node that replays the log would get a row wrong without it.
+  bool is_needed(const permalink& bot, const bot_turn& turn, log_index index) {
+    work_.spend(1);
+    if (turn.what != bot_turn::outcome::done)
+      return read_conversation(txn_, bot, turn.user).attempts > 0 ||
+             has_letter(bot, turn.user, [&](const dead_letter_row& letter) { return letter.index >= index; });
+    // Of a memory from level 1 nobody knows the turn.
+    if (turn.state && get<table::bot_states>(txn_, {bot, turn.user}) &&
+        get<table::memory_sources>(txn_, {bot, turn.user}).value_or(index_row{index}).index == index)
+      return true;
+    return std::ranges::any_of(turn.timers, [&](const bot_timer& timer) {
+      return get<table::bot_timers>(txn_, {bot, timer.due, turn.user, timer.name}) ||
+             has_letter(bot, turn.user, [&](const dead_letter_row& letter) { return letter.cause.timer == timer.name && letter.cause.due == timer.due; });
+    });
+  }
+
+  void look_again(const past_record& record, due_kind what, std::uint32_t life_s) {
+    constexpr std::uint32_t wait_s_max = 7 * 86'400;
+    put<table::dues>(txn_, {after(until_, life_s == 0 ? wait_s_max : std::min(life_s, wait_s_max)), record.index, what}, {});
+  }
+
+  husking& work_;
+  write_txn& txn_;
+  lives_row& standing_;
+  const wall_ms until_;
+  std::map<permalink, std::multimap<permalink, dead_letter_row>> letters_;  // by bot and user
+};
+
+struct rule_walk {
+  std::uint32_t lives::*life;
+  log_index lives_row::*passed;
+  void (step::*pass)(const past_record&);
+};
+constexpr std::array<rule_walk, 4> rule_walks{{{&lives::read, &lives_row::read, &step::pass_read},
+                                               {&lives::unread, &lives_row::unread, &step::pass_unread},
+                                               {&lives::events, &lives_row::events, &step::pass_events},
+                                               {&lives::turns, &lives_row::turns, &step::pass_turns}}};
+
+} // namespace
+
+inbox_position read_by_all(const read_txn& txn, const permalink& who, table_ref cursors) {
+  const auto newest = find_identity(txn, who);
+  const auto published = newest ? get<table::identity_versions>(txn, {who, newest->version}) : std::nullopt;
+  if (!published)
+    return {};
+  // Somebody must have read it, if only on a device that is gone.
+  inbox_position out{};
+  std::map<public_key, inbox_position> acknowledged;
+  txn.scan(cursors, who.view(), [&](const row& found) {
+    const auto key = decode_key<table::cursors>(found);
+    if (key.identity == who)
+      out = std::max(out, acknowledged[key.device] = decode_value<table::cursors>(found).position);
+    return key.identity == who;
+  });
+  for (const auto version = identity_version::open_stored(published->published).value(); const auto& each : version.keys())
+    if (each.purpose == key_purpose::sign && acknowledged[each.key] < out)
+      out = std::min(out, std::max(acknowledged[each.key], inbox_head_before(txn, who, find_key(txn, each.key).value().since)));
+  return out;
+}
+
+bool is_step_due(const read_txn& txn, wall_ms until) {
+  const auto standing = read_lives(txn);
+  if (standing.people.done < standing.people.wanted || txn.count(table::clearing::ref) > 0 || first_due(txn, until))
+    return true;
+  // Steps and the tree heads over them are records, too. If each of them asked for a step, a cluster would never rest.
+  constexpr std::uint64_t idle_records_max = 256;
+  return std::ranges::any_of(rule_walks, [&, end = read_applied(txn).index](const rule_walk& rule) {
+    const auto life_s = standing.rules.*rule.life;
+    for (auto index = next(standing.*rule.passed); life_s != 0 && index <= end; index = next(index)) {
+      const auto record = read_past(txn, index);
+      if (!is_over(record, life_s, until))
+        return false;
+      if ((record.entry.kind != entry_kind::forgetting && record.entry.kind != entry_kind::tree_head_signed) ||
+          value(index) - value(standing.*rule.passed) > idle_records_max)
+        return true;
+    }
+    return false;
+  });
+}
+
+void take_step(husking& work, lives_row& standing, wall_ms until) {
+  step one{work, standing, until};
+  std::vector<std::function<void()>> jobs{[&] { one.purge_people(); }, [&] { one.take_dues(); }};
+  for (const auto& rule : rule_walks)
+    jobs.emplace_back([&] { one.walk(standing.rules.*rule.life, standing.*rule.passed, rule.pass); });
+  jobs.emplace_back([&] { one.clear_inboxes(); });
+  for (std::size_t i = 0; i < jobs.size(); ++i)  // each is first in its turn, so a long one holds up no other
+    jobs[(value(work.at.index) + i) % jobs.size()]();
+}
+
+} // namespace signet::storage

@@ -1,0 +1,11 @@
+#include "storage/tables/forgetting_rows.hpp"
+
+#include "storage/tables/row_codec.hpp"
+
+namespace signet::storage {
+
+SIGNET_VALUE(lives_row)
+SIGNET_KEY(due_key, row.what <= due_kind::handled)
+SIGNET_VALUE(index_row)
+
+} // namespace signet::storage

@@ -1,0 +1,62 @@
+"""What somebody finds who has a data file, free pages and all, and knows its format (storage/lmdb/row_keys.hpp)."""
+import ctypes
+import io
+import struct
+
+CRYPTO = ctypes.CDLL("libcrypto.so.3")
+CRYPTO.EVP_CIPHER_CTX_new.restype = CRYPTO.EVP_aes_128_ctr.restype = ctypes.c_void_p
+CONTEXT, CIPHER = ctypes.c_void_p(CRYPTO.EVP_CIPHER_CTX_new()), ctypes.c_void_p(CRYPTO.EVP_aes_128_ctr())
+PAGE, HEAD, LEAF, KEYS_A_BLOCK = 4096, 16, 2, 255
+
+
+def decrypt(key, data):
+    out = ctypes.create_string_buffer(len(data))
+    CRYPTO.EVP_EncryptInit_ex(CONTEXT, CIPHER, None, key, bytes(16))
+    CRYPTO.EVP_EncryptUpdate(CONTEXT, out, ctypes.byref(ctypes.c_int()), data, len(data))
+    return out.raw
+
+
+def rows(raw):
+    """(key, place of the value, its size) on every leaf page, whether or not anything still leads to it."""
+    for page in range(2 * PAGE, len(raw) - PAGE + 1, PAGE):
+        number, _, flags, lower = struct.unpack_from("<QHHH", raw, page)
+        if number == page // PAGE and flags & LEAF:
+            for offset in struct.unpack_from(f"<{(lower - HEAD) // 2}H", raw, page + HEAD):
+                size, big, key_size = struct.unpack_from("<IHH", raw, page + offset)
+                at = page + offset + 8 + key_size
+                yield raw[at - key_size:at], struct.unpack_from("<Q", raw, at)[0] * PAGE + HEAD if big & 1 else at, size
+
+
+def blocks(raw):
+    return {(int.from_bytes(key), raw[at:at + size]) for key, at, size in set(rows(raw)) if len(key) == 8 and size == 16 * KEYS_A_BLOCK}
+
+
+def opened(raw, with_keys_of):
+    """The rows of `raw`, by every key for them that can be found."""
+    keys = {}
+    for number, block in blocks(with_keys_of):
+        keys.setdefault(number, []).append(block)
+    for at, size in {(at, size) for _, at, size in rows(raw) if size > 5}:
+        number, place = divmod(int.from_bytes(raw[at:at + 5]), KEYS_A_BLOCK)
+        for block in keys.get(number, ()):
+            yield unpacked(decrypt(block[16 * place:16 * place + 16].ljust(16), raw[at + 5:at + size]))
+
+
+def unpacked(row):
+    """storage/lmdb/packing.hpp; what a wrong key gives is nonsense either way."""
+    if not len(row) - 10 < int.from_bytes(row[-10:-8]) <= 8192:
+        return row
+    source, out = io.BytesIO(row[:-10]), bytearray()
+    while tag := source.read(1):
+        for bit in range(8):
+            out += source.read(1) if tag[0] >> bit & 1 else bytes(1)
+        if tag[0] in (0, 255):
+            more = 8 * int.from_bytes(source.read(1))
+            out += source.read(more) if tag[0] else bytes(more)
+    return out
+
+
+def count_marks(data, mark, earlier=b""):
+    """`earlier`: the file as it was, as if none of its rows had been overwritten since."""
+    raw = (data / "data.mdb").read_bytes()
+    return raw.count(mark) + sum(plain.count(mark) for each in (raw, earlier) for plain in opened(each, raw))
