@@ -32,6 +32,12 @@ const text = new TextDecoder()
 const isHexId = (value) => /^[0-9a-f]{64}$/.test(value)
 const wrong = (what) => new SignetError('invalid_argument', what)
 
+/** @param {import('signet-client').Place} message */
+function placeOf (message) {
+  if (!isHexId(message?.link) || !Number.isSafeInteger(message.index)) throw wrong('Name a message that came, or what send() resolved to: { index, link }')
+  return message
+}
+
 /** A message as the application sees it. */
 class Message {
   #client
@@ -47,6 +53,7 @@ class Message {
     this.link = hex(entry.link)
     this.thread = hex(entry.thread)
     this.replyTo = hex(entry.replyTo)
+    this.expires = entry.expiresMs === 0 ? undefined : entry.expiresMs
     this.position = entry.position
     this.index = entry.index
     this.n = entry.n
@@ -84,7 +91,7 @@ export class Signet {
   #waiters = new Map()   // id of a message → {resolve, reject} of its send()
   #awaiting = new Set()  // {resolve, reject} of whoever waits for a connection
   #pauses = new Set()
-  #listeners = { message: [], outcome: [], state: [], error: [] }
+  #listeners = { message: [], gone: [], outcome: [], state: [], error: [] }
   #hasListener = () => {}
   #lastError = null
   #isClosing = false
@@ -157,6 +164,7 @@ export class Signet {
     })
     this.#inbox = new Inbox(state, self, this.#directory, {
       handle: (entry) => this.#handle(new Message(this, entry)),
+      tellGone: (gone) => this.#emit('gone', gone),
       report: (error) => this.#report(error),
       isFirstDevice: this.#identity.update !== undefined
     })
@@ -248,6 +256,25 @@ export class Signet {
     return { permalink, version, profile: text.decode(profile), devices }
   }
 
+  // ---- erasing ------------------------------------------------------------------------------------------------------
+
+  /** @param {import('signet-client').Place} message */
+  async erase (message) {
+    const { index, link } = placeOf(message)
+    await (await this.#attached()).request({ which: 'erase', erase: { index, link: unhex(link) } })
+  }
+
+  /** @param {import('signet-client').Place & { to: string }} sent */
+  async askToErase (sent) {
+    const { index, link } = placeOf(sent)
+    return this.send(sent.to, String(index), { type: 'signet.erase', replyTo: link })
+  }
+
+  async emptyInbox ({ unread = false } = {}) {
+    const connection = await this.#attached()
+    await connection.request({ which: 'emptyInbox', emptyInbox: unread ? Number.MAX_SAFE_INTEGER : this.#inbox.handled })
+  }
+
   // ---- events -------------------------------------------------------------------------------------------------------
 
   on (event, listener) {
@@ -312,15 +339,17 @@ export class Signet {
    * @param {import('signet-client').SendOptions} options
    * @returns {Promise<any>}
    */
-  async send (to, content, { type, contentType = '', thread = '', replyTo = '', tag = '' } = {}) {
+  async send (to, content, { type, contentType = '', thread = '', replyTo = '', tag = '', expires } = {}) {
     if (this.#closed) throw this.#closed
     if (!isHexId(to)) throw wrong(`The recipient is a permalink of 64 hexadecimal digits, not ${to}`)
     if (![thread, replyTo].every((link) => link === '' || isHexId(link))) throw wrong('thread and replyTo are links of messages')
+    const end = expires === undefined ? undefined : Math.round(Number(expires))
+    if (end !== undefined && !(Number.isSafeInteger(end) && end > Date.now())) throw wrong('expires is a Date, or ms since 1970, in the future')
     const isText = typeof content === 'string'
     if (!isText && !(content instanceof Uint8Array)) throw wrong('The content is a string or a Uint8Array')
     type ??= isText ? 'text' : 'data'
     const body = base64(isText ? utf8.encode(content) : content)
-    const message = { to, type, contentType, body, thread, replyTo, time: Date.now(), tag }
+    const message = { to, type, contentType, body, thread, replyTo, time: Date.now(), expires: end, tag }
     this.#outbox.check(message)
     const { id, changes } = this.#outbox.add(message)
     const outcome = new Promise((resolve, reject) => this.#waiters.set(id, { resolve, reject }))

@@ -25,6 +25,7 @@ export class Inbox {
   #directory
   #handle
   #report
+  #tellGone
   #lanes
   #connection = null
   #payloads = []
@@ -50,16 +51,22 @@ export class Inbox {
    * handle(message) resolves when the application is done with it. report(error) tells of what goes on by itself.
    * isFirstDevice: nobody else can have read for this device, so its inbox begins at 1, whatever a node says.
    */
-  constructor (state, self, directory, { handle, report, isFirstDevice = false }) {
+  constructor (state, self, directory, { handle, report, tellGone, isFirstDevice = false }) {
     this.#state = state
     this.#self = self
     this.#directory = directory
     this.#handle = handle
     this.#report = report
+    this.#tellGone = tellGone
     this.#begun = this.#handled = state.get('inbox') ?? (isFirstDevice ? 0 : undefined)
     this.#given = Math.max(state.get('given') ?? 0, this.#begun ?? 0)
     this.#start = state.get('start') ?? 0
     this.#lanes = new Lanes(state, { isWhole: isFirstDevice, isAgain: this.#begun === this.#start })
+  }
+
+  /** Position up to which the application is done. */
+  get handled () {
+    return this.#state.get('inbox') ?? 0
   }
 
   /** Reads on this connection from now on. */
@@ -169,6 +176,12 @@ export class Inbox {
   }
 
   async #pass (entry) {
+    if (entry.gone) {
+      this.#begun = entry.position
+      if (entry.position > this.#given) this.#tellGone({ position: this.#given = entry.position, index: entry.index, link: hex(entry.link) })
+      this.#lanes.passGone(entry)
+      return this.#finish(entry.position, {})
+    }
     if (entry.isReference) {
       this.#lanes.leaveOut(entry)
       this.#begun = entry.position
@@ -202,6 +215,7 @@ export class Inbox {
   #finish (position, changes) {
     // While it is read again, a crash begins anew: what is known is passed over quickly.
     if (!this.#lanes.isAgain) changes.inbox = position
+    if (this.#lanes.gone !== (this.#state.get('gone') ?? 0)) changes.gone = this.#lanes.gone
     if (this.#given > position) changes.given = this.#given
     if (this.#start > 0 && this.#state.get('start') === undefined) changes.start = this.#start
     this.#state.save(changes).then(() => {

@@ -18,11 +18,16 @@ export class Lanes {
   #behind = new Map()
   /** Links of messages that were too large to be delivered. */
   #leftOut = new Set()
+  /** While the inbox is read again: link of the last message that was handled → its signing key. */
+  #ends = new Map()
+  /** Positions that were said to be gone, and that no lane has missed yet. Each explains one number that is left out. */
+  gone
 
   /** isWhole: this store has read the inbox from its beginning, so every lane begins with 1. isAgain: it is to be read again. */
   constructor (state, { isWhole, isAgain }) {
     this.#state = state
     this.#isWhole = isWhole
+    this.gone = state.get('gone') ?? 0
     if (isAgain) this.begin()
   }
 
@@ -34,7 +39,9 @@ export class Lanes {
   begin () {
     this.#behind = new Map(this.#state.under('from/').map(([key, { n }]) => [key, n]))
     this.#shown = this.#behind.size > 0 ? new Map() : null
+    this.#ends = new Map(this.#state.under('from/').map(([key, { link }]) => [link, key]))
     this.#leftOut.clear()
+    this.gone = 0
   }
 
   /** Is the inbox still read again, and not yet as far as it was? */
@@ -46,6 +53,13 @@ export class Lanes {
     this.#leftOut.add(hex(link))
   }
 
+  /** @param {{ link: Uint8Array }} entry */
+  passGone ({ link }) {
+    ++this.gone
+    const key = this.#ends.get(hex(link))
+    if (key && this.#shown) this.follow({ signingKey: unhex(key), n: this.#handled(key).n, link })
+  }
+
   /** Why a node that tells the truth would not show this message here, or undefined. */
   judge (entry) {
     const key = hex(entry.signingKey)
@@ -54,6 +68,8 @@ export class Lanes {
       ? entry.n === last.n + 1 && equal(entry.previous, unhex(last.link))
       : entry.n === 1 || !this.#isWhole
     if (follows || (entry.n > (last?.n ?? 0) && this.#leftOut.has(hex(entry.previous)))) return undefined
+    const missing = entry.n - 1 - (last?.n ?? 0)
+    if (missing > 0 && missing <= this.gone) return undefined
     const facts = { position: entry.position, from: hex(entry.author) }
     const who = `of ${hex(entry.author)}`
     return entry.n <= (last?.n ?? 0)
@@ -76,8 +92,10 @@ export class Lanes {
 
   /** This message has been shown. Returns whether the inbox has with it been read again as far as it was. */
   follow (entry) {
-    if (!this.#shown) return false
     const key = hex(entry.signingKey)
+    const last = this.#shown ? this.#shown.get(key) : this.#handled(key)
+    if (last || this.#isWhole) this.gone -= Math.min(this.gone, Math.max(0, entry.n - 1 - (last?.n ?? 0)))
+    if (!this.#shown) return false
     this.#shown.set(key, { n: entry.n, link: hex(entry.link) })
     if (!(entry.n >= this.#behind.get(key))) return false
     this.#behind.delete(key)

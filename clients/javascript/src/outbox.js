@@ -86,7 +86,7 @@ export class Outbox {
     return { [`lane/${to}`]: { n: n - 1, link } }
   }
 
-  /** message: {to, type, contentType, body, thread, replyTo, time, tag}, bytes in base64. Returns its id and what to store. */
+  /** message: {to, type, contentType, body, thread, replyTo, time, expires, tag}, bytes in base64. Returns its id and what to store. */
   add (message) {
     const id = String(++this.#lastId).padStart(15, '0')
     this.#messages.set(id, { ...message, id, notBefore: 0, isSecondTry: false })
@@ -98,6 +98,7 @@ export class Outbox {
       n: lane.n + 1,
       previous: lane.link,
       timeMs: message.time,
+      expiresMs: message.expires,
       clusterId: cluster,
       author: this.#author,
       recipient: unhex(message.to),

@@ -7,6 +7,7 @@ const object = layout({
 export const messageBody = layout({
   n: ['u64', 0],
   timeMs: ['u64', 8],
+  expiresMs: ['u64', 16],
   clusterId: ['data', 0],
   author: ['data', 1],
   recipient: ['data', 2],
@@ -32,7 +33,7 @@ const bundle = layout({
   messages: [[delivered], 2],
   proof: ['datas', 3]
 })
-const reference = layout({ position: ['u64', 0], index: ['u64', 8], sizeBytes: ['u32', 16], link: ['data', 0] })
+const reference = layout({ position: ['u64', 0], index: ['u64', 8], sizeBytes: ['u32', 16], gone: ['bool', 20], link: ['data', 0] })
 const item = layout({ bundle: [bundle, 0], reference: [reference, 0] }, { at: 0, of: ['bundle', 'reference'] })
 export const delivery = layout({ items: [[item], 0] })
 export const position = layout({ position: ['u64', 0] })
@@ -61,6 +62,7 @@ export const sessionNotice = layout(
     stale: ['bool', 8]
   },
   { at: 16, of: ['expiring', 'renewed', 'closing', 'cursor', 'refused', 'stale'] })
+const erasure = layout({ index: ['u64', 0], link: ['data', 0] })
 export const sessionRequest = layout(
-  { renew: ['text', 0], explicitAcks: ['bool', 2], deliverFrom: ['u64', 8], where: ['bool', 2] },
-  { at: 0, of: ['renew', 'explicitAcks', 'deliverFrom', 'where'] })
+  { renew: ['text', 0], explicitAcks: ['bool', 2], deliverFrom: ['u64', 8], where: ['bool', 2], erase: [erasure, 0], emptyInbox: ['u64', 8] },
+  { at: 0, of: ['renew', 'explicitAcks', 'deliverFrom', 'where', 'erase', 'emptyInbox'] })

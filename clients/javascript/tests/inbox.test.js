@@ -44,6 +44,7 @@ async function open (store = memoryStore(), second = device, { end = Infinity } 
       did.handled.push(entry.n)
       did.positions.push(entry.position)
     },
+    tellGone: () => did.handled.push('gone'),
     report: (error) => did.reported.push(error.code)
   })
   const connect = () => inbox.attach({
@@ -162,4 +163,24 @@ test('a node that delivers faster than messages are handled is asked to wait', a
   assert.deepEqual(did.asked.filter((each) => !each.startsWith('ack')),
     ['explicitAcks true', 'subscribe', 'unsubscribe', 'deliverFrom 2', 'subscribe'])
   assert.deepEqual(did.handled, [1])
+})
+
+const gone = ({ link }, position) => encode(schema.delivery, { items: [{ which: 'reference', reference: { position, link, gone: true } }] })
+
+test('a position that is gone explains one missing number, also after a restart, and no second one', async () => {
+  const [store, made] = [memoryStore(), lane(5)]
+  const first = await open(store)
+  await first.take(deliver([made[0]], 1), gone(made[1], 2))
+  const { did, take } = await open(store)
+  await take(deliver([made[2]], 3), deliver([made[4]], 4))
+  assert.deepEqual([first.did.handled, did.handled, did.reported], [[1, 'gone'], [3], ['withheld']])
+})
+
+test('an inbox that is read again gets past what has gone since', async () => {
+  const { did, take, connect } = await open()
+  const made = lane(4)
+  await take(deliver(made.slice(0, 2), 1), deliver([made[3]], 3))
+  await connect()
+  await take(gone(made[0], 1), gone(made[1], 2), deliver(made.slice(2), 3))
+  assert.deepEqual([did.handled, did.asked.at(-1)], [[1, 2, 3, 4], 'ack 4'])
 })

@@ -41,6 +41,26 @@ test('two people meet for the first time and talk, one over WebSocket, one over 
   assert.deepEqual(await bob.lookup(alice.permalink), { permalink: alice.permalink, version: 1, profile: 'Alice', devices: [alice.device] })
 })
 
+test('a message is taken back, asked for, granted; an inbox is emptied', async (t) => {
+  const open = people(t)
+  const [alice, bob] = [await open(), await open()]
+  const expires = new Date(Date.now() + 3600000)
+  const [oops, kept] = [await alice.send(bob.permalink, 'oops'), await alice.send(bob.permalink, 'kept', { expires })]
+  await alice.erase(oops)
+  const [gone, message] = await Promise.all([next(bob, 'gone'), next(bob, 'message')])
+  assert.deepEqual([gone.link, message.text, message.expires], [oops.link, 'kept', Number(expires)])
+  const [plea] = await Promise.all([next(bob, 'message'), alice.askToErase(kept)])
+  assert.deepEqual([plea.type, plea.replyTo], ['signet.erase', message.link])
+  await bob.erase(message)
+  await assert.rejects((await open()).erase(plea), { code: 'not_found' })
+  await assert.rejects(alice.send(bob.permalink, 'late', { expires: 60 }), { code: 'invalid_argument' })
+  const carol = await open()
+  const unread = await alice.send(carol.permalink, 'never read')
+  await carol.emptyInbox({ unread: true })
+  carol.on('message', () => assert.fail('it is still there'))
+  assert.equal((await next(carol, 'gone')).link, unread.link)
+})
+
 test('the signet program reads what the library writes, and the other way round', async (t) => {
   const me = await people(t)()
   const id = JSON.parse(node.signet(['id', 'new', 'carol', '--json'])).permalink

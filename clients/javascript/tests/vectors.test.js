@@ -52,6 +52,7 @@ test('message bodies are made byte for byte, and read', () => {
       previous: unhex(fields.previous),
       timeMs: fields.time_ms,
       thread: unhex(fields.thread),
+      expiresMs: fields.expires_ms,
       replyTo: unhex(fields.reply_to),
       object: {
         type: fields.type,

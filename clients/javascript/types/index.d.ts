@@ -36,6 +36,8 @@ export interface SendOptions {
   thread?: string
   /** Link of the message that this one answers. */
   replyTo?: string
+  /** Nodes let its contents go then, read or not. A Date, or ms since 1970. */
+  expires?: Date | number
   /** Your own name for the message; comes back in its outcome, also after a restart. Does not leave this device. */
   tag?: string
 }
@@ -77,6 +79,8 @@ export interface Message {
   readonly link: string
   readonly thread: string
   readonly replyTo: string
+  /** The end that its author gave it, in ms since 1970. */
+  readonly expires: number | undefined
   /** Place in your inbox: 1, 2, 3… */
   readonly position: number
   readonly index: number
@@ -97,7 +101,15 @@ export interface Identity {
 
 export type State = 'connected' | 'connecting' | 'closed'
 
+/** Where a message stands. A `Message` and an `Accepted` both say it. */
+export interface Place {
+  readonly index: number
+  readonly link: string
+}
+
 export interface Events {
+  /** In place of a message that has expired or was erased before it came here. */
+  gone: (gone: Place & { position: number }) => void
   /** Acknowledged when all listeners have finished. One message at a time, in order; a listener that throws is called again. */
   message: (message: Message) => unknown
   /** What became of a message, also of one that an earlier run has sent. */
@@ -126,6 +138,12 @@ export class Signet {
    * refused. Until then it is in the store, and is sent again after any interruption.
    */
   send (to: string, content: string | Uint8Array, options?: SendOptions): Promise<Accepted>
+  /** Erases on all nodes a message to you, or one of yours that nobody has acknowledged (else `acknowledged`). */
+  erase (message: Place): Promise<void>
+  /** Sends its recipient a message of type `signet.erase`, whose `replyTo` names it. */
+  askToErase (sent: Place & { to: string }): Promise<Accepted>
+  /** Erases on all nodes what this device has handled; with `unread`, all of the inbox. Other devices do not get it any more. */
+  emptyInbox (options?: { unread?: boolean }): Promise<void>
   /** Asks the node for an identity, and checks all its versions. */
   lookup (permalink: string): Promise<Identity>
   /** Makes an invitation, a secret for one more device: `Signet.open({ identity: invitation, … })` there. */
@@ -142,7 +160,7 @@ export type ErrorCode =
   | 'store_in_use' | 'store_damaged' | 'store_failed' | 'closed'
   | 'disconnected' | 'delayed' | 'not_found' | 'handler_failed' | 'not_delivered' | 'withheld' | 'bad_delivery' | 'untrue'
   | 'unknown_identity' | 'version_conflict' | 'key_collision' | 'no_possession' | 'not_canonical' | 'rate_limited' | 'overloaded'
-  | 'invalid_argument'
+  | 'invalid_argument' | 'acknowledged'
 
 /** Every error of this library. The message says what happened and what to do. */
 export class SignetError extends Error {
