@@ -18,7 +18,7 @@ signet_python_test(chaos check 60)
 signet_python_test(chaos harness 60)
 # A slice of a campaign: real nodes in namespaces of their own, killed, cut off, with a full disk and a wrong clock.
 if(NOT SIGNET_SANITIZE)
-  signet_system_test(chaos 600 COMMAND "${SIGNET_TEST_PYTHON}" "${PROJECT_SOURCE_DIR}/tools/chaos/run" --cycles 16 --seed 1
+  signet_system_test(chaos 600 COMMAND "${SIGNET_TEST_PYTHON}" "${PROJECT_SOURCE_DIR}/tools/chaos/run" --cycles 16 --seed 1 --retention 3s
     --people 2 --quiet --faults kills isolate_leader split_leader_in_minority pause full_disk clock_step lost_disk
     rolled_back_disk diverge)
   set_tests_properties(system_chaos PROPERTIES PROCESSORS 2)
@@ -72,6 +72,7 @@ signet_python_test(wire wire 240)
 # Three nodes in processes of their own.
 signet_python_test(cluster cluster 300)
 signet_python_test(cluster roster 300)
+signet_python_test(cluster retention 400)
 signet_python_test(cluster damage 200)
 signet_python_test(cluster sessions 400)
 signet_python_test(cluster cluster_watching 200)
@@ -101,7 +102,7 @@ signet_python_test(operation runbook 200)
 signet_python_test(operation around 240)
 signet_python_test(operation machines 200)
 set_tests_properties(system_machines PROPERTIES SKIP_RETURN_CODE 77)
-set_tests_properties(system_around system_roster PROPERTIES FIXTURES_REQUIRED javascript_packages)
+set_tests_properties(system_around system_retention system_roster PROPERTIES FIXTURES_REQUIRED javascript_packages)
 signet_system_test(cluster_demo 300 COMMAND "${PROJECT_SOURCE_DIR}/tools/cluster" demo)
 set_tests_properties(system_cluster_demo PROPERTIES RESOURCE_LOCK ports_of_tools_cluster)
 

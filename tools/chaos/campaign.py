@@ -71,6 +71,11 @@ class Campaign:
             self.cluster.close(True)
             raise
 
+    def set_lives(self, span):
+        node = self.cluster.leader(30)
+        clients.wait_for("level 2", lambda: node.replica().get("level") == 2, 30)
+        node.signet("retention", "set", "--read", span, "--turns", span, "--data", node.data)
+
     # --- one cycle
 
     def wait_for_progress(self, seconds):

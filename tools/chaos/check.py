@@ -17,6 +17,7 @@ Rules, each breach on a line of its own:
   C7  every inbox is delivered whole: positions 1, 2, 3… in log order, none missing, each one message for ever
   C8  a device's cursor never goes back, never beyond what it acknowledged, and nothing behind it is skipped
   C9  a bot answers every message once or gives it up in a dead letter, after at most 5 tries  bot
+  gone  a device is told that a message is gone only if it got it before                      lost
   C11 before authentication at most 512 bytes leave, in packets that may leave                 told early
   C12 a cluster recovers in time after the last fault, no node ends but as injected, nothing grows without bound, every
       client's last question is answered, and none asks without pause                          not alive
@@ -341,6 +342,16 @@ def turns_that_count(bot, log, report):
             yield from entry["turns"]
 
 
+def check_gone(history, log, report):
+    report.counts["gone"] = sum(m.get("gone", False) for m in log.messages)
+    got = set()
+    for line in history:
+        for m in line["messages"] if line["kind"] == "delivery" else ():
+            if m.get("gone") and (line["device"], m["link"]) not in got:
+                report.breach("gone", "lost", f"message {m['link'][:16]} went before it was read")
+            got.add((line["device"], m["link"]))
+
+
 def check_bots(log, report):
     """C9: every message to a bot has one reply that names it, or stands as one dead letter; those of one user are handled in
     order."""
@@ -361,7 +372,15 @@ def check_bots(log, report):
             elif turn["outcome"] == "set_aside":
                 given_up.add(inputs[expected - 1]["link"])
         asked = {m["link"] for m in inputs if m["author"] != bot}
-        replies = collections.Counter(m.get("reply_to") for m in log.messages if m["author"] == bot)
+        replies = collections.Counter(m.get("reply_to") for m in log.messages if m["author"] == bot and not m.get("gone"))
+        # A reply that is gone does not say to what: it stands for one message of its recipient that has none.
+        gone = collections.Counter(m["recipient"] for m in log.messages if m["author"] == bot and m.get("gone"))
+        for m in inputs:
+            if gone[m["author"]] and not replies[m["link"]] and m["link"] not in given_up:
+                gone[m["author"]] -= 1
+                replies[m["link"]] = 1
+        if gone.total():
+            report.breach("C9", "doubled", f"{gone.total()} replies of the bot answer nothing")
         for link in asked:
             if replies[link] == 0 and link not in given_up:
                 report.breach("C9", "lost", f"the bot never answered message {link[:16]}")
@@ -506,6 +525,7 @@ def check(history, dumps, entries):
     check_lanes(log, report)
     check_dumps(history, dumps, log, report)
     check_inboxes(history, log, report)
+    check_gone(history, log, report)
     check_bots(log, report)
     check_strangers(history, report)
     check_life(history, report)
@@ -529,7 +549,7 @@ def main():
     for line in report.render():
         print(line)
     print(f"{c['acknowledged']} messages acknowledged of {c['sent']} sent, {c['deliveries']} deliveries, "
-          f"{c['replies']} bot replies, {c['forks']} forks refused, {c['entries']} log entries, "
+          f"{c['replies']} bot replies, {c['forks']} forks refused, {c['entries']} log entries, {c['gone']} messages let go, "
           f"{c['kills in flight']} of {c['kills']} kills with batches in flight: "
           f"{c['lost']} lost, {c['doubled']} doubled, {c['out of order']} out of order, "
           f"{c['phantom']} phantom, {c['rewritten']} rewritten")

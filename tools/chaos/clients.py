@@ -1,5 +1,6 @@
 """The clients of a run: authors and readers, each a process of its own (load.py), and what their histories say so
 far."""
+import contextlib
 import json
 import pathlib
 import signal
@@ -65,7 +66,7 @@ class Load:
         self.folder = folder
         self.processes = []
         self.answered = 0
-        people = [envelope.Identity(devices=2, profile=f"load {i}".encode()) for i in range(count)]
+        self.people = people = [envelope.Identity(devices=2, profile=f"load {i}".encode()) for i in range(count)]
         for i, person in enumerate(people):  # published before anybody writes to them
             introduce(person, nodes[i % len(nodes)])
         everybody = [person.permalink.hex() for person in people]
@@ -97,6 +98,15 @@ class Load:
                 elif line["kind"] == "delivery":
                     who = line["recipient"]
                     self.seen[who] = max(self.seen.get(who, 0), line["messages"][-1]["position"])
+
+    def acknowledge_as_authors(self, address):
+        """Nothing counts as read while the device that only writes has not said so."""
+        for person in self.people:
+            client = Client(tuple(address), person)
+            with contextlib.closing(client), contextlib.suppress(OSError, LoginRefused, mqtt.Closed, mqtt.Timeout):  # the next cycle makes up for it
+                client.login(hand_in=False)
+                client.acknowledge(self.seen[person.permalink.hex()])
+                client.disconnect()
 
     def acknowledged(self):
         """Batches that were acknowledged whole so far."""

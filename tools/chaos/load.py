@@ -203,7 +203,7 @@ class Reader(Roaming):
                 raise
             self.history.write("delivery", device=device, turn=self.turns, recipient=self.identity.permalink.hex(),
                                messages=[{"position": m["position"], "index": m["index"], "link": m["link"].hex(),
-                                          "key": m["key"].hex(), "n": m["n"]} for m in got])
+                                          **({"gone": True} if m.get("gone") else {"key": m["key"].hex(), "n": m["n"]})} for m in got])
             if delivery["qos"]:
                 self.connection.send(mqtt.puback(delivery["id"]))
                 self.history.write("acknowledged", device=device, position=got[-1]["position"])
