@@ -1,5 +1,6 @@
 #include "actors/node.hpp"
 
+#include "actors/admin/growth_watch.hpp"
 #include "actors/admin/live_settings.hpp"
 #include "actors/admin/metrics.hpp"
 #include "actors/admin/node_orders.hpp"
@@ -80,6 +81,7 @@ struct node::state {
   std::unique_ptr<peering> peers;  // null: this node stands alone
   std::unique_ptr<store_watch> disk_watch;  // null: nobody could heal what it finds
   reader_watch readers;
+  growth_watch growth;
   std::shared_ptr<admission> gate;
   std::shared_ptr<session_counts> sessions = std::make_shared<session_counts>();
   std::shared_ptr<unwritten> beside_log = std::make_shared<unwritten>();
@@ -101,7 +103,7 @@ struct node::state {
   std::vector<supervision::child_spec> children();
   caf::actor open_door(starting& at);
   running_node running() {
-    return {settings, cluster, *key, store->store(), trusted, *clock, door, peers.get(), disk_watch.get(), readers, *live, stopping, *system, root};
+    return {settings, cluster, *key, store->store(), trusted, *clock, door, peers.get(), disk_watch.get(), readers, growth, *live, stopping, *system, root};
   }
   void look_at_clocks();
   /// Trusted programs that this node deploys by itself.
@@ -330,6 +332,7 @@ void node::state::watch() {
     try {
       correct_log(running());
       vouch_for_members(running());
+      growth.look(store->store().read().live_bytes(storage::all_tables()), clock->steady());
       readers.look(store->store(), clock->steady());
     } catch (const storage::storage_failure& why) {
       storage::note_damage(why);

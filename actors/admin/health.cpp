@@ -54,6 +54,9 @@ bool others_have_room(const json& status) {
 
 void judge_store(const json& status, problems& out) {
   const auto& replica = part_of(status, "replica");
+  const auto file = number_in(replica, "map_used_bytes"), live = part_of(status, "store").value("live_bytes", file);
+  if (replica.value("disk_low", false) && live < file / 4 * 3)
+    out.notice(std::to_string((file - live) >> 20) + " MiB inside the store are free", "stop the node, signet compact --data DIR, start it");
   if (replica.value("map_low", false))
     return out.urgent(std::string{"the store has reached storage.map_bytes: "} +
                         (others_have_room(status) ? "the other nodes take the messages" : "new messages are refused"),

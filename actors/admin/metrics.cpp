@@ -41,6 +41,8 @@ constexpr plain plain_metrics[] = {
   {"signet_disk_free_bytes", "Free space where the store lies", gauge, "/replica/disk_free_bytes"},
   {"signet_map_bytes", "Upper bound of the store's size", gauge, "/replica/map_bytes"},
   {"signet_map_used_bytes", "How much of it is used", gauge, "/replica/map_used_bytes"},
+  {"signet_store_live_bytes", "How much of that holds rows; the rest is used again", gauge, "/store/live_bytes"},
+  {"signet_store_full_in_seconds", "At the pace of up to a week; absent while it does not grow", gauge, "/store/full_in_s"},
   {"signet_sessions_attached", "Clients attached to this node", gauge, "/sessions/attached"},
   {"signet_sessions_parked", "Detached clients whose subscriptions are kept", gauge, "/sessions/parked"},
   {"signet_sessions_attached_total", "Attachments", counter, "/sessions/attached_total"},

@@ -1,6 +1,7 @@
 #include "actors/admin/node_status.hpp"
 
 #include "actors/admin/bot_desk.hpp"
+#include "actors/admin/growth_watch.hpp"
 #include "actors/admin/health.hpp"
 #include "actors/admin/metrics.hpp"
 #include "actors/admin/reader_watch.hpp"
@@ -13,6 +14,7 @@
 #include "actors/supervision/guard.hpp"
 #include "actors/supervision/supervisor.hpp"
 #include "storage/lmdb/damage.hpp"
+#include "storage/replica/disk_reserve.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/views/read.hpp"
 
@@ -51,6 +53,23 @@ std::pair<bool, std::string> is_ready(const running_node& at) {
 }
 
 std::string metrics_of(const running_node& at) { return metrics_text(nlohmann::json::parse(status_json(at), nullptr, false)); }
+
+/// Full: new messages are refused, for the map or for the disk.
+static nlohmann::json store_picture(const running_node& at) {
+  const auto live = at.store.read().live_bytes(storage::all_tables());
+  nlohmann::json out{{"live_bytes", live}};
+  const auto pace = at.growth.bytes_per_day();
+  if (!pace)
+    return out;
+  out["bytes_per_day"] = std::llround(*pace);
+  const auto size = at.store.measure();
+  const auto reserve = storage::disk_reserve_bytes(size.disk_bytes, static_cast<std::uint64_t>(at.settings.storage.free_bytes_min),
+                                                   static_cast<unsigned>(at.settings.storage.free_percent_min));
+  const auto largest = std::min(size.map_bytes, size.map_used_bytes + std::max(size.disk_free_bytes, reserve) - reserve);
+  if (*pace > 0)
+    out["full_in_s"] = std::llround(static_cast<double>(largest - std::min(largest, live)) / *pace * 86'400);
+  return out;
+}
 
 std::string status_json(const running_node& at) {
   caf::scoped_actor self(at.system);
@@ -101,6 +120,7 @@ std::string status_json(const running_node& at) {
   if (at.peers)
     out["links"] = nlohmann::json::parse(at.peers->picture(), nullptr, false);
   out["long_readers"] = at.readers.long_readers(at.clock.steady());
+  out["store"] = store_picture(at);
   out["retention"] = retention_picture(at);
   out["healed"] = healings_of(at.settings.data);
   out["looked_through"] = at.disk_watch ? at.disk_watch->passes() : 0;

@@ -12,6 +12,7 @@
 namespace signet {
 
 class front_door;
+class growth_watch;
 class live_settings;
 class node_clock;
 class peering;
@@ -32,6 +33,7 @@ struct running_node {
   peering* peers;                 ///< null: it stands alone
   const store_watch* disk_watch;  ///< null: nobody could heal what it finds
   const reader_watch& readers;
+  const growth_watch& growth;
   live_settings& live;
   const std::atomic<bool>& stopping;
   caf::actor_system& system;

@@ -19,7 +19,8 @@ void propose_step(reaper_self self, wall_ms until, bool from_reserve) {
   self->request(self->state.services.replica, 10s, propose_entry{share(forgetting_entry(step)), from_reserve, true})
     .then([=](const entry_result&) { self->delayed_send(self, rest_between_steps, tick_atom_v); },
           [=](const caf::error& why) {
-            if (!from_reserve && from_caf(why).code == ec::disk_full)
+            // Beside a reader freed pages are not used again, and steps would eat the room that the next ones need.
+            if (!from_reserve && from_caf(why).code == ec::disk_full && self->state.services.store->readers().empty())
               return propose_step(self, until, true);
             self->delayed_send(self, idle_rest, tick_atom_v);
           });

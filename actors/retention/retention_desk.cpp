@@ -82,7 +82,7 @@ json leftovers(const running_node& at, const storage::read_txn& txn) {
   auto out = json::array();
   if (!txn.has_row_keys())
     out.push_back({{"what", "an older release made the store of " + at.settings.name + ": what is let go can still be read in its free pages"},
-                   {"next", "on each such node in turn: stop it, signet retention prepare --data DIR, start it"}});
+                   {"next", "on each such node in turn: stop it, signet compact --data DIR, start it"}});
   std::error_code ignored;
   for (const auto& each : std::filesystem::directory_iterator{at.settings.data, ignored})
     if (const auto name = each.path().filename().string(); name.starts_with("set-aside-"))

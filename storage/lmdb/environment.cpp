@@ -709,6 +709,18 @@ std::uint64_t read_txn::count(table_ref where) const {
   return about.ms_entries;
 }
 
+std::uint64_t read_txn::live_bytes(std::span<const table_ref> tables) const {
+  std::uint64_t out = 0;
+  for (const auto where : tables) {
+    MDB_stat about{};
+    if (state_->handle(where) != absent)
+      must(mdb_stat(state_->live(), state_->handle(where), &about), "measure table " + std::string{where.name});
+    out += (about.ms_branch_pages + about.ms_leaf_pages + about.ms_overflow_pages) * about.ms_psize;
+    out += state_->is_wrapped(where) ? about.ms_entries * row_keys::key_bytes : 0;
+  }
+  return out;
+}
+
 // ---- writing
 
 write_txn::write_txn(std::unique_ptr<state> s) : read_txn{std::move(s)} {}

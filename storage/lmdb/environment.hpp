@@ -99,6 +99,8 @@ public:
   /// Last row whose key starts with `prefix`.
   std::optional<row> last_with_prefix(table_ref where, bytes_view prefix) const;
   std::uint64_t count(table_ref where) const;
+  /// Of the pages that hold rows of these tables, and of their keys. The rest of the file is used again before it grows.
+  std::uint64_t live_bytes(std::span<const table_ref> tables) const;
   /// Tells this store, as long as it is open, from every other one of this process: for who remembers what he has read.
   std::uint64_t opening() const;
   /// No row that was read so far is looked at again. For who walks over whole tables in one transaction: its

@@ -40,19 +40,6 @@ fs::path lock_of(const fs::path& data) {
                                                                                   : own_lock_of(fs::weakly_canonical(data, ignored).parent_path());
 }
 
-/// What is written there belongs to whoever writes it, and the node has to read it.
-status may_change(const fs::path& data) {
-  if (was_set_aside(data))
-    return fail(ec::configuration, data.string() + " was set aside: it stays as it is, and is read with the key of the directory around it");
-  struct stat about {};
-  if (::stat(data.c_str(), &about) != 0 || about.st_uid == ::geteuid())
-    return {};  // what is not there is said by others
-  const auto* who = ::getpwuid(about.st_uid);
-  const auto owner = who ? std::string{who->pw_name} : std::to_string(about.st_uid);
-  return fail(ec::configuration, data.string() + " belongs to " + owner + ", who runs the node. Next: type the same as " + owner + ": runuser -u " +
-                                   owner + " -- signet encryption …");
-}
-
 /// Stores that were set aside under this lock keep one of their own, or nobody could read them again.
 status hand_lock_to_stores_aside(const fs::path& data) {
   const auto lock = read_secret_file(own_lock_of(data), lock_bytes_max);
@@ -113,6 +100,18 @@ status decrypt_seeds(const fs::path& keys, const data_key& with) {
 }
 
 } // namespace
+
+status may_change(const fs::path& data) {
+  if (was_set_aside(data))
+    return fail(ec::configuration, data.string() + " was set aside: it stays as it is, and is read with the key of the directory around it");
+  struct stat about {};
+  if (::stat(data.c_str(), &about) != 0 || about.st_uid == ::geteuid())
+    return {};  // what is not there is said by others
+  const auto* who = ::getpwuid(about.st_uid);
+  const auto owner = who ? std::string{who->pw_name} : std::to_string(about.st_uid);
+  return fail(ec::configuration, data.string() + " belongs to " + owner + ", who runs the node. Next: type the same as " + owner + ": runuser -u " +
+                                   owner + " -- signet …");
+}
 
 bool holds_data_key(const fs::path& data) {
   std::error_code ignored;

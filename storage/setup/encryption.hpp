@@ -33,4 +33,7 @@ status decrypt_data(const encryption_options& options, const operator_key& with)
 /// Another operator key for the same data key, also while the node runs: it has read the old lock. A crash leaves one or the other.
 status change_lock(const std::filesystem::path& data, const operator_key& from, const operator_key& to);
 
+/// What is written there belongs to whoever writes it, and the node has to read it.
+status may_change(const std::filesystem::path& data);
+
 } // namespace signet

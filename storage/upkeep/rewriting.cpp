@@ -103,9 +103,9 @@ status rewrite_store(const rewriting_options& options) {
     if (const auto format = find_format((*old)->read()); !format || format->min_reader > format_version)
       return fail(ec::wrong_format, "the store in " + options.data.string() + " was written by another version of signet; type this with that one");
     const auto size = (*old)->measure();
-    if (size.disk_free_bytes < size.map_used_bytes + size.map_used_bytes / 2)
+    if (const auto live = (*old)->read().live_bytes(all_tables()); size.disk_free_bytes < live + live / 2)
       return fail(ec::disk_full, options.data.string() + " needs room for a second store: " +
-                                   std::to_string((size.map_used_bytes >> 20) * 3 / 2 + 1) + " MiB, and " +
+                                   std::to_string((live >> 20) * 3 / 2 + 1) + " MiB, and " +
                                    std::to_string(size.disk_free_bytes >> 20) + " are free");
     auto fresh = environment::open({.directory = fresh_directory, .map_bytes = std::max(options.map_bytes, 2 * size.map_used_bytes),
                                     .encrypted_by = options.to, .with_row_keys = options.adds_row_keys || (*old)->read().has_row_keys()},

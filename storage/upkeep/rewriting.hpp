@@ -1,5 +1,5 @@
 #pragma once
-// REWRITING: the rows of a stopped node's store in a new file, encrypted otherwise than before: with a data key, with another one, or not.
+// REWRITING: the rows of a stopped node's store in a new file, without free pages: with the same data key, with another one, or with none.
 //
 // The problem: the free pages of a data file hold what has been erased from it, so encrypting it in place would leave half of it to read.
 // The idea: every row is read and put into a new file beside the old one (DATA/rewriting/), which is read again and compared. Then it

@@ -27,12 +27,7 @@ int done(const common_flags& common, const char* what, const std::string& data, 
 }
 
 encryption_options options_of(const encryption_flags& flags, const common_flags& common) {
-  encryption_options out{.data = flags.data};
-  if (is_terminal(2) && !common.json)
-    out.progress = [](std::uint64_t rows, std::uint64_t total) {
-      std::cerr << "\rwritten and compared " << rows << " of " << total << " rows" << (rows == total ? "\n" : "") << std::flush;
-    };
-  return out;
+  return {.data = flags.data, .progress = rewriting_progress(common)};
 }
 
 /// Whoever takes that disk away has both.

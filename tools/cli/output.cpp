@@ -37,6 +37,14 @@ void print(const nlohmann::json& what) {
 
 bool is_terminal(int descriptor) { return ::isatty(descriptor) == 1; }
 
+std::function<void(std::uint64_t, std::uint64_t)> rewriting_progress(const common_flags& common) {
+  if (!is_terminal(2) || common.json)
+    return nullptr;
+  return [](std::uint64_t rows, std::uint64_t total) {
+    std::cerr << "\rwritten and compared " << rows << " of " << total << " rows" << (rows == total ? "\n" : "") << std::flush;
+  };
+}
+
 std::string paint(colour how, const std::string& text, int descriptor) {
   if (!is_terminal(descriptor) || std::getenv("NO_COLOR"))
     return text;

@@ -32,6 +32,8 @@ int report(const error& what, const common_flags& flags);
 void print(const nlohmann::json& what);
 
 bool is_terminal(int descriptor);
+/// Null unless a person watches.
+std::function<void(std::uint64_t rows, std::uint64_t total)> rewriting_progress(const common_flags& common);
 /// The text in this colour if `descriptor` is a terminal and NO_COLOR is not set.
 enum class colour { green, red, yellow, dim };
 std::string paint(colour how, const std::string& text, int descriptor = 1);

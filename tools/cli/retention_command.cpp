@@ -2,14 +2,9 @@
 
 #include "messages/forgetting.hpp"
 #include "messages/spans.hpp"
-#include "storage/lmdb/map_fault.hpp"
-#include "storage/replica/rows.hpp"
-#include "storage/upkeep/rewriting.hpp"
-#include "storage/views/level.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/home.hpp"
-#include "tools/cli/unlocking.hpp"
 
 #include <iostream>
 #include <nlohmann/json.hpp>
@@ -81,7 +76,8 @@ struct retention_run {
     const auto index = said->at("index");
     for (int looks = 1; said && said->at("erased_up_to") < index; ++looks) {
       if (looks % 25 == 0)
-        std::cerr << "signet: nothing of it is served any more; " << said->at("records_to_search") << " records are left to search. It goes on without you\n";
+        std::cerr << "signet: nothing of it is served any more; " << said->at("records_to_search") << " records are left to search. "
+                  << "It goes on without you; if it stands still, see signet status\n";
       std::this_thread::sleep_for(std::chrono::milliseconds{200});
       said = ask({{"do", "show"}});
     }
@@ -90,30 +86,6 @@ struct retention_run {
     say({{"done", "erase"}, {"index", index}, {"leftovers", said->at("leftovers")}},
         flags.who + " is erased, from log index " + index.dump() + " on. Backups from before still hold the contents: take a new one\n");
     return {};
-  }
-
-  /// False: it needs no rewriting.
-  result<bool> is_unprepared(const std::shared_ptr<const data_key>& key) const {
-    const auto store = storage::environment::open({.directory = flags.data, .read_only = true, .encrypted_by = key}, storage::all_tables());
-    if (!store)
-      return tl::make_unexpected(store.error());
-    const auto txn = (*store)->read();
-    if (!txn.has_row_keys() && storage::find_level(txn) == level_first)
-      return fail(ec::configuration, "run this release on every node first, until signet cluster status says level 2; then stop this node again");
-    return !txn.has_row_keys();
-  }
-
-  status prepare() const {
-    storage::exit_on_map_fault(flags.data);
-    const auto unlocked = unlock_data(flags.data, common);
-    const auto needed = unlocked.and_then([&](const unlocked_data& found) { return is_unprepared(found.key); });
-    if (!needed)
-      return tl::make_unexpected(needed.error());
-    const auto done = *needed ? storage::rewrite_store({.data = flags.data, .from = unlocked->key, .to = unlocked->key, .adds_row_keys = true}) : status{};
-    if (done)
-      say({{"rewritten", *needed}}, *needed ? "rewritten: what is let go leaves nothing to read in this store. Next: start the node\n"
-                                            : "this store needs no rewriting\n");
-    return done;
   }
 };
 
@@ -139,7 +111,6 @@ void add_retention_commands(CLI::App& app, invocation& call) {
     set->add_option_function<std::string>("--" + name, [=](const std::string& text) { flags->spans[name] = text; }, life_meanings[i])->option_text("SPAN");
   }
   set->add_flag("--yes", flags->yes, "although unread messages go, or the rules contradict each other");
-  add_key_file(*add(retention, "prepare", "rewrite, once, the store of a stopped node that release 0.1.0 made", "", &retention_run::prepare), call);
   auto* erase = add(app.get_subcommand("member"), "erase", "forget a person for good: messages from and to them, profile, what bots remember", " 3b1f…",
                     &retention_run::erase);
   add_home(*erase, call);

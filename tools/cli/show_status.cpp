@@ -39,6 +39,12 @@ void show_status(const nlohmann::json& picture, bool tree) {
             << "  disk free " << (replica.value("disk_free_bytes", 0ULL) >> 20) << " MiB  map used "
             << (replica.value("map_used_bytes", 0ULL) >> 20) << " MiB of " << (replica.value("map_bytes", 0ULL) >> 20) << " MiB  "
             << (picture.value("encrypted", false) ? "encrypted" : "not encrypted") << "\n";
+  if (const auto store = picture.value("store", nlohmann::json::object()); store.contains("live_bytes")) {
+    std::cout << "  live " << (store.value("live_bytes", 0ULL) >> 20) << " MiB";
+    if (store.contains("full_in_s"))
+      std::cout << ", grows by " << (store.value("bytes_per_day", 0ULL) >> 20) << " MiB a day: full in " << store.value("full_in_s", 0ULL) / 86'400 << " days";
+    std::cout << "\n";
+  }
   if (const auto seals = picture.value("seals", nlohmann::json::object()); seals.contains("age_s"))
     std::cout << "  sealed up to " << seals.value("size", 0ULL) << ", " << static_cast<std::uint64_t>(seals.value("age_s", 0.0)) << " s ago\n";
   if (const auto backup = picture.value("backup", nlohmann::json::object()); backup.contains("age_s"))

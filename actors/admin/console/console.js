@@ -296,6 +296,9 @@ function draw_machine(status) {
     ['Memory', bytes(get(status, 'process.resident_bytes'))],
     ['Disk free', bytes(get(status, 'replica.disk_free_bytes'))],
     ['Store', `${bytes(get(status, 'replica.map_used_bytes'))} of ${bytes(get(status, 'replica.map_bytes'))}${get(status, 'encrypted') ? ', encrypted' : ''}`],
+    ['Live in the store', bytes(get(status, 'store.live_bytes')) + (status.store?.full_in_s === undefined
+      ? ''
+      : `, ${bytes(status.store.bytes_per_day)} more a day, full in ${Math.floor(status.store.full_in_s / 86400)} days`)],
     ['Write and sync', within(percentile('replica.sync_seconds'))],
     ['From clients', flow('connections.bytes_in')],
     ['To clients', flow('connections.bytes_out')],

@@ -191,6 +191,31 @@ class OneNode(Talking):
         wait_for("the bot goes on", lambda: "lasts" in self.inbox("alice"))
         self.assertNotIn(MARK, self.inbox("alice"))
 
+    def test_compacting_gives_back_what_has_gone(self):
+        self.send("alice", "bob", "x" * 20_000, "--count", 500)
+        self.send("alice", "bob", "stays")
+        self.assertGreater(self.node.status()["store"]["live_bytes"], 10_000_000)
+        self.talk("erase", "--as", "bob", "--inbox", "--up-to", 500)
+        wait_for("little is live", lambda: self.node.status()["store"]["live_bytes"] < 1_000_000)
+        self.assertRaisesRegex(RuntimeError, "stop this node first", self.order, "compact")
+        self.node.kill()
+        self.assertLess(self.order("compact")[0]["after_bytes"], 1_000_000)
+        self.node.start()
+        self.assertEqual(self.inbox("bob"), ["gone"] * 500 + ["stays"])
+
+    def test_a_full_store_lets_go_and_takes_messages_again(self):
+        self.node.stop()
+        self.node.settings["storage.map_bytes"] = 64 << 20
+        self.node.start()
+        self.assertRaisesRegex(RuntimeError, "disk_full", self.send, "him", "bob", MARK.ljust(20_000), "--count", 4000)
+        self.order("member", "erase", "him")
+        wait_for("no mark", lambda: not count_marks(self.node.data, MARK.encode()), 60)
+        self.assertIn("signet compact", str(self.node.status()["problems"]))
+        self.node.stop()
+        self.order("compact")
+        self.node.start()
+        self.assertEqual(self.send("alice", "bob", "again")["outcome"], "accepted")
+
     def test_rules_say_first_what_they_would_cost(self):
         self.send("alice", "bob", "waits", "--count", 3)
         time.sleep(1.1)

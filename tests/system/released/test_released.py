@@ -98,9 +98,9 @@ class Released(unittest.TestCase):
 
     def let_go(self, node):
         node.start()
-        self.assertIn("retention prepare", node.signet("retention", "set", "--read", "1s", "--turns", "1s", "--events", "1s", "--data", "data").stderr)
+        self.assertIn("signet compact", node.signet("retention", "set", "--read", "1s", "--turns", "1s", "--events", "1s", "--data", "data").stderr)
         node.stop()
-        self.assertIn("rewritten", node.signet("retention", "prepare", "--data", "data").stdout)
+        self.assertIn("compacted", node.signet("compact", "--data", "data").stdout)
         node.start()
         node.signet("clock", "accept", "--data", "data")  # it has been off since its release
         self.assertEqual(inbox(node, "bob"), ["from an app"])
