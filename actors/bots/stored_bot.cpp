@@ -132,7 +132,7 @@ bots::message_arrived stored_bot::message(const storage::read_txn& txn, inbox_po
   out.position = position;
   out.index = slices.front().index;
   out.time = message.header.time;
-  if (!storage::is_served(txn, from, leaf)) {
+  if (from.is_gone(leaf) || storage::is_signed_by_erased(txn, from)) {
     out.type = gone_type;
   } else if (object) {
     out.type = object->type;

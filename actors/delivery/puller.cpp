@@ -70,12 +70,13 @@ std::optional<pulled_delivery> pull_inbox(const storage::read_txn& txn, const pe
         full = true;
         break;
       }
+      const bool of_erased = storage::is_signed_by_erased(txn, batch);
       for (const auto leaf : slice.leaves) {
         if (position > last || builder.message_count() >= messages_max) {
           full = true;
           break;
         }
-        const bool gone = position <= cleared || !storage::is_served(txn, batch, leaf);
+        const bool gone = position <= cleared || of_erased || batch.is_gone(leaf);
         const bool fitted = !gone && fits_alone(payload_bytes_max, batch, leaf)
                               ? builder.add(position, slice.index, batch, leaf)
                               : builder.add_reference(position, slice.index, batch.link(leaf), batch.size_of(leaf), gone);

@@ -10,11 +10,6 @@
 namespace signet::storage {
 namespace {
 
-bool is_signed_by_erased(const read_txn& txn, const stored_batch& batch) {
-  const auto key = txn.count(table::erased::ref) == 0 ? std::nullopt : find_key(txn, batch.signer());
-  return key && is_erased(txn, key->identity);
-}
-
 /// A bot may be at work on it from the moment that it is accepted.
 bool is_acknowledged(const read_txn& txn, const permalink& recipient, inbox_position position) {
   bool out = find_bot(txn, recipient).has_value();
@@ -76,8 +71,9 @@ bool is_erased(const read_txn& txn, const permalink& who) { return txn.count(tab
 
 inbox_position inbox_gone(const read_txn& txn, const permalink& who) { return get<table::clearing>(txn, {who}).value_or(cursor_row{}).position; }
 
-bool is_served(const read_txn& txn, const stored_batch& batch, std::uint32_t leaf) {
-  return !batch.is_gone(leaf) && !is_signed_by_erased(txn, batch);
+bool is_signed_by_erased(const read_txn& txn, const stored_batch& batch) {
+  const auto key = txn.count(table::erased::ref) == 0 ? std::nullopt : find_key(txn, batch.signer());
+  return key && is_erased(txn, key->identity);
 }
 
 void clear_inbox(write_txn& txn, const permalink& who, inbox_position up_to) {

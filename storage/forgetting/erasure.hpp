@@ -13,8 +13,8 @@ lives_row read_lives(const read_txn& txn);
 bool is_erased(const read_txn& txn, const permalink& who);
 /// Up to here nothing of this inbox is served, whatever its records still hold.
 inbox_position inbox_gone(const read_txn& txn, const permalink& who);
-/// Whether a message that was accepted may be shown, but for inbox_gone().
-bool is_served(const read_txn& txn, const stored_batch& batch, std::uint32_t leaf);
+/// Nor is anything of such a batch.
+bool is_signed_by_erased(const read_txn& txn, const stored_batch& batch);
 
 /// What apply would say. message: not_found (also: of somebody else), acknowledged. person: unknown_identity, not_authorized (a bot). Of the
 /// device: what judge_key says, banned.

@@ -119,7 +119,7 @@ BOOST_AUTO_TEST_CASE(a_person_goes_in_bounded_steps_and_leaves_no_key) {
     send();
   commit();
   BOOST_TEST(want({.what = kind::person, .node = "a", .who = alice.id()}) == "ok");
-  BOOST_TEST(!is_served(txn(), load_batch(txn(), log_index{50}).batch, 0));
+  BOOST_TEST(is_signed_by_erased(txn(), load_batch(txn(), log_index{50}).batch));
   BOOST_TEST(wait(0, small_step_budget) >= 25);
   BOOST_TEST(inbox() == std::string(100, '-'));
   apply(alice.entry());
