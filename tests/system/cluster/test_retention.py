@@ -85,6 +85,8 @@ class ThreeNodes(Talking):
         subprocess.run([sys.executable, "-m", "zipapp", "bot", "-p", "/usr/bin/python3", "-o", "diary"], cwd=here, check=True)
         self.order("bot", "deploy", "./diary")
         self.meet()
+        for each in self.cluster.members:  # whichever seals, its key is known
+            self.signet("id", "publish", "alice", "--node", each.url)
         with_profile = javascript(PROFILE, self.node.url, MARK)
         self.send("bob", "alice", "stays")
         for _ in range(10):
