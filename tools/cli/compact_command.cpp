@@ -2,6 +2,7 @@
 
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/setup/encryption.hpp"
+#include "storage/tables/tables.hpp"
 #include "storage/upkeep/rewriting.hpp"
 #include "storage/views/level.hpp"
 #include "tools/cli/commands.hpp"
