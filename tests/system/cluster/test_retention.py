@@ -60,6 +60,12 @@ class Talking(Visited):
     def inbox(self, who):
         return ["gone" if each.get("gone") else each.get("text", each["type"]) for each in self.talk("inbox", "--as", who, "--from", 1)]
 
+    def deploy_diary(self, here):
+        shutil.copytree(SOURCE / "bots/python", here / "bot")
+        (here / "bot/__main__.py").write_text(DIARY)
+        subprocess.run([sys.executable, "-m", "zipapp", "bot", "-p", "/usr/bin/python3", "-o", "diary"], cwd=here, check=True)
+        self.order("bot", "deploy", "./diary")
+
     def meet(self):
         for who in ("alice", "bob", "him"):
             self.signet("id", "new", who)
@@ -80,10 +86,7 @@ class ThreeNodes(Talking):
 
     def test_nothing_of_a_person_is_left(self):
         here = self.cluster.directory
-        shutil.copytree(SOURCE / "bots/python", here / "bot")
-        (here / "bot/__main__.py").write_text(DIARY)
-        subprocess.run([sys.executable, "-m", "zipapp", "bot", "-p", "/usr/bin/python3", "-o", "diary"], cwd=here, check=True)
-        self.order("bot", "deploy", "./diary")
+        self.deploy_diary(here)
         self.meet()
         for each in self.cluster.members:  # whichever seals, its key is known
             self.signet("id", "publish", "alice", "--node", each.url)
@@ -193,6 +196,19 @@ class OneNode(Talking):
         wait_for("the bot goes on", lambda: "lasts" in self.inbox("alice"))
         self.assertNotIn(MARK, self.inbox("alice"))
 
+    def test_finished_turns_go_and_the_one_that_is_remembered_stays(self):
+        def gone():
+            return ["let_go_by" in each["entry"] for each in self.node.log() if "turns" in each.get("entry", {})]
+        self.deploy_diary(self.node.directory)
+        for number, text in enumerate(("one", "two", "three"), 1):
+            self.send("alice", "diary", text)
+            wait_for("its turn", lambda: len(gone()) == number)
+        self.order("retention", "set", "--turns", "1s")
+        wait_for("two are gone", lambda: gone() == [True, True, False])
+        self.send("alice", "diary", "four")
+        wait_for("the third follows", lambda: gone() == [True, True, True, False])
+        self.assertEqual(self.inbox("alice")[-1], "four after three")
+
     def test_compacting_gives_back_what_has_gone(self):
         self.send("alice", "bob", "x" * 20_000, "--count", 500)
         self.send("alice", "bob", "stays")
@@ -221,7 +237,7 @@ class OneNode(Talking):
     def test_rules_say_first_what_they_would_cost(self):
         self.send("alice", "bob", "waits", "--count", 3)
         time.sleep(1.1)
-        for words, said in ((("--unread", "1s"), "3 at once, of 3 that wait in 1 inbox"), (("--unread", "1d"), "0 at once, of 3"),
+        for words, said in ((("--unread", "1s"), "3 at once, of 3 that wait in 1 inbox.*for a bot"), (("--unread", "1d"), "0 at once, of 3"),
                             (("--read", "1d", "--backups", "1w"), "7 days against 1 day"), (("--read", "30"), "such as 30d"), ((), "name a life")):
             self.assertRaisesRegex(RuntimeError, said, self.order, "retention", "set", *words)
         self.assertEqual(set(self.order("retention", "show")[0]["lives_s"].values()), {0})
