@@ -399,6 +399,9 @@ bytes forgetting_entry(const forgetting& what) {
     out.setMessage(or_none(what.message));
     out.setPlace(what.place);
     out.setUntilMs(value(what.until));
+    out.setMarkIndex(value(what.mark.index));
+    out.setMarkRows(or_none(what.mark.rows));
+    out.setMarkContents(or_none(what.mark.contents));
     auto all = out.initLives(what.what == forgetting::kind::rules ? life_fields.size() : 0);
     for (unsigned i = 0; i < all.size(); ++i)
       all.set(i, what.rules.*life_fields[i].second);

@@ -200,9 +200,10 @@ node_vouched read_vouched(field_reader& fields, schema::NodeVouched::Reader in) 
 }
 
 forgetting read_forgetting(field_reader& fields, schema::Forgetting::Reader in) {
-  fields.good = in.getWhat() <= schema::Forgetting::What::STEP && in.getLives().size() <= life_fields.size();
+  fields.good = in.getWhat() <= schema::Forgetting::What::BEGINNING && in.getLives().size() <= life_fields.size();
   forgetting out{static_cast<forgetting::kind>(in.getWhat()), fields.text(in.getNode(), peer::node_name_bytes_max), fields.as_or_none<permalink>(in.getWho()),
                  fields.as_or_none<public_key>(in.getDeviceKey()), fields.as_or_none<link>(in.getMessage()), in.getPlace(), wall_ms{in.getUntilMs()}};
+  out.mark = {log_index{in.getMarkIndex()}, fields.as_or_none<digest>(in.getMarkRows()), fields.as_or_none<digest>(in.getMarkContents())};
   for (unsigned i = 0; fields.good && i < in.getLives().size(); ++i)
     out.rules.*life_fields[i].second = in.getLives()[i];
   return out;

@@ -20,7 +20,12 @@
 //   after_commit_before_send, after_commit_before_ack   durable; nobody has been told
 //   conf_change_before, _after  the leader appends a configuration
 //   before_vote_allowed         a member that has caught up is about to get its vote
-// While a stopped node's data is encrypted or decrypted (storage/upkeep/rewriting.cpp, storage/setup/encryption.cpp):
+// While the beginning of the log moves, and a new node takes it (storage/beginning):
+//   records_folded, beginning_moved        in the open transaction
+//   cut_surveyed, folded_deleted           the others are about to be told; records go, in the open transaction
+//   arrival_copied, arrival_compared       a piece is durable; the last one is, and the digests are right
+//   swap_before_rename, swap_renamed       of each of the two files of a store; both have their names, unsynced
+// While a store is compacted, encrypted or decrypted (storage/upkeep/rewriting.cpp, storage/setup/encryption.cpp):
 //   rewriting_begun, _copied, _compared    a new store stands beside the old one: empty, written, found to be the same
 //   data_key_made, seed_encrypted          encrypting; the old store still stands
 //   rewriting_before_swap, _after_swap     the new store takes its name

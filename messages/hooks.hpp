@@ -14,6 +14,16 @@
 //   KEYS_STAY         the key of a row that has gone is not destroyed
 //   REMAINS_DIFFER    a husk holds something that only this node knows
 //   RESENT_STAYS      a message that is sent again keeps its contents in the log
+//   FOLD_UNREAD       a record is folded although it holds contents
+//   FOLD_BY_SIGHT     a record is folded because this node has it as a husk
+//   FOLDED_FORKS      a message that is sent again behind its folded record is a fork
+//   EARLIER_LOST      a row's value at the beginning gives way to that at the next cut
+//   DELETE_EARLY      folded records are deleted at the cut, before it is the beginning
+//   BEGIN_UNASKED     the beginning moves without a member that is away
+//   CONTENTS_UNASKED  the beginning moves although members held other contents
+//   SEND_FOLDED       consensus is given entries from before the beginning
+//   BEGINNING_OF_ONE  a new node takes the beginning that one voter tells
+//   ROWS_UNCHECKED    a new node does not compare what has come with the digests
 //   APPLY_NONDET      apply reads a clock
 //   DEDUP_FORGET      the first batch that a process applies leaves no lane heads
 //   ANSWER_BY_INDEX   a proposal is answered by whatever stands at its index, of whatever term

@@ -5,7 +5,7 @@
 namespace signet {
 namespace {
 
-constexpr std::size_t remains_head_bytes = 32 + 8 + 4 + 4 + 2 + 2, gone_message_bytes = 2 + 4 + 32;
+constexpr std::size_t remains_head_bytes = 32 + 4 + 4 + 2 + 2, gone_message_bytes = 2 + 4 + 32 + 8, gone_item_bytes = 2 + 8;
 
 std::uint16_t u16_at(const std::uint8_t* at) { return static_cast<std::uint16_t>(at[0] << 8 | at[1]); }
 
@@ -27,11 +27,12 @@ struct husker {
   const entry_content& entry;
   husk_parts& parts;
   remains left;
+  log_index by;
   bool changed = false;
 
   bool goes(std::size_t item) {
     const auto number = static_cast<std::uint16_t>(item);
-    const bool is_new = parts.items.contains(number) && left.items.insert(number).second;
+    const bool is_new = parts.items.contains(number) && left.items.emplace(number, by).second;
     changed = changed || is_new;
     return is_new;
   }
@@ -103,6 +104,18 @@ struct husker {
   bytes operator()(const auto&) { return {}; }
 };
 
+husk_parts parts_in(const entry_content& entry) {
+  const auto batch = batch_of(entry);
+  const auto* bot = std::get_if<committed_content>(&entry.what);
+  const auto* events = std::get_if<std::vector<security_event>>(&entry.what);
+  husk_parts out;
+  for (auto leaves = batch ? batch->size() : version_of(entry) ? 1U : 0U; leaves > 0; --leaves)
+    out.leaves.insert(static_cast<std::uint16_t>(leaves - 1));
+  for (auto items = bot ? bot->turns.size() : events ? events->size() : 0; items > 0; --items)
+    out.items.insert(static_cast<std::uint16_t>(items - 1));
+  return out;
+}
+
 } // namespace
 
 bytes_view bare_entry(bytes_view payload) {
@@ -116,20 +129,21 @@ std::optional<remains> remains_of(bytes_view payload) {
   if (raw.size() < remains_head_bytes)
     return std::nullopt;
   const auto* at = raw.data();
-  const std::size_t messages = u16_at(at + 48), items = u16_at(at + 50);
-  if (messages + items == 0 || raw.size() != (remains_head_bytes + messages * gone_message_bytes + items * 2 + 7) / 8 * 8)
+  const std::size_t messages = u16_at(at + 40), items = u16_at(at + 42);
+  if (messages + items == 0 || raw.size() != (remains_head_bytes + messages * gone_message_bytes + items * gone_item_bytes + 7) / 8 * 8)
     return std::nullopt;
-  remains out{*digest::from(raw.first(32)), log_index{read_u64(at + 32)}, read_u32(at + 40), read_u32(at + 44)};
-  for (at += remains_head_bytes; out.messages.size() < messages; at += gone_message_bytes)
+  remains out{*digest::from(raw.first(32)), {}, read_u32(at + 32), read_u32(at + 36)};
+  for (at += remains_head_bytes; out.messages.size() < messages; at += gone_message_bytes) {
     out.messages.push_back({u16_at(at), read_u32(at + 2), *link::from({at + 6, 32})});
-  for (std::size_t i = 0; i < items; ++i)
-    out.items.insert(u16_at(at + 2 * i));
+    out.by = std::max(out.by, out.leaves[u16_at(at)] = log_index{read_u64(at + 38)});
+  }
+  for (std::size_t i = 0; i < items; ++i, at += gone_item_bytes)
+    out.by = std::max(out.by, out.items[u16_at(at)] = log_index{read_u64(at + 2)});
   return out;
 }
 
 void append(bytes& entry, const remains& what) {
   append(entry, what.hash.view());
-  append_u64(entry, value(what.by));
   append_u32(entry, what.entry_bytes);
   append_u32(entry, what.batch_bytes);
   append_u16(entry, static_cast<std::uint16_t>(what.messages.size()));
@@ -138,9 +152,12 @@ void append(bytes& entry, const remains& what) {
     append_u16(entry, each.leaf);
     append_u32(entry, each.size_bytes);
     append(entry, each.link.view());
+    append_u64(entry, value(what.leaves.at(each.leaf)));
   }
-  for (const auto each : what.items)
-    append_u16(entry, each);
+  for (const auto& [item, by] : what.items) {
+    append_u16(entry, item);
+    append_u64(entry, value(by));
+  }
   entry.resize((entry.size() + 7) / 8 * 8);
 }
 
@@ -148,12 +165,28 @@ std::optional<bytes> make_husk(bytes_view aligned, const digest& hash, log_index
   const auto entry = read_entry(aligned);
   if (!entry)
     return std::nullopt;
-  husker work{*entry, parts, entry->left.value_or(remains{hash, by, static_cast<std::uint32_t>(aligned.size())})};
+  husker work{*entry, parts, entry->left.value_or(remains{hash, by, static_cast<std::uint32_t>(aligned.size())}), by};
   auto out = std::visit(work, entry->what);
   if (!work.changed || !set_entry_time(out, entry->time))
     return std::nullopt;
-  work.left.by = std::max(work.left.by, by);
+  for (const auto& each : work.left.messages)
+    work.left.leaves.emplace(each.leaf, by);
   append(out, work.left);
+  return out;
+}
+
+bytes barest_husk(bytes_view payload, const digest& hash, log_index as_of) {
+  const aligned_bytes whole{payload};
+  auto parts = parts_in(read_entry(whole.view()).value_or(entry_content{}));
+  auto husk = parts.empty() ? std::nullopt : make_husk(whole.view(), hash, {}, parts);
+  auto out = husk ? std::move(*husk) : to_bytes(payload);
+  if (auto left = remains_of(out)) {
+    for (auto* gone : {&left->leaves, &left->items})
+      for (auto& [part, by] : *gone)
+        by = by > as_of ? log_index{} : by;
+    out.resize(bare_entry(out).size());
+    append(out, *left);
+  }
   return out;
 }
 

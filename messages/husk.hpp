@@ -1,8 +1,8 @@
 #pragma once
 // HUSK: a log entry of which contents have gone. It is an entry of the same kind, to which apply does the same, and behind it stand its remains:
 //
-//   hash 32 ‖ by u64 ‖ entry bytes u32 ‖ batch bytes u32 ‖ count u16 ‖ count u16 ‖ messages ‖ items u16 each ‖ zeros up to a word
-//   message = leaf u16 ‖ size u32 ‖ link 32
+//   hash 32 ‖ entry bytes u32 ‖ batch bytes u32 ‖ count u16 ‖ count u16 ‖ messages ‖ items ‖ zeros up to a word
+//   message = leaf u16 ‖ size u32 ‖ link 32 ‖ by u64        item = place u16 ‖ by u64
 //
 //   of a message stay      cluster, author, recipient, n, previous link, end
 //   of an identity version all but the profile; it counts as message 0
@@ -11,6 +11,7 @@
 // Whatever goes first, the same parts leave the same entry.
 #include "messages/envelope/batch.hpp"
 
+#include <map>
 #include <set>
 
 namespace signet {
@@ -26,7 +27,7 @@ struct remains {
   log_index by{};  ///< the newest entry that has taken something away
   std::uint32_t entry_bytes = 0, batch_bytes = 0;  ///< as it was written
   std::vector<gone_message> messages{};            ///< rising
-  std::set<std::uint16_t> items{};
+  std::map<std::uint16_t, log_index> leaves{}, items{};  ///< what has gone, and by which entry
 };
 
 /// Without what stands behind its one segment.
@@ -37,5 +38,7 @@ void append(bytes& entry, const remains& what);
 
 /// Nothing: none of `parts` is there to go. `parts` grows by what cannot be kept without them.
 std::optional<bytes> make_husk(bytes_view aligned, const digest& hash, log_index by, husk_parts& parts);
+/// Without anything that can go. Parts that were still there after entry `as_of` name no entry: so it is the same whatever goes later.
+bytes barest_husk(bytes_view payload, const digest& hash, log_index as_of);
 
 } // namespace signet

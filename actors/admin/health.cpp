@@ -56,7 +56,7 @@ void judge_store(const json& status, problems& out) {
   const auto& replica = part_of(status, "replica");
   const auto file = number_in(replica, "map_used_bytes"), live = part_of(status, "store").value("live_bytes", file);
   if (replica.value("disk_low", false) && live < file / 4 * 3)
-    out.notice(std::to_string((file - live) >> 20) + " MiB inside the store are free", "stop the node, signet compact --data DIR, start it");
+    out.notice(std::to_string((file - live) >> 20) + " MiB inside the store are free", "signet compact --data DIR");
   if (replica.value("map_low", false))
     return out.urgent(std::string{"the store has reached storage.map_bytes: "} +
                         (others_have_room(status) ? "the other nodes take the messages" : "new messages are refused"),
@@ -65,7 +65,7 @@ void judge_store(const json& status, problems& out) {
     out.urgent(others_have_room(status) ? "the disk is nearly full: the other nodes take the messages"
                                         : "the disk is nearly full: new messages are refused",
                "make space where the data directory lies; nothing else is needed");
-  const auto used = replica.value("map_used_bytes", 0.0), whole = replica.value("map_bytes", 0.0);
+  const auto used = static_cast<double>(live), whole = replica.value("map_bytes", 0.0);
   if (used > map_used_max * whole)
     out.urgent("the store has nearly reached storage.map_bytes", "raise it in cluster.conf and restart the node");
 }
@@ -165,6 +165,15 @@ void judge_retention(const json& status, problems& out) {
                "is `date` right on this machine? Then signet clock accept");
   for (const auto& each : list(retention, "leftovers"))
     out.notice(text(each, "what"), text(each, "next"));
+  for (const auto& each : list(part_of(status, "replica"), "beginning_waits_for")) {
+    const auto node = text(each, "node"), why = text(each, "why"), waits = "old records stay because of node " + node;
+    if (why == "away")
+      out.notice(waits + ", which is away", "start it; if it is gone for good, replace it: signet cluster remove " + node);
+    else if (why == "other_rows")
+      out.urgent(waits + ", which holds other rows than the others", "stop it, signet verify, then signet recover");
+    else if (why == "other_contents")
+      out.notice(waits + ", which held other contents", "after catching up this passes; else stop it, signet verify, then signet recover");
+  }
 }
 
 void judge_certificate(const json& status, problems& out) {

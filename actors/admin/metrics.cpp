@@ -42,6 +42,7 @@ constexpr plain plain_metrics[] = {
   {"signet_map_bytes", "Upper bound of the store's size", gauge, "/replica/map_bytes"},
   {"signet_map_used_bytes", "How much of it is used", gauge, "/replica/map_used_bytes"},
   {"signet_store_live_bytes", "How much of that holds rows; the rest is used again", gauge, "/store/live_bytes"},
+  {"signet_log_beginning_index", "Where verify and new nodes begin; it moves every week while old records go", gauge, "/replica/beginning_index"},
   {"signet_store_full_in_seconds", "At the pace of up to a week; absent while it does not grow", gauge, "/store/full_in_s"},
   {"signet_sessions_attached", "Clients attached to this node", gauge, "/sessions/attached"},
   {"signet_sessions_parked", "Detached clients whose subscriptions are kept", gauge, "/sessions/parked"},

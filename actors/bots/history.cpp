@@ -3,6 +3,7 @@
 #include "actors/bots/stored_bot.hpp"
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/labels.hpp"
+#include "storage/folding/folded.hpp"
 #include "storage/forgetting/erasure.hpp"
 #include "storage/log/event_log.hpp"
 #include "messages/entry_reader.hpp"
@@ -18,7 +19,7 @@ class conversation_walk {
 public:
   conversation_walk(const storage::environment& store, const permalink& bot, const permalink& user,
                     const std::function<bool(const past_turn&)>& visit)
-    : store_{store}, stored_{store, bot, {}}, bot_{bot}, user_{user}, visit_{visit} {}
+    : store_{store}, stored_{store, bot, {}}, bot_{bot}, user_{user}, visit_{visit}, front_{storage::read_folding(store.read()).front} {}
 
   /// False: the visitor has had enough.
   bool take(log_index index, const entry_content& entry) {
@@ -53,7 +54,8 @@ private:
   /// twice says the same. So a turn counts when the next one is there.
   bool take(found_turn found) {
     const auto number = newest_ ? newest_->turn.number : 0;
-    if (found.turn.number > number + 1 || found.turn.number < number)
+    const bool may_follow_folded = (newest_ ? newest_->index : log_index{}) < front_;
+    if ((found.turn.number > number + 1 && !may_follow_folded) || found.turn.number < number)
       return true;
     const bool more = found.turn.number == number || !newest_ || count(*newest_);
     newest_ = std::move(found);
@@ -61,14 +63,19 @@ private:
   }
 
   bool count(const found_turn& found) {
+    if (std::exchange(counted_, found.turn.number) + 1 != found.turn.number)
+      memory_gone_ = true;
+    const auto& cause = found.turn.cause;
+    if (cause.what == bot_cause::kind::timer && !payloads_.contains({cause.timer, cause.due}))
+      timers_gone_.emplace(cause.timer, cause.due);
     past_turn out;
     out.index = found.index;
     out.release = found.turn.release;
     out.attempts = found.turn.attempt;
     out.request = request_of(found.turn);
     out.result = result_of(found.turn);
-    if (found.turn.messages > 0)
-      out.result.messages = messages_of(storage::load_batch(store_.read(), found.index).batch, found.first_message, found.turn.messages);
+    if (const auto txn = store_.read(); found.turn.messages > 0 && !storage::is_folded(txn, found.index))
+      out.result.messages = messages_of(storage::load_batch(txn, found.index).batch, found.first_message, found.turn.messages);
     const bool whole = is_whole(found, out);
     remember(found);
     return !whole || visit_(out);
@@ -77,7 +84,8 @@ private:
   /// A turn of which anything is gone could not be run again to the same end.
   bool is_whole(const found_turn& found, const past_turn& read) const {
     const auto* came = std::get_if<bots::message_arrived>(&read.request.cause);
-    return !found.gone && !memory_gone_ && !(came && came->type == gone_type) && read.result.messages.size() == found.turn.messages &&
+    const bool seal_gone = found.turn.cause.what == bot_cause::kind::sealed && found.turn.cause.seal.index <= front_;  // it has another tree head now
+    return !found.gone && !seal_gone && !memory_gone_ && !(came && came->type == gone_type) && read.result.messages.size() == found.turn.messages &&
            !timers_gone_.contains({found.turn.cause.timer, found.turn.cause.due});
   }
 
@@ -151,7 +159,8 @@ private:
   stored_bot stored_;
   permalink bot_, user_;
   const std::function<bool(const past_turn&)>& visit_;
-  std::uint64_t epoch_ = 0;
+  log_index front_;
+  std::uint64_t epoch_ = 0, counted_ = 0;
   std::optional<found_turn> newest_;
   bot_memory memory_;  // never "what the views say": they are newer
   std::map<std::pair<std::string, wall_ms>, bytes> payloads_;
@@ -171,7 +180,7 @@ bool visit_log(const storage::environment& store, log_index first, log_index end
     const auto record = storage::event_log::find(txn, at);
     return aligned_bytes{record ? record->payload : bytes_view{}};
   };
-  for (auto at = first; at <= end; at = next(at)) {
+  for (auto at = first; at <= end; at = storage::next_kept(store.read(), at)) {
     const auto raw = copy_of(at);
     if (const auto entry = read_entry(raw.view()); entry && !visit(at, *entry))
       return false;

@@ -1,6 +1,7 @@
 #include "actors/bots/stored_bot.hpp"
 
 #include "signet/turn_json.hpp"
+#include "storage/folding/folded.hpp"
 #include "storage/forgetting/erasure.hpp"
 #include "storage/seals/seal_json.hpp"
 #include "storage/seals/sealing.hpp"
@@ -47,7 +48,7 @@ std::vector<permalink> stored_bot::arrivals(inbox_position& seen, std::size_t ru
     if (out.size() >= runs_max)
       return false;
     // All messages of a run come from one batch, and so from one author.
-    if (auto signer = storage::find_key(txn, batch(txn, run.index).batch.signer()))
+    if (auto signer = storage::is_folded(txn, run.index) ? std::nullopt : storage::find_key(txn, batch(txn, run.index).batch.signer()))
       out.push_back(signer->identity);
     seen = storage::last_of(run);
     return true;
@@ -121,15 +122,19 @@ bots::message_arrived stored_bot::message(const storage::read_txn& txn, inbox_po
   if (slices.empty())
     throw storage::storage_failure(ec::corrupt, "inbox of bot " + who_.hex() + " lacks position " + to_string(position) +
                                                   "; run: signet verify DATA");
+  bots::message_arrived out;
+  out.position = position;
+  if (slices.front().is_folded()) {
+    out.type = gone_type;
+    return out;
+  }
   const auto& from = batch(txn, slices.front().index).batch;
   const auto leaf = slices.front().leaves.front();
   const auto message = from.message(leaf);
   const auto object = read_object(message.body);
-  bots::message_arrived out;
   out.link = message.link;
   out.thread = message.header.thread;
   out.reply_to = message.header.reply_to;
-  out.position = position;
   out.index = slices.front().index;
   out.time = message.header.time;
   if (from.is_gone(leaf) || storage::is_signed_by_erased(txn, from)) {
@@ -144,6 +149,8 @@ bots::message_arrived stored_bot::message(const storage::read_txn& txn, inbox_po
 
 /// The same whenever it is made: a turn that is run again is given what it was given.
 bots::message_sealed stored_bot::sealed(const storage::read_txn& txn, const sealed_place& place) {
+  if (storage::is_folded(txn, place.index))  // of a turn that is long done
+    return {};
   const auto seal = storage::make_seal(txn, tree_, place.index, place.leaf);
   if (!seal)
     throw storage::storage_failure(ec::corrupt, "no seal can be made for a message in log record " + to_string(place.index) +

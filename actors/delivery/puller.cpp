@@ -1,6 +1,7 @@
 #include "actors/delivery/puller.hpp"
 
 #include "messages/envelope/delivery.hpp"
+#include "storage/folding/folded_runs.hpp"
 #include "storage/forgetting/erasure.hpp"
 #include "storage/views/read.hpp"
 
@@ -63,6 +64,16 @@ std::optional<pulled_delivery> pull_inbox(const storage::read_txn& txn, const pe
       break;
     const auto before = position;
     for (const auto& slice : slices) {
+      if (slice.is_folded()) {
+        for (auto left = slice.leaves.size(); left > 0 && !full; --left) {
+          full = position > last || builder.message_count() >= messages_max ||
+                 !builder.add_reference(position, {}, storage::folded_link(txn, who, position), 0, true);
+          position = next(position);
+        }
+        if (full)
+          break;
+        continue;
+      }
       batches.push_back(batch_of(txn, slice.index, as_of, slice.leaves.size()));
       const auto& batch = batches.back()->batch;
       if (!builder.empty() && !slice.leaves.empty() &&

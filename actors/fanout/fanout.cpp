@@ -59,6 +59,10 @@ void fanout_state::read_on() {
     const auto end = std::min(value(applied_), value(cursor_) + entries_per_look_max);
     while (value(cursor_) < end) {
       auto record = storage::event_log::find(txn, next(cursor_));
+      if (const auto kept = record ? std::nullopt : storage::event_log::find_first(txn, next(cursor_))) {  // a new node has taken a beginning
+        cursor_ = log_index{value(*kept) - 1};
+        continue;
+      }
       if (!record)
         break;  // told of an index that this view does not hold yet; the next advance reads on
       cursor_ = next(cursor_);

@@ -32,7 +32,12 @@ std::uint64_t operator_desk::ask(const std::string& text, steady_ms now) {
   const auto number = next_++;
   const auto picture = replicator_.cluster();
   const auto here = [&] { ready_.push_back({number, answer_here(text, now)}); };
-  if (picture.joining || picture.self.role == raft::role::leader) {
+  if (text == compact_order || text == compact_question) {
+    if (text == compact_order)
+      replicator_.compact();
+    const auto& work = replicator_.compacting();
+    ready_.push_back({number, work.outcome.map([&] { return json{{"runs", work.runs}, {"rows_done", work.rows_done}, {"rows", work.rows}}.dump(); })});
+  } else if (picture.joining || picture.self.role == raft::role::leader) {
     here();
   } else if (picture.leader.empty()) {
     const auto asked = json::parse(text, nullptr, false);

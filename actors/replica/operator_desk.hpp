@@ -27,6 +27,8 @@ public:
   static constexpr std::size_t pending_max = 64;
   static constexpr std::size_t ended_max = 16;
   static constexpr std::string_view record_question = R"({"do":"record")";  ///< how it begins
+  /// About this node's own store; both are answered with {"runs", "rows_done", "rows"}.
+  static constexpr std::string_view compact_order = R"({"do":"compact"})", compact_question = R"({"do":"compacting"})";
 
   /// `replicator` outlives the desk; `first` is drawn at start, so that answers to an earlier process are not mistaken.
   operator_desk(storage::replicator& replicator, std::uint64_t first) : replicator_{replicator}, next_{first} {}

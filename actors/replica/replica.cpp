@@ -350,6 +350,10 @@ std::string replica_state::status() {
       one["contact_age_s"] = static_cast<double>(now - std::min(now, value(*each.heard))) / 1'000;
     members.push_back(std::move(one));
   }
+  constexpr std::array reasons{"away", "surveys", "other_rows", "other_contents"};
+  auto holders = nlohmann::json::array();
+  for (const auto& each : whole.holders)
+    holders.push_back({{"node", each.node}, {"why", reasons.at(static_cast<std::size_t>(each.why))}});
   return nlohmann::json{{"cluster", picture.cluster.hex()},
                         {"node", whole.node},
                         {"server", value(picture.self)},
@@ -359,6 +363,8 @@ std::string replica_state::status() {
                         {"members", members},
                         {"members_index", value(whole.members_index)},
                         {"level", whole.level},
+                        {"beginning_index", value(whole.begins.standing.index)},
+                        {"beginning_waits_for", holders},
                         {"waiting_to_join", whole.waiting_to_join},
                         {"frames_in", frames_in_},
                         {"frames_out", frames_out_},

@@ -3,6 +3,7 @@
 #include "actors/clock/node_clock.hpp"
 #include "actors/replica/propose_and_wait.hpp"
 #include "messages/spans.hpp"
+#include "storage/folding/folded.hpp"
 #include "storage/forgetting/erasure.hpp"
 #include "storage/forgetting/husking.hpp"
 #include "storage/forgetting/steps.hpp"
@@ -21,7 +22,7 @@ log_index first_younger_than(const storage::read_txn& txn, std::uint32_t life_s,
   while (first < end) {
     const auto middle = (first + end) / 2;
     wall_ms time{};
-    for (auto at = middle; at > 0 && value(time) == 0; --at)  // only commands have one
+    for (auto at = middle; at > 0 && value(time) == 0; at = value(storage::previous_kept(txn, log_index{at})))  // only commands have one
       time = storage::read_past(txn, log_index{at}).entry.time;
     if (value(time) + std::uint64_t{life_s} * 1'000 <= value(now))
       first = middle + 1;
@@ -82,7 +83,7 @@ json leftovers(const running_node& at, const storage::read_txn& txn) {
   auto out = json::array();
   if (!txn.has_row_keys())
     out.push_back({{"what", "an older release made the store of " + at.settings.name + ": what is let go can still be read in its free pages"},
-                   {"next", "on each such node in turn: stop it, signet compact --data DIR, start it"}});
+                   {"next", "on each such node: signet compact --data DIR"}});
   std::error_code ignored;
   for (const auto& each : std::filesystem::directory_iterator{at.settings.data, ignored})
     if (const auto name = each.path().filename().string(); name.starts_with("set-aside-"))
@@ -99,9 +100,9 @@ json retention_picture(const running_node& at) {
   const bool waits = now > sure && !near(signed_ms(now), signed_ms(sure)) && storage::is_step_due(txn, now);
   json out{{"sure_ms", value(sure)}, {"waits_for_clock_s", waits ? (value(now) - value(sure)) / 1'000 : 0},
            {"erased_up_to", value(standing.people.done)}, {"records_to_search", value(standing.people.at)},
-           {"leftovers", value(standing.newest) == 0 ? json::array() : leftovers(at, txn)}};
+           {"folded_up_to", value(storage::read_folding(txn).front)}, {"leftovers", value(standing.newest) == 0 ? json::array() : leftovers(at, txn)}};
   for (const auto& [name, field] : life_fields)
-    out["lives_s"][std::string(name)] = standing.rules.*field;
+    out["lives_s"][std::string(name)] = standing.rules.*field == said_for_ever ? 0 : standing.rules.*field;
   return out;
 }
 
@@ -119,6 +120,8 @@ result<std::string> operate_retention(const running_node& at, const std::string&
     lives wanted;
     for (const auto& [name, field] : life_fields)
       wanted.*field = asked.value(std::string(name), before.*field);
+    if (wanted.events == 0 && asked.contains("events"))
+      wanted.events = said_for_ever;
     if (const auto doubts = doubts_about(at, before, wanted); !doubts.empty() && !asked.value("yes", false))
       return json{{"doubts", doubts}}.dump();
     return decide_lives(at, {.what = forgetting::kind::rules, .node = at.settings.name, .rules = wanted});

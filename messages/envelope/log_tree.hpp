@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 namespace signet::log_tree {
@@ -138,8 +139,9 @@ public:
       if ((size >> level & 1) != 0)
         peaks_.push_back(subtree(level, (size >> level) - 1));
   }
-  void add(typename Tree::digest leaf) {
-    for (auto same = size_++; (same & 1) != 0; same >>= 1) {
+  /// Or the root of a complete subtree of that level, where one may begin.
+  void add(typename Tree::digest leaf, unsigned level = 0) {
+    for (auto same = std::exchange(size_, size_ + (std::uint64_t{1} << level)) >> level; (same & 1) != 0; same >>= 1) {
       leaf = Tree::node(peaks_.back(), leaf);
       peaks_.pop_back();
     }

@@ -297,6 +297,9 @@ struct Forgetting {
   message @4 :Identity.Link;
   place @5 :UInt64;
   untilMs @6 :UInt64;
-  lives @7 :List(UInt32);   # Seconds: read, unread, events, turns, backups.
-  enum What { rules @0; message @1; inbox @2; person @3; step @4; }
+  lives @7 :List(UInt32);   # Seconds: read, unread, events, turns, backups, records.
+  markIndex @8 :UInt64;
+  markRows @9 :Data;
+  markContents @10 :Data;
+  enum What { rules @0; message @1; inbox @2; person @3; step @4; cut @5; beginning @6; }
 }

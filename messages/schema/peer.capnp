@@ -45,6 +45,8 @@ struct PeerFrame {
     secret @18 :Data;      # 32 bytes, not all zero
     memberRemoved @19 :LogIndex;  # 1 or more
     vitals @20 :PeerVitals;       # only to who reads level 2
+    pieceAsked @21 :PeerPiece;    # likewise; without rows and next
+    piece @22 :PeerPiece;
   }
 }
 
@@ -99,6 +101,7 @@ struct PeerPosition {
   appliedTerm @6 :Term;
   appliedChain @7 :Digest;
   reads @8 :UInt32;        # the highest level of a log that the sender reads (storage/views/level.hpp); 0: 1
+  arrivedBytes @9 :UInt64; # of a beginning, while it joins
 }
 enum PeerRoom {
   fine @0;
@@ -110,6 +113,21 @@ struct PeerVitals {
   clockMs @0 :UInt64;      # what the clock of the sender's machine showed
   room @1 :PeerRoom;       # on its disk and in its store
   judgedMs @2 :UInt64;     # the time by which the sender goes, whatever that clock does
+  beginning @3 :PeerMark;
+  surveyed @4 :PeerMark;
+}
+
+struct PeerMark {
+  index @0 :LogIndex;      # 0: none
+  rows @1 :Digest;
+  contents @2 :Digest;
+}
+
+struct PeerPiece {
+  beginning @0 :LogIndex;
+  from @1 :Data;           # at most 512 bytes
+  next @2 :Data;           # likewise
+  rows @3 :Data;           # storage/beginning/pieces.hpp
 }
 struct PeerCheckpoint {
   index @0 :LogIndex;      # 1 or more
@@ -152,6 +170,8 @@ struct PeerMemberAssigned {
   cluster @0 :Data;        # 16 bytes
   id @1 :ServerId;         # 1 or more
   store @2 :StoreId;
+  beginning @3 :PeerMark;
+  voters @4 :List(Text);   # with a beginning: node names, at most 64
 }
 struct PeerAdminRequest {
   number @0 :UInt64;

@@ -45,12 +45,12 @@ void replicator::state::raise_level(replicator_turn& out) {
 void replicator::state::tell_vitals(steady_ms now, replicator_turn& out) {
   if (store->joining() || options.reads < 2)
     return;
-  const peer::vitals here{value(machine_clock) != 0 ? machine_clock : wall, store->room(), wall};
+  const peer::vitals here{value(machine_clock) != 0 ? machine_clock : wall, store->room(), wall, store->beginning().standing, store->beginning().surveyed};
   // The leader must know of a disk that is full before the next second.
-  if (vitals_told && *vitals_told + tell_vitals_every_ms > now && here.room == room_told)
+  if (vitals_told && *vitals_told + tell_vitals_every_ms > now && here.room == told_vitals.room && here.surveyed == told_vitals.surveyed)
     return;
   vitals_told = now;
-  room_told = here.room;
+  told_vitals = here;
   for (const auto& [node, each] : known.all())
     if (each.linked && each.reads >= 2)
       send(out, node, {}, here);

@@ -240,6 +240,8 @@ status member_changes::advance(order_under_way& each, const leader_view& view, s
     }
     case stage::assign: {
       auto who = view.find(each.order.node);
+      if (who.joining && std::exchange(each.arrived_bytes, who.arrived_bytes) != who.arrived_bytes)
+        each.moved = now;
       if (who.linked && !who.joining && who.speaks_as == each.id) {
         enter(each, each.order.votes ? stage::catch_up : stage::done, now);
       } else if (who.joining && committed && (each.told == steady_ms{} || each.told + limits_.tell_every_ms <= now)) {
@@ -310,7 +312,9 @@ std::optional<member_changes::picture> member_changes::current() const {
     switch (current_->at) {
       case stage::take_out: return "taking server " + to_string(current_->id) + " out";
       case stage::take_in: return "taking it in";
-      case stage::assign: return "telling it that it is server " + to_string(current_->id);
+      case stage::assign:
+        return current_->arrived_bytes == 0 ? "telling it that it is server " + to_string(current_->id)
+                                            : "it takes the beginning of the log: " + std::to_string(current_->arrived_bytes >> 20) + " MiB so far";
       case stage::catch_up: return "bringing it up to date";
       case stage::promote: return "giving it a vote";
       case stage::done: return "done";

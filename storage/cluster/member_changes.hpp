@@ -36,6 +36,7 @@ struct candidate {
   bool joining = false;        ///< it has a blank store…
   peer::store_id store;        ///< …of this name
   raft::server_id speaks_as{};  ///< the id under which it has told its position
+  std::uint64_t arrived_bytes = 0;  ///< of the beginning
 };
 
 class member_changes {
@@ -100,6 +101,7 @@ private:
     steady_ms told{}, pushed{}, written{};
     steady_ms linked{};          ///< when its node was last
     log_index match{};
+    std::uint64_t arrived_bytes = 0;
     std::string last_refusal;
   };
 

@@ -21,11 +21,20 @@ member_changes::leader_view replicator::state::leader_view(steady_ms now) {
             out.joining = found->second.position->joining;
             out.store = found->second.position->store;
             out.speaks_as = found->second.id;
+            out.arrived_bytes = found->second.position->arrived_bytes;
             return out;
           },
           [this, now](const raft::configuration& next) { return store->change_members(next, now); },
           [this, now](raft::server_id learner) { return store->catch_up(learner, now); },
-          [this](const std::string& node, peer::member_assigned what) { outbox.emplace_back(node, std::move(what)); },
+          [this](const std::string& node, peer::member_assigned what) {
+            if (store->applied() < store->consensus().members_index())  // the beginning may be about to move
+              return;
+            what.beginning = store->beginning().standing;
+            for (const auto& member : store->consensus().members())
+              if (member.role == raft::member_role::voter)
+                what.voters.push_back(member.address);
+            outbox.emplace_back(node, std::move(what));
+          },
           std::move(write),
           [this, now] { (void)store->hand_over({}, now); },
           store->orders(),

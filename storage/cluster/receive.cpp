@@ -31,6 +31,7 @@ void replicator::state::take(const std::string& from, peer::frame& what, steady_
                    [&](peer::vitals& said) {
                      known[from].vitals = said;
                      known[from].vitals_at = now;
+                     memory.note_committed(from, what.from, said.surveyed.index, wall);
                    },
                    [&](peer::rolled_back& said) { take_reminder(from, said); },
                    [&](peer::proposals& said) { take_proposals(from, said, out); },
@@ -39,7 +40,9 @@ void replicator::state::take(const std::string& from, peer::frame& what, steady_
                        desk.proposed(placed.ticket, store->await(placed.index, placed.term));
                    },
                    [&](peer::member_removed& said) { take_removal(from, said, out); },
-                   [&](peer::member_assigned& said) { take_assignment(said, now, wall, out); },
+                   [&](peer::member_assigned& said) { take_assignment(from, said, now, out); },
+                   [&](peer::piece_asked& said) { give_piece(from, said, out); },
+                   [&](peer::piece_given& said) { take_piece(from, said, now, out); },
                    [&](auto& said) { out.requests.push_back({from, std::move(said)}); }},
              what.body);
 }
@@ -98,23 +101,6 @@ void replicator::state::take_proposals(const std::string& from, peer::proposals&
   }
   if (!refused.list.empty())
     send(out, from, {}, std::move(refused));
-}
-
-void replicator::state::take_assignment(const peer::member_assigned& what, steady_ms now, wall_ms wall,
-                                        replicator_turn& out) {
-  if (what.store != store->name_of_store() || what.cluster != store->picture().cluster)
-    return;
-  // Told again: the leader has not heard that we know it.
-  if (!store->joining() && what.id != self())
-    return;
-  if (store->joining())
-    if (auto good = store->assign(what.id, now, wall); !good) {
-      out.refused.push_back("server id " + to_string(what.id) + ": " + render(good.error()));
-      return;
-    }
-  for (const auto& [node, each] : known.all())
-    if (each.linked)
-      outbox.emplace_back(node, own_position());
 }
 
 } // namespace signet::storage

@@ -71,6 +71,7 @@ peer::position replicator::state::own_position() const {
   out.process = options.process;
   out.joining = store->joining();
   out.reads = options.reads;
+  out.arrived_bytes = arriving && arriving->rows ? arriving->rows->progress().size_bytes : 0;
   if (out.joining)
     return out;
   auto end = store->end_of_log();
@@ -143,6 +144,11 @@ void replicator::state::tell_proposers(turn_result& done, steady_ms now, replica
   const auto is_level = [this](const auto& each) { return each.ticket == level_ticket; };
   if (level_proposed != 0 && (std::ranges::any_of(done.appended, is_level) || std::ranges::any_of(done.answers, is_level)))
     level_proposed = 0;
+  const auto is_beginning = [this](const auto& each) { return each.ticket == beginning_ticket; };
+  if (std::ranges::any_of(done.answers, is_beginning))  // refused, if the cut still waits
+    settled_cut = {};
+  if (value(settled_cut) == 0 || std::ranges::any_of(done.appended, is_beginning))
+    beginning_ticket.reset();
   std::map<std::string, peer::proposals_answered> told;
   for (const auto& each : done.appended)
     if (auto found = foreigners.find(static_cast<std::uint64_t>(each.ticket)); found != foreigners.end()) {
@@ -245,6 +251,7 @@ replicator_turn replicator::turn(steady_ms now, wall_ms wall, const early_frames
     return out;
   }
   s.take_frames(now, wall, out);
+  s.arrive(now, out);
   for (auto& [node, what] : std::exchange(s.outbox, {}))
     s.send(out, node, {}, std::move(what));
   if (s.fenced) {
@@ -255,7 +262,9 @@ replicator_turn replicator::turn(steady_ms now, wall_ms wall, const early_frames
   if (!s.store->joining()) {
     s.weigh_room(now, out);
     s.dispatch(now, out);
-    s.change_members(now, out);
+    if (!s.beginning_ticket)
+      s.change_members(now, out);
+    s.move_beginning(now, out);
     s.raise_level(out);
     s.tell_vitals(now, out);
   }
@@ -298,6 +307,8 @@ steady_ms replicator::next_timeout() const {
   auto due = std::min({s.store->next_timeout(), s.desk.next_timeout(), s.changes.next_timeout(s.turned)});
   if (!s.store->joining())
     due = std::min(due, s.watch.next_timeout());
+  if (s.arriving)
+    due = std::min(due, s.arriving->due);
   if (s.vitals_told && std::any_of(s.known.all().begin(), s.known.all().end(), [](const auto& each) { return each.second.reads >= 2; }))
     due = std::min(due, *s.vitals_told + tell_vitals_every_ms);
   for (const auto& [node, each] : s.shipments)
@@ -326,6 +337,9 @@ status replicator::hand_over(const std::string& to, steady_ms now) {
     return fail(ec::configuration, "node " + to + " is not a member");
   return s.store->hand_over(id, now);
 }
+
+void replicator::compact() { state_->store->compact(); }
+const compaction& replicator::compacting() const { return state_->store->compacting(); }
 
 environment& replicator::store() { return state_->store->store(); }
 log_index replicator::applied() const { return state_->store->applied(); }
@@ -356,6 +370,8 @@ cluster_picture replicator::cluster() const {
   out.leader = s.leader_name().value_or("");
   out.members_index = core.members_index();
   out.level = s.store->level();
+  out.begins = s.store->beginning();
+  out.holders = s.who_holds_beginning();
   for (const auto& [node, each] : s.store->orders())
     out.orders.push_back(each.order);
   for (const auto& member : core.members()) {

@@ -13,6 +13,7 @@
 //   - compares checkpoints with all others, and fences itself when a majority disagrees (storage/peer/divergence_watch);
 //   - changes the members, one at a time (storage/cluster/member_changes);
 //   - raises the level of the log when all members read the next one, and keeps out who cannot read it (cluster/levels);
+//   - moves the beginning of the log when all members agree, and gives it to new ones (cluster/beginning, cluster/arriving);
 //   - refuses messages that no majority has room for, and leads only where there is room (storage/cluster/room);
 //   - tells followers at once what is committed (a message without entries, when nothing else carries it).
 // Names: a member's address in the configuration is its node name; a server id belongs to one store for ever.
@@ -96,6 +97,13 @@ struct voters_clocks {
 };
 
 std::string_view name(peer::room x);
+/// A member for which the beginning of the log waits.
+struct beginning_holder {
+  enum class reason : std::uint8_t { away, surveys, other_rows, other_contents };
+  std::string node;
+  reason why{};
+};
+
 struct cluster_picture {
   replica_status self;
   bool joining = false, leads_surely = false;
@@ -104,6 +112,8 @@ struct cluster_picture {
   std::vector<member_picture> members;
   std::uint32_t level = level_first;         ///< of the log: see storage/views/level.hpp
   std::vector<std::string> waiting_to_join;  ///< linked nodes with a blank store
+  beginnings begins;
+  std::vector<beginning_holder> holders;
   std::vector<member_order> orders;          ///< that stand in the log and are not done
   std::optional<member_changes::picture> change;  ///< leader only: what is under way
 };
@@ -148,6 +158,10 @@ public:
   /// Leader: whether this member, whose store is damaged, may put it aside at once. Granted to one at a time. not_leader;
   /// overloaded: the others cannot do without it now, and why; configuration: no member.
   status grant_leave(const std::string& node, steady_ms now);
+
+  /// See replica_store.
+  void compact();
+  const compaction& compacting() const;
 
   environment& store();
   log_index applied() const;

@@ -1,6 +1,7 @@
 #pragma once
 // The inside of the replicator; shared by the files of this room only.
 
+#include "storage/beginning/arrival.hpp"
 #include "storage/cluster/peers.hpp"
 #include "storage/cluster/replicator.hpp"
 #include "storage/log/entry_proofs.hpp"
@@ -51,6 +52,7 @@ struct replicator::state {
     raft::server_id to{};
     log_index target{};
     steady_ms asked{};  ///< for its position
+    int told_too_little = 0;  ///< how often that lay before the beginning
     std::optional<peer::log_shipper> shipper;
   };
   std::map<std::string, shipment> shipments;
@@ -72,7 +74,7 @@ struct replicator::state {
   std::uint32_t level_proposed = 0;
   proposal_ticket level_ticket{};
   std::optional<steady_ms> vitals_told;
-  peer::room room_told{};
+  peer::vitals told_vitals;
   signet::term blanks_of{};  ///< leadership in which blank nodes were last asked again
   signet::term announced_term{};
   raft::server_id announced_leader{};
@@ -96,7 +98,6 @@ struct replicator::state {
   void take(const std::string& from, peer::frame& what, steady_ms now, wall_ms wall, replicator_turn& out);
   void take_consensus(const std::string& from, peer::frame& what, peer::consensus& said, replicator_turn& out);
   void take_proposals(const std::string& from, peer::proposals& what, replicator_turn& out);
-  void take_assignment(const peer::member_assigned& what, steady_ms now, wall_ms wall, replicator_turn& out);
 
   // -- shipping.cpp ----------------------------------------------------------------------------------------------------
   void want_shipment(const std::string& node, raft::server_id to, log_index target);
@@ -130,6 +131,36 @@ struct replicator::state {
   peer::room room_of(const std::string& node) const;
   void weigh_room(steady_ms now, replicator_turn& out);
   void note_room(const std::string& node, peer::room room, replicator_turn& out);
+
+  // -- the beginning moves (beginning.cpp) -----------------------------------------------------------------------------
+  std::optional<proposal_ticket> beginning_ticket;  ///< until the store has appended or refused it
+  log_index settled_cut{};                          ///< about which this leadership has proposed something…
+  signet::term settled_in{};
+  steady_ms next_cut{};                             ///< …and when it may propose another cut
+  std::uint64_t cuts_in_vain = 0;
+  /// Null: it has not told of the cut that waits.
+  const beginning_mark* surveyed_by(const std::string& node) const;
+  std::vector<beginning_holder> who_holds_beginning() const;
+  void move_beginning(steady_ms now, replicator_turn& out);
+
+  // -- a blank node takes it (arriving.cpp) ----------------------------------------------------------------------------
+  struct arriving_node {
+    peer::member_assigned as;
+    std::string leader;
+    std::optional<arrival> rows{};
+    std::size_t source = 0;  ///< counts on when one fails
+    std::set<std::string> givers{};
+    steady_ms due{};         ///< for the next question
+    bool answered = true;
+  };
+  std::optional<arriving_node> arriving;
+  void take_assignment(const std::string& from, const peer::member_assigned& what, steady_ms now, replicator_turn& out);
+  /// Empty: no majority of the voters tells this beginning.
+  std::vector<std::string> sources() const;
+  void arrive(steady_ms now, replicator_turn& out);
+  void take_piece(const std::string& from, peer::piece_given& what, steady_ms now, replicator_turn& out);
+  void give_piece(const std::string& to, const peer::piece_asked& what, replicator_turn& out);
+  void tell_position();
 
   // -- healing (healing.cpp) -------------------------------------------------------------------------------------------
   struct leave_of_member {

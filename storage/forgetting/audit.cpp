@@ -1,5 +1,6 @@
 #include "storage/forgetting/audit.hpp"
 
+#include "storage/beginning/earlier_rows.hpp"
 #include "storage/tables/tables.hpp"
 
 namespace signet::storage {
@@ -36,6 +37,7 @@ std::string husk_doubt::text() const {
     case kind::still_there: return "holds contents that entry " + to_string(by) + " has let go";
     case kind::unasked: return "lacks contents that no entry has let go";
     case kind::ahead: return "lacks contents for entry " + to_string(by) + ", which this log does not reach; a member of a cluster must catch up first";
+    case kind::bare_row: return "is a beginning with a row that lacks its contents; a member of a cluster must catch up first";
     case kind::unsealed: break;
   }
   return "is a tree head that was signed over other records";
@@ -45,17 +47,26 @@ husk_audit::husk_audit(applier& apply, listener tell) : tell_{std::move(tell)} {
   apply.listen([this](log_index index, const husk_parts& parts, bool was_there) { wanted_.push_back({index, parts, was_there}); });
 }
 
-void husk_audit::applied(write_txn& txn, bytes_view entry, const entry_result& outcome) {
-  if (const auto left = remains_of(entry)) {
-    met_husk_ = true;
-    bytes row;
-    append_u64(row, value(left->by));
-    for (const auto& each : left->messages)
-      append_u32(row, each.leaf);
-    for (const auto item : left->items)
+void husk_audit::expect(write_txn& txn, log_index index, bytes_view entry, log_index beginning) {
+  const auto left = remains_of(entry);
+  met_husk_ = met_husk_ || left;
+  if (!left)
+    return;
+  const auto is_open = [&](log_index by) { return by > beginning || by < index; };
+  bytes row;
+  append_u64(row, value(left->by));
+  for (const auto& [leaf, by] : left->leaves)
+    if (is_open(by))
+      append_u32(row, leaf);
+  for (const auto& [item, by] : left->items)
+    if (is_open(by))
       append_u32(row, item | item_bit);
-    txn.put(table::meta::ref, husk_key(outcome.index), row);
-  }
+  if (row.size() > 8)
+    txn.put(table::meta::ref, husk_key(index), row);
+}
+
+void husk_audit::applied(write_txn& txn, bytes_view entry, const entry_result& outcome) {
+  expect(txn, outcome.index, entry, {});
   for (const auto& each : std::exchange(wanted_, {})) {
     strike_off(txn, each.index, each.parts);
     if (each.was_there)
@@ -66,6 +77,8 @@ void husk_audit::applied(write_txn& txn, bytes_view entry, const entry_result& o
 }
 
 void husk_audit::finish(write_txn& txn) {
+  if (lacks_contents(txn))
+    tell_({husk_doubt::kind::bare_row, read_beginning(txn).index});
   for (std::optional<row> found; (found = txn.at_or_after(table::meta::ref, as_bytes(husk_prefix))) && as_text(found->key).starts_with(husk_prefix);) {
     const log_index index{read_u64(found->key.data() + husk_prefix.size())}, by{read_u64(found->value.data())};
     tell_({by > read_applied(txn).index ? husk_doubt::kind::ahead : husk_doubt::kind::unasked, index, by});

@@ -7,7 +7,7 @@
 namespace signet::storage {
 
 struct husk_doubt {
-  enum class kind : std::uint8_t { still_there, unasked, ahead, unsealed };
+  enum class kind : std::uint8_t { still_there, unasked, ahead, bare_row, unsealed };
   kind what{};
   log_index index{}, by{};
   /// Goes on from "the record".
@@ -21,6 +21,8 @@ public:
   husk_audit(applier& apply, listener tell);
   husk_audit(const husk_audit&) = delete;
 
+  /// A record of a beginning: what it has lost since then must be let go by the entries that follow.
+  void expect(write_txn& txn, log_index index, bytes_view entry, log_index beginning);
   void applied(write_txn& txn, bytes_view entry, const entry_result& outcome);
   void finish(write_txn& txn);
 

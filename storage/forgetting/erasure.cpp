@@ -1,6 +1,9 @@
 #include "storage/forgetting/erasure.hpp"
 
 #include "messages/hooks.hpp"
+#include "storage/beginning/earlier_rows.hpp"
+#include "storage/folding/folded.hpp"
+#include "storage/folding/sweep.hpp"
 #include "storage/forgetting/husking.hpp"
 #include "storage/forgetting/steps.hpp"
 #include "storage/views/bots.hpp"
@@ -49,6 +52,9 @@ void erase_person(applying& at, const permalink& who) {
   at.moved.clear();  // no bot is told of him any more
   for (const auto& each : read_bots(at.txn))
     forget_user(at.txn, each.bot, who);
+  at.earlier.let_go(table::conversations::ref, {}, [who](const row& found) { return decode_key<table::conversations>(found).user == who; });
+  at.earlier.let_go(table::bot_timers::ref, {}, [who](const row& found) { return decode_key<table::bot_timers>(found).user == who; });
+  at.earlier.let_go(table::dead_letters::ref, {}, [who](const row& found) { return decode_value<table::dead_letters>(found).user == who; });
   for (auto version = find_identity(at.txn, who)->version; version > 0; --version)
     erase<table::identity_versions>(at.txn, {who, version});
   clear_inbox(at.txn, who, read_inbox_head(at.txn, who));
@@ -59,13 +65,7 @@ void erase_person(applying& at, const permalink& who) {
 
 } // namespace
 
-lives_row read_lives(const read_txn& txn) {
-  const auto row = get<table::state>(txn, {"lives"});
-  const auto read = row ? lives_row::decode(row->raw) : lives_row{};
-  if (!read)
-    detail::throw_undecodable(table::state::ref, as_bytes("lives"));
-  return *read;
-}
+lives_row read_lives(const read_txn& txn) { return read_named<table::state, lives_row>(txn, "lives"); }
 
 bool is_erased(const read_txn& txn, const permalink& who) { return txn.count(table::erased::ref) > 0 && get<table::erased>(txn, {who}); }
 
@@ -121,6 +121,8 @@ tl::expected<std::optional<forgetting>, ec> settle_wish(const read_txn& txn, for
   }
   if (wish.place == 0 || wish.place > value(read_applied(txn).index))
     return tl::make_unexpected(ec::not_found);
+  if (is_folded(txn, log_index{wish.place}))
+    return std::nullopt;
   const auto record = read_past(txn, log_index{wish.place});
   const auto batch = batch_of(record.entry);
   if (wish.message.is_zero() && batch && batch->size() == 1)
@@ -141,6 +143,8 @@ void take_entry(applying& at, const forgetting& what, entry_result& out) {
     case kind::message: work.parts_of(log_index{what.place}).leaves.insert(*find_own_message(at.txn, what)); break;
     case kind::inbox: clear_inbox(at.txn, what.who, std::min(inbox_position{what.place}, read_inbox_head(at.txn, what.who))); break;
     case kind::step: take_step(work, standing, std::min(what.until, at.now)); break;
+    case kind::cut:
+    case kind::beginning: out.code = settle_cut(at, what); break;
     case kind::person:
       if (!is_erased(at.txn, what.who)) {
         erase_person(at, what.who);
@@ -149,9 +153,7 @@ void take_entry(applying& at, const forgetting& what, entry_result& out) {
   }
   work.finish();
   standing.newest = at.index;
-  bytes row;
-  standing.encode(row);
-  put<table::state>(at.txn, {"lives"}, {row});
+  put_named<table::state>(at.txn, "lives", standing);
 }
 
 void keep_only_what_counts(applying& at, const entry_result& out) {

@@ -1,6 +1,7 @@
 #include "storage/forgetting/husking.hpp"
 
 #include "messages/hooks.hpp"
+#include "storage/folding/folded.hpp"
 #include "storage/log/times.hpp"
 
 namespace signet::storage {
@@ -16,16 +17,41 @@ log_record must_stand(const read_txn& txn, log_index index) {
 } // namespace
 
 past_record read_past(const read_txn& txn, log_index index) {
+  if (is_folded(txn, index))
+    return {index, aligned_bytes{bytes_view{}}};
   const auto rows = txn.rows_so_far();
   const auto record = must_stand(txn, index);
   past_record out{index, aligned_bytes{record.payload}};
   txn.forget_rows(rows);
+  out.changes_members = record.type == 3;
   if (record.type == 1)
     out.entry = read_entry(out.raw.view()).value_or(entry_content{});
   out.size_bytes = out.entry.left ? out.entry.left->entry_bytes : out.raw.view().size();
   if (const auto set = find_clock_set(txn); set && index < set->index)
     out.entry.time = std::min(out.entry.time, set->time);
   return out;
+}
+
+wall_ms after(wall_ms time, std::uint32_t life_s) { return wall_ms{value(time) + std::uint64_t{life_s} * 1'000}; }
+
+bool is_over(wall_ms since, std::uint32_t life_s, wall_ms until) { return life_s != 0 && since <= until && after(since, life_s) <= until; }
+
+bool has_work(const read_txn& txn, log_index passed, log_index end, std::uint32_t life_s, wall_ms until) {
+  // Steps and the tree heads over them are records, too. If each of them asked for a step, a cluster would never rest.
+  constexpr int idle_records_max = 256;
+  for (int idle = 0; life_s != 0 && (passed = next_kept(txn, passed)) < end; ++idle) {
+    const auto entry = read_past(txn, passed).entry;
+    if (!is_over(entry.time, life_s, until))
+      return false;
+    if ((entry.kind != entry_kind::forgetting && entry.kind != entry_kind::tree_head_signed && value(entry.time) != 0) || idle == idle_records_max)
+      return true;
+  }
+  return false;
+}
+
+bool was_taken(const read_txn& txn, const cursor_moved& moved, log_index at) {
+  return value(moved.position) != 0 && moved.position <= read_cursor(txn, moved.identity, moved.device) &&
+         read_inbox(txn, moved.identity, moved.position, 1, 1).at(0).index <= at;
 }
 
 void each_header(const stored_batch& batch, const std::function<void(std::uint16_t, const message_header&)>& visit) {
@@ -40,6 +66,8 @@ past_record husking::read(log_index index) {
 }
 
 husk_parts& husking::parts_of(const past_record& record) {
+  if (record.size_bytes == 0)
+    return of_folded_;
   const auto [found, is_new] = wanted_.try_emplace(record.index);
   spend(is_new ? 16 + record.size_bytes / 512 : 0);
   return found->second;
@@ -58,6 +86,8 @@ void husking::drop_events(const past_record& record, const std::function<bool(co
     return key.index == record.index;
   });
   spend(keys.size());
+  if (!keys.empty())
+    loosened_.push_back(record.index);
   for (const auto& key : keys) {
     erase<table::security_events>(at.txn, key);
     if (record.entry.kind == entry_kind::security_events)
@@ -65,8 +95,41 @@ void husking::drop_events(const past_record& record, const std::function<bool(co
   }
 }
 
+bool husking::has_letter(const permalink& bot, const permalink& user, const std::function<bool(const dead_letter_row&)>& fits) {
+  const auto [known, is_new] = letters_.try_emplace(bot);
+  if (is_new)
+    for (auto& each : read_dead_letters(at.txn, bot, 0, SIZE_MAX))
+      known->second.emplace(permalink{each.row.user}, std::move(each.row));
+  const auto [first, last] = known->second.equal_range(user);
+  return std::any_of(first, last, [&](const auto& each) { return fits(each.second); });
+}
+
+bool husking::waits_for_bot(const permalink& bot, const permalink& user, inbox_position position) {
+  return position > read_conversation(at.txn, bot, user).handled ||
+         has_letter(bot, user, [&](const dead_letter_row& letter) { return letter.cause.position == position; });
+}
+
+bool husking::waits_for_seal(log_index index) {
+  if (!to_be_sealed_) {
+    auto& all = to_be_sealed_.emplace();
+    scan<table::bot_seals>(at.txn, {}, [&](const bot_seal_key& key, empty_value) {
+      all.insert(key.index);
+      return true;
+    });
+    scan<table::dead_letters>(at.txn, {}, [&, rows = at.txn.rows_so_far()](const bot_number_key&, const dead_letter_row& letter) {
+      all.insert(letter.cause.seal.index);
+      at.txn.forget_rows(rows);
+      return true;
+    });
+  }
+  return to_be_sealed_->contains(index);
+}
+
 void husking::finish() {
+  for (const auto index : loosened_)
+    stir(at.txn, index);
   for (auto& [index, parts] : wanted_) {
+    stir(at.txn, index);
     auto record = must_stand(at.txn, index);
     const aligned_bytes whole{record.payload};
     const auto by = SIGNET_BUG("REMAINS_DIFFER") ? log_index{at.txn.count(table::log::ref)} : at.index;

@@ -1,5 +1,8 @@
 #include "storage/forgetting/steps.hpp"
 
+#include "storage/beginning/earlier_rows.hpp"
+#include "storage/folding/folded.hpp"
+#include "storage/folding/sweep.hpp"
 #include "storage/forgetting/erasure.hpp"
 #include "storage/forgetting/husking.hpp"
 #include "storage/seals/stored_tree.hpp"
@@ -9,10 +12,9 @@
 namespace signet::storage {
 namespace {
 
-wall_ms after(wall_ms time, std::uint32_t life_s) { return wall_ms{value(time) + std::uint64_t{life_s} * 1'000}; }
-
-bool is_over(const past_record& record, std::uint32_t life_s, wall_ms until) {
-  return life_s != 0 && record.entry.time <= until && after(record.entry.time, life_s) <= until;
+std::optional<row> first_old_cursor(const read_txn& txn, std::uint32_t life_s, wall_ms until) {
+  const auto first = txn.at_or_after(table::old_cursors::ref, {});
+  return first && is_over(decode_key<table::old_cursors>(*first).time, life_s, until) ? first : std::nullopt;
 }
 
 std::optional<due_key> first_due(const read_txn& txn, wall_ms until) {
@@ -27,7 +29,8 @@ public:
   void pass_read(const past_record& record) {
     if (const auto* moves = std::get_if<std::vector<cursor_moved>>(&record.entry.what))
       for (const auto& each : *moves)
-        age(each, record.index);
+        if (was_taken(txn_, each, record.index))
+          age({each.identity, each.device}, each.position);
     if (const auto version = version_of(record.entry); version && !version->is_first())  // the device that was waited for may be gone
       clear_read(version->permalink());
     pass_handled(record);
@@ -46,7 +49,7 @@ public:
           read[who] = read_by_all(txn_, who);
       }
       const auto position = positions[who] = next(positions[who]);
-      if (read.contains(who) ? position > read[who] : waits_for_bot(who, header.author, position)) {
+      if (read.contains(who) ? position > read[who] : work_.waits_for_bot(who, header.author, position)) {
         work_.parts_of(record).leaves.insert(leaf);
         gone[who] = position;
       }
@@ -65,18 +68,28 @@ public:
   void pass_turns(const past_record& record) {
     const auto* entry = std::get_if<committed_content>(&record.entry.what);
     for (std::uint16_t i = 0; entry && i < entry->turns.size(); ++i)
-      if (is_needed(entry->bot, entry->turns[i], record.index))
+      if (is_needed(entry->bot, entry->turns[i], record.index)) {
         look_again(record, due_kind::turns, standing_.rules.turns);
-      else
+      } else {
         work_.parts_of(record).items.insert(i);
+        let_go_of_earlier(entry->bot, entry->turns[i], record.index);
+      }
   }
 
   void walk(std::uint32_t life_s, log_index& passed, void (step::*pass)(const past_record&)) {
-    for (; life_s != 0 && work_.may_go_on() && next(passed) < work_.at.index; passed = next(passed)) {
-      const auto record = work_.read(next(passed));
-      if (!is_over(record, life_s, until_))
+    for (log_index index{}; life_s != 0 && work_.may_go_on() && (index = next_kept(txn_, passed)) < work_.at.index; passed = index) {
+      const auto record = work_.read(index);
+      if (!is_over(record.entry.time, life_s, until_))
         return;
       (this->*pass)(record);
+    }
+  }
+
+  void take_old_cursors() {
+    for (std::optional<row> first; work_.may_go_on() && (first = first_old_cursor(txn_, standing_.rules.read, until_));) {
+      const auto key = decode_key<table::old_cursors>(*first);
+      age(key.whose, decode_value<table::old_cursors>(*first).position);
+      erase<table::old_cursors>(txn_, key);
     }
   }
 
@@ -87,6 +100,7 @@ public:
       auto done = get<table::cleared>(txn_, {who}).value_or(cursor_row{}).position;
       work_.spend(2);
       scan_inbox(txn_, who, next(done), [&](const inbox_run& run) {
+        done = std::clamp(inbox_position{value(run.first) - 1}, done, goal);
         for (auto& parts = work_.parts_of(run.index); done < std::min(goal, last_of(run)); done = next(done))
           parts.leaves.insert(run.leaves.at(value(next(done)) - value(run.first)));
         return done < goal && work_.may_go_on();
@@ -101,10 +115,12 @@ public:
     for (std::optional<due_key> due; work_.may_go_on() && (due = first_due(txn_, until_));) {
       erase<table::dues>(txn_, *due);
       const auto record = work_.read(due->index);
+      if (is_folded(txn_, due->index))
+        continue;
       const auto life_s = due->what == due_kind::turns ? standing_.rules.turns : standing_.rules.read;
       if (due->what == due_kind::expiry)
         pass_ends(record);
-      else if (!is_over(record, life_s, until_))  // the rule has changed
+      else if (!is_over(record.entry.time, life_s, until_))  // the rule has changed
         look_again(record, due->what, life_s);
       else if (due->what == due_kind::turns)
         pass_turns(record);
@@ -118,7 +134,7 @@ public:
       if (people.end == people.done)
         people.at = people.end = people.wanted;
       purge_record(work_, work_.read(people.at));
-      people.at = log_index{value(people.at) - 1};
+      people.at = previous_kept(txn_, people.at);
       if (value(people.at) == 0)
         people.done = people.end;
     }
@@ -147,45 +163,47 @@ private:
     });
   }
 
-  void age(const cursor_moved& moved, log_index at) {
-    const cursor_key key{moved.identity, moved.device};
+  void age(const cursor_key& key, inbox_position position) {
     work_.spend(8);
-    // Only what apply has taken when it came.
-    if (moved.position <= get<table::aged_cursors>(txn_, key).value_or(cursor_row{}).position ||
-        moved.position > read_cursor(txn_, moved.identity, moved.device) || read_inbox(txn_, moved.identity, moved.position, 1, 1).at(0).index > at)
+    if (position <= get<table::aged_cursors>(txn_, key).value_or(cursor_row{}).position)
       return;
-    put<table::aged_cursors>(txn_, key, {moved.position});
-    clear_read(moved.identity);
+    put<table::aged_cursors>(txn_, key, {position});
+    clear_read(key.identity);
   }
 
   void clear_read(const permalink& who) { clear_inbox(txn_, who, read_by_all(txn_, who, table::aged_cursors::ref)); }
 
   void pass_handled(const past_record& record) {
     const auto* entry = std::get_if<committed_content>(&record.entry.what);
+    if (entry)
+      stir(txn_, record.index);
     for (std::size_t i = 0; entry && i < entry->turns.size(); ++i) {
       const auto& turn = entry->turns[i];
       if (turn.cause.what != bot_cause::kind::message || turn.what == bot_turn::outcome::failed || is_erased(txn_, turn.user))
         continue;
-      if (waits_for_bot(entry->bot, turn.user, turn.cause.position))
+      if (work_.waits_for_bot(entry->bot, turn.user, turn.cause.position))
         look_again(record, due_kind::handled, standing_.rules.read);
       else
         for (const auto& came : read_inbox(txn_, entry->bot, turn.cause.position, 1, 1))
-          work_.parts_of(came.index).leaves.insert(static_cast<std::uint16_t>(came.leaves.front()));
+          if (!came.is_folded())
+            work_.parts_of(came.index).leaves.insert(static_cast<std::uint16_t>(came.leaves.front()));
     }
   }
 
-  bool has_letter(const permalink& bot, const permalink& user, const std::function<bool(const dead_letter_row&)>& fits) {
-    const auto [known, is_new] = letters_.try_emplace(bot);
-    if (is_new)
-      for (auto& each : read_dead_letters(txn_, bot, 0, SIZE_MAX))
-        known->second.emplace(permalink{each.row.user}, std::move(each.row));
-    const auto [first, last] = known->second.equal_range(user);
-    return std::any_of(first, last, [&](const auto& each) { return fits(each.second); });
-  }
-
-  bool waits_for_bot(const permalink& bot, const permalink& user, inbox_position position) {
-    return position > read_conversation(txn_, bot, user).handled ||
-           has_letter(bot, user, [&](const dead_letter_row& letter) { return letter.cause.position == position; });
+  /// What a turn had put into rows that have changed since the beginning.
+  void let_go_of_earlier(const permalink& bot, const bot_turn& turn, log_index index) {
+    auto& earlier = work_.at.earlier;
+    for (const auto& timer : turn.timers)
+      earlier.let_go(table::bot_timers::ref, encode_key(bot_timer_key{bot, timer.due, turn.user, timer.name}),
+                     [name = timer.name](const row& found) { return decode_key<table::bot_timers>(found).name == name; });
+    if (turn.what == bot_turn::outcome::done)
+      return;
+    earlier.let_go(table::conversations::ref, encode_key(bot_user_key{bot, turn.user}), [](const row&) { return true; });
+    if (turn.what == bot_turn::outcome::set_aside)
+      earlier.let_go(table::dead_letters::ref, bot.view(), [index, user = turn.user](const row& found) {
+        const auto letter = decode_value<table::dead_letters>(found);
+        return letter.index == index && letter.user == user;
+      });
   }
 
   /// Whether a node that replays the log would get a row wrong without it.
@@ -193,14 +211,14 @@ private:
     work_.spend(1);
     if (turn.what != bot_turn::outcome::done)
       return read_conversation(txn_, bot, turn.user).attempts > 0 ||
-             has_letter(bot, turn.user, [&](const dead_letter_row& letter) { return letter.index >= index; });
+             work_.has_letter(bot, turn.user, [&](const dead_letter_row& letter) { return letter.index >= index; });
     // Of a memory from level 1 nobody knows the turn.
     if (turn.state && get<table::bot_states>(txn_, {bot, turn.user}) &&
         get<table::memory_sources>(txn_, {bot, turn.user}).value_or(index_row{index}).index == index)
       return true;
     return std::ranges::any_of(turn.timers, [&](const bot_timer& timer) {
       return get<table::bot_timers>(txn_, {bot, timer.due, turn.user, timer.name}) ||
-             has_letter(bot, turn.user, [&](const dead_letter_row& letter) { return letter.cause.timer == timer.name && letter.cause.due == timer.due; });
+             work_.has_letter(bot, turn.user, [&](const dead_letter_row& letter) { return letter.cause.timer == timer.name && letter.cause.due == timer.due; });
     });
   }
 
@@ -213,7 +231,6 @@ private:
   write_txn& txn_;
   lives_row& standing_;
   const wall_ms until_;
-  std::map<permalink, std::multimap<permalink, dead_letter_row>> letters_;  // by bot and user
 };
 
 struct rule_walk {
@@ -252,28 +269,20 @@ bool is_step_due(const read_txn& txn, wall_ms until) {
   const auto standing = read_lives(txn);
   if (standing.people.done < standing.people.wanted || txn.count(table::clearing::ref) > 0 || first_due(txn, until))
     return true;
-  // Steps and the tree heads over them are records, too. If each of them asked for a step, a cluster would never rest.
-  constexpr std::uint64_t idle_records_max = 256;
-  return std::ranges::any_of(rule_walks, [&, end = read_applied(txn).index](const rule_walk& rule) {
-    const auto life_s = standing.rules.*rule.life;
-    for (auto index = next(standing.*rule.passed); life_s != 0 && index <= end; index = next(index)) {
-      const auto record = read_past(txn, index);
-      if (!is_over(record, life_s, until))
-        return false;
-      if ((record.entry.kind != entry_kind::forgetting && record.entry.kind != entry_kind::tree_head_signed) ||
-          value(index) - value(standing.*rule.passed) > idle_records_max)
-        return true;
-    }
-    return false;
+  if (first_old_cursor(txn, standing.rules.read, until) || is_sweep_due(txn, standing.rules, until))
+    return true;
+  return std::ranges::any_of(rule_walks, [&, end = next(read_applied(txn).index)](const rule_walk& rule) {
+    return has_work(txn, standing.*rule.passed, end, standing.rules.*rule.life, until);
   });
 }
 
 void take_step(husking& work, lives_row& standing, wall_ms until) {
   step one{work, standing, until};
-  std::vector<std::function<void()>> jobs{[&] { one.purge_people(); }, [&] { one.take_dues(); }};
+  std::vector<std::function<void()>> jobs{[&] { one.purge_people(); }, [&] { one.take_dues(); }, [&] { one.take_old_cursors(); }};
   for (const auto& rule : rule_walks)
     jobs.emplace_back([&] { one.walk(standing.rules.*rule.life, standing.*rule.passed, rule.pass); });
   jobs.emplace_back([&] { one.clear_inboxes(); });
+  jobs.emplace_back([&] { sweep(work, standing, until); });
   for (std::size_t i = 0; i < jobs.size(); ++i)  // each is first in its turn, so a long one holds up no other
     jobs[(value(work.at.index) + i) % jobs.size()]();
 }

@@ -9,6 +9,7 @@
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/lmdb/packing.hpp"
 #include "storage/lmdb/row_keys.hpp"
+#include "storage/lmdb/store_files.hpp"
 
 #include <algorithm>
 #include <array>
@@ -249,7 +250,7 @@ result<env_ptr> open_env(const environment_options& options, const fs::path& pat
   env_ptr env{raw};
   const reading_map here;
   mdb_env_set_assert(raw, [](MDB_env*, const char* what) { on_map_contradiction(what); });
-  int rc = options.map_bytes == 0 ? 0 : mdb_env_set_mapsize(raw, options.map_bytes);
+  int rc = mdb_env_set_mapsize(raw, options.map_bytes != 0 ? options.map_bytes : ample_map_bytes(options.directory));
   if (rc == 0)
     rc = mdb_env_set_maxreaders(raw, options.readers_max);
   if (rc == 0)
@@ -260,14 +261,6 @@ result<env_ptr> open_env(const environment_options& options, const fs::path& pat
     return fail(rc == ENOENT ? ec::not_found : code_of(rc), sentence(rc, "open " + path.string()));
   (void)mdb_reader_check(raw, nullptr);  // killed readers may hold all slots
   return env;
-}
-
-/// A reader takes the map of who writes, which the file names: the store would grow out of a smaller one. That number may be damaged.
-result<env_ptr> open_env_beside_writer(const environment_options& options, unsigned flags, std::size_t tables) {
-  auto as_written = options;
-  as_written.map_bytes = 0;
-  auto env = open_env(as_written, options.directory, flags, tables);
-  return env ? std::move(env) : open_env(options, options.directory, flags, tables);
 }
 
 using handles = std::array<MDB_dbi, 256>;
@@ -417,6 +410,7 @@ struct environment::state {
   handles tables{};
   row_keys keys;
   bool has_row_keys = false;
+  std::function<void(table_ref, bytes_view)> on_write;
   latency_histogram commits{latency_bounds};
   std::atomic<bool> failed = false;  // a write or commit went wrong: nobody may write again
 
@@ -496,7 +490,7 @@ void set_commit_hook(commit_hook hook) { hook_of_commits = hook; }
 #endif
 
 struct read_txn::state {
-  environment::state* owner;
+  std::shared_ptr<environment::state> owner;
   MDB_txn* txn;
   bool writes;
   write_observer* observer = nullptr;
@@ -507,7 +501,7 @@ struct read_txn::state {
   decrypted_rows decrypted;
   row_nonces nonces;
 
-  state(environment::state* owner_, MDB_txn* txn_, bool writes_) : owner{owner_}, txn{txn_}, writes{writes_} {}
+  state(std::shared_ptr<environment::state> owner_, MDB_txn* txn_, bool writes_) : owner{std::move(owner_)}, txn{txn_}, writes{writes_} {}
   state(const state&) = delete;
   ~state() {
     if (txn == nullptr)
@@ -532,6 +526,13 @@ struct read_txn::state {
   const data_key* key() const { return owner->options.encrypted_by.get(); }
 
   bool is_wrapped(table_ref where) const { return where.perishable && owner->has_row_keys; }
+  void announce(const read_txn& in, table_ref where, bytes_view key_, std::optional<bytes_view> to) const {
+    if (observer != nullptr)
+      observer->changes(in, where, key_, to);
+    if (owner->on_write)
+      owner->on_write(where, key_);
+  }
+
   /// Before a row is replaced or erased. The slot of a damaged one may be another row's, so its key stays.
   void end_key_of(table_ref where, bytes_view key_) {
     auto name = to_val(key_);
@@ -731,6 +732,7 @@ void write_txn::put(table_ref where, bytes_view key, bytes_view value) {
   auto& s = *state_;
   if (key.empty() || key.size() > key_bytes_max)
     throw storage_failure(ec::too_large, "a key of " + std::to_string(key.size()) + " bytes, " + about(where, key));
+  s.announce(*this, where, key, value);
   // Key and value, and behind them the check, or the encrypted value.
   s.scratch.clear();
   append(s.scratch, key);
@@ -769,6 +771,7 @@ void write_txn::put(table_ref where, bytes_view key, bytes_view value) {
 bool write_txn::erase(table_ref where, bytes_view key) {
   auto& s = *state_;
   const reading_map here;
+  s.announce(*this, where, key, std::nullopt);
   s.scratch.assign(key.begin(), key.end());
   s.end_key_of(where, s.scratch);
   auto name = to_val(s.scratch);
@@ -854,7 +857,8 @@ result<std::unique_ptr<environment>> environment::open(const environment_options
     if (auto whole = check_length(data); !whole)
       return tl::make_unexpected(whole.error());
   auto flags = open_flags | (options.read_only ? MDB_RDONLY : 0U) | (SIGNET_BUG("NOSYNC") ? MDB_NOSYNC : 0U);
-  auto env = options.read_only ? open_env_beside_writer(options, flags, tables.size()) : open_env(options, options.directory, flags, tables.size());
+  const auto unswapped = keep_files(options.directory);
+  auto env = open_env(options, options.directory, flags, tables.size());
   if (!env)
     return tl::make_unexpected(env.error());
   s->env = std::move(*env);
@@ -906,6 +910,7 @@ result<bool> environment::encrypted(const fs::path& directory) {
   auto claim = opened_here::claim(directory);
   if (!claim)
     return fail(ec::locked, directory.string() + " is open in this process already");
+  const auto unswapped = keep_files(directory);
   auto env = open_env({.directory = directory}, directory, open_flags | MDB_RDONLY, 1);
   if (!env)
     return tl::make_unexpected(env.error());
@@ -913,17 +918,24 @@ result<bool> environment::encrypted(const fs::path& directory) {
   return mark ? result<bool>{mark->has_value()} : tl::make_unexpected(mark.error());
 }
 
+std::shared_ptr<environment::state> environment::current() const {
+  const std::scoped_lock hold{adopting_};
+  return state_;
+}
+
 read_txn environment::read() const {
-  auto* txn = state_->take_idle();
-  if (txn != nullptr) {
-    if (int rc = mdb_txn_renew(txn); rc != 0) {
-      mdb_txn_abort(txn);
-      give_up(rc, "begin to read");
-    }
-  } else {
-    must(mdb_txn_begin(state_->env.get(), nullptr, MDB_RDONLY, &txn), "begin to read");
+  auto now = current();
+  auto* txn = now->take_idle();
+  const auto begin = [&] { return txn != nullptr ? mdb_txn_renew(txn) : mdb_txn_begin(now->env.get(), nullptr, MDB_RDONLY, &txn); };
+  int rc = begin();
+  // The node was given a larger map meanwhile. Ours can move only while no transaction holds it.
+  if (rc == MDB_MAP_RESIZED && now.use_count() == 2 && mdb_env_set_mapsize(now->env.get(), ample_map_bytes(now->options.directory)) == 0)
+    rc = begin();
+  if (rc != 0) {
+    mdb_txn_abort(txn);
+    give_up(rc, "begin to read");
   }
-  return read_txn{std::make_unique<read_txn::state>(state_.get(), txn, false)};
+  return read_txn{std::make_unique<read_txn::state>(std::move(now), txn, false)};
 }
 
 write_txn environment::write() {
@@ -938,19 +950,20 @@ write_txn environment::write() {
     give_up(rc, "begin to write");
   }
   state_->keys.begin();
-  return write_txn{std::make_unique<read_txn::state>(state_.get(), txn, true)};
+  return write_txn{std::make_unique<read_txn::state>(state_, txn, true)};
 }
 
 const latency_histogram& environment::commit_times() const { return state_->commits; }
 
 space environment::measure() const {
+  const auto now = current();
   MDB_envinfo about{};
   MDB_stat pages{};
-  must(mdb_env_info(state_->env.get(), &about), "measure the map");
-  must(mdb_env_stat(state_->env.get(), &pages), "measure the map");
+  must(mdb_env_info(now->env.get(), &about), "measure the map");
+  must(mdb_env_stat(now->env.get(), &pages), "measure the map");
   struct statvfs disk {};
-  if (::statvfs(state_->options.directory.c_str(), &disk) != 0)
-    throw storage_failure(ec::io, system_error("measure", state_->options.directory));
+  if (::statvfs(now->options.directory.c_str(), &disk) != 0)
+    throw storage_failure(ec::io, system_error("measure", now->options.directory));
   space out;
   out.map_bytes = about.me_mapsize;
   out.map_used_bytes = (about.me_last_pgno + 1) * pages.ms_psize;
@@ -961,7 +974,7 @@ space environment::measure() const {
 
 std::vector<store_reader> environment::readers() const {
   std::vector<store_reader> out;
-  (void)mdb_reader_list(state_->env.get(), [](const char* line, void* all) {
+  (void)mdb_reader_list(current()->env.get(), [](const char* line, void* all) {
     store_reader one;
     if (std::sscanf(line, "%d %*s %zu", &one.process, &one.sees) == 2)
       static_cast<std::vector<store_reader>*>(all)->push_back(one);
@@ -981,7 +994,7 @@ static std::size_t oldest_seen(const environment& store) {
 bool environment::has_ended_keys(bool unread) const {
   const auto txn = read();
   const reading_map here;
-  return state_->has_row_keys && state_->keys.can_destroy(txn.state_->live(), unread ? oldest_seen(*this) : ~std::size_t{0});
+  return txn.has_row_keys() && txn.state_->owner->keys.can_destroy(txn.state_->live(), unread ? oldest_seen(*this) : ~std::size_t{0});
 }
 
 void environment::destroy_ended_keys(write_txn& txn) {
@@ -992,32 +1005,51 @@ void environment::destroy_ended_keys(write_txn& txn) {
 
 int environment::clear_stale_readers() const {
   int dead = 0;
-  must(mdb_reader_check(state_->env.get(), &dead), "check the readers");
+  must(mdb_reader_check(current()->env.get(), &dead), "check the readers");
   return dead;
 }
 
-status environment::replace_with(const fs::path& other) {
-  const auto& directory = state_->options.directory;
+void environment::on_write(std::function<void(table_ref, bytes_view)> tell) { state_->on_write = std::move(tell); }
+
+bool environment::adopt(std::unique_ptr<environment>& other) {
+  constexpr std::uint64_t quickly_closed_bytes = 64U << 20;
+  const bool is_large = measure().map_used_bytes > quickly_closed_bytes;
+  auto taken = other->state_;
+  const auto swapped = swap_files(taken->options.directory, state_->options.directory);
+  if (!swapped && swapped.error().code == ec::locked)
+    return false;
   state_->failed = true;
-  std::error_code ignored;
-  fs::remove(directory / "lock.mdb", ignored);  // it counts the old file's transactions; readers that are left keep theirs
-  if (::rename((other / "data.mdb").c_str(), (directory / "data.mdb").c_str()) != 0)
-    return fail(ec::io, system_error("rename", other / "data.mdb"));
-  fs::remove(directory / "lock.mdb", ignored);  // of a reader that came in between
-  return sync_path(directory);
+  if (!swapped)
+    throw storage_failure(ec::io, swapped.error().context);
+  other.reset();
+  taken->options.directory = state_->options.directory;
+  taken->claim = std::exchange(state_->claim, {});
+  taken->writer_lock = std::move(state_->writer_lock);
+  taken->commits = state_->commits;
+  {
+    const std::scoped_lock hold{adopting_};
+    state_.swap(taken);
+  }
+  if (is_large)
+    closing_ = std::jthread{[old = std::move(taken)]() mutable {
+      while (old.use_count() > 1)
+        std::this_thread::sleep_for(std::chrono::milliseconds{10});
+      old.reset();
+    }};
+  return true;
 }
 
-status environment::copy_to(const std::filesystem::path& directory) const {
-  if (auto made = make_durable_directories(directory); !made)
-    return made;
-  std::error_code failed;
-  if (!fs::is_empty(directory, failed) || failed)
-    return fail(ec::already_exists, directory.string() + " is not empty");
-  if (int rc = mdb_env_copy2(state_->env.get(), directory.c_str(), MDB_CP_COMPACT); rc != 0)
-    return fail(ec::io, sentence(rc, "copy to " + directory.string()));
-  if (auto synced = sync_path(directory / "data.mdb"); !synced)
-    return synced;
-  return sync_path(directory);
+static int lock_data_file(MDB_env* env, int how) {
+  int file = -1;
+  must(mdb_env_get_fd(env, &file), "find the data file");
+  return ::flock(file, how);
+}
+
+void environment::hold_beginning() const { lock_data_file(current()->env.get(), LOCK_SH); }
+
+bool environment::is_beginning_held() const {
+  const auto now = current();
+  return lock_data_file(now->env.get(), LOCK_EX | LOCK_NB) != 0 || lock_data_file(now->env.get(), LOCK_UN) != 0;
 }
 
 } // namespace signet::storage

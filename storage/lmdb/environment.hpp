@@ -19,12 +19,15 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <span>
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <thread>
 
 namespace signet::storage {
 
@@ -54,7 +57,7 @@ struct row {
 
 struct environment_options {
   std::filesystem::path directory;
-  std::uint64_t map_bytes = 64ULL << 30;  ///< address space, not disk; pre-sized, since growing needs a pause
+  std::uint64_t map_bytes = 0;            ///< address space, not disk; pre-sized, since growing needs a pause. 0: ample_map_bytes
   unsigned readers_max = 126;
   bool read_only = false;                 ///< for signet log and verify; the file is not created
   std::shared_ptr<const data_key> encrypted_by = nullptr;  ///< null: rows stand in the clear
@@ -75,12 +78,15 @@ struct store_reader {
 };
 
 class environment;
+class read_txn;
 class write_txn;
 
 /// Told of every change inside a write transaction; folds the state hash.
 class write_observer {
 public:
   virtual ~write_observer() = default;
+  /// Before it happens; it may read. Nothing: the row is to go, if there is one.
+  virtual void changes(const read_txn& /*txn*/, table_ref /*where*/, bytes_view /*key*/, std::optional<bytes_view> /*to*/) {}
   virtual void put(table_ref where, bytes_view key, bytes_view value) = 0;
   virtual void erased(table_ref where, bytes_view key) = 0;
 };
@@ -194,17 +200,24 @@ public:
   bool has_ended_keys(bool unread = false) const;
   /// Puts an end to that for a bounded number of the unread ones; durable with `txn`.
   void destroy_ended_keys(write_txn& txn);
-  /// The data file of `other`, which nobody has open, takes the place of this one, which is not read or written any more. Durable when it
-  /// returns; a crash leaves one or the other.
-  status replace_with(const std::filesystem::path& other);
-  /// A compact consistent copy into an empty directory.
-  status copy_to(const std::filesystem::path& directory) const;
+  /// Told of the key of every row that is written or erased from now on; empty: nobody. For the thread that writes.
+  void on_write(std::function<void(table_ref, bytes_view)> tell);
+  /// The files of `other` take the place of these, between two write transactions. Open transactions and other processes read the old file to their end.
+  /// Durable when it returns; a crash leaves one or the other. False: a process is just opening the store; try again. Throws storage_failure.
+  bool adopt(std::unique_ptr<environment>& other);
+
+  /// A reader in another process asks, as long as it has the store open, that the beginning of the log stay where it is.
+  void hold_beginning() const;
+  bool is_beginning_held() const;
 
 private:
   friend class read_txn;
   struct state;
   explicit environment(std::unique_ptr<state> s);
-  std::unique_ptr<state> state_;
+  std::shared_ptr<state> current() const;
+  mutable std::mutex adopting_;
+  std::shared_ptr<state> state_;  // other threads than the writing one take current()
+  std::jthread closing_;          // the last close of a large deleted file takes seconds
 };
 
 #ifdef SIGNET_TEST_HOOKS

@@ -41,8 +41,8 @@ head find_head(const read_txn& txn) {
   return {index, record.term, record_hash(index, record)};
 }
 
-std::optional<log_index> find_first(const read_txn& txn) {
-  auto found = txn.at_or_after(log::ref, group_prefix());
+std::optional<log_index> find_first(const read_txn& txn, log_index from) {
+  auto found = txn.at_or_after(log::ref, encode_key(log_key{from}));
   if (!found)
     return std::nullopt;
   return index_of(*found);

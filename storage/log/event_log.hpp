@@ -1,5 +1,5 @@
 #pragma once
-// The event log: entries 1, 2, 3… without gaps, each naming the hash of the one before. It is what the product
+// The event log: entries 1, 2, 3… (with gaps only where they are folded), each naming the hash of the one before. It is what the product
 // remembers: views are computed from it, and two nodes that disagree about a hash have found a fault.
 //
 // Grammar (table "log" of storage/tables/tables.hpp; integers big-endian; the row check of storage/lmdb/ not shown):
@@ -36,8 +36,8 @@ struct head {
 
 /// Reads and hashes the newest record; keep the result instead of asking again.
 head find_head(const read_txn& txn);
-/// The oldest record kept; nothing when the log is empty.
-std::optional<log_index> find_first(const read_txn& txn);
+/// The oldest record that stands at `from` or behind it.
+std::optional<log_index> find_first(const read_txn& txn, log_index from = {});
 
 /// What is to be appended; the payload is copied.
 struct new_record {

@@ -15,7 +15,7 @@ struct timed {
 
 /// The first command in [from, end): what stands between them has no time.
 std::optional<timed> first_time(const read_txn& txn, std::uint64_t from, std::uint64_t end) {
-  for (; from < end; ++from) {
+  for (; (from = value(event_log::find_first(txn, log_index{from}).value_or(log_index{end}))) < end; ++from) {
     const auto record = event_log::find(txn, log_index{from});
     if (record && static_cast<raft::entry_type>(record->type) == raft::entry_type::command)
       if (const auto time = entry_time(record->payload))

@@ -127,12 +127,35 @@ void write(wire::PeerFrame::Builder out, const position& from) {
   to.setAppliedTerm(value(from.applied_term));
   to.setAppliedChain(id_or_empty(from.applied_chain));
   to.setReads(from.reads);
+  to.setArrivedBytes(from.arrived_bytes);
+}
+
+void write(wire::PeerMark::Builder to, const beginning_mark& from) {
+  to.setIndex(value(from.index));
+  to.setRows(id_or_empty(from.rows));
+  to.setContents(id_or_empty(from.contents));
+}
+
+void write(wire::PeerPiece::Builder to, const piece_asked& from) {
+  to.setBeginning(value(from.beginning));
+  to.setFrom(data_of(from.from));
+}
+
+void write(wire::PeerFrame::Builder out, const piece_asked& from) { write(out.initPieceAsked(), from); }
+
+void write(wire::PeerFrame::Builder out, const piece_given& from) {
+  auto to = out.initPiece();
+  write(to, from.asked);
+  to.setRows(data_of(from.rows));
+  to.setNext(data_of(from.next));
 }
 void write(wire::PeerFrame::Builder out, const vitals& from) {
   auto to = out.initVitals();
   to.setClockMs(value(from.clock));
   to.setRoom(static_cast<wire::PeerRoom>(from.room));
   to.setJudgedMs(value(from.judged));
+  write(to.initBeginning(), from.beginning);
+  write(to.initSurveyed(), from.surveyed);
 }
 void write(wire::PeerFrame::Builder out, const checkpoint& from) {
   auto to = out.initCheckpoint();
@@ -167,6 +190,10 @@ void write(wire::PeerFrame::Builder out, const member_assigned& from) {
   auto to = out.initMemberAssigned();
   to.setCluster(data_of(from.cluster.view()));
   to.setId(value(from.id));
+  write(to.initBeginning(), from.beginning);
+  auto voters = to.initVoters(static_cast<capnp::uint>(from.voters.size()));
+  for (capnp::uint i = 0; i < voters.size(); ++i)
+    voters.set(i, text_of(from.voters[i]));
   to.setStore(data_of(from.store.view()));
 }
 void write(wire::PeerFrame::Builder out, const admin_request& from) {
@@ -202,6 +229,7 @@ std::size_t size_hint(const body& what) {
                  return out;
                },
                [](const proposals_answered& x) { return around + each * x.list.size(); },
+               [](const piece_given& x) { return 8 * around + x.rows.size(); },
                [](const admin_request& x) { return around + x.text.size(); },
                [](const admin_answer& x) { return around + x.text.size(); },
                [](const auto&) { return around; }},
@@ -358,6 +386,7 @@ position read(wire::PeerPosition::Reader from, field_reader& fields) {
   out.applied_term = fields.term(from.getAppliedTerm());
   out.applied_chain = fields.id_or_none<digest>(from.getAppliedChain());
   out.reads = std::max<std::uint32_t>(from.getReads(), 1);
+  out.arrived_bytes = from.getArrivedBytes();
   fields.pair(out.last, out.last_term);
   fields.pair(out.applied, out.applied_term);
   fields.insist((out.applied == log_index{}) == out.applied_chain.is_zero(), "what is applied has a hash");
@@ -365,9 +394,19 @@ position read(wire::PeerPosition::Reader from, field_reader& fields) {
   fields.insist(!out.joining || out.last == log_index{}, "a joining node has nothing yet");
   return out;
 }
+beginning_mark read(wire::PeerMark::Reader from, field_reader& fields) {
+  return {fields.index(from.getIndex()), fields.id_or_none<digest>(from.getRows()), fields.id_or_none<digest>(from.getContents())};
+}
+
+piece_given read(wire::PeerPiece::Reader from, field_reader& fields) {
+  fields.insist(from.getFrom().size() <= 512 && from.getNext().size() <= 512, "a place is a slot and a key");
+  return {{fields.index(from.getBeginning()), to_bytes(view_of(from.getFrom()))}, to_bytes(view_of(from.getRows())), to_bytes(view_of(from.getNext()))};
+}
+
 vitals read(wire::PeerVitals::Reader from, field_reader& fields) {
   fields.insist(from.getRoom() <= wire::PeerRoom::FULL, "there is room, little or none");
-  return {wall_ms{from.getClockMs()}, static_cast<room>(from.getRoom()), wall_ms{from.getJudgedMs()}};
+  return {wall_ms{from.getClockMs()}, static_cast<room>(from.getRoom()), wall_ms{from.getJudgedMs()}, read(from.getBeginning(), fields),
+          read(from.getSurveyed(), fields)};
 }
 checkpoint read(wire::PeerCheckpoint::Reader from, field_reader& fields) {
   checkpoint out{fields.index(from.getIndex()), fields.id<digest>(from.getChain()), fields.id<digest>(from.getStateHash())};
@@ -411,7 +450,10 @@ proposals_answered read(capnp::List<wire::PeerProposalAnswer>::Reader from, fiel
 
 member_assigned read(wire::PeerMemberAssigned::Reader from, field_reader& fields) {
   member_assigned out{fields.id<cluster_id>(from.getCluster()), raft::server_id{from.getId()},
-                      fields.id<store_id>(from.getStore())};
+                      fields.id<store_id>(from.getStore()), read(from.getBeginning(), fields)};
+  fields.insist(from.getVoters().size() <= 64, "at most 64 voters");
+  for (capnp::uint i = 0; fields.broken() == nullptr && i < from.getVoters().size(); ++i)
+    out.voters.push_back(fields.text(from.getVoters()[i], node_name_bytes_max));
   fields.insist(out.id != raft::server_id{}, "a server id is 1 or more");
   return out;
 }
@@ -448,6 +490,8 @@ std::optional<body> read_body(wire::PeerFrame::Reader in, field_reader& fields) 
       fields.insist(in.getMemberRemoved() > 0, "a configuration stands at index 1 or later");
       return member_removed{fields.index(in.getMemberRemoved())};
     case wire::PeerFrame::VITALS: return read(in.getVitals(), fields);
+    case wire::PeerFrame::PIECE_ASKED: return read(in.getPieceAsked(), fields).asked;
+    case wire::PeerFrame::PIECE: return read(in.getPiece(), fields);
   }
   return std::nullopt;
 }

@@ -1,5 +1,7 @@
 // From a data directory to a running core.
 
+#include "storage/beginning/arrival.hpp"
+#include "storage/folding/folded.hpp"
 #include "storage/replica/state.hpp"
 
 #include <algorithm>
@@ -41,6 +43,7 @@ result<std::optional<raft::boot>> replica_store::state::read_store() {
   founded = get<table::state>(from, {"cluster"}).has_value();
   level = find_level(from);
   orders = read_member_orders(from);
+  follow_beginning(from);
   state_hashes.assign(1, {applied.index, applied.state_hash});
   std::optional<raft::snapshot_meta> snapshot;
   if (applied.index != log_index{}) {
@@ -54,6 +57,7 @@ result<std::optional<raft::boot>> replica_store::state::read_store() {
   }
   auto kept = options.start_tail_entries;
   auto first = log_index{value(applied.index) > kept ? value(applied.index) - kept + 1 : 1};
+  first = std::max(first, std::min(next(read_folding(from).front), begins.standing.index));
   auto boot = raft::boot::examine(options.consensus, hard_state, std::move(snapshot), first, read_tail(from, first));
   if (!boot)
     return tl::make_unexpected(boot.error());
@@ -69,6 +73,7 @@ std::vector<raft::entry> replica_store::state::read_tail(const read_txn& from, l
     if (key.index > applied.index)
       note_level(key.index, type, record.payload);
     out.push_back({record.term, type, type == entry_type::change ? to_bytes(record.payload) : bytes{}});
+    from.forget_rows();
     return true;
   });
   return out;
@@ -86,6 +91,7 @@ status replica_store::state::start(steady_ms now, wall_ms wall) {
   }
   if (!*found)
     return {};
+  arrival::forget(options.directory);
   auto& boot = *found;
   auto required = boot->must_be_durable();
   if (required != hard_state) {

@@ -17,6 +17,13 @@ void replica_store::state::stage(raft::outgoing&& message) {
   // For consensus it is as if the entries had been lost: the results of what is shipped tell it how far the member is.
   if (std::find(shipped_to.begin(), shipped_to.end(), message.to) != shipped_to.end())
     append->fill_count = 0;
+  // Consensus remembers entries that may be gone. Every member holds the beginning: shipping asks where this one stands.
+  if (append->fill_count > 0 && append->prev_index < begins.standing.index && !SIGNET_BUG("SEND_FOLDED")) {
+    append->fill_count = 0;
+    raft::install_snapshot wanted;
+    wanted.snapshot.index = next(begins.standing.index);
+    staged_messages.push_back({message.to, std::move(wanted), {}});
+  }
   if (txn) {
     stage_append(*txn, message.to, std::move(*append));
   } else {
@@ -54,8 +61,10 @@ digest replica_store::state::chain_at(const read_txn& from, log_index index) con
     return head.hash;
   if (index == log_index{} || index > head.index)
     return {};
-  auto behind = event_log::find(from, next(index));
-  return behind ? behind->previous : digest{};
+  if (const auto behind = event_log::find(from, next(index)))
+    return behind->previous;
+  const auto own = event_log::find(from, index);
+  return own ? record_hash(index, *own) : digest{};
 }
 
 } // namespace signet::storage

@@ -58,7 +58,16 @@ std::uint64_t replica_store::state::free_above(std::uint64_t parts) {
   const auto kept = [parts](std::uint64_t reserve) { return std::max(reserve / parts, last_bytes * (last_parts / parts)); };
   const auto on_disk = disk_reserve_bytes(found.disk_bytes, options.reserve_bytes, options.reserve_percent);
   const auto in_map = std::min(options.reserve_bytes, found.map_bytes / 100 * options.reserve_percent);
-  return std::min(above(found.disk_free_bytes, kept(on_disk)), above(above(found.map_bytes, found.map_used_bytes), kept(in_map)));
+  const auto free_with = [&](std::uint64_t inside) {
+    return std::min(above(found.disk_free_bytes + inside, kept(on_disk)), above(above(found.map_bytes + inside, found.map_used_bytes), kept(in_map)));
+  };
+  // A reader may hold free pages, and a large row may fit none: then the file grows, which it may do into half of the reserve.
+  return parts == 1 && free_with(0) == 0 ? std::min(free_with(reusable_bytes()), free_above(2)) : free_with(0);
+}
+
+std::uint64_t replica_store::state::reusable_bytes() {
+  constexpr std::uint64_t in_use_by_commits_bytes = 16U << 20;
+  return above(env->measure().map_used_bytes / 16 * 15, env->read().live_bytes(all_tables()) + in_use_by_commits_bytes);
 }
 
 bool replica_store::state::only_map_is_low() {

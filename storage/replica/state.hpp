@@ -4,9 +4,11 @@
 #include "messages/entries.hpp"
 #include "messages/failpoints.hpp"
 #include "messages/hooks.hpp"
+#include "storage/beginning/tidying.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/replica/rows.hpp"
 #include "storage/replica/store.hpp"
+#include "storage/upkeep/rewriting.hpp"
 #include "storage/views/level.hpp"
 
 #include <deque>
@@ -106,11 +108,33 @@ struct replica_store::state {
   /// Its results are part of the next turn's.
   status step_between_turns(result<raft::update> stepped, steady_ms now);
 
+  // -- long work in short slices (chores.cpp) ---------------------------------------------------------------------------
+  beginnings begins;
+  struct survey_under_way {
+    beginning_mark so_far;
+    bytes next{};
+    bool done = false;
+  };
+  std::optional<survey_under_way> surveying;
+  std::optional<tidying> tidy;
+  std::optional<rewriter> rewriting;
+  compaction compacted;
+  /// Nothing: a slice has just been done, and the rest behind it begins with the next turn.
+  std::optional<steady_ms> chores_due;
+  bool has_chores() const { return surveying || tidy || compacted.runs; }
+  void follow_beginning(const read_txn& from);
+  /// Before the turn writes anything.
+  void do_chores(steady_ms now);
+  bool survey_on();
+  bool compact_on();
+
   // -- room (room.cpp) --------------------------------------------------------------------------------------------------
   /// Measured once a turn at most.
   const space& measured();
   /// What is free above one of so many parts of the reserve, on the disk and in the map.
   std::uint64_t free_above(std::uint64_t parts);
+  /// Of the free pages inside the file, those that can be counted on.
+  std::uint64_t reusable_bytes();
   bool disk_low(bool from_reserve);
   bool only_map_is_low();
   peer::room room();

@@ -90,12 +90,12 @@ proposal_ticket replica_store::await(log_index index, term at) {
     return ticket;
   }
   auto record = event_log::find(s.env->read(), index);
-  if (!record || record->term != at) {
+  if (record && record->term != at) {
     s.carried.answers.push_back({ticket, fail(ec::not_leader, "another entry stands in its place")});
     return ticket;
   }
   auto known = std::find_if(s.recent.begin(), s.recent.end(), [&](const auto& each) { return each.index == index; });
-  if (known != s.recent.end())
+  if (record && known != s.recent.end())
     s.carried.answers.push_back({ticket, *known});
   else
     s.carried.answers.push_back({ticket, fail(ec::unknown_outcome, "applied, but what came of it is forgotten")});
@@ -122,6 +122,7 @@ turn_result replica_store::turn(steady_ms now, wall_ms wall, early_messages earl
     return out;
   }
   s.hand_early = std::move(early);
+  s.do_chores(now);
   s.destroy_ended_keys(now);
   s.take_messages(now, out);
   if (s.core->next_timeout() <= now)
@@ -134,10 +135,12 @@ turn_result replica_store::turn(steady_ms now, wall_ms wall, early_messages earl
 }
 
 steady_ms replica_store::next_timeout() const {
-  return state_->core ? state_->core->next_timeout() : steady_ms{UINT64_MAX};
+  const auto& s = *state_;
+  constexpr steady_ms never{UINT64_MAX};
+  return s.core ? std::min(s.core->next_timeout(), s.has_chores() ? s.chores_due.value_or(steady_ms{}) : never) : never;
 }
 bool replica_store::work_queued() const {
-  return !state_->queue.empty() || !state_->inbox.empty() || !state_->carried.answers.empty();
+  return !state_->queue.empty() || !state_->inbox.empty() || !state_->carried.answers.empty() || (state_->core && state_->has_chores() && !state_->chores_due);
 }
 proven_batches& replica_store::proven() { return state_->proven; }
 environment& replica_store::store() { return *state_->env; }
@@ -171,7 +174,7 @@ std::optional<replica_store::record_in_log> replica_store::find_record(log_index
 std::optional<peer::log_slice> replica_store::read_slice(log_index from, std::size_t entries_max,
                                                         std::size_t bytes_max) const {
   const auto& s = *state_;
-  if (from == log_index{} || from > next(s.head.index))
+  if (from <= s.begins.standing.index || from > next(s.head.index))
     return std::nullopt;
   auto txn = s.env->read();
   peer::log_slice out;
@@ -200,7 +203,8 @@ std::optional<peer::log_slice> replica_store::read_slice(log_index from, std::si
 
 std::optional<peer::checkpoint> replica_store::checkpoint_at(log_index index) const {
   const auto& hashes = state_->state_hashes;
-  if (hashes.empty() || index < hashes.front().first || index > hashes.back().first || index == log_index{})
+  if (hashes.empty() || index < hashes.front().first || index > hashes.back().first || index == log_index{} ||
+      index < state_->begins.standing.index)
     return std::nullopt;
   const auto& found = hashes[value(index) - value(hashes.front().first)];
   if (found.second.is_zero())  // not known here
@@ -226,6 +230,33 @@ status replica_store::assign(raft::server_id self, steady_ms now, wall_ms wall) 
   s.options.consensus.self = self;
   return guarded([&] { return s.start(now, wall); });
 }
+
+status replica_store::assign(raft::server_id self, std::unique_ptr<environment>& arrived, steady_ms now, wall_ms wall) {
+  auto& s = *state_;
+  {
+    auto txn = arrived->write();
+    put_format(txn);
+    put_identity(txn, {s.identity.cluster, self});
+    put_store_id(txn, s.store_name);
+    put_hard_state(txn, {event_log::find_head(txn).term, {}});  // its id is new, and has never voted
+    txn.commit();
+  }
+  // A crash before the swap: still joining, and it has all pieces. After it: a member that has applied the beginning.
+  if (!s.env->adopt(arrived))
+    return fail(ec::locked);
+  s.options.consensus.self = self;
+  s.carried.advanced = true;
+  return guarded([&] { return s.start(now, wall); });
+}
+
+const beginnings& replica_store::beginning() const { return state_->begins; }
+
+void replica_store::compact() {
+  if (!state_->compacted.runs)
+    state_->compacted = {.runs = !joining()};
+}
+
+const compaction& replica_store::compacting() const { return state_->compacted; }
 
 replica_status replica_store::picture() const {
   const auto& s = *state_;

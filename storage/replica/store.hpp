@@ -17,6 +17,7 @@
 // storage_failure: the process must exit (71); a restart recovers from what is durable. Belongs to one thread.
 
 #include "messages/bytes.hpp"
+#include "messages/forgetting.hpp"
 #include "messages/seams.hpp"
 #include "storage/lmdb/environment.hpp"
 #include "storage/log/entry_proofs.hpp"
@@ -64,6 +65,8 @@ struct replica_options {
   /// refused below a sixteenth of it.
   std::uint64_t reserve_bytes = 256ULL << 20;
   unsigned reserve_percent = 5;
+  /// What one turn does of surveying, deleting and compacting; a piece for a new node is four times as much.
+  std::size_t chore_bytes = 128U << 10;
   /// Draws the name of a new store.
   random_source* random = &system_random();
   /// How much is free; for tests. Default: the environment's own measure().
@@ -142,6 +145,20 @@ struct room_of_majority {
   std::string short_of;                 ///< who has less, in words; empty if fine
 };
 
+/// Where the log of this store begins, and where it is to.
+struct beginnings {
+  beginning_mark standing;
+  log_index cut{};          ///< that waits to become the next; 0: none
+  beginning_mark surveyed;  ///< what this node has found at the newest cut that it could agree to
+};
+
+/// The newest one of this process.
+struct compaction {
+  bool runs = false;
+  std::uint64_t rows_done = 0, rows = 0;
+  status outcome{};
+};
+
 class replica_store {
 public:
   /// Whether a store was founded in this directory, or at least begun: then open() says not_found until found() is done.
@@ -218,6 +235,13 @@ public:
   /// Makes a joining store a member under this id, which no server may ever have had: durable when it returns.
   /// already_exists: it is one.
   status assign(raft::server_id self, steady_ms now, wall_ms wall);
+  /// Likewise, and a store that has taken a whole beginning takes its place. locked: not now.
+  status assign(raft::server_id self, std::unique_ptr<environment>& arrived, steady_ms now, wall_ms wall);
+
+  const beginnings& beginning() const;
+  /// The turns that follow rewrite the store, and go on in the new file. Nothing happens if they do so already.
+  void compact();
+  const compaction& compacting() const;
   /// Read only; its events come through here. Not while joining().
   const raft::core& consensus() const;
   /// Membership and hand-over of leadership (see raft::core); what they append is written by the next turn.

@@ -1,5 +1,6 @@
 #include "storage/seals/sealing.hpp"
 
+#include "storage/folding/folded.hpp"
 #include "storage/log/times.hpp"
 #include "messages/entry_reader.hpp"
 #include "storage/views/read.hpp"
@@ -170,8 +171,8 @@ std::optional<seal> make_seal(const read_txn& txn, stored_tree& tree, log_index 
 }
 
 std::optional<message_place> find_accepted(const read_txn& txn, const link& message, log_index& from, std::size_t entries_max) {
-  for (; entries_max > 0 && value(from) > 0; --entries_max, from = log_index{value(from) - 1}) {
-    const auto record = get<table::log>(txn, {from});
+  for (; entries_max > 0 && value(from) > 0; --entries_max, from = previous_kept(txn, from)) {
+    const auto record = is_folded(txn, from) ? std::nullopt : get<table::log>(txn, {from});
     const auto loaded = record && record->type == 1 ? load_batch(record->payload) : std::nullopt;
     for (std::uint32_t leaf = 0; loaded && leaf < loaded->batch.size(); ++leaf)
       if (loaded->batch.link(leaf) == message && names_leaf(find_sealed_batch(txn, from)->accepted, leaf))

@@ -52,7 +52,7 @@ std::vector<sealing_key_found> read_sealing_keys(const read_txn& txn);
 /// With which this key was named; nothing: it is no sealing key.
 std::optional<sealing_key_claim> find_claim(const read_txn& txn, const public_key& key);
 
-/// For the message at `leaf` of that entry, under the first tree head that covers it: the same at any time. Nothing: it is not
+/// For the message at `leaf` of that entry, under the first tree head that covers it: the same as long as that head is kept. Nothing: it is not
 /// covered yet, or no such message was accepted there.
 std::optional<seal> make_seal(const read_txn& txn, stored_tree& tree, log_index index, std::uint32_t leaf);
 

@@ -1,5 +1,6 @@
 #include "storage/seals/stored_tree.hpp"
 
+#include "storage/folding/folded.hpp"
 #include "storage/tables/tables.hpp"
 #include "messages/entry_reader.hpp"
 #include "storage/views/runs.hpp"
@@ -104,6 +105,8 @@ bytes encode(const leaf_list& accepted) {
 }
 
 std::optional<sealed_batch> find_sealed_batch(const read_txn& txn, log_index index) {
+  if (is_folded(txn, index))
+    return std::nullopt;
   const auto record = get<table::log>(txn, {index});
   if (!record)
     throw_hole(value(index));
@@ -133,12 +136,19 @@ std::span<const digest> stored_tree::leaves(const read_txn& txn, std::uint64_t f
 }
 
 digest stored_tree::subtree(const read_txn& txn, unsigned level, std::uint64_t number) {
-  if (level < stored_level)
-    return root_over(leaves(txn, number << level, std::size_t{1} << level));
-  if (auto stored = get<table::log_nodes>(txn, {static_cast<std::uint16_t>(level), number}))
+  if (const auto stored = level >= stored_level ? get<table::log_nodes>(txn, {static_cast<std::uint16_t>(level), number}) : std::nullopt)
     return stored->hash;
-  if (level == stored_level)
-    return root_over(leaves(txn, number << level, block_leaves));
+  const auto first = number << level;
+  if (!txn.at_or_after(table::folded::ref, encode_key(index_key{log_index{first / block_leaves * block_leaves + 1}}))) {
+    if (level <= stored_level)
+      return root_over(leaves(txn, first, std::size_t{1} << level));
+  } else if (const auto folded = find_folded(txn, log_index{first + 1}); folded && folded->root.level >= level) {
+    if (folded->root.level > level)
+      throw_hole(first + 1);
+    return folded->root.hash;
+  } else if (level == 0) {
+    return leaf_from_bytes(txn, log_index{first + 1});
+  }
   const auto left = subtree(txn, level - 1, 2 * number);
   return event_log_tree::node(left, subtree(txn, level - 1, 2 * number + 1));
 }

@@ -166,14 +166,14 @@ status encrypt_data(const encryption_options& options, const operator_key& with)
     return tl::make_unexpected(key.error());
   if (*encrypted) {
     // Decrypting it may have been killed, or somebody has put seeds there: nothing stays in the clear.
-    if (const auto held = storage::environment::open({.directory = data, .map_bytes = options.map_bytes, .encrypted_by = *key}, storage::all_tables())) {
+    if (const auto held = storage::environment::open({.directory = data, .encrypted_by = *key}, storage::all_tables())) {
       storage::forget_rewriting(data);
       if (auto done = encrypt_seeds(data / "keys", **key); !done)
         return done;
     }
     return fail(ec::already_exists, "the store in " + data.string() + " is encrypted");
   }
-  return storage::rewrite_store({.data = data, .from = nullptr, .to = *key, .map_bytes = options.map_bytes, .progress = options.progress,
+  return storage::rewrite_store({.data = data, .from = nullptr, .to = *key, .progress = options.progress,
                                  .before_swap = [&]() -> status {
                                    // Somebody else may have written or removed a lock before this one could begin.
                                    if (!holds_data_key(data))
@@ -201,7 +201,7 @@ status decrypt_data(const encryption_options& options, const operator_key& with)
   const auto key = open_data_key(data, with);
   if (!key)
     return tl::make_unexpected(key.error());
-  return storage::rewrite_store({.data = data, .from = *encrypted ? *key : nullptr, .to = nullptr, .map_bytes = options.map_bytes,
+  return storage::rewrite_store({.data = data, .from = *encrypted ? *key : nullptr, .to = nullptr,
                                  .progress = options.progress, .after_swap = [&]() -> status {
                                    if (auto decrypted = decrypt_seeds(data / "keys", **key); !decrypted)
                                      return decrypted;

@@ -22,7 +22,6 @@ result<std::shared_ptr<const data_key>> open_or_make_data_key(const std::filesys
 
 struct encryption_options {
   std::filesystem::path data;
-  std::uint64_t map_bytes = 64ULL << 30;
   std::function<void(std::uint64_t rows, std::uint64_t total)> progress = {};
 };
 /// already_exists: it is encrypted, and its seeds are now if they were not. Errors of rewrite_store.

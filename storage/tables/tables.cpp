@@ -177,6 +177,8 @@ std::span<const table_ref> all_tables() {
     table::bot_seals::ref,    table::watchers::ref,     table::people::ref,         table::invitations::ref,
     table::node_keys::ref,    table::vouchers::ref,     table::erased::ref,         table::dues::ref,
     table::clearing::ref,     table::cleared::ref,      table::aged_cursors::ref,   table::memory_sources::ref,
+    table::folded::ref,       table::stirred::ref,      table::old_cursors::ref,    table::lane_edges::ref,
+    table::inbox_edges::ref,  table::earlier::ref,      table::doomed::ref,
   };
   static_assert([] {
     for (std::size_t i = 0; i < std::size(all); ++i)
@@ -189,7 +191,7 @@ std::span<const table_ref> all_tables() {
 
 bool is_replicated(table_ref where) {
   return where.slot != table::meta::ref.slot && where.slot != table::log::ref.slot &&
-         where.slot != table::members_seen::ref.slot;
+         where.slot != table::members_seen::ref.slot && where.slot != table::earlier::ref.slot && where.slot != table::doomed::ref.slot;
 }
 
 namespace detail {

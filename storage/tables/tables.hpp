@@ -5,7 +5,7 @@
 // stands before it. The 8-byte row check that storage/lmdb/ adds behind each value is not shown.
 //
 // Two kinds of tables:
-//   local        log, meta and members_seen: written by the replica's turn; differ between nodes (term, vote, what it has
+//   local        log, meta, members_seen, earlier and doomed: written by the replica's turn; differ between nodes (term, vote, what it has
 //                seen of others) or are what all else is computed from. Not part of the state hash.
 //   replicated   everything else: written by `applier::apply` alone, in the transaction of the entry that changed it.
 //                Equal on every node at the same applied index; part of the state hash (except state/applied itself).
@@ -16,6 +16,7 @@
 // Values are copied out unless their comment says that they point into the map.
 
 #include "storage/tables/bot_rows.hpp"
+#include "storage/tables/folding_tables.hpp"
 #include "storage/tables/forgetting_rows.hpp"
 #include "storage/tables/roster_rows.hpp"
 #include "storage/tables/rows.hpp"
@@ -35,7 +36,7 @@ struct meta {
   using value = raw_value;
 };
 /// Local. The event log: group ‖ index → record. Written by the replica's turn, in the transaction that makes the entry
-/// durable; a conflicting uncommitted tail is erased there too. Never anything below the applied index; there apply makes husks.
+/// durable; a conflicting uncommitted tail is erased there too. Below the applied index apply makes husks, and folded records go.
 struct log {
   static constexpr table_ref ref{1, "log", true};
   using key = log_key;
@@ -43,7 +44,8 @@ struct log {
 };
 /// "applied" (applied_row): written with every entry, last. "cluster" (16 bytes): written once, by Founded. "level" (u32; none:
 /// 1): written by LevelRaised. "clock" (index u64 ‖ time u64): the newest ClockSet that has set the time back.
-/// "order NODE": see views/member_orders.hpp. "roster" (roster_rules_row): written by RosterChanged. "lives" (lives_row): by Forgetting.
+/// "order NODE": see views/member_orders.hpp. "roster" (roster_rules_row): written by RosterChanged. "lives" (lives_row) and
+/// "folding" (folding_row): by Forgetting.
 struct state {
   static constexpr table_ref ref{2, "state"};
   using key = name_key;
@@ -260,7 +262,7 @@ struct log_nodes {
   using key = log_node_key;
   using value = log_node_row;
 };
-/// Size → tree head. Never erased. Written by treeHeadSigned.
+/// Size → tree head. Of old ones the last of each day stays. Written by treeHeadSigned.
 struct tree_heads {
   static constexpr table_ref ref{35, "tree_heads"};
   using key = index_key;
@@ -399,6 +401,23 @@ void put(write_txn& txn, const typename Table::key& key, const typename Table::v
   value.encode(buffer);
   txn.put(Table::ref, encode_key(key), buffer);
 }
+/// Of `meta` or `state`, whose rows each have a shape of their own. No row: defaults.
+template <class Table, class Row>
+Row read_named(const read_txn& txn, std::string_view name) {
+  const auto found = txn.get(Table::ref, as_bytes(name));
+  const auto read = found ? Row::decode(*found) : Row{};
+  if (!read)
+    detail::throw_undecodable(Table::ref, as_bytes(name));
+  return *read;
+}
+
+template <class Table>
+void put_named(write_txn& txn, std::string_view name, const auto& what) {
+  bytes raw;
+  what.encode(raw);
+  txn.put(Table::ref, as_bytes(name), raw);
+}
+
 /// Whether there was such a row.
 template <class Table>
 bool erase(write_txn& txn, const typename Table::key& key) {

@@ -1,10 +1,12 @@
 #include "storage/upkeep/backup.hpp"
 
-#include "messages/sync_directory.hpp"
+#include "storage/beginning/earlier_rows.hpp"
+#include "storage/beginning/survey.hpp"
+#include "storage/folding/folded.hpp"
+#include "storage/forgetting/husking.hpp"
 #include "storage/lmdb/data_file.hpp"
-#include "storage/log/entry_proofs.hpp"
+#include "storage/log/event_log.hpp"
 #include "storage/replica/rows.hpp"
-#include "storage/upkeep/log_replay.hpp"
 #include "storage/views/read.hpp"
 
 #include <algorithm>
@@ -28,12 +30,138 @@ bool runs(const fs::path& data) {
   return lock && ::flock(lock.get(), LOCK_SH | LOCK_NB) != 0;
 }
 
-std::string node_names(const raft::configuration& members) {
-  std::string out;
-  for (const auto& each : members)
-    out += (out.empty() ? "" : ", ") + each.address;
+/// A stopped node may hold the entry that names the next beginning without having applied it. Replaying it needs that beginning as it was surveyed.
+beginning_mark beginning_until(const read_txn& txn, log_index end) {
+  const auto round = read_folding(txn);
+  for (auto index = next(read_applied(txn).index); round.waits() && index <= end; index = next(index)) {
+    const auto record = read_past(txn, index);
+    if (const auto* said = std::get_if<forgetting>(&record.entry.what); said && said->mark.index == round.cut)
+      return said->what == forgetting::kind::beginning ? said->mark : read_beginning(txn);
+  }
+  return read_beginning(txn);
+}
+
+/// The node had agreed to it before it was asked to wait.
+struct beginning_moved {};
+
+log_index let_go_by(const log_record& record) { return record.type == 1 ? remains_of(record.payload).value_or(remains{}).by : log_index{}; }
+
+/// Records from `behind` on, as many as fit; `behind` moves on, and `needed` to the newest entry that has let go of any of them.
+bytes read_part(const read_txn& txn, event_log::head& behind, log_index end, log_index& needed) {
+  bytes out;
+  const auto records = event_log::range(txn, next(behind.index), end, part_payload_bytes);
+  if (records.empty())
+    throw storage_failure(ec::corrupt, "log record " + to_string(next(behind.index)) + " is missing");
+  if (records.front().record.previous != behind.hash)
+    throw storage_failure(ec::corrupt, "log record " + to_string(next(behind.index)) + " does not name the hash of the one before it");
+  for (const auto& each : records) {
+    append_to_log_part(out, each.record);
+    needed = std::max(needed, let_go_by(each.record));
+  }
+  behind = {records.back().index, records.back().record.term, records.back().hash};
   return out;
 }
+
+/// A transaction for each part: a long reader would make the node's file grow.
+class backup_run {
+public:
+  backup_run(const environment& store, const backup_options& options) : store_{store}, options_{options}, stood_{read_beginning(store.read())} {}
+
+  result<backup_manifest> write() {
+    if (auto begun = reach_the_end(); !begun)
+      return tl::make_unexpected(begun.error());
+    auto out = backup_writer::create(options_.file, options_.locked_with);
+    if (!out)
+      return tl::make_unexpected(out.error());
+    return write_beginning(*out)
+      .and_then([&] { return write_log(*out); })
+      .and_then([&] { return options_.keys != nullptr ? out->add(backup_part_kind::keys, options_.keys->view()) : status{}; })
+      .and_then([&] { return out->finish(manifest_); })
+      .map([&] { return manifest_; });
+  }
+
+private:
+  read_txn read() const {
+    auto txn = store_.read();
+    if (read_beginning(txn) != stood_)
+      throw beginning_moved{};
+    return txn;
+  }
+
+  /// Contents go meanwhile: it must hold the entries that say why.
+  status reach_the_end() {
+    const auto txn = read();
+    auto now = begin_manifest(txn, options_);
+    if (!now)
+      return tl::make_unexpected(now.error());
+    if (value(manifest_.index) != 0 && now->beginning != manifest_.beginning)
+      throw beginning_moved{};
+    manifest_ = std::move(*now);
+    if (manifest_.index < needed_ || read_folding(txn).beginning.index < stood_.index || lacks_contents(txn))
+      return fail(ec::overloaded, "this node has not caught up with its cluster; wait, or take the backup on another one");
+    return {};
+  }
+
+  status add(backup_writer& out, backup_part_kind kind, bytes_view part, log_index done) {
+    auto added = out.add(kind, part);
+    if (options_.progress)
+      options_.progress(value(done), value(manifest_.index));
+    if (runs(options_.data))
+      std::this_thread::sleep_for(std::chrono::steady_clock::now() - rested_);
+    rested_ = std::chrono::steady_clock::now();
+    return added;
+  }
+
+  status write_beginning(backup_writer& out) {
+    beginning_mark found{manifest_.beginning.index};
+    if (value(found.index) == 0)
+      return {};
+    piece part;
+    log_index done{};
+    do {
+      part = read_piece(read(), found.index, part.next, part_payload_bytes);
+      if (!survey(found, part.rows))
+        break;
+      each_piece_row(part.rows, [&](const piece_row& one) {
+        if (one.where.slot != table::log::ref.slot)
+          return false;
+        done = decode_key<table::log>(one.what).index;
+        needed_ = std::max(needed_, let_go_by(decode_value<table::log>(one.what)));
+        return true;
+      });
+      if (auto added = add(out, backup_part_kind::rows, part.rows, done); !added)
+        return added;
+    } while (!part.next.empty());
+    if (found != manifest_.beginning)
+      throw storage_failure(ec::corrupt, "the rows with which the log begins do not have the digest that it names");
+    return reach_the_end();
+  }
+
+  status write_log(backup_writer& out) {
+    event_log::head behind;
+    if (const auto first = event_log::find_linked(read(), manifest_.beginning.index))
+      behind = {first->index, first->record.term, first->hash};
+    status good;
+    while (good && behind.index < manifest_.index) {
+      const auto part = read_part(read(), behind, next(manifest_.index), needed_);
+      good = add(out, backup_part_kind::log, part, behind.index);
+      if (behind.index == manifest_.index && behind.hash != manifest_.head)
+        return fail(ec::corrupt, "log record " + to_string(behind.index) + " has changed while it was read");
+      if (good && behind.index == manifest_.index && needed_ > behind.index)
+        good = reach_the_end();
+    }
+    return good;
+  }
+
+  const environment& store_;
+  const backup_options& options_;
+  const beginning_mark stood_;
+  backup_manifest manifest_;
+  log_index needed_{};
+  std::chrono::steady_clock::time_point rested_ = std::chrono::steady_clock::now();
+};
+
+} // namespace
 
 result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options& options) {
   const auto format = find_format(txn);
@@ -61,27 +189,9 @@ result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options
   out.term = last->record.term;
   out.applied = applied.index;
   out.state_hash = applied.state_hash;
+  out.beginning = beginning_until(txn, end);
   return out;
 }
-
-/// Records from `behind` on, as many as fit; `behind` moves on, and `needed` to the newest entry that has let go of any of them.
-bytes read_part(const read_txn& txn, event_log::head& behind, log_index end, log_index& needed) {
-  bytes out;
-  const auto records = event_log::range(txn, next(behind.index), end, part_payload_bytes);
-  if (records.empty())
-    throw storage_failure(ec::corrupt, "log record " + to_string(next(behind.index)) + " is missing");
-  if (records.front().record.previous != behind.hash)
-    throw storage_failure(ec::corrupt, "log record " + to_string(next(behind.index)) + " does not name the hash of the one before it");
-  for (const auto& each : records) {
-    append_to_log_part(out, each.record);
-    if (const auto left = each.record.type == 1 ? remains_of(each.record.payload) : std::nullopt)
-      needed = std::max(needed, left->by);
-  }
-  behind = {records.back().index, records.back().record.term, records.back().hash};
-  return out;
-}
-
-} // namespace
 
 result<backup_manifest> take_backup(const backup_options& options) {
   if (options.keys != nullptr && options.locked_with == nullptr)
@@ -91,218 +201,16 @@ result<backup_manifest> take_backup(const backup_options& options) {
   auto store = environment::open({.directory = options.data, .read_only = true, .encrypted_by = options.encrypted_by}, all_tables());
   if (!store)
     return tl::make_unexpected(store.error());
-  try {
-    auto manifest = begin_manifest((*store)->read(), options);
-    if (!manifest)
-      return manifest;
-    auto out = backup_writer::create(options.file, options.locked_with);
-    if (!out)
-      return tl::make_unexpected(out.error());
-    log_index needed{};
-    for (event_log::head behind; behind.index < manifest->index;) {
-      const auto begun = std::chrono::steady_clock::now();
-      // A transaction for each part: a long reader would make the node's file grow.
-      const auto part = read_part((*store)->read(), behind, next(manifest->index), needed);
-      if (auto added = out->add(backup_part_kind::log, part); !added)
-        return tl::make_unexpected(added.error());
-      if (options.progress)
-        options.progress(value(behind.index), value(manifest->index));
-      if (runs(options.data))
-        std::this_thread::sleep_for(std::chrono::steady_clock::now() - begun);
-      if (behind.index == manifest->index && behind.hash != manifest->head)
-        return fail(ec::corrupt, "log record " + to_string(behind.index) + " has changed while it was read");
-      if (behind.index == manifest->index && needed > behind.index) {  // contents went meanwhile: it must hold the entry that says why
-        manifest = begin_manifest((*store)->read(), options);
-        if (!manifest || manifest->index < needed)
-          return manifest ? fail(ec::overloaded, "this node has not caught up with its cluster; wait, or take the backup on another one") : manifest;
-      }
-    }
-    if (options.keys != nullptr)
-      if (auto added = out->add(backup_part_kind::keys, options.keys->view()); !added)
-        return tl::make_unexpected(added.error());
-    if (auto finished = out->finish(*manifest); !finished)
-      return tl::make_unexpected(finished.error());
-    return manifest;
-  } catch (const storage_failure& failure) {
-    return fail(failure.code(), failure.why().context + ". Next: stop the node, signet verify " + options.data.string());
-  }
-}
-
-// ---- restore ---------------------------------------------------------------------------------------------------------
-
-namespace {
-
-fs::path restoring_in(const fs::path& data) { return data / "restoring"; }
-
-status check_empty(const fs::path& data) {
-  std::error_code failed;
-  for (fs::directory_iterator each{data, failed}, end; !failed && each != end; each.increment(failed))
-    if (each->path().filename() != "keys" && each->path() != restoring_in(data))
-      return fail(ec::already_exists, data.string() + " is not empty: it holds " + each->path().filename().string() +
-                                        ". Name another directory; nothing is restored over what stands");
-  return failed ? fail(ec::io, "read " + data.string() + ": " + failed.message()) : status{};
-}
-
-/// Of the backup's members, whose store this shall be.
-result<std::string> choose_member(const raft::configuration& members, const std::string& node) {
-  const bool known = std::any_of(members.begin(), members.end(), [&](const auto& each) { return each.address == node; });
-  if (known)
-    return node;
-  if (!node.empty())
-    return fail(ec::configuration, "node " + node + " is no member of this backup's cluster; there are: " + node_names(members));
-  if (members.size() == 1)
-    return members.front().address;
-  return fail(ec::configuration,
-              "this backup is of a cluster of several nodes: " + node_names(members) +
-                ". While others live, a lost one is not restored: signet recover --config FILE --name NODE. If all are lost: keep every "
-                "one stopped, restore this backup for each, with --name NODE, then start them");
-}
-
-} // namespace
-
-result<restoration> restoration::begin(const backup_reader& from, restore_options options) {
-  auto node = choose_member(from.manifest().members, options.node);
-  if (!node)
-    return tl::make_unexpected(node.error());
-  options.node = std::move(*node);
-  restoration out{from, std::move(options)};
-  const auto& data = out.options_.data;
-  descriptor lock{::open(data.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-  if (!lock)
-    return fail(ec::io, "open " + data.string() + ": " + std::strerror(errno));
-  if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
-    return fail(ec::locked, "another restore works in " + data.string());
-  if (auto empty = check_empty(data); !empty)
-    return tl::make_unexpected(empty.error());
-  std::error_code failed;
-  const auto free_bytes = fs::space(data, failed).available;
-  const auto needed = from.manifest().size_bytes(backup_part_kind::log);
-  if (!failed && free_bytes < needed)
-    return fail(ec::disk_full, data.string() + " has " + std::to_string(free_bytes >> 20) + " MiB free, and the log alone needs " +
-                                 std::to_string((needed >> 20) + 1));
-  out.lock_ = std::move(lock);
-  return out;
-}
-
-restoration::restoration(restoration&& other) noexcept = default;
-
-restoration::~restoration() {
-  std::error_code ignored;
-  if (lock_)
-    fs::remove_all(restoring_in(options_.data), ignored);
-}
-
-result<std::uint64_t> restoration::rebuild(std::shared_ptr<const data_key> encrypted_by) {
-  // Every part first: damage is found before anything is written.
-  for (std::size_t part = 0; part < from_->manifest().parts.size(); ++part)
-    if (auto whole = from_->read(part); !whole)
-      return tl::make_unexpected(whole.error());
-  std::error_code failed;
-  fs::remove_all(restoring_in(options_.data), failed);
-  constexpr std::uint64_t store_bytes_a_byte_max = 16;  // views and half-empty pages beside the log
-  auto map_bytes = options_.map_bytes;
-  for (const auto& part : from_->manifest().parts)
-    map_bytes += store_bytes_a_byte_max * part.size_bytes;
-  auto into = environment::open({.directory = restoring_in(options_.data), .map_bytes = map_bytes, .encrypted_by = std::move(encrypted_by)},
-                                all_tables());
-  if (!into)
-    return tl::make_unexpected(into.error());
-  try {
-    return replay(**into);
-  } catch (const storage_failure& failure) {
-    // LMDB cannot say that a disk is full.
-    if (failure.code() == ec::io && fs::space(options_.data, failed).available < (64U << 20))
-      return fail(ec::disk_full, options_.data.string() + " is full; nothing has been restored");
-    return tl::make_unexpected(failure.why());
-  }
-}
-
-result<std::uint64_t> restoration::replay(environment& into) {
-  const auto& manifest = from_->manifest();
-  std::uint64_t signatures = 0;
-  event_log::head head;
-  log_index members_index{};
-  bytes members;
-  std::vector<known_head> heads = options_.heads;
-  std::optional<std::string> wrong;
-  const auto take = [&](log_replay& store, const log_record& record) {
-    const auto index = next(head.index);
-    const auto refuse = [&](const std::string& why) {
-      wrong = "log record " + to_string(index) + " " + why;
-      return false;
-    };
-    if (record.previous != head.hash)
-      return refuse("does not name the hash of the one before it");
-    if (record.term < head.term || record.type < 1 || record.type > 3)
-      return refuse("has no good term or type");
-    if (record.type == 1) {
-      const auto proven = check_proofs(record.payload);
-      if (!proven)
-        return refuse("holds what nobody has signed: " + proven.error().context);
-      signatures += proven->verified;
-    } else if (record.type == 3) {
-      members_index = index;
-      members = to_bytes(record.payload);
-    }
-    store.take(index, record);
-    if (index == manifest.applied && (store.state_hash() != manifest.state_hash || members != raft::encode(manifest.members)))
-      return refuse("leads to another state than the node had");
-    head = {index, record.term, record_hash(index, record)};
-    std::erase_if(heads, [&](const auto& known) { return known.index == index && known.hash == head.hash; });
-    return true;
-  };
-
-  log_replay store{into, [&](const husk_doubt& doubt) {
-    if (doubt.what != husk_doubt::kind::still_there)  // that was copied before it went, and goes now
-      throw storage_failure(ec::corrupt, "log record " + to_string(doubt.index) + " " + doubt.text());
-  }};
-  for (std::size_t part = 0; part < manifest.parts.size(); ++part) {
-    if (manifest.parts[part].kind != backup_part_kind::log)
+  (*store)->hold_beginning();
+  for (;;) {
+    try {
+      return backup_run{**store, options}.write();
+    } catch (const beginning_moved&) {
       continue;
-    const auto content = from_->read(part);
-    if (!content)
-      return tl::make_unexpected(content.error());
-    if (!read_log_part(*content, [&](const log_record& record) { return take(store, record); }))
-      return fail(ec::corrupt, wrong.value_or("behind log record " + to_string(head.index) + " stands none"));
-    if (options_.progress)
-      options_.progress(value(head.index), value(manifest.index));
+    } catch (const storage_failure& failure) {
+      return fail(failure.code(), failure.why().context + ". Next: stop the node, signet verify " + options.data.string());
+    }
   }
-  store.finish();
-
-  auto txn = into.write();
-  if (head.index != manifest.index || head.hash != manifest.head || head.term != manifest.term)
-    return fail(ec::corrupt, "the log ends at " + to_string(head.index) + ":" + head.hash.hex() + " in term " + to_string(head.term) +
-                               ", and the manifest says " + to_string(manifest.index) + ":" + manifest.head.hex() + " in term " +
-                               to_string(manifest.term));
-  if (!heads.empty())
-    return fail(ec::corrupt, "the head " + to_string(heads.front().index) + ":" + heads.front().hash.hex() +
-                               " does not stand in this log: it is older than that head, or has been rewritten");
-  if (find_cluster(txn).value_or(manifest.cluster) != manifest.cluster)
-    return fail(ec::corrupt, "the log is one of another cluster");
-  const auto here = raft::decode_configuration(members).value_or(raft::configuration{});
-  const auto self = std::find_if(here.begin(), here.end(), [&](const auto& each) { return each.address == options_.node; });
-  if (self == here.end())
-    return fail(ec::configuration, "the end of this log takes node " + options_.node + " out of the cluster");
-  put_format(txn);
-  put_identity(txn, {manifest.cluster, self->id});
-  put_store_id(txn, random_id<peer::store_id>(*options_.random));
-  // Nobody has voted in the cluster that begins here, and its first election takes a new term.
-  put_hard_state(txn, {head.term, {}});
-  put_members(txn, members_index, members);
-  put_restored(txn, head.index);
-  txn.commit();
-  return signatures;
-}
-
-status restoration::publish() {
-  const auto made = restoring_in(options_.data) / "data.mdb", place = options_.data / "data.mdb";
-  std::error_code failed;
-  if (fs::exists(place, failed))
-    return fail(ec::already_exists, place.string() + " has been made meanwhile");
-  // The file is synced. A crash before this: no store stands; after it: all of it.
-  if (::rename(made.c_str(), place.c_str()) != 0)
-    return fail(ec::io, "rename " + made.string() + ": " + std::strerror(errno));
-  return sync_directory(options_.data);
 }
 
 } // namespace signet::storage

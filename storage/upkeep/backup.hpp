@@ -31,14 +31,17 @@ struct backup_options {
   std::shared_ptr<const data_key> encrypted_by = nullptr;  ///< of the store
 };
 /// Errors: not_found (no store, or one that has never run), corrupt (names the record; signet verify says more), and of backup_writer.
-/// Beside a running node it rests as long as it works.
+/// Beside a running node it rests as long as it works, and the beginning of the log waits for it.
 result<backup_manifest> take_backup(const backup_options& options);
+
+/// Of the store as it is now, without parts. not_found, wrong_format.
+result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options& options);
 
 struct restore_options {
   std::filesystem::path data;   ///< exists; holds nothing but a folder `keys`, or what a restore has left that broke off
   std::string node;             ///< whose store it shall be; empty: that of the only member
   std::vector<known_head> heads;  ///< that must stand in the log
-  std::uint64_t map_bytes = 64ULL << 30;
+  std::uint64_t map_bytes = 0;  ///< beside what the backup needs; 0: ample
   random_source* random = &system_random();
   backup_progress progress;
 };

@@ -26,12 +26,13 @@ using json_fields::wrong_field;
 constexpr std::string_view magic = "signet-backup-1\n", magic_of_locked = "signet-backup-2\n";
 static_assert(magic.size() == magic_of_locked.size());
 constexpr std::size_t footer_bytes = 4 + digest::size;
-/// A TiB of log needs 20 MiB.
-constexpr std::uint32_t manifest_bytes_max = 64U << 20;
+/// A TiB of log needs 30 MiB.
+constexpr std::uint32_t manifest_bytes_max = 1U << 30;
 
 // ---- the manifest ----------------------------------------------------------------------------------------------------
 
-constexpr std::string_view name(backup_part_kind kind) { return kind == backup_part_kind::log ? "log" : "keys"; }
+constexpr std::array<std::string_view, 4> part_names{"log", "keys", "rows", "tree"};
+constexpr std::string_view name(backup_part_kind kind) { return part_names.at(static_cast<std::size_t>(kind)); }
 
 std::string about_part(std::size_t number) { return "backup part " + std::to_string(number); }
 
@@ -62,15 +63,20 @@ backup_manifest manifest_of(const ordered_json& from) {
   read(from, "head", out.head);
   out.term = term{number(from, "term")};
   read(from, "state_hash", out.state_hash);
+  if (from.contains("beginning")) {
+    out.beginning.index = log_index{number(from, "beginning", value(out.applied))};
+    read(from, "beginning_rows", out.beginning.rows);
+    read(from, "beginning_contents", out.beginning.contents);
+  }
   if (from.contains("lock"))
     out.lock = text(from, "lock");
   out.encrypted_store = from.contains("encrypted_store");
   for (const auto& each : list(from, "parts")) {
-    const auto kind = text(each, "kind");
-    if (kind != name(backup_part_kind::log) && kind != name(backup_part_kind::keys))
+    const auto kind = std::ranges::find(part_names, text(each, "kind"));
+    if (kind == part_names.end())
       throw wrong_field{"kind"};
     auto& part = out.parts.emplace_back();
-    part.kind = kind == name(backup_part_kind::log) ? backup_part_kind::log : backup_part_kind::keys;
+    part.kind = static_cast<backup_part_kind>(kind - part_names.begin());
     part.size_bytes = number(each, "size_bytes", backup_part_bytes_max);
     read(each, "hash", part.hash);
   }
@@ -115,6 +121,8 @@ std::string to_text(const backup_manifest& what) {
            {"time_ms", value(what.time)},    {"index", value(what.index)},         {"head", what.head.hex()},
            {"term", value(what.term)},       {"applied", value(what.applied)},     {"state_hash", what.state_hash.hex()},
            {"parts", ordered_json::array()}};
+  if (what.beginning != beginning_mark{})
+    out.update({{"beginning", value(what.beginning.index)}, {"beginning_rows", what.beginning.rows.hex()}, {"beginning_contents", what.beginning.contents.hex()}});
   if (what.encrypted_store)
     out["encrypted_store"] = true;
   if (!what.lock.empty())

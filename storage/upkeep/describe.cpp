@@ -248,6 +248,8 @@ struct describer {
       case kind::message: out.update({{"link", what.message.hex()}, {"index", what.place}}); break;
       case kind::inbox: out["position"] = what.place; break;
       case kind::person: return out.update({{"node", what.node}, {"who", what.who.hex()}});
+      case kind::cut:
+      case kind::beginning: return out.update({{"index", value(what.mark.index)}, {"rows", what.mark.rows.hex()}, {"contents", what.mark.contents.hex()}});
       case kind::step: return out.update({{"until_ms", value(what.until)}, {"budget", what.place}});
     }
     out.update({{"who", what.who.hex()}, {"device_key", what.device.hex()}});
@@ -305,19 +307,24 @@ json describe_entry(bytes_view entry, const describe_options& options) {
   return out;
 }
 
+json describe_record(log_index index, const log_record& record, const describe_options& options) {
+  json out{{"index", value(index)},
+           {"term", value(record.term)},
+           {"type", type_name(record.type)},
+           {"hash", record_hash(index, record).hex()},
+           {"previous", or_null(record.previous)}};
+  if (record.type == 1)
+    out["entry"] = describe_entry(record.payload, options);
+  return out;
+}
+
 json describe_record(const read_txn& txn, log_index index, const describe_options& options) {
   auto record = get<table::log>(txn, {index});
   if (!record)
     return nullptr;
-  json out{{"index", value(index)},
-           {"term", value(record->term)},
-           {"type", type_name(record->type)},
-           {"hash", record_hash(index, *record).hex()},
-           {"previous", or_null(record->previous)},
-           {"applied", index <= read_applied(txn).index},
-           {"events", json::array()}};
+  auto out = describe_record(index, *record, options);
+  out.update({{"applied", index <= read_applied(txn).index}, {"events", json::array()}});
   if (record->type == 1) {
-    out["entry"] = describe_entry(record->payload, options);
     if (auto loaded = load_batch(record->payload))
       for (auto& each : out["entry"]["batch"]["messages"])
         if (!each.contains("problem")) {
@@ -343,6 +350,7 @@ json to_json(const verify_report& report) {
                         {"key", each.key},
                         {"what", each.what}});
   return {{"level", name(report.level)},
+          {"beginning", value(report.beginning)},
           {"exit_code", static_cast<int>(report.level)},
           {"findings", std::move(findings)},
           {"findings_total", report.findings_total},

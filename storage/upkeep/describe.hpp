@@ -2,6 +2,7 @@
 // DESCRIBE: the event log for people and scripts, as JSON. Without `with_content` nothing that only author and recipient
 // should read: links, numbers and sizes, no bodies, no profiles, no error texts of bots.
 
+#include "storage/tables/rows.hpp"
 #include "storage/tables/tables.hpp"
 
 #include <nlohmann/json_fwd.hpp>
@@ -23,5 +24,8 @@ nlohmann::json describe_entry(bytes_view entry, const describe_options& options 
 nlohmann::json describe_record(const read_txn& txn, log_index index, const describe_options& options = {});
 
 nlohmann::json to_json(const verify_report& report);
+
+/// Without what only a store knows of it.
+nlohmann::json describe_record(log_index index, const log_record& record, const describe_options& options);
 
 } // namespace signet::storage

@@ -1,5 +1,6 @@
 #include "storage/upkeep/log_repair.hpp"
 
+#include "storage/folding/folded.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/log/event_log.hpp"
 
@@ -57,7 +58,7 @@ status put_back(environment& store, const std::set<log_index>& which, given_reco
   const auto last = value(event_log::find_head(txn).index);
   const auto check = [&](std::uint64_t first, std::uint64_t end) {
     for (auto at = std::max<std::uint64_t>(first, 1); at <= std::min(end, last); ++at)
-      if (!event_log::find_linked(txn, log_index{at}))
+      if (!event_log::find_linked(txn, log_index{at}) && !is_folded(txn, log_index{at}))
         throw storage_failure(ec::corrupt, "log record " + std::to_string(at) + " is missing");
   };
   for (const auto index : which)

@@ -2,6 +2,7 @@
 // LOG REPLAY: an empty store becomes what its log says, entry by entry: for `signet verify`, which compares it, and for restore,
 // which keeps it.
 
+#include "storage/beginning/survey.hpp"
 #include "storage/forgetting/audit.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/views/apply.hpp"
@@ -16,15 +17,22 @@ class log_replay {
 public:
   log_replay(environment& into, husk_audit::listener on_doubt);
 
-  /// The record behind the one before; the first is record 1. Its place in the chain is not looked at.
+  /// Before any record, if the log has a beginning: its pieces in order. False: these are no rows.
+  bool load(log_index beginning, bytes_view rows, const record_visitor& visit = nullptr);
+  /// Behind the last of them. False: they were not those of this beginning.
+  bool begin(const beginning_mark& mark);
+  /// The record behind the one before; the first is that behind the beginning. Its place in the chain is not looked at.
   void take(log_index index, const log_record& record);
   /// Of the views after the record taken last.
-  const digest& state_hash() const { return apply_.state_hash(); }
+  digest state_hash() const { return read_applied(*txn_).state_hash; }
   /// Everything is durable when it returns; nothing may be taken then.
   void finish();
 
 private:
+  void written(std::size_t size_bytes);
+
   environment& into_;
+  beginning_mark loaded_;
   std::unique_ptr<write_txn> txn_;
   applier apply_;
   husk_audit audit_;

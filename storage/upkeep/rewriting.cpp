@@ -1,6 +1,8 @@
 #include "storage/upkeep/rewriting.hpp"
 
 #include "messages/failpoints.hpp"
+#include "storage/beginning/arrival.hpp"
+#include "storage/lmdb/store_files.hpp"
 #include "storage/replica/rows.hpp"
 #include "storage/tables/tables.hpp"
 
@@ -13,122 +15,124 @@ namespace fs = std::filesystem;
 
 constexpr std::size_t copied_bytes_per_commit = 32U << 20;
 
-class rewriter {
-public:
-  rewriter(const rewriting_options& options, const environment& from, environment& to) : options_{options}, from_{from.read()}, to_{to} {
-    for (const auto where : all_tables())
-      total_ += 2 * from_.count(where);  // written, and then compared
-  }
+fs::path workshop_of(const fs::path& data) { return data / "rewriting"; }
 
-  void copy() {
-    std::optional<write_txn> txn{to_.write()};
-    std::size_t written = 0;
-    for (const auto where : all_tables())
-      each_row(from_, where, [&](const row& found) {
-        txn->put(where, found.key, found.value);
-        written += found.key.size() + found.value.size();
-        if (written < copied_bytes_per_commit)
-          return;
-        txn->commit();
-        txn.reset();
-        txn.emplace(to_.write());
-        written = 0;
-      });
-    txn->commit();
-  }
-
-  /// False: the new file does not hold what the old one does.
-  bool compare() {
-    const auto written = to_.read();
-    for (const auto where : all_tables()) {
-      row_cursor copies{written, where};
-      auto copy = copies.seek({});
-      bool same = true;
-      each_row(from_, where, [&](const row& found) {
-        same = same && copy && std::ranges::equal(copy->key, found.key) && std::ranges::equal(copy->value, found.value);
-        written.forget_rows();
-        copy = same ? copies.next() : std::nullopt;
-      });
-      if (!same || copy)
-        return false;
-    }
-    return true;
-  }
-
-private:
-  template <class Visit>
-  void each_row(const read_txn& txn, table_ref where, Visit&& visit) {
-    txn.scan(where, {}, [&](const row& found) {
-      visit(found);
-      txn.forget_rows();
-      if (options_.progress && (++done_ % 4096 == 0 || done_ == total_))
-        options_.progress(done_, total_);
-      return true;
-    });
-  }
-
-  const rewriting_options& options_;
-  read_txn from_;
-  environment& to_;
-  std::uint64_t done_ = 0, total_ = 0;
-};
-
-/// Where the new file is written; empty before and after.
-class workshop {
-public:
-  explicit workshop(const fs::path& data) : data_{data} { forget_rewriting(data); }
-  ~workshop() { forget_rewriting(data_); }
-  static fs::path of(const fs::path& data) { return data / "rewriting"; }
-
-private:
-  const fs::path& data_;
-};
+[[noreturn]] void refuse_copy() { throw storage_failure(ec::io, "the new store does not hold what the old one does; the old one stands as it was"); }
 
 } // namespace
 
-void forget_rewriting(const fs::path& data) {
-  std::error_code ignored;
-  fs::remove_all(workshop::of(data), ignored);
+rewriter::rewriter(environment& store, environment_options to) : store_{store}, data_{std::exchange(to.directory, workshop_of(to.directory))} {
+  forget_rewriting(data_);
+  const auto txn = store.read();
+  if (const auto live = txn.live_bytes(all_tables()), free = store.measure().disk_free_bytes; free < live + live / 2)
+    throw storage_failure(ec::disk_full, data_.string() + " needs room for a second store: " + std::to_string((live >> 20) * 3 / 2 + 1) + " MiB, and " +
+                                           std::to_string(free >> 20) + " are free");
+  for (const auto where : all_tables())
+    total_ += 2 * txn.count(where);
+  to.with_row_keys = to.with_row_keys || txn.has_row_keys();
+  auto opened = environment::open(to, all_tables());
+  if (!opened)
+    throw storage_failure(opened.error().code, opened.error().context);
+  fresh_ = std::move(*opened);
+  SIGNET_FAILPOINT("rewriting_begun");
+  store.on_write([this](table_ref where, bytes_view key) {
+    if (where.slot < table_ || (where.slot == table_ && as_text(key) < as_text(from_)))
+      written_.emplace(where.slot, as_text(key));
+  });
 }
 
-status rewrite_store(const rewriting_options& options) {
+rewriter::~rewriter() {
+  store_.on_write(nullptr);
+  fresh_.reset();
+  forget_rewriting(data_);
+}
+
+void rewriter::catch_up(const read_txn& from, write_txn& to) {
+  for (const auto& [slot, key] : std::exchange(written_, {})) {
+    const auto where = all_tables()[slot];
+    if (const auto found = from.get(where, as_bytes(key)))
+      to.put(where, as_bytes(key), *found);
+    else
+      to.erase(where, as_bytes(key));
+    from.forget_rows();
+  }
+}
+
+void rewriter::pass_table(const read_txn& from, write_txn& to, std::size_t& left_bytes) {
+  constexpr std::size_t row_cost_bytes = 128;
+  const auto tables = all_tables();
+  const auto where = tables[table_ % tables.size()];
+  from.scan(where, std::exchange(from_, {}), [&](const row& found) {
+    if (left_bytes == 0) {
+      from_ = to_bytes(found.key);
+      return false;
+    }
+    if (table_ < tables.size())
+      to.put(where, found.key, found.value);
+    else if (const auto copy = to.get(where, found.key); !copy || as_text(*copy) != as_text(found.value))
+      refuse_copy();
+    left_bytes -= std::min(left_bytes, row_cost_bytes + found.value.size());
+    total_ = std::max(total_, ++done_);
+    from.forget_rows();
+    to.forget_rows();
+    return true;
+  });
+  if (!from_.empty())
+    return;
+  if (from.count(where) != to.count(where))
+    refuse_copy();
+  if (++table_ == tables.size())
+    left_bytes = 0;  // what is compared is read from the file
+}
+
+bool rewriter::step(std::size_t size_bytes) {
+  const auto end = 2 * all_tables().size();
+  const auto from = store_.read();
+  auto to = fresh_->write();
+  fresh_->destroy_ended_keys(to);
+  catch_up(from, to);
+  while (size_bytes > 0 && table_ < end)
+    pass_table(from, to, size_bytes);
+  to.commit();
+  SIGNET_FAILPOINT(table_ == end ? "rewriting_compared" : "rewriting_copied");
+  return table_ == end;
+}
+
+bool rewriter::swap() {
+  SIGNET_FAILPOINT("rewriting_before_swap");
+  if (!store_.adopt(fresh_))
+    return false;
+  SIGNET_FAILPOINT("rewriting_after_swap");
+  return true;
+}
+
+void forget_rewriting(const fs::path& data) {
+  std::error_code ignored;
+  fs::remove_all(workshop_of(data), ignored);
+}
+
+status rewrite_store(const rewriting_options& options) try {
   // Open as if to write: no node runs from here on.
-  auto old = environment::open({.directory = options.data, .map_bytes = options.map_bytes, .encrypted_by = options.from}, all_tables());
+  auto old = environment::open({.directory = options.data, .encrypted_by = options.from}, all_tables());
   if (!old)
     return tl::make_unexpected(old.error());
-  const workshop cleared{options.data};
-  const auto fresh_directory = workshop::of(options.data);
-  try {
-    // Another version may have tables that this one would leave behind.
-    if (const auto format = find_format((*old)->read()); !format || format->min_reader > format_version)
-      return fail(ec::wrong_format, "the store in " + options.data.string() + " was written by another version of signet; type this with that one");
-    const auto size = (*old)->measure();
-    if (const auto live = (*old)->read().live_bytes(all_tables()); size.disk_free_bytes < live + live / 2)
-      return fail(ec::disk_full, options.data.string() + " needs room for a second store: " +
-                                   std::to_string((live >> 20) * 3 / 2 + 1) + " MiB, and " +
-                                   std::to_string(size.disk_free_bytes >> 20) + " are free");
-    auto fresh = environment::open({.directory = fresh_directory, .map_bytes = std::max(options.map_bytes, 2 * size.map_used_bytes),
-                                    .encrypted_by = options.to, .with_row_keys = options.adds_row_keys || (*old)->read().has_row_keys()},
-                                   all_tables());
-    if (!fresh)
-      return tl::make_unexpected(fresh.error());
-    SIGNET_FAILPOINT("rewriting_begun");
-    rewriter work{options, **old, **fresh};
-    work.copy();
-    SIGNET_FAILPOINT("rewriting_copied");
-    if (!work.compare())
-      return fail(ec::corrupt, "the new store does not hold what the old one does; the old one stands as it was");
-  } catch (const storage_failure& failure) {
-    return tl::make_unexpected(failure.why());
+  // Another version may have tables that this one would leave behind.
+  if (const auto format = find_format((*old)->read()); !format || format->min_reader > format_version)
+    return fail(ec::wrong_format, "the store in " + options.data.string() + " was written by another version of signet; type this with that one");
+  arrival::forget(options.data);  // it has the old key
+  rewriter work{**old, {.directory = options.data, .map_bytes = ample_map_bytes(options.data), .encrypted_by = options.to, .with_row_keys = options.adds_row_keys}};
+  for (bool whole = false; !whole;) {
+    whole = work.step(copied_bytes_per_commit);
+    if (options.progress)
+      options.progress(work.rows_done(), work.rows());
   }
-  SIGNET_FAILPOINT("rewriting_compared");
   if (auto done = options.before_swap(); !done)
     return done;
-  SIGNET_FAILPOINT("rewriting_before_swap");
-  if (auto replaced = (*old)->replace_with(fresh_directory); !replaced)
-    return replaced;
-  SIGNET_FAILPOINT("rewriting_after_swap");
+  while (!work.swap())
+    std::this_thread::sleep_for(std::chrono::milliseconds{10});
   return options.after_swap();
+} catch (const storage_failure& failure) {
+  return tl::make_unexpected(failure.why());
 }
 
 } // namespace signet::storage

@@ -3,7 +3,11 @@
 #include "storage/upkeep/verify.hpp"
 
 #include "messages/descriptor.hpp"
+#include "storage/beginning/earlier_rows.hpp"
+#include "storage/folding/folded.hpp"
+#include "storage/lmdb/store_files.hpp"
 #include "storage/log/entry_proofs.hpp"
+#include "storage/seals/sealing.hpp"
 #include "storage/seals/stored_tree.hpp"
 #include "storage/tables/tables.hpp"
 #include "storage/upkeep/log_replay.hpp"
@@ -103,7 +107,7 @@ public:
     if (auto readable = check_local_rows(txn); !readable)
       return tl::make_unexpected(readable.error());
     walk_log(txn);
-    check_heads();
+    check_heads(txn);
     const auto applied = find_applied(txn);
     report_.applied = applied.index;
     if (value(applied.index) > value(report_.head) + damaged_at_end_)
@@ -112,6 +116,9 @@ public:
              " is applied: records are missing at its end");
     if (auto replayed = replay_and_compare(txn, applied.index); !replayed)
       return tl::make_unexpected(replayed.error());
+    if (folded_head_ && report_.level == verify_level::clean)
+      return fail(ec::not_found, "the store is sound, but the head at " + to_string(*folded_head_) + " was not compared: that record is folded. Next: "
+                                 "name a newer one, or the last tree head of a day, or check it against an archive");
     return report_;
   }
 
@@ -176,6 +183,8 @@ private:
       const auto name = as_text(found.key);
       if (name == "format")
         format = format_row::decode(found.value);
+      if (name == "beginning")
+        beginning_ = beginning_row::decode(found.value).value_or(beginning_row{}).mark;
       if (name == "hard-state" && found.value.size() == 16)
         stored_term_ = term{read_u64(found.value.data())};
     });
@@ -184,6 +193,9 @@ private:
         note(verify_level::needs_resync, "local", table::members_seen::ref.name, to_hex(found.key),
              "the row does not have the shape of its table");
     });
+    report_.beginning = beginning_.index;
+    for (const auto where : {table::earlier::ref, table::doomed::ref})
+      each_row(txn, where, verify_level::needs_resync, [](const row&) {});
     if (format && (format->min_reader > format_version || format->version < format_oldest))
       return fail(ec::wrong_format, "the store has format " + std::to_string(format->version) + ", this program reads " +
                                       std::to_string(format_version) + "; use the signet that wrote it");
@@ -256,8 +268,9 @@ private:
       }
       const auto at = to_string(key->index);
       const auto unread = damaged_rows_ - std::exchange(damaged, damaged_rows_);
-      if (key->index > last && value(key->index) - value(last) - 1 == unread && unread > 0)
-        ;  // what lies between has been noted, and what this one names cannot be known
+      const bool folded = key->index > next(last) && key->index <= beginning_.index && (unread > 0 || next_kept(txn, last) >= key->index);
+      if (folded || (key->index > last && value(key->index) - value(last) - 1 == unread && unread > 0))
+        ;  // what lies between is gone or has been noted, and what this one names cannot be known
       else if (key->index != next(last))
         note(verify_level::tampering, "chain", "log", to_string(next(last)),
              "records " + to_string(next(last)) + " to " + std::to_string(value(key->index) - 1) + " are missing");
@@ -288,12 +301,54 @@ private:
            "the stored term is smaller than that of the log's last record: a vote may be forgotten");
   }
 
-  void check_heads() {
+  void check_heads(const read_txn& txn) {
     for (const auto& head : options_.heads)
-      if (std::find(heads_seen_.begin(), heads_seen_.end(), head.index) == heads_seen_.end())
+      if (log_sound_ && head.index < beginning_.index && !event_log::find(txn, head.index))
+        folded_head_ = head.index;
+      else if (std::find(heads_seen_.begin(), heads_seen_.end(), head.index) == heads_seen_.end())
         note(verify_level::tampering, "head", "log", to_string(head.index),
              head.index > report_.head ? "the log ends before this known head"
                                        : "the log has another record here than when this head was taken");
+  }
+
+  /// False: noted.
+  bool load_beginning(const read_txn& from, log_replay& entries) try {
+    piece read;
+    bool good = true;
+    do {
+      read = read_piece(from, beginning_.index, read.next);
+      good = entries.load(beginning_.index, read.rows);
+      tick("beginning", 0, 0);
+    } while (good && !read.next.empty());
+    if (good && entries.begin(beginning_))
+      return true;
+    note(verify_level::tampering, "beginning", "log", to_string(beginning_.index), "the rows with which the log begins do not have the digest that it names");
+    return false;
+  } catch (const storage_failure& failure) {
+    if (failure.code() != ec::corrupt)
+      throw;
+    note(verify_level::needs_resync, "beginning", "log", to_string(beginning_.index), failure.what());
+    return false;
+  }
+
+  /// The beginning is what the log says, and what is kept and what is folded are together the tree that was signed.
+  void check_beginning(const read_txn& replayed) {
+    if (const auto named = read_folding(replayed).beginning; named.index < beginning_.index)
+      note(verify_level::needs_resync, "beginning", "log", to_string(beginning_.index), "no entry names this beginning; a member of a cluster must catch up first");
+    else if (named != beginning_)
+      note(verify_level::tampering, "beginning", "log", to_string(beginning_.index), "the log names another beginning");
+    const auto newest = find_tree_head(replayed).value_or(tree_head{});
+    log_tree::accumulator<event_log_tree> tree;
+    for (std::uint64_t steps = 0; tree.size() < value(report_.applied); replayed.forget_rows()) {
+      const log_index index{tree.size() + 1};
+      const auto folded = find_folded(replayed, index);
+      tree.add(folded ? folded->root.hash : leaf_from_bytes(replayed, index), folded ? folded->root.level : 0);
+      if (tree.size() == newest.size || std::ranges::count(options_.checkpoints, tree.size(), &tree_head::size) > 0)
+        roots_[tree.size()] = tree.root();
+      tick("tree", ++steps, 0);
+    }
+    if (roots_[newest.size] != newest.root || !signet::verify(newest))
+      note(verify_level::tampering, "beginning", "log", std::to_string(newest.size), "the newest tree head was signed over other records");
   }
 
   /// Fills `into` by applying the log up to `end`. False: an entry stopped it (noted).
@@ -301,9 +356,11 @@ private:
     out_.progress({"replay", 0, value(end)});
     log_replay entries{into, [&](const husk_doubt& doubt) {
       if (const bool ahead = doubt.what == husk_doubt::kind::ahead; !ahead || doubt.by > report_.head)
-        note(ahead ? verify_level::needs_resync : verify_level::tampering, "husk", "log", to_string(doubt.index), "the record " + doubt.text());
+        note(ahead || doubt.what == husk_doubt::kind::bare_row ? verify_level::needs_resync : verify_level::tampering, "husk", "log", to_string(doubt.index), "the record " + doubt.text());
     }};
-    for (log_index index{1}; index <= end; index = next(index)) {
+    if (value(beginning_.index) != 0 && !load_beginning(from, entries))
+      return false;
+    for (auto index = next(beginning_.index); index <= end; index = next(index)) {
       auto record = get<table::log>(from, {index});
       if (!record)
         return false;
@@ -334,7 +391,9 @@ private:
       return refuse("the log ends before this checkpoint");
     if (replayed == nullptr)
       return note(verify_level::needs_resync, "checkpoint", "log", std::to_string(kept.size), "the log cannot be compared with it");
-    if (stored_tree{}.root(replayed->read(), kept.size) != kept.root)
+    if (!has_root(replayed->read(), kept.size))
+      folded_head_ = log_index{kept.size};
+    else if ((roots_.empty() ? stored_tree{}.root(replayed->read(), kept.size) : roots_[kept.size]) != kept.root)
       refuse("the log is another one than when this checkpoint was signed");
   }
 
@@ -344,7 +403,7 @@ private:
     if (can_replay) {
       environment_options how;
       how.directory = scratch_;
-      how.map_bytes = options_.map_bytes + 2 * size_bytes_;
+      how.map_bytes = options_.map_bytes == 0 ? ample_map_bytes(data_) : options_.map_bytes + 2 * size_bytes_;
       how.encrypted_by = options_.encrypted_by;
       auto opened = environment::open(how, all_tables());
       if (!opened)
@@ -357,6 +416,8 @@ private:
         return fail(ec::io, std::string{"the temporary store in "} + scratch_.string() + ": " + failure.what());
       }
     }
+    if (fresh && value(beginning_.index) != 0)
+      check_beginning(fresh->read());
     for (const auto& kept : options_.checkpoints)
       check_checkpoint(kept, applied, fresh.get());
     if (!fresh) {
@@ -430,6 +491,9 @@ private:
   verify_report report_;
   clock::time_point last_tick_{};
   std::optional<term> stored_term_;
+  beginning_mark beginning_;
+  std::map<std::uint64_t, digest> roots_;  ///< by size, from the leaves: the stored nodes of a beginning were not computed here
+  std::optional<log_index> folded_head_;
   std::vector<log_index> heads_seen_;
   std::uint64_t damaged_rows_ = 0;    ///< of the table that each_row() reads
   std::uint64_t damaged_at_end_ = 0;  ///< of the log, behind its last sound record
@@ -505,6 +569,7 @@ private:
                 {"head", value(done->head)},
                 {"head_hash", done->head_hash.hex()},
                 {"head_term", value(done->head_term)},
+                {"beginning", value(done->beginning)},
                 {"applied", value(done->applied)},
                 {"state_hash", done->state_hash.hex()},
                 {"cluster", done->cluster}});
@@ -558,6 +623,7 @@ private:
       report_.head = log_index{what.value("head", std::uint64_t{0})};
       report_.head_hash = digest::parse(what.value("head_hash", "")).value_or(digest{});
       report_.head_term = term{what.value("head_term", std::uint64_t{0})};
+      report_.beginning = log_index{what.value("beginning", std::uint64_t{0})};
       report_.applied = log_index{what.value("applied", std::uint64_t{0})};
       report_.state_hash = digest::parse(what.value("state_hash", "")).value_or(digest{});
       report_.cluster = what.value("cluster", "");

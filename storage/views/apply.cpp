@@ -1,6 +1,8 @@
 #include "storage/views/apply.hpp"
 
 #include "messages/hooks.hpp"
+#include "storage/beginning/earlier_rows.hpp"
+#include "storage/folding/folded.hpp"
 #include "storage/forgetting/erasure.hpp"
 #include "storage/log/times.hpp"
 #include "storage/seals/sealing.hpp"
@@ -28,6 +30,9 @@ public:
     with_contents_ = level == level_first;
   }
   bytes_view writes() const { return writes_; }
+
+  earlier_rows earlier;
+  void changes(const read_txn& txn, table_ref where, bytes_view key, std::optional<bytes_view> to) override { earlier.note(txn, where, key, to); }
   void put(table_ref where, bytes_view key, bytes_view value) override {
     if (!is_replicated(where))
       return;
@@ -124,7 +129,14 @@ void take_entry(applying& at, const node_vouched& what, entry_result& out) {
 }
 
 void take_entry(applying& at, const member_ordered& what, entry_result& out) { out.code = take_member_order(at.txn, at.index, what); }
-void take_entry(applying& at, const level_content& what, entry_result& out) { out.code = raise_level(at.txn, what.level); }
+void take_entry(applying& at, const level_content& what, entry_result& out) {
+  out.code = raise_level(at.txn, what.level);
+  if (at.level == level_first && what.level > level_first) {  // operators get one round's time to set their rules
+    folding_row first;
+    first.began = at.now;
+    put_folding(at.txn, first);
+  }
+}
 void take_entry(applying&, std::monostate, entry_result&) {}
 
 } // namespace
@@ -164,12 +176,15 @@ struct applier::state {
     row.reserve(8 + 32 + 8);
     state_hash = known ? hash(label::state, {head, writes}) : digest{};
     applied_row{index, state_hash, now}.encode(row);
+    fold.earlier.note(txn, table::state::ref, as_bytes("applied"), row);
     put<table::state>(txn, {"applied"}, {row});
+    fold.earlier.finish(txn);
   }
 
   static bool is_known(const applied_state& at) { return value(at.index) == 0 || !at.state_hash.is_zero(); }
 
-  static applied_state expect(const write_txn& txn, log_index index) {
+  applied_state expect(const write_txn& txn, log_index index) {
+    fold.earlier.begin(txn);
     auto before = read_applied(txn);
     if (index != next(before.index))
       throw storage_failure(ec::internal, "entry " + to_string(index) + " cannot be applied after entry " +
@@ -183,7 +198,7 @@ applier::~applier() = default;
 applier::applier(applier&&) noexcept = default;
 
 entry_result applier::apply(write_txn& txn, log_index index, bytes_view entry, const verified_batch* verified) {
-  const auto before = state::expect(txn, index);
+  const auto before = state_->expect(txn, index);
   std::optional<aligned_bytes> copy;
   if (!is_word_aligned(entry) && bare_entry(entry).size() <= entry_bytes_max)
     entry = copy.emplace(entry).view();
@@ -197,7 +212,7 @@ entry_result applier::apply(write_txn& txn, log_index index, bytes_view entry, c
   const bool sets_clock = content && content->kind == entry_kind::clock_set;
   const auto now = sets_clock ? content->time : content ? std::max(content->time, before.last_time) : before.last_time;
   const entry_content unreadable;
-  applying at{txn, index, now, state_->batches, verified, content ? *content : unreadable, find_level(txn), state_->on_husk};
+  applying at{txn, index, now, state_->batches, verified, content ? *content : unreadable, find_level(txn), state_->on_husk, state_->fold.earlier};
   {
     observed while_applying{txn, state_->fold, at.level};
     if (content) {
@@ -219,7 +234,7 @@ entry_result applier::apply(write_txn& txn, log_index index, bytes_view entry, c
 }
 
 void applier::pass(write_txn& txn, log_index index) {
-  const auto before = state::expect(txn, index);
+  const auto before = state_->expect(txn, index);
   state_->write_applied(txn, index, before.last_time, before.state_hash, {}, state::is_known(before));
 }
 

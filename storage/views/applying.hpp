@@ -8,6 +8,7 @@
 namespace signet::storage {
 
 class batch_plan;
+class earlier_rows;
 
 struct applying {
   write_txn& txn;
@@ -18,6 +19,7 @@ struct applying {
   const entry_content& entry;
   std::uint32_t level;             ///< before it
   const applier::husk_listener& on_husk;
+  earlier_rows& earlier;
   std::uint32_t event_ordinal = 0;
   /// Whose sessions this entry changes, and whether there were any. Of nobody, while no bot wants to know.
   std::vector<std::pair<permalink, bool>> moved{};

@@ -14,10 +14,10 @@ namespace signet::storage {
 standing_message batch_plan::find_standing(applying& at, const stored_batch& batch, const lane_plan& plan, lane_number n) {
   if (value(plan.first) != 0 && n >= plan.first)
     return {batch.link(plan.leaves.at(value(n) - value(plan.first))), at.index};
-  if (n == plan.stored.n)
-    return {plan.stored.link, plan.stored.index};
   const lane_id lane{batch.signer(), plan.recipient};
   if (const auto place = find_place(at.txn, lane, n)) {
+    if (place->is_folded())
+      return {{}, {}, !SIGNET_BUG("FOLDED_FORKS")};
     if (!place->link.is_zero())
       return {place->link, place->index};
     if (!earlier_ || earlier_index_ != place->index) {

@@ -71,4 +71,15 @@ void count_read(write_txn& txn, const permalink& reader, inbox_position position
   put<table::people>(txn, {reader}, person);
 }
 
+void count_folded(write_txn& txn, const permalink& reader, inbox_position first, inbox_position last) {
+  auto person = read_person(txn, reader);
+  if (person.waiting_bytes == 0 || last <= person.read)
+    return;
+  scan_inbox(txn, reader, std::max(first, next(person.read)), [&](const inbox_run& run) {
+    person.waiting_bytes -= run.size_bytes;
+    return last_of(run) < last;
+  });
+  put<table::people>(txn, {reader}, person);
+}
+
 } // namespace signet::storage

@@ -39,4 +39,7 @@ void count_received(write_txn& txn, const permalink& recipient, inbox_position h
 /// A device has acknowledged up to there.
 void count_read(write_txn& txn, const permalink& reader, inbox_position position);
 
+/// The runs of these positions lose their row: read or not, they wait no more.
+void count_folded(write_txn& txn, const permalink& reader, inbox_position first, inbox_position last);
+
 } // namespace signet::storage

@@ -1,5 +1,6 @@
 #include "storage/views/runs.hpp"
 
+#include "storage/folding/folded.hpp"
 #include "storage/views/read.hpp"
 
 namespace signet::storage {
@@ -40,10 +41,12 @@ std::optional<lane_place> find_place(const read_txn& txn, const lane_id& lane, l
   const auto last = decode_key<table::lanes>(*found).last;
   auto first = value(run.first);
   if (n >= run.first && value(last) - first + 1 == run.leaves.size())
-    return lane_place{run.index, run.leaves.at(value(n) - first), n == last ? run.last_link : link{}};
+    return is_folded(txn, run.index) ? lane_place{} : lane_place{run.index, run.leaves.at(value(n) - first), n == last ? run.last_link : link{}};
   for (auto each = run.before.rbegin(); n < run.first && each != run.before.rend(); ++each)
     if (first -= each->count; value(n) >= first)
-      return lane_place{each->index, static_cast<std::uint32_t>(each->leaf + value(n) - first)};
+      return is_folded(txn, each->index) ? lane_place{} : lane_place{each->index, static_cast<std::uint32_t>(each->leaf + value(n) - first)};
+  if (value(n) < first && has_folded(txn))
+    return lane_place{};
   throw storage_failure(ec::corrupt, "lane " + lane.signer.hex() + " to " + lane.recipient.hex() + " lacks n = " + to_string(n) + "; run: signet verify DATA");
 }
 
@@ -71,11 +74,15 @@ void scan_inbox(const read_txn& txn, const permalink& who, inbox_position from, 
 
 inbox_position inbox_head_before(const read_txn& txn, const permalink& who, log_index index) {
   std::uint64_t low = 0, high = value(read_inbox_head(txn, who));
-  for (auto probe = std::uint64_t{1}; low < high; probe = (low + high + 1) / 2)  // most devices are older than their first message
-    if (run_at(txn, who, probe).value().index < index)
-      low = probe;
+  for (auto probe = std::uint64_t{1}; low < high; probe = (low + high + 1) / 2) {  // most devices are older than their first message
+    const auto run = run_at(txn, who, probe).value();
+    if (run.index == index)
+      return inbox_position{value(run.first) - 1};
+    if (run.index < index)
+      low = value(last_of(run));
     else
-      high = probe - 1;
+      high = std::min(probe, value(run.first)) - 1;
+  }
   return inbox_position{low};
 }
 

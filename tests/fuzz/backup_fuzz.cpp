@@ -1,4 +1,6 @@
 // Backups that somebody hands on: what can be read comes back the same when it is written, and nothing is believed that is not whole.
+#include "storage/beginning/survey.hpp"
+#include "storage/upkeep/archive.hpp"
 #include "storage/upkeep/backup_archive.hpp"
 
 #include <algorithm>
@@ -26,6 +28,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   });
   if (records)
     insist(std::ranges::equal(again, input));
+
+  beginning_mark found{log_index{100}};
+  (void)storage::survey(found, input);
+  storage::archive_reading plain;
+  (void)storage::read_archive({}, 1, [&](std::size_t) { return to_bytes(input); }, plain);
 
   const descriptor file{::memfd_create("backup", MFD_CLOEXEC)};
   insist(file && ::write(file.get(), data, size) == static_cast<ssize_t>(size));

@@ -28,7 +28,7 @@ void try_row(std::uint8_t slot, bytes_view key, bytes_view value) {
 }
 template <class... Tables>
 void try_each(std::uint8_t slot, bytes_view key, bytes_view value) {
-  insist(sizeof...(Tables) == all_tables().size());
+  insist(sizeof...(Tables) + 1 == all_tables().size());  // `earlier` has no types
   (try_row<Tables>(slot, key, value), ...);
 }
 } // namespace
@@ -45,7 +45,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
            table::letter_retries, table::bot_charters, table::resting_letters, table::presence_watches,
            table::presence_changes, table::partly_accepted, table::log_nodes, table::tree_heads, table::sealing_keys,
            table::bot_seals, table::watchers, table::people, table::invitations, table::node_keys, table::vouchers, table::erased, table::dues,
-           table::clearing, table::cleared, table::aged_cursors, table::memory_sources>(data[0], key, value);
+           table::clearing, table::cleared, table::aged_cursors, table::memory_sources, table::folded, table::stirred, table::old_cursors,
+           table::lane_edges, table::inbox_edges, table::doomed>(data[0], key, value);
   if (data[0] == table::state::ref.slot)
     if (auto applied = applied_row::decode(value)) {
       bytes again;

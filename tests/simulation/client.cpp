@@ -95,11 +95,14 @@ void client::cheat() {
                   [=, this, &other](std::size_t node, const entry_result& result) {
                     if (result.code != ec::ok || result.outcomes.size() != 1)
                       throw finding("a batch was refused: " + std::string{name(result.code)});
-                    if (result.outcomes[0].good()) {
+                    if (result.outcomes[0].good() && value(result.outcomes[0].index) == 0) {  // folded: nobody knows which one it was
+                      cheated_out_ = true;
+                      *won = -2;
+                    } else if (result.outcomes[0].good()) {
                       if (++*won == 2)
                         throw finding("two messages under one number were accepted");
                       check_messages(node, result, cast::silent, n, *which, floor);
-                      cheated_out_ = which == &other;
+                      cheated_out_ = cheated_out_ || which == &other;
                     } else if (result.outcomes[0].code != outcome_code::fork) {
                       throw finding("a second message under one number is no fork: " +
                                     std::string{name(result.outcomes[0].code)});

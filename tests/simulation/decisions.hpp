@@ -66,8 +66,11 @@ enum class happening : std::uint8_t {
   session_expired,        ///< apply has refused one for its time, or it was closed for that
   token_expired,          ///< the same of a token
   husk_left,              ///< a record of which contents have gone
+  beginning_moved,        ///< on one node
+  beginning_taken,        ///< by a blank node
+  compacted,
 };
-inline constexpr std::size_t happenings_count = static_cast<std::size_t>(happening::husk_left) + 1;
+inline constexpr std::size_t happenings_count = static_cast<std::size_t>(happening::compacted) + 1;
 std::string_view name(happening what);
 
 /// As a node: the one that leads in the newest term when it happens; nothing happens if nobody does.

@@ -5,10 +5,24 @@
 #include "storage/forgetting/steps.hpp"
 #include "tests/simulation/world.hpp"
 #include "tests/support/living_keys.hpp"
+#include "tests/support/test_sealer.hpp"
 
 namespace signet::simulation {
 
 using namespace storage;
+
+void world::let_go_until(micros end) {
+  for (auto when = now_ + 100 * ms; when < end; when += 100 * ms)
+    at(when, [this] { quiet_ ? void() : let_go(); });
+}
+
+/// Nothing: there is nothing to seal.
+static bytes next_sealing(const environment& store) {
+  static chance random{0x5ea1};
+  static const testing::test_sealer sealer{random};
+  const auto log = read_sealing(store.read(), sealer.key.public_half());
+  return log.cluster.is_zero() || !log.waits_since ? bytes{} : log.key_stands ? tree_head_entry(sealer.head(store)) : sealer.name(log.cluster);
+}
 
 /// What operator, reaper and people do. Before level 2 it is refused.
 void world::let_go() {
@@ -20,13 +34,17 @@ void world::let_go() {
   const auto& who = cast::get().who(dice.below(cast::get().size()));
   std::vector<forgetting> wanted{{.what = kind::step, .place = dice.percent(50) ? small_step_budget : step_budget, .until = true_time()}};
   if (const auto txn = store(*leader).read(); read_lives(txn).rules == lives{}) {
-    wanted.push_back({.what = kind::rules, .node = node_name(*leader), .rules = {1, 2, 1, 1}});
+    wanted.push_back({.what = kind::rules, .node = node_name(*leader), .rules = {1, 2, 1, 1, 0, folds() ? 1U : 0U}});
   } else {
     const auto place = dice.below(value(read_applied(txn).index));
     if (const auto wish = settle_wish(txn, {.what = dice.percent(20) ? kind::inbox : kind::message, .who = who.id(), .device = who.device(), .place = place});
         wish && *wish)
       wanted.push_back(**wish);
   }
+  if (const auto sealing = folds() ? next_sealing(store(*leader)) : bytes{}; !sealing.empty())
+    ask(*leader, {sealing, true, true}, [](std::size_t, const result<entry_result>&) {});
+  if (auto& x = nodes_[dice.below(nodes())]; folds() && x.software && dice.percent(4))
+    x.software->compact();
   for (const auto& each : wanted)
     ask(*leader, {forgetting_entry(each), true, true}, [](std::size_t, const result<entry_result>&) {});
 }

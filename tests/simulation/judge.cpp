@@ -1,6 +1,7 @@
 #include "tests/simulation/judge.hpp"
 
 #include "messages/envelope/identity.hpp"
+#include "tests/support/surveyed.hpp"
 
 #include <algorithm>
 
@@ -209,7 +210,7 @@ void model::compare(const read_txn& with) const {
       if (value(slice.first) != at + 1)
         throw finding("inbox of " + name_of(who) + " has a gap at " + std::to_string(at + 1));
       for (auto leaf : slice.leaves) {
-        if (at >= expected.size() || expected[at] != placed{slice.index, leaf})
+        if (at >= expected.size() || (slice.is_folded() ? !is_folded(with, expected[at].index) : expected[at] != placed{slice.index, leaf}))
           throw finding("inbox of " + name_of(who) + ", position " + std::to_string(at + 1) +
                         ", is not what the log gives");
         ++at;
@@ -257,6 +258,16 @@ void judge::check_votes(const shown& what, node_record& mine) {
   mine.voted_for = what.voted_for;
 }
 
+log_record judge::remembered(const digest& hash) const {
+  if (!chronicle_.contains(hash))
+    throw finding("a record is folded that no node has ever held");
+  return log_record::decode(chronicle_.at(hash)).value();
+}
+
+std::optional<log_record> judge::record_at(const read_txn& from, log_index index) const {
+  return is_folded(from, index) ? remembered(committed_.at(value(index) - 1).hash) : event_log::find(from, index);
+}
+
 /// Brings the record of a node's log up to what stands in its store, and looks at every record that is new there.
 void judge::follow_log(const shown& what, node_record& mine, const read_txn& from) {
   auto head = event_log::find_head(from);
@@ -264,11 +275,13 @@ void judge::follow_log(const shown& what, node_record& mine, const read_txn& fro
   auto index = value(head.index);
   // Every record names the hash of the one before it: the chain is walked by what it says of itself.
   for (auto hash = head.hash; index > 0 && !(index <= mine.log.size() && mine.log[index - 1].hash == hash); --index) {
-    auto record = event_log::find(from, log_index{index});
+    auto record = is_folded(from, log_index{index}) ? remembered(hash) : event_log::find(from, log_index{index});
     if (!record)
       find(what, "log record " + std::to_string(index) + " is missing");
     if (record_hash(log_index{index}, *record) != hash)
       find(what, "log record " + std::to_string(index + 1) + " does not name the one before it");
+    if (!chronicle_.contains(hash))
+      record->encode(chronicle_[hash]);
     fresh.push_back({record->term, hash});
     hash = record->previous;
   }
@@ -345,6 +358,8 @@ void judge::lost_disk(std::size_t node) { nodes_[node] = {}; }
 void judge::acknowledged_message(const read_txn& seen_by, const lane_id& lane, std::uint64_t n, const signet::link& own,
                                  log_index index, log_index floor) {
   auto stands = find_message(seen_by, lane, lane_number{n});
+  if (stands && stands->folded)
+    return messages_.push_back({lane, n, own, index});
   if (!stands || stands->own != own || stands->index != index)
     throw finding("message " + std::to_string(n) + " was acknowledged at " + to_string(index) +
                   ", but cannot be read there on the node that answered");
@@ -356,7 +371,7 @@ void judge::acknowledged_message(const read_txn& seen_by, const lane_id& lane, s
 }
 
 void judge::acknowledged_entry(const read_txn& seen_by, bytes_view proposed, log_index index, log_index floor) {
-  auto record = event_log::find(seen_by, index);
+  auto record = record_at(seen_by, index);
   if (!record || !was_proposed_as(index, *record, proposed))
     throw finding("an entry was acknowledged at " + to_string(index) + ", but the node that answered has another there");
   if (index > read_applied(seen_by).index)
@@ -375,12 +390,21 @@ void judge::check_views(const environment& store) {
   if (applied < views_.upto())
     views_ = model{};
   for (auto i = next(views_.upto()); i <= applied; i = next(i)) {
-    auto record = event_log::find(from, i);
+    auto record = record_at(from, i);
     if (!record)
       throw finding("log record " + to_string(i) + " is missing");
     views_.take(i, *record);
   }
   views_.compare(from);
+  if (!testing::holds_its_beginning(from))
+    throw finding("a store does not show the rows that its beginning names");
+  scan<table::log>(from, {}, [&, front = read_folding(from).front](const log_key& key, const log_record& record) {
+    const auto loaded = record.type == 1 && is_folded(from, key.index) ? load_batch(record.payload) : std::nullopt;
+    for (std::uint32_t leaf = 0; loaded && leaf < loaded->batch.size(); ++leaf)
+      if (!loaded->batch.is_gone(leaf))
+        throw finding("record " + to_string(key.index) + " is folded with a message that nobody has let go");
+    return key.index < front;
+  });
 }
 
 void judge::check_acknowledged(const environment& store) {
@@ -388,26 +412,26 @@ void judge::check_acknowledged(const environment& store) {
   auto from = store.read();
   for (const auto& each : messages_) {
     auto stands = views_.message(each.lane, each.n);
-    if (stands == nullptr || stands->link != each.own || stands->index != each.index)
+    if (stands == nullptr || stands->link != each.own || (value(each.index) != 0 && stands->index != each.index))
       throw finding("message " + std::to_string(each.n) + ", acknowledged at " + to_string(each.index) +
                     ", does not stand there at the end");
   }
   for (const auto& [index, proposed] : entries_) {
-    auto record = event_log::find(from, index);
+    auto record = record_at(from, index);
     if (!record || !was_proposed_as(index, *record, proposed))
       throw finding("the entry acknowledged at " + to_string(index) + " does not stand there at the end");
   }
   std::map<bytes, std::uint64_t> times;
-  scan<table::log>(from, encode_key(log_key{log_index{1}}), [&](const log_key& key, const log_record& record) {
+  for (log_index index{1}; const auto found = record_at(from, index); index = next(index)) {
+    const auto& record = *found;
     if (record.type != static_cast<std::uint8_t>(raft::entry_type::command))
-      return true;
+      continue;
     if (remains_of(record.payload))
       for (const auto& each : expected_times_)
-        times[each.first] += was_proposed_as(key.index, record, each.first);
+        times[each.first] += was_proposed_as(index, record, each.first);
     else if (auto known = expected_times_.find(without_time(record.payload)); known != expected_times_.end())
       ++times[known->first];
-    return true;
-  });
+  }
   for (const auto& [proposed, expected] : expected_times_)
     if (auto stands = times[proposed]; stands < expected.first || stands > expected.second)
       throw finding("an entry stands " + std::to_string(stands) + " times in the log; a node's answer allows " +

@@ -162,6 +162,10 @@ private:
     signet::link own;
     log_index index{};
   };
+  /// As it was first seen, on whichever node.
+  storage::log_record remembered(const digest& hash) const;
+  /// From the store, unless it is folded there.
+  std::optional<storage::log_record> record_at(const storage::read_txn& from, log_index index) const;
   void follow_log(const shown& what, node_record& mine, const storage::read_txn& from);
   void check_votes(const shown& what, node_record& mine);
   [[noreturn]] static void find(const shown& what, const std::string& sentence);
@@ -178,6 +182,7 @@ private:
   std::vector<acknowledged_one> messages_;
   std::vector<std::pair<log_index, bytes>> entries_;
   std::map<bytes, std::pair<std::uint64_t, std::uint64_t>> expected_times_;
+  std::map<digest, bytes> chronicle_;
   model views_;
 };
 

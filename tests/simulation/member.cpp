@@ -35,6 +35,7 @@ replica_options options_of(const member_options& from) {
   out.consensus.trailing_entries = from.frame.trailing_entries;
   out.start_tail_entries = from.frame.start_tail_entries;
   out.snapshot_every_entries = from.frame.snapshot_every_entries;
+  out.chore_bytes = 4'096;
   out.measure = from.measure;
   return out;
 }
@@ -144,6 +145,7 @@ void member::receive(std::size_t from, const wire_frame& frame) {
 }
 void member::link_up(std::size_t peer, steady_ms now) { software_->link_up(name_of(peer), now); }
 void member::link_down(std::size_t peer, steady_ms now) { software_->link_down(name_of(peer), now); }
+void member::compact() { software_->compact(); }
 void member::hand_over(std::size_t to, steady_ms now) { (void)software_->hand_over(name_of(to), now); }
 
 member::turned member::turn(steady_ms now, wall_ms wall, const std::function<void(sent_frame)>& early) {

@@ -44,6 +44,7 @@ public:
   void link_up(std::size_t peer, steady_ms now);
   void link_down(std::size_t peer, steady_ms now);
   void hand_over(std::size_t to, steady_ms now);
+  void compact();
 
   struct turned {
     std::vector<storage::proposal_answer> answers;

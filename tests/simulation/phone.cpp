@@ -231,8 +231,8 @@ void phone::read_inbox(const mqtt::publish& packet) {
       if (place > inbox_.size() + 1)
         throw finding("position " + std::to_string(place) + " is delivered behind " + std::to_string(inbox_.size()));
       if (place == inbox_.size() + 1)
-        inbox_.push_back(each.link);
-      else if (inbox_[place - 1] != each.link)
+        inbox_.push_back(value(each.index) == 0 ? signet::link{} : each.link);
+      else if (value(each.index) != 0 && !inbox_[place - 1].is_zero() && inbox_[place - 1] != each.link)
         throw finding("position " + std::to_string(place) + " holds another message than before");
     }
   }
@@ -255,11 +255,15 @@ void phone::check(const environment& store) const {
   const auto from = store.read();
   for (const auto& [lane, message] : accepted_) {
     const auto stands = find_message(from, lane, message.first);
-    if (!stands || stands->own != message.second)
+    if (!stands || (!stands->folded && stands->own != message.second))
       throw finding("message " + to_string(message.first) + " got its PUBACK and does not stand");
   }
   std::size_t place = 0;
   for (const auto& slice : storage::read_inbox(from, cast::get().who(number_).id(), inbox_position{1}, 1U << 20, 1U << 30)) {
+    if (slice.is_folded()) {
+      place += slice.leaves.size();
+      continue;
+    }
     const auto loaded = load_batch(from, slice.index);
     for (const auto leaf : slice.leaves)
       if (place < inbox_.size() && inbox_[place++] != loaded.batch.link(leaf))

@@ -2,6 +2,7 @@
 #include "storage/forgetting/steps.hpp"
 #include "tests/simulation/campaign.hpp"
 #include "tests/simulation/chance.hpp"
+#include "tests/support/surveyed.hpp"
 #include "tests/support/test_sealer.hpp"
 
 namespace signet::simulation {
@@ -341,6 +342,162 @@ void erased_person(const std::filesystem::path& scratch, const trace_sink& trace
   }
 }
 
+/// Three nodes under load whose beginning has moved.
+class folding_stage : public stage {
+public:
+  folding_stage(const std::filesystem::path& scratch, const trace_sink& trace) : stage{folding(), scratch, trace} {
+    for (std::size_t i = 0; i < 3; ++i)
+      on.add_client(i);
+    on.let_go_until(60'000 * ms);
+    moves();
+    leader = *on.find_leader();
+    one = (leader + 1) % 3;
+    other = (leader + 2) % 3;
+  }
+  log_index beginning(std::size_t node) const { return storage::read_beginning(on.store(node).read()).index; }
+  void wait(micros time) { on.run_until(on.now() + time); }
+  /// Beyond all that is committed now, on every node.
+  void moves() {
+    until("the beginning moves", [&, from = on.judge().committed()] {
+      wait(20 * ms);
+      return std::ranges::all_of(std::array{0U, 1U, 2U}, [&](std::size_t node) { return on.up(node) && beginning(node) > from; });
+    });
+  }
+  void lose_disk(std::size_t node) {
+    on.recover(node);
+    until("it is blank", [&] { return on.up(node) && on.software(node).joining(); });
+  }
+  void change_frames(const std::function<void(std::size_t, peer::body&)>& change) {
+    on.somebody_lies = true;
+    on.tamper = [change](std::size_t from, wire_frame& raw) {
+      auto frame = peer::decode_frame(raw).value();
+      change(from, frame.body);
+      raw = peer::encode(frame);
+      return true;
+    };
+  }
+
+  std::size_t leader = 0, one = 0, other = 0;
+
+private:
+  static schedule folding() {
+    auto out = calm(3, 64);
+    out.frame.seed = 14;
+    return out;
+  }
+};
+
+void absent_member(const std::filesystem::path& scratch, const trace_sink& trace) {
+  folding_stage play{scratch, trace};
+  const auto reached = play.of(play.one).applied;
+  play.on.crash_node(play.one);
+  // An address that stands at the cut, and is gone when the member comes by.
+  play.on.insist({security_events_entry(std::array{security_event{{"login_failed", {}, {}, {}, "192.0.2.1"}, 1}}), true, true}, play.leader, [](auto&&...) {});
+  play.wait(4'000 * ms);
+  const auto holders = play.on.software(play.leader).cluster().holders;
+  if (play.beginning(play.leader) > reached || holders.size() != 1 || holders.front().node != node_name(play.one))
+    throw finding("the beginning does not wait for the member that is away, by name");
+  play.on.start_node(play.one);
+  play.until("it moves on", [&, stood = play.beginning(play.leader)] { return play.beginning(play.one) > stood; });
+  play.on.judge().check_views(play.on.store(play.one));
+  play.moves();
+  play.on.heal_and_settle();
+}
+
+void disk_from_before_the_beginning(const std::filesystem::path& scratch, const trace_sink& trace) {
+  folding_stage play{scratch, trace};
+  play.on.keep_disk(play.one);
+  play.wait(4'000 * ms);
+  play.moves();
+  play.on.roll_back(play.one);
+  play.until("it is fenced", [&] { return play.on.fenced(play.one); });
+  play.lose_disk(play.one);
+  play.moves();
+  play.on.heal_and_settle();
+}
+
+/// The new node dies in the middle and goes on; then the leader does.
+void broken_arrival(const std::filesystem::path& scratch, const trace_sink& trace) {
+  folding_stage play{scratch, trace};
+  int pieces = 0, first_pieces = 0;
+  play.wait(3'000 * ms);
+  play.change_frames([&](std::size_t, peer::body& what) {
+    if (const auto* asked = std::get_if<peer::piece_asked>(&what)) {
+      ++pieces;
+      first_pieces += asked->from.empty();
+    }
+  });
+  play.lose_disk(play.one);
+  for (const auto victim : {play.one, play.leader}) {
+    play.until("pieces come", [&, before = pieces] { return pieces > before + 1; });
+    play.on.crash_node(victim);
+    play.on.start_node(victim);
+  }
+  play.moves();
+  if (first_pieces != 1)
+    throw finding("the new node has begun " + std::to_string(first_pieces) + " times");
+  play.on.heal_and_settle();
+}
+
+void wrong_row(const std::filesystem::path& scratch, const trace_sink& trace) {
+  folding_stage play{scratch, trace};
+  int changed = 0;
+  play.change_frames([&](std::size_t from, peer::body& what) {
+    if (auto* given = std::get_if<peer::piece_given>(&what); given && from == play.other)
+      storage::each_piece_row(given->rows, [&](const storage::piece_row& one) {
+        if (one.where.slot != storage::table::links::ref.slot)
+          return true;
+        given->rows[static_cast<std::size_t>(one.what.value.data() - given->rows.data())] ^= 1;
+        return ++changed == 0;
+      });
+  });
+  play.lose_disk(play.one);
+  play.until("it is a member", [&] { return !play.on.software(play.one).joining(); });
+  if (changed == 0 || !testing::holds_its_beginning(play.on.store(play.one).read()))
+    throw finding("a new node has taken a wrong row, or none was sent");
+  play.on.heal_and_settle();
+}
+
+void beginning_of_one(const std::filesystem::path& scratch, const trace_sink& trace) {
+  folding_stage play{scratch, trace};
+  play.change_frames([&](std::size_t from, peer::body& what) {
+    if (auto* told = std::get_if<peer::vitals>(&what); told && from == play.other)
+      told->beginning.rows.raw[0] ^= 1;
+  });
+  play.lose_disk(play.one);
+  play.wait(4'000 * ms);
+  if (!play.on.software(play.one).joining())
+    throw finding("a new node has taken the beginning that the leader alone tells");
+  play.on.tamper = nullptr;
+  play.on.heal_and_settle();
+}
+
+/// So a disk that was put back would answer a leader who has never met it.
+void asked_for_what_is_gone(const std::filesystem::path& scratch, const trace_sink& trace) {
+  folding_stage play{scratch, trace};
+  play.wait(1'000 * ms);
+  play.lose_disk(play.one);
+  int refusals = 0;
+  play.change_frames([&](std::size_t from, peer::body& what) {
+    auto* said = from == play.one ? std::get_if<peer::consensus>(&what) : nullptr;
+    if (auto* result = said ? std::get_if<raft::append_entries_result>(&said->message) : nullptr; result && value(result->rejected) != 0 && ++refusals < 3)
+      result->last_index = log_index{1};
+  });
+  play.moves();
+  play.on.heal_and_settle();
+}
+
+void resent_behind_the_beginning(const std::filesystem::path& scratch, const trace_sink& trace) {
+  folding_stage play{scratch, trace};
+  play.wait(4'000 * ms);
+  std::optional<entry_result> answer;
+  play.on.insist({batch_entry(cast::get().batch(0, cast::bot, 1, 1).serialised), false, true}, 0, [&](std::size_t, const entry_result& said) { answer = said; });
+  play.until("an answer", [&] { return answer.has_value(); });
+  if (answer->outcomes.at(0).code != outcome_code::duplicate || value(answer->outcomes.at(0).index) != 0)
+    throw finding("a folded message that is sent again is " + std::string{name(answer->outcomes.at(0).code)} + " at " + to_string(answer->outcomes.at(0).index));
+  play.on.heal_and_settle();
+}
+
 } // namespace
 
 const std::vector<scenario>& all_scenarios() {
@@ -351,6 +508,13 @@ const std::vector<scenario>& all_scenarios() {
     {"rolled_back_disk", "a node whose disk was put back is fenced, and nothing is lost", rolled_back_disk},
     {"rolled_back_disk_after_restarts", "also if the others start anew meanwhile", rolled_back_disk_after_restarts},
     {"erased_person", "nothing of a person comes back, from whatever node", erased_person},
+    {"absent_member", "the beginning waits for a member that is away, and names it", absent_member},
+    {"disk_from_before_the_beginning", "such a node is fenced, and comes back with the beginning", disk_from_before_the_beginning},
+    {"broken_arrival", "a new node goes on where it was, also under another leader", broken_arrival},
+    {"wrong_row", "one row is wrong on the way: the new node takes all from another", wrong_row},
+    {"beginning_of_one", "a beginning counts when a majority tells it", beginning_of_one},
+    {"asked_for_what_is_gone", "the leader lives on, and ships from the beginning", asked_for_what_is_gone},
+    {"resent_behind_the_beginning", "a used number is a duplicate", resent_behind_the_beginning},
     {"lying_member", "what one member says of the log is believed by nobody", lying_member},
     {"two_changes", "who has just been elected changes no members", two_changes},
   };

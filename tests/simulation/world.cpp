@@ -1,6 +1,7 @@
 #include "tests/simulation/world.hpp"
 
 #include "messages/failpoints.hpp"
+#include "storage/folding/folded.hpp"
 #include "storage/upkeep/verify.hpp"
 #include "tests/simulation/bots.hpp"
 #include "tests/simulation/client.hpp"
@@ -75,6 +76,9 @@ world::world(schedule what, std::filesystem::path scratch, trace_sink trace)
   failpoints::set_handler([this](std::string_view name) {
     if (running_ != nullptr && name == "snapshot_taken")
       count(happening::log_forgotten);
+    count(happening::beginning_moved, running_ != nullptr && name == "beginning_moved");
+    count(happening::beginning_taken, name == "arrival_compared");
+    count(happening::compacted, name == "rewriting_after_swap");
   });
   grown_ = frame_.founders > 1;
   for (std::size_t i = 0; i < frame_.nodes; ++i) {
@@ -244,8 +248,8 @@ void world::run() {
     });
   for (micros when = 500 * ms; when < frame_.faults_end; when += 500 * ms)
     at(when, [this] { operate(); });
-  for (micros when = 100 * ms; lets_go() && when < frame_.faults_end; when += 100 * ms)
-    at(when, [this] { let_go(); });
+  if (lets_go())
+    let_go_until(frame_.faults_end);
   run_until(frame_.faults_end);
   heal_and_settle();
 }
@@ -277,6 +281,8 @@ bool world::all_well(std::string* why_not) {
     if (seen.applied != best.applied || value(seen.applied) != value(judge_.committed()))
       return no(node_name(x.number) + " has applied " + to_string(seen.applied) + ", the leader " + to_string(best.applied));
   }
+  if (read_folding(store(*leader).read()).waits() && std::none_of(nodes_.begin(), nodes_.end(), [](const node& x) { return x.stays_down; }))
+    return no("the beginning does not move");
   if (!read_users_waiting(nodes_[*leader].software->store().read(), cast::get().who(cast::bot).id(), {}, 1).empty())
     return no("the bot has not answered everybody");
   if (!frame_.begins_older && !clock_of_log_is_right())
@@ -381,7 +387,8 @@ void world::verify_stores() {
     auto report = verify_here(x.directory, how);
     if (!report)
       throw finding("verify of " + node_name(x.number) + ": " + render(report.error()));
-    const bool catches_up = x.stays_down && report->level == verify_level::needs_resync && report->findings.front().kind == "husk";
+    const bool catches_up = x.stays_down && report->level == verify_level::needs_resync &&
+                            (report->findings.front().kind == "husk" || report->findings.front().kind == "beginning");
     if (report->level != verify_level::clean && !catches_up)
       throw finding("verify of " + node_name(x.number) + " finds: " + report->findings.front().what);
   }

@@ -98,6 +98,8 @@ public:
   /// May change what a node sends; false: it is lost. Then alarms are to be expected.
   std::function<bool(std::size_t from, wire_frame& frame)> tamper;
   bool somebody_lies = false;
+  /// Reaper and sealer work from now until then.
+  void let_go_until(micros end);
   /// Heals everything and waits until all is well; throws finding if it takes longer than 10 s.
   void heal_and_settle();
 
@@ -106,6 +108,8 @@ public:
   bool quiet() const { return quiet_; }
   /// Whether contents have lives of seconds in this run, and people erase.
   bool lets_go() const { return frame_.seed % 7 == 0; }
+  /// Whether records are sealed and folded, too, and stores compacted.
+  bool folds() const { return frame_.seed % 14 == 0; }
   std::uint64_t seed() const { return frame_.seed; }
   void count(happening what, std::uint64_t times = 1) { counts_.happenings[static_cast<std::size_t>(what)] += times; }
   bool equivocates(std::size_t client) const { return equivocators_.contains(client); }

@@ -52,7 +52,7 @@ groups:
           summary: "{{ $labels.instance }} has no room for messages"
           next: "signet status says whether it is the disk or the map"
       - alert: SignetMapFilling
-        expr: signet_map_used_bytes / signet_map_bytes > 0.8
+        expr: signet_store_live_bytes / signet_map_bytes > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:

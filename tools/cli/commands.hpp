@@ -44,6 +44,7 @@ void add_data_commands(CLI::App& app, invocation& call);      // log, verify, st
 void add_backup_commands(CLI::App& app, invocation& call);    // backup, restore
 void add_encryption_commands(CLI::App& app, invocation& call);  // encryption
 void add_compact_command(CLI::App& app, invocation& call);    // compact
+void add_archive_command(CLI::App& app, invocation& call);
 void add_seal_commands(CLI::App& app, invocation& call);      // seal
 void add_monitor_commands(CLI::App& app, invocation& call);   // monitor
 void add_bench_command(CLI::App& app, invocation& call);      // bench

@@ -1,10 +1,12 @@
-// signet compact: the store of a stopped node in a new file, which has no free pages, and keys for its rows.
+// signet compact: the store of a node in a new file, which has no free pages, and keys for its rows.
 
+#include "actors/replica/operator_desk.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/setup/encryption.hpp"
 #include "storage/tables/tables.hpp"
 #include "storage/upkeep/rewriting.hpp"
 #include "storage/views/level.hpp"
+#include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/unlocking.hpp"
 
@@ -20,26 +22,45 @@ result<bool> has_risen(const storage::rewriting_options& of) {
     .map([](const auto& store) { return storage::find_level(store->read()) > level_first; });
 }
 
-int compact(const std::filesystem::path& data, const common_flags& common) {
+status compact_at_rest(const std::filesystem::path& data, const common_flags& common) {
   storage::exit_on_map_fault(data);
-  const auto unlocked = may_change(data).and_then([&] { return unlock_data(data, common); });
-  if (!unlocked)
-    return report(unlocked.error(), common);
-  storage::rewriting_options how{.data = data, .from = unlocked->key, .to = unlocked->key, .progress = rewriting_progress(common)};
-  const auto risen = has_risen(how);
-  if (!risen)
-    return report(risen.error(), common);
-  how.adds_row_keys = *risen;
-  const auto before = std::filesystem::file_size(data / "data.mdb");
-  if (const auto done = storage::rewrite_store(how); !done)
-    return report(done.error().code == ec::locked ? error{ec::locked, "stop this node first; the others of a cluster serve meanwhile"} : done.error(), common);
-  const auto after = std::filesystem::file_size(data / "data.mdb");
+  return may_change(data).and_then([&] { return unlock_data(data, common); }).and_then([&](const unlocked_data& unlocked) {
+    storage::rewriting_options how{.data = data, .from = unlocked.key, .to = unlocked.key, .progress = rewriting_progress(common)};
+    return has_risen(how).and_then([&](bool risen) {
+      how.adds_row_keys = risen;
+      if (!risen)
+        std::cerr << "signet: not all nodes have run this release yet. If contents shall leave no trace here, compact again when they have\n";
+      return storage::rewrite_store(how);
+    });
+  });
+}
+
+/// The node does it, also if this command ends.
+status wait_for_node(const std::string& data, result<nlohmann::json> said, const common_flags& common) {
+  const auto progress = rewriting_progress(common);
+  while (said && said->value("runs", false)) {
+    std::this_thread::sleep_for(std::chrono::milliseconds{200});
+    said = ask_node(data, "/cluster", std::string{operator_desk::compact_question});
+    if (said && progress && said->at("rows") > 0)
+      progress(said->at("rows_done"), said->at("rows"));
+  }
+  if (said && said->at("rows") == 0)
+    return fail(ec::unknown_outcome, "the node has started anew, or is no member yet; its store is whole. Type it again");
+  return said.map([](const auto&) {});
+}
+
+int compact(const std::string& data, const common_flags& common) {
+  std::error_code absent;
+  const auto size = [&] { return std::filesystem::file_size(std::filesystem::path{data} / "data.mdb", absent); };
+  const auto before = size();
+  const auto said = ask_node(data, "/cluster", std::string{operator_desk::compact_order});
+  const bool runs = said || said.error().code != ec::not_found;
+  if (const auto done = runs ? wait_for_node(data, said, common) : compact_at_rest(data, common); !done)
+    return report(done.error(), common);
   if (common.json)
-    print({{"before_bytes", before}, {"after_bytes", after}});
+    print({{"before_bytes", before}, {"after_bytes", size()}});
   else
-    std::cout << paint(colour::green, "compacted") << "  from " << (before >> 20) << " MiB to " << (after >> 20) << " MiB\nnext:  start the node\n";
-  if (!*risen)
-    std::cerr << "signet: not all nodes have run this release yet. If contents shall leave no trace here, compact again when they have\n";
+    std::cout << paint(colour::green, "compacted") << "  from " << (before >> 20) << " MiB to " << (size() >> 20) << " MiB\n" << (runs ? "" : "next:  start the node\n");
   return exit_good;
 }
 
@@ -47,7 +68,7 @@ int compact(const std::filesystem::path& data, const common_flags& common) {
 
 void add_compact_command(CLI::App& app, invocation& call) {
   const auto data = std::make_shared<std::string>("signet-data");
-  auto* command = app.add_subcommand("compact", "give the free space in the store of a stopped node back to the disk; broken off, the old store stands");
+  auto* command = app.add_subcommand("compact", "give the free space in the store of a node, which may run, back to the disk; broken off, the old store stands");
   command->add_option("--data", *data, "the node's data directory")->capture_default_str()->option_text("DIR");
   add_key_file(*command, call);
   add_json(*command, call);

@@ -1,12 +1,14 @@
 // signet log, signet verify, signet status
 
 #include "actors/admin/admin_server.hpp"
+#include "storage/folding/folded.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/seals/seal_json.hpp"
 #include "storage/tables/tables.hpp"
 #include "storage/upkeep/describe.hpp"
 #include "storage/upkeep/verify.hpp"
+#include "tools/cli/archives.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/heads.hpp"
 #include "tools/cli/home.hpp"
@@ -40,24 +42,32 @@ void print_record(const nlohmann::json& entry) {
 }
 
 int log(const data_flags& flags, const common_flags& common) {
+  storage::describe_options how;
+  how.with_content = flags.contents;
+  std::uint64_t shown = 0;
+  const auto show = [&](const nlohmann::json& entry) {
+    common.json ? print(entry) : print_record(entry);
+    return std::cout && ++shown != flags.limit;
+  };
+  if (const auto files = archives_in(flags.data); !files.empty()) {
+    const auto done = visit_archives(files, [&](log_index index, const storage::log_record& record) {
+      return value(index) < flags.from || show(storage::describe_record(index, record, how));
+    }, common);
+    return done ? exit_good : report(done.error(), common);
+  }
   storage::exit_on_map_fault(flags.data);
   auto opened = open_store(flags.data, common);
   if (!opened)
     return report(opened.error(), common);
-  storage::describe_options how;
-  how.with_content = flags.contents;
   // Printing may wait for a pager for days, and an open transaction makes a running node's file grow.
-  const auto describe = [&](log_index index) {
+  log_index index{std::max<std::uint64_t>(flags.from, 1) - 1};
+  const auto describe_next = [&] {
     const auto txn = (*opened)->read();
-    return storage::event_log::find(txn, index) ? storage::describe_record(txn, index, how) : nlohmann::json{};
+    return storage::describe_record(txn, index = storage::next_kept(txn, index), how);
   };
   return guarded(common, [&] {
-    for (std::uint64_t shown = 0; std::cout && (flags.limit == 0 || shown < flags.limit); ++shown) {
-      const auto entry = describe(log_index{std::max<std::uint64_t>(flags.from, 1) + shown});
-      if (entry.is_null())
-        break;
-      common.json ? print(entry) : print_record(entry);
-    }
+    for (auto entry = describe_next(); !entry.is_null() && show(entry);)
+      entry = describe_next();
     return exit_good;
   });
 }
@@ -74,6 +84,8 @@ int verify(const data_flags& flags, const common_flags& common) {
       return report(kept.error(), common);
     how.checkpoints.push_back(*kept);
   }
+  if (const auto files = archives_in(flags.data); !files.empty())
+    return verify_archives(files, {how.heads, how.checkpoints}, common);
   auto unlocked = unlock_data(flags.data, common);
   if (!unlocked)
     return report(unlocked.error(), common);
@@ -99,6 +111,8 @@ int verify(const data_flags& flags, const common_flags& common) {
     std::cout << "and " << done->findings_total - done->findings.size() << " more findings\n";
   std::cout << done->records << " log records, " << done->signatures << " signatures, " << done->rows << " rows; head "
             << value(done->head) << ":" << done->head_hash.hex() << " in term " << value(done->head_term) << "\n";
+  if (value(done->beginning) != 0)
+    std::cout << "computed again from the beginning at " << value(done->beginning) << "\n";
   switch (done->level) {
     case storage::verify_level::clean: std::cout << paint(colour::green, "verify OK") << "\n"; break;
     case storage::verify_level::repairable: std::cout << "REPAIRABLE: the log is whole; its views are damaged\n"; break;
@@ -161,7 +175,7 @@ void add_data_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<data_flags>();
 
   auto* logged = app.add_subcommand("log", "print the event log of a data directory, also of a running node; read-only");
-  logged->add_option("DATA", flags->data, "the data directory")->capture_default_str();
+  logged->add_option("DATA", flags->data, "the data directory; or an archive, or a directory of them")->capture_default_str();
   logged->add_option("--from", flags->from, "first index")->capture_default_str()->option_text("N");
   logged->add_option("--limit", flags->limit, "at most so many entries; 0: all")->capture_default_str()->option_text("N");
   logged->add_flag("--contents", flags->contents, "with message contents");
@@ -171,7 +185,7 @@ void add_data_commands(CLI::App& app, invocation& call) {
   logged->callback([flags, &call] { call.code = log(*flags, call.flags); });
 
   auto* verified = app.add_subcommand("verify", "recompute everything from the log: chain, signatures, views; the node must be stopped");
-  verified->add_option("DATA", flags->data, "the data directory")->capture_default_str();
+  verified->add_option("DATA", flags->data, "the data directory; or an archive, or a directory of them")->capture_default_str();
   verified->add_option("--head", flags->heads, "a head that must still stand: INDEX:HASH; repeatable")->option_text("HEAD");
   verified->add_option("--checkpoint", flags->checkpoints, "a tree head or a seal that somebody kept; repeatable")->option_text("FILE");
   add_key_file(*verified, call);

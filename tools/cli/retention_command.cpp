@@ -24,7 +24,8 @@ struct retention_flags {
 
 constexpr std::array<const char*, life_fields.size()> life_meanings{
   "a message, after all devices of its recipient have acknowledged it", "a message that they have not, from when it was accepted",
-  "security events", "finished turns of bots", "backups in the directory that signet backup writes to"};
+  "security events; until this is set, logins go with the records", "finished turns of bots", "backups in the directory that signet backup writes to",
+  "log records that nobody needs: logins, acknowledgements, tree heads, what is left of contents that went"};
 
 struct retention_run {
   const retention_flags& flags;

@@ -65,6 +65,7 @@ int run(int argc, char** argv) {
   add_replay_commands(app, call);
   add_data_commands(app, call);
   add_backup_commands(app, call);
+  add_archive_command(app, call);
   add_compact_command(app, call);
   add_encryption_commands(app, call);
   add_seal_commands(app, call);

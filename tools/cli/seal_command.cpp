@@ -62,7 +62,7 @@ result<storage::message_place> find_by_index(const storage::environment& store, 
   const auto batch = index > 0 && index <= value(storage::read_applied(txn).index) ? storage::find_sealed_batch(txn, log_index{index})
                                                                                    : std::nullopt;
   if (!batch || batch->accepted.size() == 0)
-    return fail(ec::not_found, "entry " + std::to_string(index) + " holds no message that was accepted");
+    return fail(ec::not_found, "entry " + std::to_string(index) + " holds no message that was accepted, or is folded");
   if (flags.leaf)
     return storage::message_place{log_index{index}, *flags.leaf};
   if (batch->accepted.size() > 1)
@@ -143,6 +143,8 @@ result<std::string> ask(client& node, const proof_request& what, std::uint32_t w
     if (!refused)
       return answer;
     const auto pause = std::chrono::milliseconds{std::min<std::uint64_t>(refused->retry_after_ms, 60'000)};
+    if (refused->error == signet::name(proof_problem::folded))
+      return fail(ec::not_found, "the cluster has folded that record or tree head, and proves it no more; an archive may hold it");
     if (pause.count() == 0)
       return fail(ec::not_found, "the node knows no such message from or to this identity (" + harmless(refused->error) + ")");
     if (in(pause) > until)

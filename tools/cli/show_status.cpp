@@ -43,6 +43,10 @@ void show_status(const nlohmann::json& picture, bool tree) {
     std::cout << "  live " << (store.value("live_bytes", 0ULL) >> 20) << " MiB";
     if (store.contains("full_in_s"))
       std::cout << ", grows by " << (store.value("bytes_per_day", 0ULL) >> 20) << " MiB a day: full in " << store.value("full_in_s", 0ULL) / 86'400 << " days";
+    if (const auto beginning = replica.value("beginning_index", 0ULL); beginning != 0)
+      std::cout << "; the log begins at " << beginning;
+    for (const auto& each : replica.value("beginning_waits_for", nlohmann::json::array()))
+      std::cout << "; its next beginning waits for " << harmless(each.value("node", ""));
     std::cout << "\n";
   }
   if (const auto seals = picture.value("seals", nlohmann::json::object()); seals.contains("age_s"))

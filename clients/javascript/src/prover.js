@@ -69,6 +69,7 @@ export class Prover {
       if (this.#holds(connection, message, answer.seal)) await this.#state.save(this.#outbox.prove(message))
       return
     }
+    if (answer?.error === 'folded') return  // no proof, and no lie: the seal of the next message of its lane will do
     const isGone = answer?.error === 'not_found' && !(answer.retryAfterMs > 0)
     // Who puts us off again and again may never have had it. To send it once more harms nobody.
     if (!isGone && !(answer?.error && message.asks > asksMax)) return

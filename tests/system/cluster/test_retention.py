@@ -6,7 +6,6 @@ import json
 import os
 import pathlib
 import shutil
-import subprocess
 import sys
 import time
 import unittest
@@ -14,8 +13,9 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from cluster import Cluster, wait_for  # noqa: E402
 from forensics import count_marks  # noqa: E402
-from node import SOURCE, Node, javascript  # noqa: E402
-from visitors import Visited, batch, codes  # noqa: E402
+from node import Node, javascript  # noqa: E402
+from talking import Talking  # noqa: E402
+from visitors import batch, codes  # noqa: E402
 
 MARK = "mark-7f3a91"
 PROFILE = """
@@ -24,52 +24,12 @@ await me.addDevice()
 console.log(me.permalink)
 await me.close()
 """
-DIARY = """
-import signet_bot
-bot = signet_bot.Bot("diary", version="1")
-@bot.on("text")
-def note(c):
-    if "fail" in c.text:
-        raise signet_bot.Error(c.text)
-    c.reply(f"{c.text} after {c.state}")
-    c.state = c.text
-bot.run()
-"""
-
-
-def lines(done):
-    return [json.loads(line) for line in done.stdout.splitlines()]
 
 
 def stored(node):
     """All messages that were accepted."""
     entries = [each["entry"] for each in node.log() if "batch" in each.get("entry", {})]
     return [each for entry in entries for each in entry["batch"]["messages"] if each["accepted"]]
-
-
-class Talking(Visited):
-    def talk(self, *words):
-        return lines(self.signet(*words, "--node", self.node.url, "--json"))
-
-    def order(self, *words):
-        return lines(self.signet(*words, "--data", self.node.data, "--json"))
-
-    def send(self, author, to, *words):
-        return self.talk("send", "--as", author, "--to", to, *words)[-1]
-
-    def inbox(self, who):
-        return ["gone" if each.get("gone") else each.get("text", each["type"]) for each in self.talk("inbox", "--as", who, "--from", 1)]
-
-    def deploy_diary(self, here):
-        shutil.copytree(SOURCE / "bots/python", here / "bot")
-        (here / "bot/__main__.py").write_text(DIARY)
-        subprocess.run([sys.executable, "-m", "zipapp", "bot", "-p", "/usr/bin/python3", "-o", "diary"], cwd=here, check=True)
-        self.order("bot", "deploy", "./diary")
-
-    def meet(self):
-        for who in ("alice", "bob", "him"):
-            self.signet("id", "new", who)
-            self.talk("id", "publish", who)
 
 
 class ThreeNodes(Talking):
@@ -215,7 +175,6 @@ class OneNode(Talking):
         self.assertGreater(self.node.status()["store"]["live_bytes"], 10_000_000)
         self.talk("erase", "--as", "bob", "--inbox", "--up-to", 500)
         wait_for("little is live", lambda: self.node.status()["store"]["live_bytes"] < 1_000_000)
-        self.assertRaisesRegex(RuntimeError, "stop this node first", self.order, "compact")
         self.node.kill()
         self.assertLess(self.order("compact")[0]["after_bytes"], 1_000_000)
         self.node.start()
@@ -228,10 +187,9 @@ class OneNode(Talking):
         self.assertRaisesRegex(RuntimeError, "disk_full", self.send, "him", "bob", MARK.ljust(20_000), "--count", 4000)
         self.order("member", "erase", "him")
         wait_for("no mark", lambda: not count_marks(self.node.data, MARK.encode()), 60)
-        self.assertIn("signet compact", str(self.node.status()["problems"]))
-        self.node.stop()
-        self.order("compact")
-        self.node.start()
+        if self.node.status()["replica"]["disk_low"]:  # the last commit has taken more than half of the reserve
+            self.assertIn("signet compact", str(self.node.status()["problems"]))
+            self.order("compact")
         self.assertEqual(self.send("alice", "bob", "again")["outcome"], "accepted")
 
     def test_rules_say_first_what_they_would_cost(self):
@@ -240,7 +198,7 @@ class OneNode(Talking):
         for words, said in ((("--unread", "1s"), "3 at once, of 3 that wait in 1 inbox.*for a bot"), (("--unread", "1d"), "0 at once, of 3"),
                             (("--read", "1d", "--backups", "1w"), "7 days against 1 day"), (("--read", "30"), "such as 30d"), ((), "name a life")):
             self.assertRaisesRegex(RuntimeError, said, self.order, "retention", "set", *words)
-        self.assertEqual(set(self.order("retention", "show")[0]["lives_s"].values()), {0})
+        self.assertEqual(set(self.order("retention", "show")[0]["lives_s"].values()), {0, 90 * 86400})
 
     def test_old_backups_of_this_cluster_go(self):
         folder = self.node.directory / "backups"

@@ -23,6 +23,8 @@ endif()
 if(NOT SIGNET_SANITIZE)
   add_test(NAME failing_disk COMMAND "${PROJECT_SOURCE_DIR}/tests/system/syscalls/run" --build "${CMAKE_BINARY_DIR}" --max 50)
   set_tests_properties(failing_disk PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 LABELS system)
+  add_test(NAME crash_states_folding COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" --build "${CMAKE_BINARY_DIR}" --states 1000 --store folding)
+  set_tests_properties(crash_states_folding PROPERTIES TIMEOUT 600 LABELS system)
   foreach(store replica forgetting follower log keys)
     add_test(NAME crash_states_${store}
       COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" --build "${CMAKE_BINARY_DIR}" --states 5000 --store ${store})

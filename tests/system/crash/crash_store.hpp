@@ -42,6 +42,7 @@ std::unique_ptr<crash_store> make_log_store();
 std::unique_ptr<crash_store> make_key_store();
 std::unique_ptr<crash_store> make_replica_case();
 std::unique_ptr<crash_store> make_forgetting_case();
+std::unique_ptr<crash_store> make_folding_case();
 std::unique_ptr<crash_store> make_follower_case();
 
 } // namespace signet::crash

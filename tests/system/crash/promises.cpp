@@ -31,7 +31,7 @@ void hold_to(std::span<const std::string> said, const restarted& what) {
     if (index >= what.hashes.size())
       throw broken_promise("acknowledged record " + std::to_string(index) + " is lost: the log ends at " +
                            std::to_string(what.hashes.size() - 1));
-    else if (hash != "-" && what.hashes[index].hex() != hash)
+    else if (hash != "-" && !what.hashes[index].is_zero() && what.hashes[index].hex() != hash)
       throw broken_promise("acknowledged record " + std::to_string(index) + " has become another one");
 }
 

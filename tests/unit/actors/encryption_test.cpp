@@ -53,7 +53,7 @@ struct directory {
     rows = all_rows(nullptr);
   }
 
-  encryption_options options() const { return {.data = data, .map_bytes = 64 << 20}; }
+  encryption_options options() const { return {.data = data}; }
   std::map<std::string, public_key> all_seeds(const shared_key& key) const {
     std::map<std::string, public_key> out;
     for (const auto seed : seed_files)
@@ -138,7 +138,7 @@ BOOST_AUTO_TEST_CASE(a_store_that_was_set_aside_keeps_a_key_and_has_no_say_over_
   BOOST_TEST(!holds_data_key(clear));  // it opens without one
   BOOST_TEST(open_data_key(encrypted, at.right).has_value());
   for (const auto& aside : {clear, encrypted}) {
-    const encryption_options options{.data = aside, .map_bytes = 64 << 20};
+    const encryption_options options{.data = aside};
     BOOST_TEST((encrypt_data(options, at.right).error().code == ec::configuration));
     BOOST_TEST((decrypt_data(options, at.right).error().code == ec::configuration));
     BOOST_TEST((change_lock(aside, at.right, at.other).error().code == ec::configuration));

@@ -6,6 +6,7 @@
 #include "storage/forgetting/steps.hpp"
 #include "storage/lmdb/packing.hpp"
 #include "storage/upkeep/verify.hpp"
+#include "tests/support/forgetting_world.hpp"
 #include "tests/support/living_keys.hpp"
 #include "tests/support/view_world.hpp"
 
@@ -14,50 +15,7 @@
 using namespace signet;
 using namespace signet::storage;
 
-namespace {
-
-struct forgetting_world : testing::view_world {
-  using kind = forgetting::kind;
-  testing::person alice{(found(), join())}, bob{join()};
-  forgetting_world() { apply(level_raised_entry(2)); }
-
-  std::string_view want(const forgetting& what) { return name(apply(forgetting_entry(what)).code); }
-  void rule(lives rules) { BOOST_TEST(want({.what = kind::rules, .node = "a", .rules = rules}) == "ok"); }
-  log_index send(std::size_t count = 1) { return apply(batch_entry(batch(alice, bob.id(), count).serialised)).index; }
-  void acknowledge(const public_key& device, std::uint64_t position) {
-    apply(cursors_entry(std::array{cursor_moved{bob.id(), device, inbox_position{position}}}));
-  }
-  std::string_view erase_as(const testing::person& who, log_index at, std::uint32_t leaf = 0) {
-    return want({.what = kind::message, .who = who.id(), .device = who.device(), .message = load_batch(txn(), at).batch.link(leaf), .place = value(at)});
-  }
-  /// How many steps it takes.
-  int wait(std::uint64_t seconds, std::uint64_t budget = step_budget) {
-    int steps = 0;
-    for (const auto until = now = wall_ms{value(now) + seconds * 1'000}; is_step_due(txn(), until); ++steps)
-      want({.what = kind::step, .place = budget, .until = until});
-    return steps;
-  }
-  /// Bob's: m is there, - is gone.
-  std::string inbox() {
-    std::string out;
-    for (const auto& slice : read_inbox(txn(), bob.id(), inbox_position{1}, SIZE_MAX, SIZE_MAX))
-      for (const auto leaf : slice.leaves)
-        out += load_batch(txn(), slice.index).batch.is_gone(leaf) ? '-' : 'm';
-    return out;
-  }
-  void replace(log_index at, bytes_view payload) {
-    auto record = *get<table::log>(txn(), {at});
-    record.payload = payload;
-    put<table::log>(txn(), {at}, record);
-  }
-  std::string verified() {
-    close();
-    const auto report = testing::must(verify_here(directory()));
-    return report.findings.empty() ? "clean" : report.findings.front().what;
-  }
-};
-
-} // namespace
+using testing::forgetting_world;
 
 BOOST_FIXTURE_TEST_SUITE(letting_go, forgetting_world)
 

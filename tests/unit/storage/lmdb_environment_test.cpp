@@ -1,5 +1,6 @@
 #include "storage/lmdb/environment.hpp"
 #include "storage/lmdb/map_fault.hpp"
+#include "storage/lmdb/store_files.hpp"
 #include "tests/support/scratch_directory.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -401,19 +402,24 @@ BOOST_AUTO_TEST_CASE(an_observer_hears_of_every_change) {
              boost::test_tools::per_element());
 }
 
-BOOST_AUTO_TEST_CASE(a_copy_opens_and_holds_the_same_rows) {
+BOOST_AUTO_TEST_CASE(another_file_takes_the_place_while_a_reader_reads_on) {
   scratch_directory scratch;
   {
-    auto env = must_open(in(scratch.path() / "live"));
-    for (int n = 0; n < 500; ++n)
-      put(*env, alpha, std::to_string(n), "value");
-    BOOST_TEST(static_cast<bool>(env->copy_to(scratch.path() / "copy")));
-    auto refused = env->copy_to(scratch.path() / "copy");
-    BOOST_REQUIRE(!refused);
-    BOOST_TEST((refused.error().code == ec::already_exists));
+    auto env = must_open(in(scratch.path())), other = must_open(in(scratch.path() / "other"));
+    put(*env, alpha, "key", "old");
+    put(*other, alpha, "key", "new");
+    const auto reader = env->read();
+    {
+      const auto opening = keep_files(scratch.path());
+      BOOST_TEST(!env->adopt(other));
+    }
+    BOOST_TEST(env->adopt(other));
+    put(*env, alpha, "later", "too");
+    BOOST_TEST(as_text(reader.get(alpha, as_bytes("key")).value()) == "old");
+    BOOST_TEST(get(*env, alpha, "key").value() == "new");
+    BOOST_TEST((environment::set_aside(scratch.path(), "aside").error().code == ec::locked));
   }
-  auto env = must_open(in(scratch.path() / "copy"));
-  BOOST_TEST(env->read().count(alpha) == 500U);
+  BOOST_TEST(must_open(in(scratch.path()))->read().count(alpha) == 2U);
 }
 
 BOOST_AUTO_TEST_CASE(what_is_set_aside_is_whole_and_leaves_room_for_a_fresh_one) {

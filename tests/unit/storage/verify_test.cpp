@@ -139,8 +139,25 @@ struct sample {
     world.now = wall_ms{value(world.now) + 1'000};
     for (int i = 0; i < 2; ++i)
       world.apply(forgetting_entry({.what = kind::step, .place = 4'096, .until = world.now}));
+    fold();
     world.apply(forgetting_entry({.what = kind::inbox, .who = alice.id(), .device = alice.device(), .place = 4}));
     world.apply(batch_entry(world.batch(alice, bob.id(), 4).serialised));
+  }
+
+  /// Rows of records that are folded, and still lie in the log.
+  void fold() {
+    const testing::test_sealer sealer{world.random};
+    auto guest = world.join();
+    const auto said = world.batch(guest, guest.id());
+    const auto at = world.apply(batch_entry(said.serialised)).index;
+    world.apply(cursors_entry(std::array{cursor_moved{guest.id(), guest.device(), inbox_position{1}}}));
+    world.apply(forgetting_entry({.what = forgetting::kind::message, .who = guest.id(), .device = guest.device(), .message = said.links[0], .place = value(at)}));
+    world.apply(forgetting_entry({.what = forgetting::kind::rules, .node = "a", .rules = {.records = 1}}));
+    world.apply(sealer.name(world.cluster));
+    world.commit();
+    world.apply(tree_head_entry(sealer.head(*world.env)));
+    world.now = wall_ms{value(world.now) + 2'000};
+    world.apply(forgetting_entry({.what = forgetting::kind::step, .place = 4'096, .until = world.now}));
   }
 
   /// Answers one message, remembers something, sets a timer; gives up two, and tries one of them again.

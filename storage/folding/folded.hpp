@@ -1,0 +1,32 @@
+#pragma once
+// FOLDED: records that nobody needs any more. Of each stretch of them the roots of its subtrees stay, so the tree over the log is what it was.
+// They lie in table `log` until the beginning has moved past the entry that folded them. No decision may look at them.
+
+#include "storage/tables/tables.hpp"
+
+namespace signet::storage {
+
+folding_row read_folding(const read_txn& txn);
+void put_folding(write_txn& txn, const folding_row& what);
+
+/// A row of table `folded`.
+struct folded_stretch {
+  log_index last{};
+  folded_row root;
+  log_index first() const { return log_index{value(last) + 1 - (std::uint64_t{1} << root.level)}; }
+};
+/// That which holds this record.
+std::optional<folded_stretch> find_folded(const read_txn& txn, log_index index);
+inline bool is_folded(const read_txn& txn, log_index index) { return find_folded(txn, index).has_value(); }
+inline bool has_folded(const read_txn& txn) { return txn.count(table::folded::ref) > 0; }
+/// The first record behind `index` that is not folded, and the last one before it (0: none).
+log_index next_kept(const read_txn& txn, log_index index);
+log_index previous_kept(const read_txn& txn, log_index index);
+/// Whether the root over the first `size` records can still be computed.
+bool has_root(const read_txn& txn, std::uint64_t size);
+
+void fold_leaf(write_txn& txn, log_index index, const digest& leaf);
+/// Something that has kept this record may be over.
+void stir(write_txn& txn, log_index index);
+
+} // namespace signet::storage

@@ -1,0 +1,82 @@
+// Work that takes long and that nobody waits for: a slice in a turn, and a rest behind each.
+#include "storage/beginning/earlier_rows.hpp"
+#include "storage/beginning/survey.hpp"
+#include "storage/folding/folded.hpp"
+#include "storage/replica/state.hpp"
+
+namespace signet::storage {
+
+void replica_store::state::follow_beginning(const read_txn& from) {
+  const auto standing = read_beginning(from);
+  if (std::exchange(begins.standing, standing) != standing)
+    tidy.emplace(standing.index);
+  const auto round = read_folding(from);
+  const auto cut = round.waits() ? round.cut : log_index{};
+  if (std::exchange(begins.cut, cut) == cut)
+    return;
+  surveying.reset();
+  if (value(cut) != 0)
+    surveying = survey_under_way{{cut}};
+  if (SIGNET_BUG("DELETE_EARLY"))
+    tidy.emplace(round.cut);
+}
+
+void replica_store::state::do_chores(steady_ms now) {
+  constexpr std::uint64_t rest_ms = 5, held_up_ms = 250;
+  constexpr std::size_t bytes_of_a_deletion = 256;
+  if (!chores_due)
+    chores_due = now + rest_ms;
+  if (!has_chores() || now < *chores_due)
+    return;
+  bool moved = survey_on();
+  if (tidy && !disk_low(true)) {  // a compaction would only copy what is about to go
+    moved = true;
+    if (!tidy->step(writing(), options.chore_bytes / bytes_of_a_deletion))
+      tidy.reset();
+  } else {
+    moved = compact_on() || moved;
+  }
+  chores_due = moved ? std::nullopt : std::optional{now + held_up_ms};
+}
+
+bool replica_store::state::survey_on() {
+  if (!surveying || (surveying->done && env->is_beginning_held()))
+    return false;
+  if (surveying->done) {
+    SIGNET_FAILPOINT("cut_surveyed");
+    begins.surveyed = std::exchange(surveying, std::nullopt)->so_far;
+    return true;
+  }
+  auto read = read_piece(env->read(), begins.cut, surveying->next, options.chore_bytes);
+  if (!survey(surveying->so_far, read.rows))
+    stop(ec::corrupt, "a row does not have the shape of its table; run: signet verify DATA");
+  surveying->done = read.next.empty();
+  surveying->next = std::move(read.next);
+  return true;
+}
+
+bool replica_store::state::compact_on() {
+  constexpr std::uint64_t left_free_bytes = 16U << 20;
+  if (!compacted.runs)
+    return false;
+  bool whole = false;
+  try {
+    if (measured().disk_free_bytes < std::max(left_free_bytes, options.reserve_bytes / 4))
+      stop(ec::disk_full, "the disk has no room for a second store");
+    auto how = environment_options_of(options);
+    how.with_row_keys = level > level_first;
+    whole = (rewriting ? *rewriting : rewriting.emplace(*env, how)).step(8 * options.chore_bytes);
+    compacted = {true, rewriting->rows_done(), rewriting->rows()};
+  } catch (const storage_failure& why) {
+    if (why.code() == ec::corrupt)
+      throw;
+    compacted = {.outcome = tl::make_unexpected(why.why())};
+  }
+  if (whole && rewriting->swap())
+    compacted.runs = false;
+  if (!compacted.runs)
+    rewriting.reset();
+  return true;
+}
+
+} // namespace signet::storage

@@ -1,0 +1,14 @@
+#include "storage/tables/folding_rows.hpp"
+
+#include "storage/tables/row_codec.hpp"
+
+namespace signet::storage {
+
+SIGNET_VALUE(folding_row)
+SIGNET_VALUE(folded_row, row.level < 62)
+SIGNET_KEY(old_cursor_key)
+SIGNET_VALUE(edge_row)
+SIGNET_VALUE(beginning_row)
+SIGNET_VALUE(loading_row)
+
+} // namespace signet::storage

@@ -1,0 +1,252 @@
+// Which records are folded, what is still proved and served then, and what `signet verify` makes of a beginning.
+#include "storage/beginning/tidying.hpp"
+#include "storage/folding/folded_runs.hpp"
+#include "storage/seals/proofs.hpp"
+#include "storage/views/quota.hpp"
+#include "tests/support/bot_turns.hpp"
+#include "tests/support/forgetting_world.hpp"
+#include "tests/support/surveyed.hpp"
+#include "tests/support/test_sealer.hpp"
+
+using namespace signet;
+using namespace signet::testing;
+
+namespace {
+
+constexpr std::uint32_t day_s = 86'400;
+
+struct folding_world : forgetting_world {
+  test_sealer sealer{random};
+  folding_world() { apply(sealer.name(cluster)); }
+
+  tree_head seal_all() {
+    pass();
+    commit();
+    auto head = sealer.head(*env);
+    head.time = now;
+    sign(head, sealer.key);
+    BOOST_TEST(name(apply(tree_head_entry(head)).code) == "ok");
+    return head;
+  }
+  /// Time passes, and all is done that a cluster does.
+  void age(std::uint64_t seconds, std::uint64_t budget = step_budget) {
+    seal_all();
+    wait(seconds, budget);
+    BOOST_TEST(holds_its_beginning(txn()));
+    if (const auto round = read_folding(txn()); round.waits()) {
+      BOOST_TEST(want({.what = kind::beginning, .mark = surveyed(txn(), round.cut, 500)}) == "ok");
+      for (tidying work{round.cut}; work.step(txn(), 3);)
+        commit();
+    }
+  }
+  void rounds(int count) {
+    while (count-- > 0)
+      age(2);
+  }
+  log_index log_in() {
+    session_opening opening;
+    opening.key = {bob.id(), bob.device(), "phone"};
+    opening.expires = wall_ms{value(now) + 1'000};
+    return apply(session_opened_entry(opening)).index;
+  }
+  bool stands(log_index at) { return event_log::find(txn(), at).has_value(); }
+  bool holds(std::string_view text) {
+    bool out = false;
+    for (const auto where : all_tables())
+      txn().scan(where, {}, [&](const row& found) { return !(out = out || as_text(found.value).find(text) != std::string_view::npos); });
+    return out;
+  }
+  /// Bob becomes a bot.
+  void deploy() {
+    bob = person::make(random);
+    apply(bot_deployed_entry(deployment_of(bob.version, "desk")));
+    apply(bot_started_entry(bob.id()));
+  }
+  void take(const bot_turn& turn) { BOOST_TEST(name(apply(bot_committed_entry(bob.id(), find_bot(txn(), bob.id())->epoch, {&turn, 1}, {})).code) == "ok"); }
+  void remember(std::uint64_t number, const std::string& text) {
+    send();
+    auto turn = turn_of(alice.id(), number, message_at(inbox_position{number}));
+    turn.state = bot_memory{false, to_bytes(as_bytes("memory " + text))};
+    turn.timers.push_back({"later", wall_ms{value(now) + day_ms}, to_bytes(as_bytes("timer " + text))});
+    take(turn);
+  }
+};
+
+} // namespace
+
+BOOST_FIXTURE_TEST_SUITE(folding, folding_world)
+
+BOOST_AUTO_TEST_CASE(without_a_rule_logins_and_acknowledgements_go_after_90_days_and_messages_stay) {
+  const auto login = log_in(), message = send(2);
+  acknowledge(bob.device(), 1);
+  const auto acknowledged = index();
+  age(89 * day_s);
+  BOOST_TEST((stands(login) && stands(acknowledged)));
+  age(8 * day_s);
+  BOOST_TEST((!stands(login) && !stands(acknowledged) && stands(message)));
+  BOOST_TEST(!find_newest_event(txn(), security_kind::login_ok));
+  rule({.read = 100 * day_s});  // its acknowledgement still counts, from its day on
+  age(2 * day_s);
+  BOOST_TEST(inbox() == "mm");
+  age(2 * day_s);
+  BOOST_TEST(inbox() == "-m");
+  BOOST_TEST(verified() == "clean");
+}
+
+BOOST_AUTO_TEST_CASE(rules_say_otherwise) {
+  const auto login = log_in();
+  for (const auto rules : {lives{.records = 0}, lives{.events = said_for_ever}, lives{.events = 500 * day_s}}) {
+    rule(rules);
+    age(150 * day_s);
+    BOOST_TEST(stands(login));
+  }
+  age(51 * day_s);
+  age(7 * day_s);
+  BOOST_TEST(!stands(login));
+}
+
+BOOST_AUTO_TEST_CASE(growth_is_proved_from_young_heads_and_from_the_last_of_each_day) {
+  std::vector<tree_head> heads;
+  const auto message = send();
+  for (int day = 0; day < 4; ++day, now = wall_ms{value(now) + day_ms})
+    for (int each = 0; each < 2; ++each) {
+      for (auto logins = 301 + random.below(400); logins > 0 || value(index()) % 4 != 0; logins -= logins > 0)
+        log_in();
+      heads.push_back(seal_all());
+    }
+  age(88 * day_s + day_s / 2);
+  std::string proved;
+  stored_tree tree;
+  const auto key = sealer.key.public_half();
+  for (const auto& head : heads) {
+    const auto proof = find_consistency_proof(txn(), tree, {head.size});
+    proved += !proof ? '-' : signet::verify(*proof, head, std::span{&key, 1}) ? 'p' : '!';
+  }
+  BOOST_TEST(proved == "-p-p-ppp");
+  BOOST_TEST(signet::verify(make_seal(txn(), tree, message, 0).value(), std::span{&key, 1}).has_value());
+  close();
+  verify_options how;
+  how.checkpoints = {heads[1], heads[6]};
+  BOOST_TEST(name(verify_here(directory(), how).value().level) == "clean");
+  how.checkpoints = {heads[0]};
+  BOOST_TEST(verify_here(directory(), how).error().context.find("folded") != std::string::npos);
+}
+
+BOOST_AUTO_TEST_CASE(whatever_goes_in_whichever_order_readers_can_follow_the_lane) {
+  rule({.records = 1});
+  std::vector<std::pair<log_index, built_batch>> sent;
+  std::string expected;
+  for (int round = 0; round < 12; ++round) {
+    for (int i = 0; i < 10; ++i, expected += 'm') {
+      auto one = batch(alice, bob.id());
+      sent.emplace_back(apply(batch_entry(one.serialised)).index, one);
+    }
+    for (std::size_t i = 0; i < sent.size(); ++i)
+      if (expected[i] == 'm' && i != 40 && random.below(2) == 0 && erase_as(bob, sent[i].first) == "ok")
+        expected[i] = '.';
+    age(2, small_step_budget);
+    BOOST_TEST(inbox() == expected);
+    std::size_t edges = 0;
+    for (std::size_t i = 0; i < sent.size(); ++i)
+      if (expected[i] == '.' && expected[i + 1] != '.' && ++edges > 0)
+        BOOST_TEST((folded_link(txn(), bob.id(), inbox_position{i + 1}) == sent[i].second.links[0]));
+    BOOST_TEST(txn().count(table::inbox_edges::ref) == edges);
+  }
+  alice.tails.clear();
+  for (const auto& again : {sent[0].second, batch(alice, bob.id(), 1, "another first one")})
+    BOOST_TEST(name(apply(batch_entry(again.serialised)).outcomes.at(0).code) == "duplicate");
+  stored_tree tree;
+  for (const auto at : {sent[0].first, log_index{}})  // with not_found a client would send it again without end
+    BOOST_TEST(name(find_seal(txn(), tree, alice.id(), {at, {}}).error()) == "folded");
+  const auto waiting = read_person(txn(), bob.id()).waiting_bytes;
+  want({.what = kind::inbox, .who = bob.id(), .device = bob.device(), .place = 119});
+  BOOST_TEST(read_person(txn(), bob.id()).waiting_bytes < waiting / 10);
+  rounds(3);
+  BOOST_TEST(txn().count(table::inbox::ref) + txn().count(table::lanes::ref) == 2U);
+  BOOST_TEST(verified() == "clean");
+}
+
+BOOST_AUTO_TEST_CASE(a_record_stays_while_a_bot_waits_for_it) {
+  deploy();
+  rule({.read = 1, .unread = 1, .turns = 1, .records = 1});
+  const auto message = send();
+  rounds(3);
+  BOOST_TEST(inbox() == "-");
+  take(turn_of(alice.id(), 1, message_at(inbox_position{1})));
+  const auto turn = index();
+  rounds(3);
+  BOOST_TEST((!stands(message) && !stands(turn)));
+  BOOST_TEST(verified() == "clean");
+}
+
+BOOST_AUTO_TEST_CASE(the_beginning_keeps_no_contents_that_were_let_go) {
+  deploy();
+  rule({.turns = 1, .records = 1});
+  log_in();
+  remember(1, "one");
+  rounds(1);
+  remember(2, "two");
+  rule({.turns = 1, .records = 0});
+  rounds(2);
+  BOOST_TEST((!holds("memory one") && !holds("timer one")));
+  rule({.records = 1});
+  rounds(1);
+  BOOST_TEST((holds("memory two") && holds("timer two")));
+  rule({.records = 0});
+  want({.what = kind::person, .node = "a", .who = alice.id()});
+  rounds(1);
+  BOOST_TEST((!holds("memory two") && !holds("timer two") && !holds("hello")));
+  BOOST_TEST(verified() == "clean");
+}
+
+BOOST_AUTO_TEST_CASE(verify_finds_what_was_changed_before_the_beginning) {
+  using deed = std::function<void(folding_world&, log_index)>;
+  const auto husk_by = [](std::uint64_t later) -> deed {
+    return [later](folding_world& in, log_index at) {
+      const auto record = event_log::find_linked(in.txn(), at).value();
+      husk_parts parts{{0}};
+      in.replace(at, make_husk(aligned_bytes{record.record.payload}.view(), record.hash, log_index{value(read_beginning(in.txn()).index) + later}, parts).value());
+    };
+  };
+  const deed ban = [](folding_world& in, log_index) { erase<table::people>(in.txn(), {in.alice.id()}); };
+  const std::vector<std::pair<deed, std::string>> all{
+    {ban, "digest"},
+    {[](folding_world& in, log_index) { put<table::bot_states>(in.txn(), {in.bob.id(), in.alice.id()}, {{false, bytes(9)}}); }, "digest"},
+    {[](folding_world& in, log_index at) { erase<table::log>(in.txn(), {at}); }, "missing"},
+    {husk_by(0), "digest"},
+    {husk_by(1), "no entry has let go"},
+    {[&](folding_world& in, log_index at) {
+       ban(in, at);
+       put_beginning(in.txn(), surveyed(in.txn(), read_beginning(in.txn()).index));
+     }, "another beginning"}};
+  for (const auto& [change, found] : all) {
+    folding_world in;
+    in.deploy();
+    in.remember(1, "one");
+    const auto message = in.send();
+    in.log_in();
+    in.age(100 * day_s);
+    change(in, message);
+    const auto said = in.verified();
+    BOOST_TEST(said.find(found) != std::string::npos, said << " for " << found);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(no_changed_byte_of_a_piece_goes_unnoticed) {
+  deploy();
+  remember(1, "one");
+  log_in();
+  age(100 * day_s);
+  const auto mark = read_beginning(txn());
+  auto rows = read_piece(txn(), mark.index, {}).rows;
+  std::size_t unnoticed = 0;
+  for (auto& byte : rows) {
+    const auto was = std::exchange(byte, static_cast<std::uint8_t>(byte ^ (1U << random.below(8))));
+    beginning_mark found{mark.index};
+    unnoticed += survey(found, rows) && found == mark;
+    byte = was;
+  }
+  BOOST_TEST(unnoticed == 0U);
+}
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -1,0 +1,145 @@
+#include "tools/cli/archives.hpp"
+
+#include "storage/lmdb/map_fault.hpp"
+#include "tools/cli/unlocking.hpp"
+
+#include <fmt/format.h>
+#include <iostream>
+#include <nlohmann/json.hpp>
+
+namespace signet::cli {
+namespace {
+
+namespace fs = std::filesystem;
+
+/// Asks for the passphrase once, when the first locked one comes.
+class archive_opener {
+public:
+  explicit archive_opener(const common_flags& common) : key_file_{key_file_of(common)} {}
+
+  result<storage::archive_summary> read(const fs::path& file, storage::archive_reading& how) {
+    auto from = storage::backup_reader::open(file);
+    if (from && from->manifest().size_bytes(storage::backup_part_kind::tree) == 0)
+      return fail(ec::configuration, "this is a backup; signet restore checks it");
+    if (from && from->locked() && !key_)
+      key_ = read_operator_key(key_file_.empty() ? "-" : key_file_, "passphrase of this archive");
+    return from.and_then([&](auto& opened) { return opened.locked() ? key_.and_then([&](const operator_key& with) { return opened.unlock(with); }) : status{}; })
+      .and_then([&] {
+        return storage::read_archive(from->manifest().cluster, from->manifest().parts.size(), [&](std::size_t part) { return from->read(part); }, how);
+      });
+  }
+
+private:
+  std::string key_file_;
+  result<operator_key> key_ = fail(ec::not_found);
+};
+
+/// `after`: where the file before ends.
+void show_archive(const fs::path& file, const storage::archive_summary& what, std::uint64_t after, const common_flags& common) {
+  const auto missing = what.head.size - std::min(what.head.size, after + what.records);
+  if (common.json)
+    return print({{"file", fs::absolute(file).string()}, {"first", value(what.first)}, {"last", what.head.size}, {"records", what.records}, {"missing", missing},
+                  {"cluster", what.head.cluster.hex()}, {"sealing_key", what.head.key.hex()}, {"time_ms", value(what.head.time)}});
+  std::cout << harmless(file.string()) << "\n  " << what.records << " log records from " << value(what.first) << " to " << what.head.size << ", "
+            << what.signatures << " signatures\n  sealed at " << utc_text(value(what.head.time)) << " by " << what.head.key.hex() << "\n";
+  if (missing > 0)
+    std::cout << "  " << missing << " earlier records are not here: they were folded before they were archived, or stand in another file\n";
+}
+
+struct archive_flags {
+  std::string data = "signet-data", directory, passphrase_file;
+  bool contents = false;
+};
+
+status archive(const archive_flags& flags, const common_flags& common) {
+  storage::exit_on_map_fault(flags.data);
+  std::error_code failed;
+  if (!fs::is_directory(flags.directory, failed) || fs::exists(fs::path{flags.directory} / "data.mdb", failed))
+    return fail(ec::configuration, flags.directory + " is no directory for archives; make one, on another disk than the node's");
+  auto unlocked = unlock_data(flags.data, common);
+  if (!unlocked)
+    return tl::make_unexpected(unlocked.error());
+  if (!flags.passphrase_file.empty()) {
+    auto with = read_operator_key(flags.passphrase_file, "passphrase of this archive", true);
+    if (!with)
+      return tl::make_unexpected(with.error());
+    unlocked->with = std::move(*with);
+  }
+  const auto files = archives_in(flags.directory);
+  const auto before = files.empty() ? storage::backup_manifest{} : storage::backup_reader::open(files.back()).map([](const auto& one) { return one.manifest(); });
+  if (!before)
+    return tl::make_unexpected(before.error());
+  const storage::backup_options how{.data = flags.data, .file = fs::path{flags.directory} / fmt::format("signet-{:015}.archive", value(before->index) + 1),
+                                    .locked_with = unlocked->with ? &*unlocked->with : nullptr, .encrypted_by = unlocked->key};
+  return storage::write_archive(how, before->index, before->head, flags.contents).map([&](const storage::archive_summary& written) {
+    if (written.records > 0)
+      show_archive(how.file, written, value(before->index), common);
+    else
+      common.json ? print({{"records", 0}}) : void(std::cout << "nothing new is sealed\n");
+  });
+}
+
+} // namespace
+
+std::vector<fs::path> archives_in(const fs::path& place) {
+  std::error_code failed;
+  if (fs::is_regular_file(place, failed) && place.extension() != ".mdb")
+    return {place};
+  std::vector<fs::path> out;
+  if (!fs::exists(place / "data.mdb", failed))
+    for (const auto& each : fs::directory_iterator{place, failed})
+      if (each.path().extension() == ".archive" && each.path().filename().string().starts_with("signet-"))
+        out.push_back(each.path());
+  std::ranges::sort(out);
+  return out;
+}
+
+int verify_archives(const std::vector<fs::path>& files, storage::archive_reading how, const common_flags& common) {
+  if (!std::ranges::all_of(how.checkpoints, [](const tree_head& each) { return signet::verify(each); }))
+    return report({ec::bad_signature, "a checkpoint is not signed by the key that it names"}, common);
+  archive_opener opener{common};
+  tree_head before;
+  for (const auto& file : files) {
+    how.checkpoints.push_back(before);
+    const auto read = opener.read(file, how);
+    if (!read) {
+      const int code = report({read.error().code, file.filename().string() + ": " + read.error().context}, common);
+      return read.error().code == ec::corrupt || read.error().code == ec::malformed ? static_cast<int>(storage::verify_level::needs_resync) : code;
+    }
+    std::erase(how.checkpoints, before);
+    show_archive(file, *read, before.size, common);
+    before = read->head;
+  }
+  if (!how.heads.empty() || !how.checkpoints.empty())
+    return report({ec::not_found, "these files are sound, but none holds the record of a head that you named; name the whole directory"}, common);
+  common.json ? print({{"level", "clean"}}) : void(std::cout << paint(colour::green, "verify OK") << "\n");
+  return exit_good;
+}
+
+status visit_archives(const std::vector<fs::path>& files, const decltype(storage::archive_reading::visit)& visit, const common_flags& common) {
+  archive_opener opener{common};
+  bool more = true;
+  storage::archive_reading how{.visit = [&](log_index index, const storage::log_record& record) { return more = visit(index, record); }};
+  for (auto file = files.begin(); more && file != files.end(); ++file)
+    if (const auto read = opener.read(*file, how); !read)
+      return tl::make_unexpected(read.error());
+  return {};
+}
+
+void add_archive_command(CLI::App& app, invocation& call) {
+  auto flags = std::make_shared<archive_flags>();
+  auto* command = app.add_subcommand("archive", "keep log records before they are folded, in files that signet verify and signet log read for ever");
+  command->add_option("DIRECTORY", flags->directory, "gets one more file, with all that is sealed and not there yet")->required();
+  command->add_option("--data", flags->data, "the node's data directory; it may run")->capture_default_str()->option_text("DIR");
+  command->add_flag("--contents", flags->contents, "with messages, profiles, memories of bots and addresses: no erasure reaches them there");
+  command->add_option("--passphrase-file", flags->passphrase_file, "lock it with this; else it is locked as the node is")->option_text("FILE");
+  add_key_file(*command, call);
+  add_json(*command, call);
+  example(*command, "signet archive /var/archives/signet --data signet-data");
+  command->callback([flags, &call] {
+    const auto done = archive(*flags, call.flags);
+    call.code = done ? exit_good : report(done.error(), call.flags);
+  });
+}
+
+} // namespace signet::cli
