@@ -18,7 +18,7 @@ signet_python_test(chaos check 60)
 signet_python_test(chaos harness 60)
 # A slice of a campaign: real nodes in namespaces of their own, killed, cut off, with a full disk and a wrong clock.
 if(NOT SIGNET_SANITIZE)
-  signet_system_test(chaos 600 COMMAND "${SIGNET_TEST_PYTHON}" "${PROJECT_SOURCE_DIR}/tools/chaos/run" --cycles 16 --seed 1 --retention 3s
+  signet_system_test(chaos 600 COMMAND "${SIGNET_TEST_PYTHON}" "${PROJECT_SOURCE_DIR}/tools/chaos/run" --cycles 16 --seed 1 --retention 3s --records 10s
     --people 2 --quiet --faults kills isolate_leader split_leader_in_minority pause full_disk clock_step lost_disk
     rolled_back_disk diverge)
   set_tests_properties(system_chaos PROPERTIES PROCESSORS 2)
@@ -73,6 +73,10 @@ signet_python_test(wire wire 240)
 signet_python_test(cluster cluster 300)
 signet_python_test(cluster roster 300)
 signet_python_test(cluster retention 400)
+if(SIGNET_TEST_HOOKS)
+  signet_python_test(cluster beginning 600)
+  signet_python_test(cluster large_stores 400)
+endif()
 signet_python_test(cluster damage 200)
 signet_python_test(cluster sessions 400)
 signet_python_test(cluster cluster_watching 200)

@@ -15,6 +15,7 @@ import time
 import clients
 import faults
 import sandbox
+from chronicle import Chronicle
 from cluster import Cluster
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -57,6 +58,7 @@ class Campaign:
         self.progress = progress
         self.done = 0            # faults so far
         self.lingering = 0
+        self.chronicle = None
         self.begun = time.monotonic()
         try:
             if self.cluster.leader(30) is None:
@@ -71,10 +73,17 @@ class Campaign:
             self.cluster.close(True)
             raise
 
-    def set_lives(self, span):
+    def set_lives(self, span, records=None):
         node = self.cluster.leader(30)
         clients.wait_for("level 2", lambda: node.replica().get("level") == 2, 30)
         node.signet("retention", "set", "--read", span, "--turns", span, "--data", node.data)
+        if records:
+            self.chronicle = Chronicle(self.cluster)
+            self.chronicle.read(node)
+            node.signet("retention", "set", "--records", records, "--data", node.data)
+
+    def whole_log(self, node):
+        return self.chronicle.log(node) if self.chronicle else node.log()
 
     # --- one cycle
 
@@ -162,7 +171,7 @@ class Campaign:
         self.canary.finish()
         reference = self.cluster.leader(30) or self.cluster.nodes[0]
         deadline = time.monotonic() + 180
-        while not self.load.all_delivered(reference.log(), self.bot):
+        while not self.load.all_delivered(self.whole_log(reference), self.bot):
             if time.monotonic() > deadline:
                 self.history.write("unexpected", what="not everything was delivered 180 s after the last write")
                 break
@@ -184,12 +193,16 @@ class Campaign:
         longest = max(self.cluster.nodes, key=lambda node: self.cluster.dumped[node.name])
         final = self.cluster.directory / "log.jsonl"
         with open(final, "w") as out:
-            for entry in longest.log():
+            for entry in self.whole_log(longest):
                 out.write(json.dumps(entry) + "\n")
         judged = subprocess.run([sys.executable, HERE / "check.py", self.cluster.history_folder, final],
                                 capture_output=True, text=True)
         lines = judged.stdout.splitlines() + judged.stderr.splitlines()
         good = judged.returncode == 0
+        if self.chronicle:
+            folded, moves = (final.read_text().count(each) for each in ('"folded": true', '"what": "beginning"'))
+            lines.append(f"{folded} records were folded; the beginning moved {moves} times")
+            good = good and moves > 0
         for node in self.cluster.nodes:
             verified = node.signet("verify", node.data, check=False, timeout=600)
             if verified.returncode != 0 or not verified.stdout.rstrip().endswith("verify OK"):
@@ -209,6 +222,8 @@ class Campaign:
                     shutil.copy(node.directory / name, pathlib.Path(folder) / f"{node.name}.{name}")
 
     def close(self, failed):
+        if self.chronicle:
+            self.chronicle.over.set()
         if hasattr(self, "load"):
             self.load.kill()
         self.cluster.close(failed)

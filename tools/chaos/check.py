@@ -83,6 +83,7 @@ class Log:
     def __init__(self, entries, report):
         self.messages = []       # {index, leaf, link, key, author, recipient, n, previous, reply_to}
         self.hashes = {}
+        self.folded = {entry["index"] for entry in entries if entry.get("folded")}
         self.forks = set()       # (author, recipient) of fork events
         self.bots = {}           # permalink -> name
         self.of_bots = []        # (index, entry) of those that start bots and hold their turns
@@ -148,6 +149,8 @@ def check_acknowledged(history, log, report):
                 outcomes[link].add(code)
                 if code not in GOOD:
                     continue
+                if code == "duplicate" and index == 0 and set(where.get(link, ())) & log.folded:
+                    index = where[link][0]
                 first = acked.get(link)
                 if first and first[1] != index:
                     report.breach("C6", "doubled", f"message {link[:16]} acknowledged at {first[1]} and at {index}")

@@ -450,6 +450,20 @@ def lost_disk(run, draw):
     return shown("entries lost with the disk", before, limit_s=60)
 
 
+@fault()
+def compact(run, draw):
+    """A running node goes on in a new file; every other time it is killed right behind that."""
+    node = draw.choice(run.cluster.nodes)
+    before = (node.data / "data.mdb").stat().st_ino
+    node.signet("compact", "--data", node.data)
+    replaced = (node.data / "data.mdb").stat().st_ino != before
+    if draw.random() < 0.5:
+        killed(run, node)
+        node.start()
+    yield 0
+    return shown("files replaced", int(replaced))
+
+
 @fault("five", "recover")
 def two_lost_disks(run, draw):
     """Two stores are gone, every other time that of the leader among them. They are recovered in any order, together or not."""

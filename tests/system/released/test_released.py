@@ -99,12 +99,13 @@ class Released(unittest.TestCase):
     def let_go(self, node):
         node.start()
         self.assertIn("signet compact", node.signet("retention", "set", "--read", "1s", "--turns", "1s", "--events", "1s", "--data", "data").stderr)
-        node.stop()
         self.assertIn("compacted", node.signet("compact", "--data", "data").stdout)
-        node.start()
         node.signet("clock", "accept", "--data", "data")  # it has been off since its release
         self.assertEqual(inbox(node, "bob"), ["from an app"])
         wait_for("what was read is gone", lambda: count_marks(node.data, b"from an app") == 0)
+        node.signet("retention", "set", "--records", "1s", "--data", "data")
+        wait_for("it is folded", lambda: node.status()["replica"]["beginning_index"] and talk(node, "inbox", "--as", "bob", "--from", 1)[0]["index"] == 0)
+        node.signet("seal", "verify", "seal")
         self.assertIn("3", count(node))
         self.assertEqual(node.signet("member", "erase", "alice", "--data", "data").stderr, "")
         self.assertEqual(app_sends(node, SOURCE), 3)
