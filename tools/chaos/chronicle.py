@@ -11,8 +11,8 @@ Entry = dict[str, Any]
 class Chronicle:
     def __init__(self, cluster: Any) -> None:
         self.cluster = cluster
-        self.applied: dict[int, Entry] = {}
-        self.seen: dict[str, Entry] = {}  # by hash, also before they were applied
+        self.applied = 0
+        self.seen: dict[str, Entry] = {}  # by hash
         self.lock = threading.Lock()
         self.over = threading.Event()
         threading.Thread(target=self.follow, daemon=True).start()
@@ -26,12 +26,14 @@ class Chronicle:
 
     def read(self, node: Any) -> None:
         with self.lock:
-            said = node.signet("log", node.data, "--json", "--from", max(self.applied, default=0) + 1, check=False, timeout=10)
+            said = node.signet("log", node.data, "--json", "--from", self.applied + 1, check=False, timeout=10)
             for entry in map(json.loads, said.stdout.splitlines()):
-                if "hash" in entry:
-                    self.seen[entry["hash"]] = entry
-                if entry.get("applied"):
-                    self.applied[entry["index"]] = entry
+                if "hash" not in entry:
+                    continue
+                if not entry["applied"]:  # nobody knows yet what is accepted of it
+                    break
+                self.seen[entry["hash"]] = entry
+                self.applied = entry["index"]
 
     def log(self, node: Any) -> list[Entry]:
         """What the node holds, and between its records those that they name. A gap stays a gap."""
@@ -39,5 +41,5 @@ class Chronicle:
         entries = {each["index"]: each for each in node.log()}
         for index in range(max(entries) - 1, 0, -1):
             if index not in entries and (named := self.seen.get(entries.get(index + 1, {}).get("previous", ""))):
-                entries[index] = {**named, "applied": True, "folded": True}
+                entries[index] = {**named, "folded": True}
         return [entries[index] for index in sorted(entries)]
