@@ -3,6 +3,7 @@ file(GLOB console CONFIGURE_DEPENDS admin/console/*)
 signet_embed_texts(embedded ${console})
 # What actors decide, without actors: plain C++, which the simulator runs in virtual time (tests/simulation).
 set(decisions
+  bots/actor_turns.cpp bots/conversation_mail.cpp bots/conversation_troubles.cpp
   bots/bot_core.cpp bots/bot_hosts.cpp bots/conversation_queue.cpp bots/stored_bot.cpp bots/turn_judge.cpp clock/judged_clock.cpp
   delivery/puller.cpp delivery/window.cpp fanout/news.cpp sender/lane_gate.cpp
   session/admission.cpp session/core.cpp session/core_attached.cpp session/core_handshake.cpp session/inbound.cpp session/inbox_book.cpp
@@ -16,7 +17,7 @@ if(sources)
   add_library(signet_actors STATIC ${sources} ${embedded} $<TARGET_OBJECTS:signet_decisions>)
   target_include_directories(signet_actors PRIVATE "${PROJECT_BINARY_DIR}")
   target_link_libraries(signet_actors PUBLIC signet_setup signet_mqtt signet_bot_turn signet_bot_echo CAF::core OpenSSL::SSL Boost::system
-    spdlog::spdlog nlohmann_json::nlohmann_json PRIVATE PrometheusCore::core Seccomp::Seccomp signet_flags)
+    spdlog::spdlog nlohmann_json::nlohmann_json PRIVATE PrometheusCore::core Seccomp::Seccomp CURL::libcurl signet_flags)
 endif()
 
 signet_compile_by_room(signet_decisions signet_actors)

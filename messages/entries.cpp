@@ -1,5 +1,6 @@
 #include "messages/entries.hpp"
 
+#include "messages/actor_codec.hpp"
 #include "messages/envelope/seal.hpp"
 #include "messages/schema/log_entry.capnp.h"
 
@@ -201,6 +202,7 @@ void set(schema::BotCause::Builder out, const bot_cause& cause) {
       sealed.setLeaf(cause.seal.leaf);
       break;
     }
+    case kind::mail: write_place(out.initMail(), cause.mail); break;
   }
   out.setLetter(cause.letter);
   out.setChange(cause.change);
@@ -248,19 +250,33 @@ void set(schema::BotTurn::Builder out, const bot_turn& turn) {
       break;
     }
   }
+  if (!turn.has_more())
+    return;
+  write_actor_parts(out.initMore(), turn);
+  if (turn.what == bot_turn::outcome::set_aside) {
+    out.getMore().setMessages(turn.messages);
+    auto timers = out.getMore().initTimers(static_cast<unsigned>(turn.timers.size()));
+    for (unsigned i = 0; i < turn.timers.size(); ++i)
+      set(timers[i], turn.timers[i]);
+  }
 }
 
-/// Of the turn in an entry: what grows with its content, and room for the rest.
+} // namespace
+
 std::size_t size_of(const bot_turn& turn) {
   std::size_t out = 512 + turn.error.size() + turn.trace.size() + (turn.state ? turn.state->data.size() : 0) + 4 * turn.seals.size();
   for (const auto& each : turn.outside)
     out += 64 + each.name.size() + each.answer.size();
   for (const auto& each : turn.timers)
     out += 64 + each.name.size() + each.payload.size();
+  for (const auto& each : turn.mail)
+    out += 160 + each.actor.size() + each.content.size();
+  for (const auto& each : turn.rows)
+    out += 96 + each.key.size() + each.value.data.size();
+  for (const auto& each : turn.reads)
+    out += 48 + each.from.size() + each.before.size();
   return out;
 }
-
-} // namespace
 
 bytes bot_committed_entry(const permalink& bot, std::uint64_t epoch, std::span<const bot_turn> turns, bytes_view batch) {
   std::size_t size = 128 + batch.size();
@@ -279,7 +295,10 @@ bytes bot_committed_entry(const permalink& bot, std::uint64_t epoch, std::span<c
 }
 
 bytes bot_ordered_entry(const bot_order_given& what) {
-  return build(256, [&](auto& entry) {
+  std::size_t size = 256;
+  for (const auto& each : what.settings)
+    size += 64 + each.name.size() + each.value.size();
+  return build(size, [&](auto& entry) {
     using kind = bot_order_given::kind;
     auto out = entry.initBotOrdered();
     out.setBot(octets(what.bot.view()));
@@ -290,6 +309,7 @@ bytes bot_ordered_entry(const bot_order_given& what) {
       case kind::drop: out.setDrop(what.number); break;
       case kind::release: out.setRelease(what.number); break;
       case kind::hand_over: out.setHandOver(); break;
+      case kind::configure: write_settings(out, what.settings); break;
     }
     if (!what.user.is_zero())
       out.setUser(octets(what.user.view()));

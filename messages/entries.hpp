@@ -2,6 +2,7 @@
 // Entries of the event log as their proposers build them: one function a kind, serialised LogEntry out. timeMs stays 0;
 // the replica sets it when it appends (set_entry_time).
 
+#include "messages/actor_parts.hpp"
 #include "messages/envelope/voucher.hpp"
 #include "messages/events.hpp"
 #include "messages/forgetting.hpp"
@@ -107,7 +108,7 @@ struct sealed_place {
 };
 /// Why a turn is run.
 struct bot_cause {
-  enum class kind : std::uint8_t { message, timer, online, offline, sealed };
+  enum class kind : std::uint8_t { message, timer, online, offline, sealed, mail };
   kind what = kind::message;
   inbox_position position{};  ///< message
   std::string timer;          ///< timer: its name
@@ -115,6 +116,7 @@ struct bot_cause {
   std::uint64_t letter = 0;   ///< the dead letter that is tried again; 0: none
   std::uint64_t change = 0;   ///< online, offline: which one; the numbers rise
   sealed_place seal;          ///< sealed
+  mail_place mail{};          ///< mail
   bool operator==(const bot_cause&) const = default;
 };
 /// Sets a timer of the conversation; due = 0: takes it away.
@@ -129,11 +131,6 @@ struct bot_outside_call {
   bytes answer;
   bool operator==(const bot_outside_call&) const = default;
 };
-struct bot_memory {
-  bool json = false;
-  bytes data;  ///< empty: nothing is remembered
-  bool operator==(const bot_memory&) const = default;
-};
 
 struct bot_turn {
   permalink user;
@@ -147,7 +144,7 @@ struct bot_turn {
 
   enum class outcome : std::uint8_t { done, failed, set_aside };
   outcome what = outcome::done;
-  // done
+  // done; messages, timers and mail also as the last word of what is set aside
   std::uint32_t messages = 0;           ///< of the batch, behind those of the turns before
   std::vector<bot_timer> timers;
   std::optional<bot_memory> state;  ///< nothing: as it was
@@ -157,11 +154,20 @@ struct bot_turn {
   // set_aside
   std::string trace;
   bool pause = false;
+  // from level 2 on
+  std::vector<bot_mail> mail{};
+  std::vector<bot_row_change> rows{};
+  std::vector<bot_rows_read> reads{};
+  bool has_more() const {
+    return !mail.empty() || !rows.empty() || !reads.empty() || (what == outcome::set_aside && (messages > 0 || !timers.empty()));
+  }
   bool operator==(const bot_turn&) const = default;
 };
+/// Of the turn in an entry, never less.
+std::size_t size_of(const bot_turn& turn);
 
 struct bot_order_given {
-  enum class kind : std::uint8_t { pause, resume, retry, drop, release, hand_over };
+  enum class kind : std::uint8_t { pause, resume, retry, drop, release, hand_over, configure };
   permalink bot;
   kind what = kind::pause;
   std::uint64_t number = 0;  ///< retry, drop: of the dead letter; release: index of the deployment
@@ -170,6 +176,7 @@ struct bot_order_given {
   std::uint64_t step = 0;
   public_key signer{};
   signet::signature signature{};
+  std::vector<bot_setting> settings{};  ///< configure
 };
 
 // ---- watchers --------------------------------------------------------------------------------------------------------

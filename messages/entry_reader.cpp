@@ -1,5 +1,6 @@
 #include "messages/entry_reader.hpp"
 
+#include "messages/actor_codec.hpp"
 #include "messages/envelope/canonical.hpp"
 #include "messages/envelope/identity.hpp"
 #include "messages/envelope/token.hpp"
@@ -100,6 +101,10 @@ bot_cause read_cause(field_reader& fields, schema::BotCause::Reader in) {
       out.seal = {log_index{sealed.getAsked()}, log_index{sealed.getIndex()}, sealed.getLeaf()};
       break;
     }
+    case schema::BotCause::MAIL:
+      out.what = bot_cause::kind::mail;
+      out.mail = {log_index{in.getMail().getIndex()}, in.getMail().getItem(), in.getMail().getAnswers()};
+      break;
     default: fields.good = false;
   }
   return out;
@@ -160,9 +165,12 @@ bot_turn read_turn(field_reader& fields, schema::BotTurn::Reader in) {
       out.error = fields.text(in.getSetAside().getError(), bot_error_bytes_max);
       out.trace = fields.text(in.getSetAside().getTrace(), bot_trace_bytes_max);
       out.pause = in.getSetAside().getPause();
+      out.messages = in.getMore().getMessages();
+      out.timers = read_list<bot_timer>(in.getMore().getTimers(), [&](auto timer) { return read_timer(fields, timer); });
       break;
     default: fields.good = false;
   }
+  fields.good = fields.good && (!in.hasMore() || read_actor_parts(in.getMore(), out));
   return out;
 }
 
@@ -180,6 +188,10 @@ bot_order_given read_order(field_reader& fields, schema::BotOrdered::Reader in) 
     case schema::BotOrdered::RETRY: out.what = kind::retry; out.number = in.getRetry(); break;
     case schema::BotOrdered::DROP: out.what = kind::drop; out.number = in.getDrop(); break;
     case schema::BotOrdered::RELEASE: out.what = kind::release; out.number = in.getRelease(); break;
+    case schema::BotOrdered::CONFIGURE:
+      out.what = kind::configure;
+      fields.good = fields.good && read_settings(in, out.settings);
+      break;
     case schema::BotOrdered::HAND_OVER: out.what = kind::hand_over; break;
     default: fields.good = false;
   }
@@ -306,6 +318,7 @@ result<entry_content> read_content(schema::LogEntry::Reader in) {
       fields.good = fields.good && committed.getTurns().size() > 0 && committed.getTurns().size() <= bot_turns_max;
       if (fields.good)
         read.turns = read_list<bot_turn>(committed.getTurns(), [&](auto turn) { return read_turn(fields, turn); });
+      fields.good = fields.good && count_items(read.turns) <= UINT16_MAX;
       out.what = std::move(read);
       break;
     }
@@ -396,6 +409,12 @@ bytes_view batch_in_entry(bytes_view aligned) {
   return read_outer_aligned<schema::LogEntry>(bare_entry(aligned), entry_bytes_max, [](schema::LogEntry::Reader in) -> result<bytes_view> {
     return in.isBatchAccepted() ? view_of(in.getBatchAccepted()) : in.isBotCommitted() ? view_of(in.getBotCommitted().getBatch()) : bytes_view{};
   }).value_or(bytes_view{});
+}
+
+std::vector<permalink> other_bots_in_entry(bytes_view aligned) {
+  return read_outer_aligned<schema::LogEntry>(bare_entry(aligned), entry_bytes_max, [](schema::LogEntry::Reader in) -> result<std::vector<permalink>> {
+    return in.isBotCommitted() ? other_bots_in(in.getBotCommitted()) : std::vector<permalink>{};
+  }).value_or(std::vector<permalink>{});
 }
 
 std::optional<stored_batch> batch_of(const entry_content& entry) {

@@ -86,12 +86,17 @@ struct husker {
       auto& turn = turns[i];
       turn.seed.raw.fill(1);
       turn.outside.clear();
+      turn.reads.clear();
       turn.error = turn.trace = {};
       for (auto& timer : turn.timers)
         timer.payload.clear();
       if (turn.state && !turn.state->data.empty())
         turn.state = bot_memory{false, bytes(1)};
     }
+    each_actor_part(turns, [&](std::uint16_t item, const bot_turn&, auto& part) {
+      if (goes(item))
+        drop_contents(part);
+    });
     return bot_committed_entry(what.bot, what.epoch, turns, batch(what.batch));
   }
   bytes operator()(const std::vector<security_event>& what) {
@@ -111,7 +116,7 @@ husk_parts parts_in(const entry_content& entry) {
   husk_parts out;
   for (auto leaves = batch ? batch->size() : version_of(entry) ? 1U : 0U; leaves > 0; --leaves)
     out.leaves.insert(static_cast<std::uint16_t>(leaves - 1));
-  for (auto items = bot ? bot->turns.size() : events ? events->size() : 0; items > 0; --items)
+  for (auto items = bot ? count_items(bot->turns) : events ? events->size() : 0; items > 0; --items)
     out.items.insert(static_cast<std::uint16_t>(items - 1));
   return out;
 }

@@ -7,6 +7,7 @@
 //   of a message stay      cluster, author, recipient, n, previous link, end
 //   of an identity version all but the profile; it counts as message 0
 //   of a turn of a bot     who, which, why, how it ended, names and times of timers, whether anything was remembered
+//   of mail and of a row   all but the content
 //   of a security event    all but the address
 // Whatever goes first, the same parts leave the same entry.
 #include "messages/envelope/batch.hpp"
@@ -18,7 +19,7 @@ namespace signet {
 
 struct husk_parts {
   std::set<std::uint16_t> leaves{};
-  std::set<std::uint16_t> items{};  ///< turns, or security events, by their place in the entry
+  std::set<std::uint16_t> items{};  ///< turns with their mail and rows, or security events, by their place in the entry
   bool empty() const { return leaves.empty() && items.empty(); }
 };
 

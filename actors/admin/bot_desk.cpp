@@ -1,9 +1,12 @@
 #include "actors/admin/bot_desk.hpp"
 
+#include "actors/admin/actor_desk.hpp"
 #include "actors/bots/bot_runner.hpp"
 #include "actors/replica/propose_and_wait.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/setup/cluster_keys.hpp"
+#include "storage/views/actors.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
 #include <caf/scoped_actor.hpp>
@@ -28,6 +31,7 @@ json describe(const bot_cause& cause) {
     case bot_cause::kind::online: return {{"presence", "online"}};
     case bot_cause::kind::offline: return {{"presence", "offline"}};
     case bot_cause::kind::sealed: return {{"sealed", value(cause.seal.index)}, {"leaf", cause.seal.leaf}};
+    case bot_cause::kind::mail: return {{"mail", value(cause.mail.index)}, {"item", cause.mail.item}};
   }
   return nullptr;
 }
@@ -58,6 +62,14 @@ public:
       return conversation();
     if (what == "dead-letters")
       return dead_letters();
+    if (what == "program")
+      return program_part_now();
+    if (what == "actors")
+      return list_actors(txn_, who_, text("kind"), id<permalink>("after"));
+    if (what == "settings")
+      return show_settings(storage::read_settings(txn_, who_));
+    if (what == "configure")
+      return configure();
     if (what == "release")
       return release();
     return order(what);
@@ -109,6 +121,14 @@ private:
     return out;
   }
 
+  result<json> program_part_now() {
+    const auto program = storage::find_release(txn_, who_).value_or(storage::release_row{}).program;
+    if (program.is_zero())
+      return fail(ec::not_found, "its program runs within the node");
+    const auto part = storage::get<storage::table::program_parts>(txn_, {program, static_cast<std::uint32_t>(number("part"))});
+    return json{{"data", to_base64url(part ? part->raw : bytes_view{})}};
+  }
+
   result<json> tail() {
     const auto said = ask_runner(text("bot"), bot_log_asked{});
     const auto status = ask_runner(text("bot"), status_asked{});
@@ -148,6 +168,7 @@ private:
         out["timers"].push_back({{"name", key.name}, {"due_ms", value(due.due)}});
         return out["timers"].size() < 100;
       });
+    show_actor(txn_, who_, user, text("table"), text("after"), out);
     return out;
   }
 
@@ -164,6 +185,7 @@ private:
     for (const auto& each : storage::read_dead_letters(txn_, who_, number("from"), letters_at_once))
       out.push_back({{"letter", each.number},
                      {"user", each.row.user.hex()},
+                     {"actor", storage::find_actor_name(txn_, who_, each.row.user)},
                      {"time_ms", value(each.row.time)},
                      {"attempts", each.row.attempts},
                      {"cause", describe(each.row.cause)},
@@ -193,6 +215,16 @@ private:
     return propose(bot_ordered_entry(given), given.number != 0    ? "dead letter " + std::to_string(given.number)
                                              : given.user.is_zero() ? "the bot"
                                                                     : "this user");
+  }
+
+  result<json> configure() {
+    if (storage::find_level(txn_) == level_first)
+      return fail(ec::configuration, "settings need all nodes of the cluster at this release; finish the upgrade first");
+    return find_settings_key(desk_.keys, text("bot"))
+      .and_then([&](const data_key& key) { return read_setting_changes(asked_, storage::read_settings(txn_, who_), key); })
+      .and_then([&](const std::vector<bot_setting>& changes) {
+        return propose(bot_ordered_entry({.bot = who_, .what = bot_order_given::kind::configure, .user = {}, .settings = changes}), "the bot");
+      });
   }
 
   /// 0: there is none.
@@ -282,6 +314,8 @@ private:
       const auto manifest = bots::read_manifest(what.manifest);
       if (manifest.name != what.name)
         return fail(ec::configuration, "the program calls itself " + manifest.name);
+      if ((manifest.last_word || !manifest.actors.empty()) && storage::find_level(txn_) == level_first)
+        return fail(ec::configuration, "actors and handlers of dead letters need all nodes of the cluster at this release; finish the upgrade first");
       if (manifest.network && !asked_.value("allow_network", false))
         return fail(ec::configuration, "this program asks for the network; if it shall have it: signet bot deploy --allow-network");
     } catch (const std::invalid_argument& why) {
@@ -367,7 +401,7 @@ json bot_desk::overview() const {
     answer.receive(
       [here = &(*bot)["here"]](const std::string& text) {
         const auto said = json::parse(text, nullptr, false);
-        for (const char* key : {"phase", "host", "running", "backing_off", "hosts_lost", "last_cause"})
+        for (const char* key : {"phase", "host", "running", "backing_off", "hosts_lost", "last_cause", "in_outage", "never_rests", "calls", "conversations"})
           if (said.contains(key))
             (*here)[key] = said[key];
       },

@@ -193,6 +193,11 @@ void judge_bots(const json& status, problems& out) {
     if (const auto letters = number_in(bot, "dead_letters"); letters > 0)
       out.notice("bot " + name + " has given up " + std::to_string(letters) + (letters == 1 ? " message" : " messages"),
                  "signet bot dead-letters " + name);
+    if (const auto waiting = number_in(here, "in_outage"); waiting > 0)
+      out.notice("bot " + name + " waits for a service that is away, in " + std::to_string(waiting) + " of its conversations",
+                 "it goes on by itself; signet bot stats " + name + " names the service");
+    if (here.is_object() && here.value("never_rests", false))
+      out.notice("bot " + name + " answers itself or another bot without a rest", "if that is a loop: signet bot pause " + name);
     if (text(here, "phase") == "working" && text(here, "host") != "ready" && !text(here, "last_cause").empty())
       out.notice("bot " + name + " does not run: " + text(here, "last_cause"), "signet bot tail " + name);
   }

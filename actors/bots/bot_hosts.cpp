@@ -1,5 +1,6 @@
 #include "actors/bots/bot_hosts.hpp"
 
+#include "actors/bots/actor_turns.hpp"
 #include "actors/bots/turn_judge.hpp"
 
 #include <algorithm>
@@ -26,6 +27,9 @@ void bot_hosts::begin_turns(std::uint64_t host, bool suspects, std::size_t at_on
   const auto here = hosts_.find(host);
   if (here == hosts_.end() || !here->second.ready)
     return;
+  for (auto& again = queue_.unfinished(suspects); !again.empty() && here->second.turns.size() < at_once; again.pop_front())
+    if (auto* where = queue_.find(again.front().turn.user); where != nullptr && where->running == again.front().id)
+      run(host, std::move(again.front()), *where);
   for (auto left = ready.size(); left > 0 && here->second.turns.size() < at_once && queue_.takes_more(); --left) {
     const auto user = ready.front();
     ready.pop_front();
@@ -59,6 +63,22 @@ std::uint64_t bot_hosts::time_of_a_turn(std::uint64_t host) const {
 }
 
 void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, conversation& what) {
+  bot_turn turn;
+  turn.user = user;
+  turn.number = what.ahead.turn + 1;
+  turn.attempt = what.ahead.attempts + 1;
+  turn.cause = what.tasks.front();
+  turn.release = hosts_[host].release;
+  turn.now = scene_.now.wall;
+  scene_.random.fill(turn.seed.raw);
+  turn.outside = turn.cause.letter != 0 && what.ahead.attempts == 0 ? scene_.reads.outside_of(turn.cause.letter) : what.ahead.outside;
+  if (turn.cause.mail.answers && turn.cause.letter == 0 && !what.party.calling)  // too late, or never asked for
+    return queue_.end_turn(std::move(turn), {});
+  run(host, {std::move(turn)}, what);
+}
+
+void bot_hosts::run(std::uint64_t host, turn_so_far what, conversation& where) {
+  const auto user = what.turn.user;
   auto& here = hosts_[host];
   const auto each = time_of_a_turn(host);
   const auto time = each * (1 + here.turns.size() / scene_.standing.program.parallel);
@@ -67,19 +87,14 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, conversati
     deadline = std::max(deadline, before.deadline + 1);
   turn_at_work work{user, {}, scene_.now.steady, deadline, std::max(deadline, scene_.now.steady + time * starved_times_max),
                     !is_wary(host)};
-  auto& turn = work.begun;
-  turn.user = user;
-  turn.number = what.ahead.turn + 1;
-  turn.attempt = what.ahead.attempts + 1;
-  turn.cause = what.tasks.front();
+  auto& turn = what.turn;
   turn.release = here.release;
-  turn.now = scene_.now.wall;
-  scene_.random.fill(turn.seed.raw);
-  turn.outside = turn.cause.letter != 0 && what.ahead.attempts == 0 ? scene_.reads.outside_of(turn.cause.letter) : what.ahead.outside;
-  what.running = ++last_turn_;
-  scene_.orders.push_back(run_bot_turn{host, last_turn_, user, turn.number, turn.attempt, turn.cause, turn.now, turn.seed, turn.outside,
-                                 what.memory, is_wary(host) ? std::max(longest_cpu_ms_ * 4, scene_.rules.wary_cpu_ms) : 0});
-  here.turns.emplace(last_turn_, std::move(work));
+  what.id = where.running = queue_.next_turn_id();
+  scene_.orders.push_back(run_bot_turn{host, what.id, user, turn.number, turn.attempt, turn.cause, turn.now, turn.seed, turn.outside, where.memory,
+                                       is_wary(host) ? std::max(longest_cpu_ms_ * 4, scene_.rules.wary_cpu_ms) : 0, where.party.actor, what.rows,
+                                       what.is_given_up() ? std::optional{turn.error} : std::nullopt});
+  work.begun = std::move(what);
+  here.turns.emplace(where.running, std::move(work));
 }
 
 void bot_hosts::on(bot_turn_ended&& event) {
@@ -89,7 +104,8 @@ void bot_hosts::on(bot_turn_ended&& event) {
   const auto work = host->second.turns.find(event.result.id);
   if (work == host->second.turns.end())
     return;
-  auto turn = std::move(work->second.begun);
+  auto begun = std::move(work->second.begun);
+  const auto& turn = begun.turn;
   const bool gorged = event.result.error && event.result.error->starts_with(out_of_memory);
   const auto passed = value(scene_.now.steady) - value(std::max(work->second.since, host->second.idle_since));  // it may have waited for others
   const auto took = passed - std::min(passed, work->second.starved_ms);
@@ -106,26 +122,58 @@ void bot_hosts::on(bot_turn_ended&& event) {
   if (gorged)
     wary_until_ = scene_.now.steady + scene_.rules.wary_ms;
 
-  auto& result = event.result;
-  if (!result.error)
-    result.error = judge_result(result);
-  if (!result.error || outside_fits(result))
-    turn.outside = outside_of(result);
-  if (result.error) {
-    queue_.fail_turn(std::move(turn), std::move(*result.error), std::move(result.trace));
-    scene_.counts.last_cause = "a handler failed";
-    return;
+  if (!event.result.error)
+    event.result.error = judge_result(event.result);
+  if (!event.result.error) {
+    longest_turn_ms_ = std::max(longest_turn_ms_, took);
+    longest_cpu_ms_ = std::max(longest_cpu_ms_, event.cpu_ms);
   }
-  turn.messages = static_cast<std::uint32_t>(result.messages.size());
-  for (auto& timer : result.timers)
-    turn.timers.push_back({std::move(timer.name), timer.due.value_or(wall_ms{}), std::move(timer.payload)});
-  if (result.state)
-    turn.state = bot_memory{result.state->json, std::move(result.state->data)};
-  turn.seals = std::move(result.seals);
-  found->suspect = false;
-  longest_turn_ms_ = std::max(longest_turn_ms_, took);
-  longest_cpu_ms_ = std::max(longest_cpu_ms_, event.cpu_ms);
-  queue_.end_turn(std::move(turn), std::move(result.messages));
+  conclude(event.host, std::move(begun), std::move(event.result));
+}
+
+void bot_hosts::conclude(std::uint64_t host, turn_so_far what, bots::turn_result result) {
+  auto& where = *queue_.find(what.turn.user);
+  if (!result.error || outside_fits(result))
+    what.turn.outside = outside_of(result);
+  if (!result.error && result.read) {
+    result.error = read_rows(scene_, queue_, *result.read, what);
+    if (!result.error)
+      return run(host, std::move(what), where);
+  } else if (!result.error && result.http) {
+    where.running = what.id;
+    scene_.orders.push_back(fetch_for_bot{what.id, *result.http});
+    fetching_.try_emplace(where.running, std::move(what), std::move(result));
+    return;
+  } else if (!result.error) {
+    auto turn = what.turn;
+    result.error = take_result(scene_, queue_, what, result, turn);
+    if (!result.error) {
+      where.suspect = where.suspect && what.is_given_up();
+      return queue_.end_turn(std::move(turn), std::move(result.messages));
+    }
+  }
+  queue_.fail_turn(std::move(what), *result.error, result.trace, result.rule);
+  scene_.counts.last_cause = "a handler failed";
+}
+
+void bot_hosts::on(bot_fetched&& event) {
+  auto fetched = fetching_.extract(event.id);
+  auto* where = fetched ? queue_.find(fetched.mapped().first.turn.user) : nullptr;
+  if (where == nullptr || where->running != event.id)
+    return;
+  where->running = 0;
+  auto& [what, asked] = fetched.mapped();
+  if (event.how == bot_fetched::kind::answered) {
+    asked.outside.push_back({asked.http->name, std::move(event.text)});
+    if (outside_fits(asked)) {
+      what.turn.outside = outside_of(asked);
+      return queue_.run_again(std::move(what));
+    }
+    event.text = "its outside calls hold more than " + std::to_string(bot_outside_bytes_max) + " bytes";
+  }
+  asked.rule.outage = event.how == bot_fetched::kind::away ? asked.http->name : "";
+  queue_.fail_turn(std::move(what), event.text, {}, asked.rule);
+  scene_.counts.last_cause = "a request failed";
 }
 
 void bot_hosts::on(bot_host_ready&& event) {
@@ -190,7 +238,7 @@ void bot_hosts::step() {
   const auto outdated = [&](std::uint64_t id) { return id != 0 && hosts_.at(id).release != scene_.standing.row.release; };
   if (outdated(main_))
     main_ = 0;
-  if (outdated(ward_) || (ward_ != 0 && queue_.ready(true).empty() && hosts_.at(ward_).turns.empty() && hosts_.at(ward_).ready &&
+  if (outdated(ward_) || (ward_ != 0 && !has_suspects() && hosts_.at(ward_).turns.empty() && hosts_.at(ward_).ready &&
                           hosts_.at(ward_).idle_since + scene_.rules.ward_idle_ms <= scene_.now.steady))
     ward_ = 0;
   std::erase_if(hosts_, [&](const auto& each) {
@@ -203,7 +251,7 @@ void bot_hosts::step() {
     return;
   if (main_ == 0)
     main_ = start_host(false);
-  if (ward_ == 0 && !queue_.ready(true).empty() && start_ward_at_ <= scene_.now.steady)
+  if (ward_ == 0 && has_suspects() && start_ward_at_ <= scene_.now.steady)
     ward_ = start_host(true);
 }
 
@@ -239,7 +287,9 @@ void bot_hosts::lose_host(std::uint64_t id, const std::string& why, fault whose)
     const bool at_fault = whose == fault::overdue ? turn.deadline <= scene_.now.steady : whose == fault::unknown && turns.size() == 1;
     found->suspect = found->suspect || whose == fault::unknown || at_fault;
     if (at_fault && (whose != fault::overdue || turn.in_full))
-      queue_.fail_turn(turn.begun, why, {});
+      queue_.fail_turn(turn.begun, why);
+    else if (turn.begun.is_given_up() || (turn.begun.turn.cause.letter == 0 && turn.begun.turn.outside != found->ahead.outside))
+      queue_.run_again(turn.begun);  // what it has got from outside is not asked for twice
     else
       queue_.list(turn.user, *found);
   }
@@ -252,7 +302,7 @@ steady_ms bot_hosts::next_step() const {
       at = std::min(at, turn.deadline);
   if (main_ == 0)
     at = std::min(at, start_host_at_);
-  if (ward_ == 0 && !queue_.ready(true).empty())
+  if (ward_ == 0 && has_suspects())
     at = std::min(at, std::max(start_host_at_, start_ward_at_));
   if (ward_ != 0 && hosts_.at(ward_).ready && hosts_.at(ward_).turns.empty())
     at = std::min(at, hosts_.at(ward_).idle_since + scene_.rules.ward_idle_ms);
@@ -263,6 +313,7 @@ void bot_hosts::stop_all() {
   for (const auto& [id, each] : hosts_)
     scene_.orders.push_back(stop_bot_host{id});
   hosts_.clear();
+  fetching_.clear();
   main_ = ward_ = 0;
 }
 

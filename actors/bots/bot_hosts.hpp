@@ -28,6 +28,7 @@ public:
   void on(bot_host_starved&& event);
   void on(bot_host_overdrawn&& event);
   void on(bot_turn_ended&& event);
+  void on(bot_fetched&& event);
   void stop_all();
   /// How the release before has failed says nothing of a new one.
   void forgive();
@@ -37,7 +38,7 @@ private:
   using conversation = conversation_queue::conversation;
   struct turn_at_work {
     permalink user;
-    bot_turn begun;
+    turn_so_far begun;
     steady_ms since{};
     steady_ms deadline{};
     steady_ms deadline_max{};  ///< also for a process that starves, as one does whose own threads are too many
@@ -57,6 +58,9 @@ private:
   void lose_host(std::uint64_t id, const std::string& why, fault whose);
   void begin_turns(std::uint64_t host, bool suspects, std::size_t at_once);
   void begin_turn(std::uint64_t host, const permalink& user, conversation& what);
+  void run(std::uint64_t host, turn_so_far what, conversation& where);
+  void conclude(std::uint64_t host, turn_so_far what, bots::turn_result result);
+  bool has_suspects() const { return !queue_.ready(true).empty() || !queue_.unfinished(true).empty(); }
   bool is_at_work(const permalink& user) const;
   bool is_wary(std::uint64_t host) const;
   std::uint64_t time_of_a_turn(std::uint64_t host) const;
@@ -64,8 +68,9 @@ private:
   bot_scene& scene_;
   conversation_queue& queue_;
   std::map<std::uint64_t, host> hosts_;
+  std::map<std::uint64_t, std::pair<turn_so_far, bots::turn_result>> fetching_;  // with the result that has asked
   std::uint64_t main_ = 0, ward_ = 0;            // 0: none
-  std::uint64_t last_host_ = 0, last_turn_ = 0;
+  std::uint64_t last_host_ = 0;
   std::uint64_t host_failures_ = 0;              // in a row, without a turn at work
   steady_ms wary_until_{};
   std::uint64_t longest_turn_ms_ = 0;            // of those that succeeded, about

@@ -20,6 +20,15 @@ namespace signet {
 struct bot_standing {
   storage::bot_row row;
   bots::program_manifest program;  ///< of row.release
+  permalink id{};
+};
+
+/// Who stands behind a conversation, and for whom it waits.
+struct bot_party {
+  std::string actor;                   ///< KIND/KEY; empty: a user
+  bool is_bot = false;
+  std::optional<std::string> calling;  ///< payload of bots::call_timer
+  bool answered = false;               ///< an answer waits for it
 };
 
 /// The views, as one step sees them. A storage_failure goes through: the process must stop.
@@ -59,6 +68,16 @@ public:
   virtual std::vector<retry> retries(std::size_t max) = 0;
   /// What the attempts that ended in this dead letter have done outside.
   virtual std::vector<bot_outside_call> outside_of(std::uint64_t letter) = 0;
+  /// Of any bot.
+  virtual std::optional<bot_standing> bot_named(const std::string& name) = 0;
+  virtual bot_party party(const permalink& bot, const permalink& user) = 0;
+  virtual bool knows_actors() = 0;  ///< the level of the cluster does
+  /// See storage::read_mailbox.
+  virtual std::vector<mail_place> mailbox(const permalink& user, const mail_place& after, std::size_t max) = 0;
+  /// Who has got mail behind `seen`, which moves on, and whether it is an answer.
+  virtual std::vector<std::pair<permalink, bool>> mail_arrivals(mail_place& seen, std::size_t max) = 0;
+  virtual void rows(const permalink& user, const std::string& from, const std::function<bool(bot_row_change)>& visit) = 0;
+
   /// Where the lane of the bot's sign key to this recipient stands.
   virtual lane_tail lane(const permalink& recipient) = 0;
 };
@@ -92,10 +111,16 @@ struct bot_turn_ended {
 };
 /// Its oldest turn has used more CPU time than run_bot_turn allowed.
 struct bot_host_overdrawn { std::uint64_t host = 0; };
+struct bot_fetched {
+  enum class kind : std::uint8_t { answered, away, refused };
+  std::uint64_t id = 0;
+  kind how = kind::answered;
+  std::string text;  ///< bots::to_answer, or why there is none
+};
 struct bot_presence { permalink user; };  ///< he may have come, or gone
 struct bot_tick {};  ///< the time that wake_bot_at asked for has come, or some other time
 using bot_event = std::variant<bot_leads, bot_woken, bot_changed, bot_answered, bot_host_ready, bot_host_ended, bot_host_starved,
-                               bot_host_overdrawn, bot_turn_ended, bot_presence, bot_tick>;
+                               bot_host_overdrawn, bot_turn_ended, bot_fetched, bot_presence, bot_tick>;
 
 // ---- orders ----------------------------------------------------------------------------------------------------------
 
@@ -120,9 +145,19 @@ struct run_bot_turn {
   std::vector<bot_outside_call> outside;
   std::optional<bot_memory> memory;  ///< nothing: what the views say
   std::uint64_t cpu_ms_max = 0;      ///< then bot_host_overdrawn; 0: any
+  std::string actor{};
+  std::vector<bots::row_range> rows{};
+  std::optional<std::string> given_up{};
+};
+struct fetch_for_bot { std::uint64_t id = 0; bots::http_wanted wanted; };  ///< bot_fetched
+/// For who watches the bot. May hold what its program says.
+struct tell_of_bot {
+  std::string_view event;  ///< turn_failed, dead_letter, outage, never_rests
+  std::string actor, sentence, trace{};
+  std::uint32_t attempt = 0;
 };
 /// One at a time: another one is earlier, and replaces it. The tick may come before its time.
 struct wake_bot_at { steady_ms at{}; };
-using bot_order = std::variant<propose_for_bot, start_bot_host, stop_bot_host, run_bot_turn, wake_bot_at>;
+using bot_order = std::variant<propose_for_bot, start_bot_host, stop_bot_host, run_bot_turn, fetch_for_bot, tell_of_bot, wake_bot_at>;
 
 } // namespace signet

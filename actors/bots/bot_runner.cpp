@@ -4,6 +4,7 @@
 #include "actors/supervision/guard.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/lmdb/damage.hpp"
+#include "storage/views/actors.hpp"
 #include "storage/views/read.hpp"
 
 #include <caf/actor_cast.hpp>
@@ -11,6 +12,8 @@
 #include <caf/sec.hpp>
 #include <nlohmann/json.hpp>
 #include <spdlog/spdlog.h>
+#include <numeric>
+#include <sstream>
 #include <system_error>
 
 namespace signet {
@@ -44,6 +47,7 @@ void bot_state::prepare() {
   }
   waits_because_.clear();
   who_ = here->who;
+  settings_key_ = find_settings_key(services_.keys, name_).value();
   keys_.emplace(std::move(here->keys));
   std::optional<cluster_id> cluster;
   stored_ = std::make_unique<stored_bot>(*services_.store, who_, keys_->sign.public_half());
@@ -92,7 +96,10 @@ bot_actor::behavior_type bot_state::make_behavior() {
           [this](const bot_said& what) { said(what); },
           [this](const bot_time_due& time) { due(time); },
           [this](const bot_log_asked&) { return log(); },
-          [this](const status_asked&) { return status(); }};
+          [this](const status_asked&) {
+            feed(bot_woken{});  // what it shows depends on the time
+            return status();
+          }};
 }
 
 void bot_state::lead(const leadership& to) {
@@ -116,6 +123,22 @@ void bot_state::due(const bot_time_due& time) {
     feed(bot_tick{});
 }
 
+void bot_state::look_at(bot_event& event) {
+  if (std::holds_alternative<bot_changed>(event) || std::holds_alternative<bot_leads>(event)) {
+    settings_before_ = std::exchange(settings_, {});
+    settings_.take(storage::read_settings(services_.store->read(), who_), &*settings_key_);
+  }
+  if (!leads_.surely)
+    fetcher_.reset();
+  if (auto* ended = std::get_if<bot_turn_ended>(&event); ended && ended->result.error)
+    for (const auto* known : {&settings_, &settings_before_}) {
+      known->hide_secrets(*ended->result.error);
+      known->hide_secrets(ended->result.trace);
+    }
+  if (auto* fetched = std::get_if<bot_fetched>(&event))  // a service may quote it, and answers go into the log
+    settings_.hide_secrets(fetched->text);
+}
+
 /// Whatever carrying out an order brings about waits its turn: hosts may answer within run().
 void bot_state::feed(bot_event event) {
   if (!core_)
@@ -127,6 +150,7 @@ void bot_state::feed(bot_event event) {
     while (!events_.empty()) {
       auto next = std::move(events_.front());
       events_.pop_front();
+      look_at(next);
       for (const auto& order : core_->step(std::move(next), {services_.clock->steady(), services_.clock->wall()}))
         std::visit([this](const auto& what) { carry_out(what); }, order);
     }
@@ -201,8 +225,37 @@ void bot_state::carry_out(const start_bot_host& order) {
 void bot_state::carry_out(const stop_bot_host& order) { hosts_.erase(order.host); }
 
 void bot_state::carry_out(const run_bot_turn& order) {
-  if (const auto host = hosts_.find(order.host); host != hosts_.end())
-    host->second->run(stored_->request_for(order), std::chrono::milliseconds{order.cpu_ms_max});
+  const auto host = hosts_.find(order.host);
+  if (host == hosts_.end())
+    return;
+  auto request = stored_->request_for(order);
+  request.config = settings_.values;
+  host->second->run(std::move(request), std::chrono::milliseconds{order.cpu_ms_max});
+}
+
+void bot_state::carry_out(const fetch_for_bot& order) {
+  if (!fetcher_)
+    fetcher_ = std::make_unique<http_fetcher>(name_, [self = caf::actor_cast<bot_actor>(self_)](bot_fetched done) {
+      caf::anon_send(self, bot_host_event{std::make_shared<bot_event>(std::move(done))});
+    });
+  fetcher_->fetch(order, settings_.grants);
+}
+
+/// The bot's own log hears of every attempt. The node's hears of the first and the last, ten times a second at most.
+void bot_state::carry_out(const tell_of_bot& order) {
+  const bool is_last = order.event == "dead_letter";
+  const auto attempt = "attempt " + std::to_string(order.attempt) + (is_last ? " failed, now a dead letter: " : " failed: ");
+  said({order.actor + ": " + (order.attempt == 0 ? "" : attempt) + order.sentence});
+  if (order.attempt > 1 && !is_last)
+    return;
+  std::istringstream trace{order.trace};
+  for (std::string line; std::getline(trace, line);)
+    said({order.actor + ":   " + line});
+  if (const auto second = value(services_.clock->steady()) / 1'000; std::exchange(told_in_s_, second) != second)
+    told_ = 0;
+  const auto quoted = [](const std::string& text) { return nlohmann::json(text).dump(-1, ' ', true, nlohmann::json::error_handler_t::replace); };
+  if (++told_ <= 10 || order.attempt == 0)
+    spdlog::warn("bot_{} bot={} actor={} reason={} trace={}", order.event, name_, quoted(order.actor), quoted(order.sentence), quoted(order.trace));
 }
 
 void bot_state::carry_out(const wake_bot_at& order) {
@@ -213,6 +266,8 @@ void bot_state::carry_out(const wake_bot_at& order) {
 
 void bot_state::said(const bot_said& what) {
   log_.push_back({++lines_said_, services_.clock->wall(), what.line});
+  for (const auto* known : {&settings_, &settings_before_})
+    known->hide_secrets(log_.back().line);
   if (log_.size() > log_lines_kept)
     log_.pop_front();
 }
@@ -244,6 +299,12 @@ std::string bot_state::status() const {
                         {"dead_letters", picture.dead_letters},
                         {"hosts_lost", picture.hosts_lost},
                         {"in_doubt", picture.in_doubt},
+                        {"outages", picture.outages},
+                        {"in_outage", std::accumulate(picture.outages.begin(), picture.outages.end(), std::size_t{0},
+                                                      [](std::size_t sum, const auto& each) { return sum + each.second; })},
+                        {"restless", picture.restless},
+                        {"never_rests", !picture.restless.empty()},
+                        {"calls", picture.calls},
                         {"last_failure", picture.last_failure},
                         {"last_cause", picture.last_cause}}
     .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);

@@ -4,7 +4,9 @@
 // point and started again it claims the bot anew and goes on from what the log says.
 
 #include "actors/bots/bot_core.hpp"
+#include "actors/bots/bot_settings.hpp"
 #include "actors/bots/host.hpp"
+#include "actors/bots/http_fetcher.hpp"
 #include "actors/bots/stored_bot.hpp"
 #include "actors/supervision/supervisor.hpp"
 #include "messages/actors.hpp"
@@ -87,12 +89,15 @@ private:
   std::string status() const;
   std::string log() const;
 
+  void look_at(bot_event& event);
   void feed(bot_event event);
   void row_is_bad(const storage::storage_failure& why);
   void carry_out(const propose_for_bot& order);
   void carry_out(const start_bot_host& order);
   void carry_out(const stop_bot_host& order);
   void carry_out(const run_bot_turn& order);
+  void carry_out(const fetch_for_bot& order);
+  void carry_out(const tell_of_bot& order);
   void carry_out(const wake_bot_at& order);
   host_listener listener(std::uint64_t host);
 
@@ -117,6 +122,10 @@ private:
   };
   std::deque<log_line> log_;
   std::uint64_t lines_said_ = 0;
+  std::optional<data_key> settings_key_;
+  bot_settings settings_, settings_before_;  // turns at work may still know the older ones
+  std::uint64_t told_in_s_ = 0, told_ = 0;   // lines in the node's log, in this second
+  std::unique_ptr<http_fetcher> fetcher_;
   digest program_{};  // what program_file_ holds; processes start often when a bot is bad
   std::shared_ptr<const descriptor> program_file_;
   std::map<std::uint64_t, std::unique_ptr<bot_host>> hosts_;  // last: their threads call us

@@ -24,6 +24,7 @@ struct bot_rules {
   std::uint64_t wary_rest_ms = 100;        ///< between a process that was lost and the next one
   std::uint64_t ward_rest_ms = 1'000;      ///< the same in the ward: a process that ends there has filled its memory, perhaps
   std::uint64_t changes_told = 16;         ///< more than that behind: only whether he is there now
+  std::uint64_t restless_turns = 1'000;    ///< in a row that bring about the next one: then the operator is told
 };
 /// Of one entry.
 inline constexpr std::size_t bot_entry_bytes_full = 900 * 1024;
@@ -38,9 +39,11 @@ struct bot_picture {
   std::size_t conversations = 0;  ///< in memory
   std::size_t running = 0, unwritten = 0, backing_off = 0;
   std::string_view host;          ///< none, starting, ready
-  std::uint64_t turns = 0, messages = 0, failures = 0, dead_letters = 0, in_doubt = 0, hosts_lost = 0;  ///< since it started
+  std::uint64_t turns = 0, messages = 0, calls = 0, failures = 0, dead_letters = 0, in_doubt = 0, hosts_lost = 0;  ///< since it started
   std::string last_failure;       ///< may hold what the program says, and with it what users wrote
   std::string last_cause;         ///< the same in words of this node alone
+  std::map<std::string, std::size_t> outages;  ///< outside call → conversations that wait for it
+  std::string restless;           ///< a conversation that keeps itself busy; empty: none
 };
 
 struct bot_scene {

@@ -2,6 +2,7 @@
 
 #include "actors/supervision/guard.hpp"
 #include "signet/turn_json.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
 #include <caf/sec.hpp>
@@ -91,6 +92,8 @@ private:
     what.identity = to_bytes(here->first.serialised());
     what.manifest = bots::to_text(program.manifest);
     const auto txn = services_.store->read();
+    if (program.manifest.last_word && storage::find_level(txn) == level_first)  // older nodes could not read its manifest
+      return false;
     const auto standing = storage::find_release(txn, here->who);
     const auto charter = storage::read_charter(txn, here->who);
     const auto cluster = storage::find_cluster(txn);

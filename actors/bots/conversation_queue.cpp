@@ -9,7 +9,6 @@ namespace signet {
 namespace {
 
 using kind = bot_cause::kind;
-constexpr std::size_t read_at_once = 256;
 constexpr std::uint64_t look_for_seals_every_ms = 500;
 /// The wall clock may run ahead of the one that wakes us: this machine slept, or a jump was followed.
 constexpr std::uint64_t look_at_clock_every_ms = 30'000;
@@ -28,7 +27,8 @@ bool changes_timer(const bot_turn& turn, const bot_cause& cause) {
 void conversation_queue::begin() {
   seen_ = scene_.reads.inbox_end();  // before the users are looked up: who writes from now on is found by this
   discovered_ = moved_ = permalink{};
-  arrived_ = timers_due_ = retries_asked_ = true;
+  mail_seen_ = {};
+  arrived_ = mail_arrived_ = timers_due_ = retries_asked_ = true;
   seals_at_ = scene_.now.steady;
 }
 
@@ -37,6 +37,8 @@ void conversation_queue::forget() {
   conversations_.clear();
   ready_.clear();
   ward_ready_.clear();
+  unfinished_.clear();
+  ward_unfinished_.clear();
   later_.clear();
   ended_.clear();
   ended_bytes_ = 0;
@@ -52,6 +54,8 @@ void conversation_queue::written(std::size_t count) {
     const auto& turn = ended_.front().turn;
     ended_bytes_ -= ended_.front().size_bytes;
     scene_.counts.messages += ended_.front().messages.size();
+    for (const auto& mail : turn.mail)
+      scene_.counts.calls += !mail.head.answers();
     scene_.counts.turns += turn.what == bot_turn::outcome::done;
     scene_.counts.dead_letters += turn.what == bot_turn::outcome::set_aside;
     for (const auto& timer : turn.timers) {
@@ -70,6 +74,7 @@ void conversation_queue::written(std::size_t count) {
       seals_read_.reset();
       seals_at_ = scene_.now.steady;
     }
+    mail_arrived_ = mail_arrived_ || !turn.mail.empty();
     if (!turn.seals.empty())
       seals_at_ = std::min(seals_at_, scene_.now.steady + look_for_seals_every_ms);
     const auto found = conversations_.find(turn.user);
@@ -101,9 +106,11 @@ void conversation_queue::take_back(std::size_t at, const std::string& why) {
 
   conversation anew;
   anew.ahead = scene_.reads.conversation(user);
+  anew.party = scene_.reads.party(scene_.standing.id, user);
   for (const auto& each : ended_)
     if (each.turn.user == user) {
       storage::move_on(anew.ahead, each.turn);
+      follow_calls(anew, each.turn);
       if (each.turn.state)
         anew.memory = each.turn.state;
       anew.told = std::max(anew.told, each.turn.cause.change);
@@ -116,10 +123,15 @@ void conversation_queue::take_back(std::size_t at, const std::string& why) {
   seals_read_.reset();
   seals_at_ = scene_.now.steady;
   turn.messages = 0;
+  if (turn.what == bot_turn::outcome::set_aside)  // the rest of its last word stands
+    return end_turn(std::move(turn), {});
   turn.seals.clear();
   turn.timers.clear();
   turn.state.reset();
-  fail_turn(std::move(turn), why, {});
+  turn.mail.clear();
+  turn.rows.clear();
+  turn.reads.clear();
+  fail_turn({std::move(turn)}, why);
 }
 
 /// Rare, and the operator waits: everything that is not at work is looked at again. What is at work ends and counts; for what
@@ -129,7 +141,8 @@ void conversation_queue::look_again(bool same_release) {
   for (const auto& [user, each] : conversations_)
     if (each.suspect && same_release)
       suspects.push_back(user);
-  retries_asked_ = true;
+  retries_asked_ = mail_arrived_ = true;
+  mail_seen_ = {};
   discovered_ = moved_ = permalink{};
   std::erase_if(conversations_, [](const auto& each) { return each.second.running == 0 && each.second.unwritten == 0; });
   for (auto& [user, each] : conversations_)
@@ -179,9 +192,12 @@ conversation_queue::conversation& conversation_queue::find_or_add(const permalin
     return conversation;
   conversation.ahead = scene_.reads.conversation(user);
   conversation.read = conversation.ahead.handled;
+  conversation.party = scene_.reads.party(scene_.standing.id, user);
   if (conversation.ahead.attempts > 0) {
     // A former epoch has failed here, perhaps because its whole process did. What it waited, we wait again.
-    conversation.suspect = true;
+    // Only an outage leads beyond the attempts of a program.
+    conversation.suspect = conversation.ahead.attempts < scene_.standing.program.attempts_max;
+    conversation.excused = conversation.suspect ? 0 : conversation.ahead.attempts;
     conversation.not_before = scene_.after(scene_.rules.retry, conversation.ahead.attempts);
     later_.emplace(conversation.not_before, user);
   }
@@ -212,12 +228,15 @@ void conversation_queue::add_task(const permalink& user, bot_cause cause) {
 bool conversation_queue::may_run(const conversation& what) const {
   if (what.running != 0 || what.tasks.empty() || what.not_before > scene_.now.steady || scene_.standing.row.paused)
     return false;
-  return what.ahead.status == storage::conversation_status::running ||
+  const bool waits = what.party.calling && what.ahead.attempts == 0 && !ends_call(what.tasks.front());
+  return (what.ahead.status == storage::conversation_status::running && !waits) ||
          (what.ahead.status == storage::conversation_status::stopped && what.tasks.front().letter != 0);
 }
 
 void conversation_queue::list(const permalink& user, conversation& what) {
-  if (what.more && what.tasks.size() < scene_.rules.tasks_read / 2 && what.ahead.status == storage::conversation_status::running) {
+  add_mail(user, what);
+  if (what.more && what.party.actor.empty() && what.tasks.size() < scene_.rules.tasks_read / 2 &&
+      what.ahead.status == storage::conversation_status::running) {
     const auto found = scene_.reads.queue(user, what.read, scene_.rules.tasks_read);
     what.more = found.size() == scene_.rules.tasks_read;
     for (const auto position : found) {
@@ -269,6 +288,8 @@ void conversation_queue::step() {
     if (auto found = conversations_.find(later_.begin()->second); found != conversations_.end())
       list(found->first, found->second);
 
+  if (ready_.size() < read_at_once && std::exchange(mail_first_, !mail_first_))
+    find_mail();
   while (discovered_ && conversations_.size() < scene_.rules.conversations_max && ready_.size() < read_at_once) {
     const auto users = scene_.reads.users_waiting(*discovered_, read_at_once);
     const auto last = users.size() == read_at_once ? std::optional{users.back()} : std::nullopt;
@@ -324,6 +345,7 @@ void conversation_queue::step() {
     if (sealed.size() < read_at_once)
       seals_at_ = scene_.reads.waits_for_seals() ? scene_.now.steady + look_for_seals_every_ms : never;
   }
+  find_mail();
   if (std::exchange(retries_asked_, false))
     for (const auto& each : scene_.reads.retries(read_at_once))
       add_task(each.user, each.cause);
@@ -331,16 +353,21 @@ void conversation_queue::step() {
 
 void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> messages) {
   auto& conversation = conversations_.at(turn.user);
-  if (turn.what != bot_turn::outcome::failed && !conversation.tasks.empty() && conversation.tasks.front() == turn.cause) {
-    conversation.tasks.pop_front();
+  if (const auto task = std::ranges::find(conversation.tasks, turn.cause); turn.what != bot_turn::outcome::failed && task != conversation.tasks.end()) {
+    conversation.tasks.erase(task);
     if (is_timer(turn.cause))
       conversation.timers.erase(turn.cause.timer);
   }
   const bool stood = conversation.ahead.letter != 0;
   storage::move_on(conversation.ahead, turn);
   conversation.gave_way = false;
-  if (turn.what != bot_turn::outcome::failed)
+  follow_calls(conversation, turn);
+  if (turn.what != bot_turn::outcome::failed) {
     conversation.told = std::max(conversation.told, turn.cause.change);
+    conversation.read = std::max(conversation.read, conversation.ahead.handled);
+    conversation.excused = 0;
+    conversation.outage.clear();
+  }
   conversation.more = conversation.more || (stood && conversation.ahead.letter == 0);
   std::size_t replaced = 0;
   for (const auto& timer : turn.timers)
@@ -354,24 +381,8 @@ void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> mes
   const auto size = size_of(turn, messages);
   ended_.push_back({std::move(turn), std::move(messages), size});
   ended_bytes_ += size;
+  watch_for_rest(conversation, ended_.back());
   list(user, conversation);
-}
-
-/// One more failed attempt; after the last one a dead letter.
-void conversation_queue::fail_turn(bot_turn turn, std::string error, std::string trace) {
-  ++scene_.counts.failures;
-  turn.error = clean(error, bot_error_bytes_max);
-  scene_.counts.last_failure = scene_.counts.last_cause = turn.error;
-  if (turn.attempt < scene_.standing.program.attempts_max) {
-    turn.what = bot_turn::outcome::failed;
-    conversations_.at(turn.user).not_before = never;  // until it is durable
-  } else {
-    turn.what = bot_turn::outcome::set_aside;
-    turn.trace = clean(trace, bot_trace_bytes_max);
-    turn.pause = scene_.standing.program.pause_on_dead_letter;
-    conversations_.at(turn.user).not_before = {};
-  }
-  end_turn(std::move(turn), {});
 }
 
 steady_ms conversation_queue::next_step() const {
@@ -392,6 +403,7 @@ void conversation_queue::show(bot_picture& out) const {
   out.conversations = conversations_.size();
   out.unwritten = ended_.size();
   out.backing_off = later_.size();
+  show_troubles(out);
 }
 
 } // namespace signet

@@ -11,6 +11,14 @@
 
 namespace signet {
 
+/// A turn takes several runs if its program asks for rows or a request, or has a last word.
+struct turn_so_far {
+  bot_turn turn;
+  std::vector<bots::row_range> rows{};
+  std::uint64_t id = 0;  ///< it counts while this is `running` in its conversation
+  bool is_given_up() const { return turn.what == bot_turn::outcome::set_aside; }
+};
+
 class conversation_queue {
 public:
   struct conversation {
@@ -28,6 +36,10 @@ public:
     std::uint64_t running = 0;         ///< id of the turn at work; 0: none
     std::size_t unwritten = 0;
     steady_ms not_before{};            ///< never: a failure of it is not durable yet
+    bot_party party;                   ///< as `ahead`; answered: the store may hold answers behind `answer_read`
+    mail_place mail_read{}, answer_read{.answers = true}, answer_done{.answers = true};
+    std::uint32_t excused = 0;         ///< failed attempts that were outages
+    std::string outage;                ///< the outside call for which it waits
   };
   struct ended_turn {
     bot_turn turn;
@@ -44,7 +56,7 @@ public:
   // what the store has to tell
   void begin();
   void forget();
-  void woken() { arrived_ = true; }
+  void woken() { arrived_ = mail_arrived_ = true; }
   void look_again(bool same_release);
   void came_or_went(const permalink& user);
 
@@ -57,7 +69,11 @@ public:
   /// Into ready(), if it has something to do.
   void list(const permalink& user, conversation& what);
   void end_turn(bot_turn turn, std::vector<bots::outgoing> messages);
-  void fail_turn(bot_turn turn, std::string error, std::string trace);
+  void fail_turn(turn_so_far what, std::string_view error, std::string_view trace = {}, const bots::failure_rule& rule = {});
+  /// Turns that have begun and need another run; they come before ready().
+  std::deque<turn_so_far>& unfinished(bool suspects) { return suspects ? ward_unfinished_ : unfinished_; }
+  void run_again(turn_so_far what);
+  std::uint64_t next_turn_id() { return ++last_turn_; }
 
   // for who writes them
   const std::deque<ended_turn>& ended() const { return ended_; }
@@ -68,10 +84,22 @@ public:
   void show(bot_picture& out) const;
 
 private:
+  static constexpr std::size_t read_at_once = 256;
+
   conversation& find_or_add(const permalink& user);
   void add_task(const permalink& user, bot_cause cause);
   void add_presence(const permalink& user, conversation& to);
   void let_go(const permalink& user);
+
+  // conversation_mail.cpp
+  void find_mail();
+  void add_mail(const permalink& user, conversation& to);
+  static bool ends_call(const bot_cause& cause);
+  static void follow_calls(conversation& what, const bot_turn& turn);
+
+  // conversation_troubles.cpp
+  void watch_for_rest(const conversation& what, const ended_turn& ended);
+  void show_troubles(bot_picture& out) const;
 
   bot_scene& scene_;
   std::unordered_map<permalink, conversation, id_hash> conversations_;
@@ -88,6 +116,17 @@ private:
   std::optional<storage::bot_seal_found> seals_read_;  // the newest one
   steady_ms seals_at_ = never;                   // when to look for seals; never: none is waited for
 
+  mail_place mail_seen_{};
+  bool mail_arrived_ = false;                    // there may be more behind mail_seen_
+  bool mail_first_ = true;                       // mail and the rest take turns, so neither starves
+  std::deque<turn_so_far> unfinished_, ward_unfinished_;
+  std::uint64_t last_turn_ = 0;
+  struct streak {
+    std::uint64_t turns = 0;
+    steady_ms last{};
+  };
+  std::map<std::string, streak> streaks_;        // conversations that keep themselves busy
+  std::map<std::string, steady_ms> outages_told_;
   std::deque<ended_turn> ended_;                 // in the order in which they ended
   std::size_t ended_bytes_ = 0;
 };

@@ -1,12 +1,16 @@
 #include "actors/bots/history.hpp"
 
+#include "actors/bots/actor_turns.hpp"
+#include "actors/bots/bot_settings.hpp"
 #include "actors/bots/stored_bot.hpp"
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/labels.hpp"
 #include "storage/folding/folded.hpp"
 #include "storage/forgetting/erasure.hpp"
+#include "storage/forgetting/husking.hpp"
 #include "storage/log/event_log.hpp"
 #include "messages/entry_reader.hpp"
+#include "storage/views/actors.hpp"
 #include "storage/views/read.hpp"
 
 #include <map>
@@ -25,14 +29,20 @@ public:
   bool take(log_index index, const entry_content& entry) {
     if (const auto* started = std::get_if<started_content>(&entry.what); started && started->bot == bot_)
       epoch_ = value(index);
+    if (const auto* order = std::get_if<bot_order_given>(&entry.what); order && order->bot == bot_)
+      settings_.take(order->settings);
     const auto* committed = std::get_if<committed_content>(&entry.what);
     if (!committed || committed->bot != bot_ || committed->epoch != epoch_)
       return true;
     std::uint32_t first_message = 0;
+    auto first_part = committed->turns.size();
     for (const auto& turn : committed->turns) {
       const bool gone = entry.left && entry.left->items.contains(static_cast<std::uint16_t>(&turn - committed->turns.data()));
-      if (turn.user == user_ && turn.what != bot_turn::outcome::failed && !take({index, turn, first_message, gone}))
+      if (turn.user == user_ && turn.what != bot_turn::outcome::failed &&
+          !take({index, turn, first_message, gone, entry.left ? entry.left->items : gone_items{}, first_part, settings_.values,
+                 entry.left && entry.left->leaves.contains(static_cast<std::uint16_t>(first_message))}))
         return false;
+      first_part += turn.mail.size() + turn.rows.size();
       first_message += turn.messages;
     }
     return true;
@@ -43,11 +53,17 @@ public:
   }
 
 private:
+  using gone_items = std::map<std::uint16_t, log_index>;
   struct found_turn {
     log_index index{};
     bot_turn turn;
     std::uint32_t first_message = 0;
     bool gone = false;
+    gone_items items;
+    std::size_t first_part = 0;  ///< item of its first mail or row
+    bots::text_map config;
+    bool lacks_messages = false;
+    bool lacks(std::size_t part) const { return items.contains(static_cast<std::uint16_t>(first_part + part)); }
   };
 
   /// Of several entries for one turn the last one counted: an entry that apply has refused was made anew, and one that came
@@ -56,6 +72,8 @@ private:
     const auto number = newest_ ? newest_->turn.number : 0;
     const bool may_follow_folded = (newest_ ? newest_->index : log_index{}) < front_;
     if ((found.turn.number > number + 1 && !may_follow_folded) || found.turn.number < number)
+      return true;
+    if (newest_ && found.lacks_messages && found.turn == newest_->turn)  // of an entry that came twice, the log keeps them once
       return true;
     const bool more = found.turn.number == number || !newest_ || count(*newest_);
     newest_ = std::move(found);
@@ -76,9 +94,43 @@ private:
     out.result = result_of(found.turn);
     if (const auto txn = store_.read(); found.turn.messages > 0 && !storage::is_folded(txn, found.index))
       out.result.messages = messages_of(storage::load_batch(txn, found.index).batch, found.first_message, found.turn.messages);
-    const bool whole = is_whole(found, out);
+    const bool whole = add_actor_parts(found, out) && is_whole(found, out);
     remember(found);
     return !whole || visit_(out);
+  }
+
+  /// False: something of them is gone.
+  bool add_actor_parts(const found_turn& found, past_turn& out) const {
+    const auto& turn = found.turn;
+    const auto txn = store_.read();
+    bool whole = true;
+    out.request.actor = storage::find_actor_name(txn, bot_, user_);
+    out.request.config = found.config;
+    for (const auto& read : turn.reads) {
+      auto& range = out.request.rows.emplace_back(bots::row_range{read.from, read.before});
+      for (auto row = rows_.lower_bound(read.from); row != rows_.end() && row->first < read.before; ++row)
+        if (!storage::is_erased(txn, row->second.about))
+          range.rows.push_back(row->second);
+      whole = whole && range.rows.size() == read.rows;
+    }
+    for (const auto& mail : turn.mail)
+      out.result.mail.push_back(sent_mail(txn, bot_, mail));
+    for (const auto& row : turn.rows)
+      out.result.rows.push_back(seen_row(row));
+    for (std::size_t part = 0; part < turn.mail.size() + turn.rows.size(); ++part)
+      whole = whole && !found.lacks(part);
+    if (turn.cause.what != bot_cause::kind::mail)
+      return whole;
+    const auto record = storage::read_past(txn, turn.cause.mail.index);
+    storage::mail_row came;
+    if (const auto* sent = std::get_if<committed_content>(&record.entry.what))
+      each_actor_part(sent->turns, [&](std::uint16_t item, const bot_turn& from, const auto& part) {
+        if constexpr (requires { part.head; })
+          if (item == turn.cause.mail.item)
+            came = {user_, sent->bot, from.user, part.head, part.content};
+      });
+    out.request.cause = arrived_mail(txn, {bot_, turn.cause.mail}, came);
+    return whole && !came.content.empty() && !storage::is_erased(txn, came.head.about);
   }
 
   /// A turn of which anything is gone could not be run again to the same end.
@@ -142,8 +194,11 @@ private:
 
   void remember(const found_turn& found) {
     const auto& turn = found.turn;
-    if (turn.what != bot_turn::outcome::done)
-      return;
+    for (std::size_t i = 0; i < turn.rows.size(); ++i)
+      if (found.lacks(turn.mail.size() + i) || turn.rows[i].value.data.empty())
+        rows_.erase(turn.rows[i].key);
+      else
+        rows_[turn.rows[i].key] = seen_row(turn.rows[i]);
     if (turn.state) {
       memory_ = *turn.state;
       memory_gone_ = found.gone;
@@ -166,6 +221,8 @@ private:
   std::map<std::pair<std::string, wall_ms>, bytes> payloads_;
   std::set<std::pair<std::string, wall_ms>> timers_gone_;
   bool memory_gone_ = false;
+  std::map<std::string, bots::table_row> rows_;
+  bot_settings settings_;
 };
 
 } // namespace

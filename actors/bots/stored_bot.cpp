@@ -1,10 +1,13 @@
 #include "actors/bots/stored_bot.hpp"
 
+#include "actors/bots/actor_turns.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/folding/folded.hpp"
 #include "storage/forgetting/erasure.hpp"
 #include "storage/seals/seal_json.hpp"
 #include "storage/seals/sealing.hpp"
+#include "storage/views/actors.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/runs.hpp"
 
@@ -13,15 +16,43 @@
 namespace signet {
 namespace {
 constexpr std::size_t batches_bytes_max = 32 << 20;
-} // namespace
-
-bot_standing stored_bot::bot() {
-  auto txn = store_.read();
-  bot_standing out;
-  out.row = storage::find_bot(txn, who_).value_or(storage::bot_row{});
-  if (auto release = storage::find_release(txn, who_, out.row.release))
+bot_standing standing_of(const storage::read_txn& txn, const permalink& who) {
+  bot_standing out{storage::find_bot(txn, who).value_or(storage::bot_row{}), {}, who};
+  if (auto release = storage::find_release(txn, who, out.row.release))
     out.program = bots::read_manifest(release->manifest);
   return out;
+}
+
+} // namespace
+
+bot_standing stored_bot::bot() { return standing_of(store_.read(), who_); }
+
+std::optional<bot_standing> stored_bot::bot_named(const std::string& name) {
+  const auto txn = store_.read();
+  const auto who = storage::find_bot_named(txn, name);
+  return who ? std::optional{standing_of(txn, *who)} : std::nullopt;
+}
+
+bot_party stored_bot::party(const permalink& bot, const permalink& user) { return read_party(store_.read(), bot, user); }
+
+bool stored_bot::knows_actors() { return storage::find_level(store_.read()) > level_first; }
+
+std::vector<mail_place> stored_bot::mailbox(const permalink& user, const mail_place& after, std::size_t max) {
+  return storage::read_mailbox(store_.read(), who_, user, after, max);
+}
+
+std::vector<std::pair<permalink, bool>> stored_bot::mail_arrivals(mail_place& seen, std::size_t max) {
+  std::vector<std::pair<permalink, bool>> out;
+  storage::scan<storage::table::mail>(store_.read(), storage::encode_key(storage::mail_key{who_, seen}), [&](const auto& key, const auto& mail) {
+    if (key.bot == who_ && std::exchange(seen, key.place) != key.place)
+      out.emplace_back(mail.to, key.place.answers);
+    return key.bot == who_ && out.size() < max;
+  });
+  return out;
+}
+
+void stored_bot::rows(const permalink& user, const std::string& from, const std::function<bool(bot_row_change)>& visit) {
+  storage::scan_actor_rows(store_.read(), {who_, user, from}, visit);
 }
 
 storage::conversation_row stored_bot::conversation(const permalink& user) {
@@ -168,6 +199,10 @@ bots::turn_request stored_bot::request_for(const run_bot_turn& order) {
   out.attempt = order.attempt;
   out.now = order.now;
   out.seed = order.seed.raw;
+  out.contract = bots::contract_of_actors;
+  out.actor = order.actor;
+  out.rows = order.rows;
+  out.given_up = order.given_up;
   if (const auto memory = order.memory ? order.memory : storage::find_bot_memory(txn, who_, order.user))
     out.state = {memory->json, memory->data};
   for (const auto& call : order.outside)
@@ -189,6 +224,8 @@ bots::turn_request stored_bot::request_for(const run_bot_turn& order) {
     case bot_cause::kind::online: out.cause = bots::presence_changed{true}; break;
     case bot_cause::kind::offline: out.cause = bots::presence_changed{false}; break;
     case bot_cause::kind::sealed: out.cause = sealed(txn, cause.seal); break;
+    case bot_cause::kind::mail:
+      out.cause = arrived_mail(txn, {who_, cause.mail}, storage::get<storage::table::mail>(txn, {who_, cause.mail}).value_or(storage::mail_row{}));
   }
   return out;
 }

@@ -30,6 +30,12 @@ public:
   bool waits_for_seals() override;
   std::vector<retry> retries(std::size_t max) override;
   std::vector<bot_outside_call> outside_of(std::uint64_t letter) override;
+  std::optional<bot_standing> bot_named(const std::string& name) override;
+  bot_party party(const permalink& bot, const permalink& user) override;
+  bool knows_actors() override;
+  std::vector<mail_place> mailbox(const permalink& user, const mail_place& after, std::size_t max) override;
+  std::vector<std::pair<permalink, bool>> mail_arrivals(mail_place& seen, std::size_t max) override;
+  void rows(const permalink& user, const std::string& from, const std::function<bool(bot_row_change)>& visit) override;
   lane_tail lane(const permalink& recipient) override;
 
   /// What the program is asked.

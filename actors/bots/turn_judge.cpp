@@ -1,5 +1,6 @@
 #include "actors/bots/turn_judge.hpp"
 
+#include "actor_rules.hpp"
 #include "actors/bots/bot_core.hpp"
 #include "messages/envelope/canonical.hpp"
 
@@ -52,7 +53,12 @@ std::optional<std::string> judge_result(const bots::turn_result& result) {
     turn.state = bot_memory{false, result.state->data};
   for (const auto& timer : result.timers)
     turn.timers.push_back({timer.name, {}, timer.payload});
-  if (const auto size = size_of(turn, result.messages); size > bot_turn_bytes_max)
+  const auto excess = bots::find_excess_of_actors(result);
+  return excess ? excess : judge_size(turn, result.messages);
+}
+
+std::optional<std::string> judge_size(const bot_turn& turn, const std::vector<bots::outgoing>& messages) {
+  if (const auto size = size_of(turn, messages); size > bot_turn_bytes_max)
     return "everything that it did takes " + std::to_string(size) + " bytes; the limit is " + std::to_string(bot_turn_bytes_max);
   return std::nullopt;
 }
@@ -75,11 +81,7 @@ std::vector<bot_outside_call> outside_of(const bots::turn_result& result) {
 }
 
 std::size_t size_of(const bot_turn& turn, const std::vector<bots::outgoing>& messages) {
-  std::size_t out = 512 + turn.error.size() + turn.trace.size() + (turn.state ? turn.state->data.size() : 0) + 4 * turn.seals.size();
-  for (const auto& each : turn.outside)
-    out += 64 + each.name.size() + each.answer.size();
-  for (const auto& each : turn.timers)
-    out += 64 + each.name.size() + each.payload.size();
+  auto out = size_of(turn);
   for (const auto& each : messages)
     out += message_overhead_bytes + each.type.size() + each.content_type.size() + each.body.size();
   return out;

@@ -61,6 +61,8 @@ news news_of(bytes_view entry, log_index index, bool inboxes) {
   } else if (const auto content = read_entry(entry)) {
     std::visit(news_reader{out, index}, content->what);
   }
+  if (entry_kind_number(entry) == static_cast<std::uint16_t>(entry_kind::bot_committed))
+    std::ranges::copy(other_bots_in_entry(entry), std::back_inserter(out.inboxes));
   return out;
 }
 

@@ -1,4 +1,5 @@
 #include "context_parts.hpp"
+#include "json_fields.hpp"
 #include "signet/witness.hpp"
 
 #include <algorithm>
@@ -27,41 +28,45 @@ context::parts::parts(const program::parts& of, const turn_request& asked, bots:
 context::~context() = default;
 
 const permalink& context::bot() const { return parts_.request.bot; }
-const permalink& context::user() const { return parts_.request.user; }
 time_point context::now() const { return time_point{milliseconds{value(parts_.request.now)}}; }
 randomness& context::random() { return parts_.random; }
 
 const message_arrived& context::message() const {
-  if (const auto* message = std::get_if<message_arrived>(&parts_.request.cause))
+  if (const auto* message = std::get_if<message_arrived>(&parts_.cause()))
     return *message;
   throw error{"no message is the cause of this turn"};
 }
 
 const timer_fired& context::timer() const {
-  if (const auto* timer = std::get_if<timer_fired>(&parts_.request.cause))
+  if (const auto* timer = std::get_if<timer_fired>(&parts_.cause()))
     return *timer;
   throw error{"no timer is the cause of this turn"};
 }
 
 const message_sealed& context::sealed() const {
-  if (const auto* sealed = std::get_if<message_sealed>(&parts_.request.cause))
+  if (const auto* sealed = std::get_if<message_sealed>(&parts_.cause()))
     return *sealed;
   throw error{"no seal is the cause of this turn"};
 }
 
 std::string_view context::text() const {
-  if (const auto* timer = std::get_if<timer_fired>(&parts_.request.cause))
+  if (const auto* timer = std::get_if<timer_fired>(&parts_.cause()))
     return as_text(timer->payload);
+  if (const auto* mail = std::get_if<actor_mail>(&parts_.cause()))
+    return as_text(mail->body);
   return as_text(message().body);
 }
 
-void context::reply(std::string_view text) { send(user(), text); }
+void context::reply(std::string_view text) {
+  if (!parts_.answer(mail_kind::answer, text))
+    send(user(), text);
+}
 
 void context::send(const permalink& to, std::string_view text) {
   outgoing message;
   message.to = to;
   message.body = to_bytes(as_bytes(text));
-  if (const auto* came = std::get_if<message_arrived>(&parts_.request.cause); came && to == user()) {
+  if (const auto* came = std::get_if<message_arrived>(&parts_.cause()); came && to == user()) {
     message.thread = came->thread;
     message.reply_to = came->link;
   }
@@ -109,7 +114,7 @@ void context::send_seal(const permalink& to) {
 }
 
 void context::remind(std::string_view name, time_point at, std::string_view payload) {
-  if (!parts_.declared.find_timer(name))
+  if (!parts_.declared.find_timer(name) || name == call_timer)
     throw error{"this bot has no on_timer for \"" + std::string{name} + "\""};
   const auto due = std::max<std::int64_t>(at.time_since_epoch().count(), 0);
   add(parts_.result, parts_.result.timers,
@@ -121,6 +126,8 @@ void context::cancel(std::string_view name) {
 }
 
 std::string context::outside(std::string_view name, const std::function<std::string(const std::string&)>& call) {
+  if (parts_.lacks_input())
+    throw input_lacking{};
   auto& asked = parts_.outside_asked;
   if (std::find(asked.begin(), asked.end(), name) != asked.end())
     throw error{"two outside calls of one name in one turn: the second would get the answer of the first"};
@@ -134,13 +141,49 @@ std::string context::outside(std::string_view name, const std::function<std::str
   try {
     const unwitnessed allowed;
     const auto key = repetition_key(parts_.request, name);
+    const auto failed = std::exchange(parts_.result.rule.outage, is_utf8(name) ? name : "");  // stays if the call throws
     auto answer = parts_.outside ? parts_.outside(name, key, call) : call(key);
+    parts_.result.rule.outage = failed;
     add(parts_.result, calls, outside_call{std::string{name}, answer});
     return answer;
   } catch (...) {
     parts_.outside_failed = std::current_exception();
     throw;
   }
+}
+
+http_response context::http(std::string_view name, const http_request& request) {
+  parts_.need_actors();
+  if (parts_.lacks_input() || !parts_.course.is_now() || std::ranges::count(parts_.result.outside, name, &outside_call::name) > 0)
+    return read_http_answer(outside(name, {}));
+  if (!is_utf8(name) || !is_utf8(request.url) || !is_utf8(request.method) ||
+      !std::ranges::all_of(request.headers, [](const auto& header) { return is_utf8(header.first) && is_utf8(header.second); }))
+    throw error{"name, address, method or a header of a request is not UTF-8"};
+  parts_.result.http = {std::string{name}, repetition_key(parts_.request, name), request};
+  throw input_lacking{};
+}
+
+std::string context::config(std::string_view name, std::optional<std::string_view> usual) const {
+  const auto& all = parts_.course.now.config;
+  if (const auto found = all.find(name); found != all.end())
+    return found->second;
+  if (!usual)
+    throw error{"a setting is missing: signet bot config " + parts_.declared.whole->manifest.name + " " + std::string{name} + "=VALUE"};
+  return std::string{*usual};
+}
+
+void context::attempts(std::uint32_t max) {
+  if (max < 1 || max > 100)
+    throw error{"attempts are 1 to 100"};
+  parts_.course.attempts = max;
+}
+
+void context::retry_for(milliseconds outage) { parts_.course.retry = outage; }
+
+const std::string& context::failure() const {
+  if (!parts_.request.given_up)
+    throw error{"nothing was given up: failure() is for on_dead_letter"};
+  return *parts_.request.given_up;
 }
 
 } // namespace signet::bots

@@ -19,12 +19,30 @@ struct program::parts {
   std::map<std::string, handler, std::less<>> timers;    ///< by name
   handler any_message, any_timer, sealed, online, offline;  ///< may be empty
   std::map<std::uint64_t, migration> migrations;         ///< by the type that is left
+  handler last_word;
+  std::optional<std::uint32_t> attempts;                 ///< as said; so the next two
+  std::optional<milliseconds> retry;
+  std::optional<bool> pause;
+  std::map<std::string, kind_of_actors, std::less<>> kinds;
+  std::vector<std::string> open_to;
+  const parts* whole = this;                             ///< of a kind: its program
 
   const handler* find_timer(std::string_view name) const;
 };
 
 /// Thrown by context::refuse(). No std::exception, so that handlers do not catch it by chance.
 struct input_refused {};
+
+/// Thrown when the node must bring something first: rows, or the answer to a request.
+struct input_lacking {};
+
+/// A row as the handler sees it.
+struct seen_row {
+  table_row stands;              ///< before this turn; with an empty value if it was erased or put since
+  any_object* opened = nullptr;  ///< in `forgotten`
+  object_type type{};
+  bool changed = false;
+};
 
 struct course;
 struct context::parts {
@@ -46,7 +64,20 @@ struct context::parts {
   object_type state_type;
   bool saw_state = false;               ///< that of the request
   bool forgot = false;                  ///< what the request brought counts no more
-  std::vector<any_object> forgotten;        ///< the handler may hold builders of these
+  std::list<any_object> forgotten;      ///< the handler may hold builders of these
+  std::map<std::string, seen_row> rows;
+  std::optional<actor_mail> call;       ///< until it is awaited
+
+  std::vector<table_row> changed_rows() const;
+  /// The newest cause that is not the end of a call.
+  const turn_cause& cause() const;
+  /// For whom this is done; zero: nobody.
+  const permalink& person() const;
+  /// To who has called. False: nobody has.
+  bool answer(mail_kind kind, const parcel& what);
+  /// The turn cannot go on, whatever the handler has caught.
+  bool lacks_input() const { return result.read || result.http; }
+  void need_actors() const;
 
   /// What the handler has done to the state, if anything, and what it waits for.
   void save_state();
@@ -74,14 +105,30 @@ struct course {
   std::size_t at = 0;               ///< of [0, past.size()]
   std::string awaited;              ///< what the handler waits for at last; empty: nothing
 
+  bool answered = false;            ///< who has called
+  std::optional<std::uint32_t> attempts;  ///< as the handler has said
+  std::optional<milliseconds> retry;
+
   struct done_again {
     context::parts parts;           ///< the handler may hold readers and views of it
     bytes state;                    ///< as it stood at the end of that turn
+    std::vector<table_row> rows;
   };
   std::list<done_again> done;
   /// Whether the handler has written to a state whose turn was over.
   bool wrote_too_late() const;
 };
+
+/// An answer, or a deadline.
+bool ends_a_call(const turn_cause& cause);
+/// In `awaited`.
+std::string awaiting(const actor_mail& call);
+
+/// What is remembered, as `type`; and back.
+any_object open_as(const state_value& kept, const object_type& type, const program::parts& declared);
+state_value keep(const any_object& value, const object_type& type);
+/// By Cap'n Proto's id.
+std::map<std::uint64_t, object_type>& remembered_types();
 
 /// The same for each attempt and replay, and for nothing else: 32 hexadecimal digits.
 std::string repetition_key(const turn_request& request, std::string_view name);

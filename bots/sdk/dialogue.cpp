@@ -44,17 +44,17 @@ any_object& context::received(const object_type& type) {
   for (auto& [known, value] : parts_.received)
     if (known.id == type.id)
       return value;
-  const auto& came = message();
-  if (came.type != name_of(type))
+  const auto* mail = std::get_if<actor_mail>(&parts_.cause());
+  if ((mail ? mail->type : message().type) != name_of(type))
     throw error{"the message that came is no " + name_of(type)};
-  auto value = read_object(came.body, type, came.content_type);
+  auto value = mail ? read_object(mail->body, type, content_type_json) : read_object(message().body, type, message().content_type);
   if (!value)
     refuse("What you have sent as " + name_of(type) + " cannot be read.");
   return parts_.received.emplace_back(type, *std::move(value)).second;
 }
 
 void context::send(const permalink& to, const any_object& value, const object_type& type) {
-  const auto* came = std::get_if<message_arrived>(&parts_.request.cause);
+  const auto* came = std::get_if<message_arrived>(&parts_.cause());
   outgoing message;
   message.to = to;
   message.type = name_of(type);
@@ -68,6 +68,11 @@ void context::send(const permalink& to, const any_object& value, const object_ty
   send(std::move(message));
 }
 
+void context::reply(const any_object& value, const object_type& type) {
+  if (parts_.request.actor.empty() || !parts_.answer(mail_kind::answer, {value, type}))
+    send(user(), value, type);
+}
+
 void context::ask(const object_type& type, std::string_view question) {
   reply<Ask>([&](Ask::Builder ask) {
     ask.setType(name_of(type));
@@ -79,7 +84,7 @@ void context::ask(const object_type& type, std::string_view question) {
 void context::verify(const link& what, std::string_view how) {
   if (what.is_zero())
     throw error{"a verification of nothing"};
-  reply<Verification>([&](Verification::Builder verification) {
+  send<Verification>(user(), [&](Verification::Builder verification) {
     verification.setWhat(what.hex());
     verification.setHow(std::string{how});
   });

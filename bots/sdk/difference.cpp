@@ -1,3 +1,4 @@
+#include "actor_json.hpp"
 #include "signet/difference.hpp"
 
 #include <algorithm>
@@ -76,6 +77,18 @@ found differ(const std::string& where, const outside_call& before, const outside
   return differ(where + " \"" + before.name + "\": its answer", before.answer, again.answer);
 }
 
+found differ(const std::string& where, const actor_mail& before, const actor_mail& again) {
+  return before == again ? std::nullopt : differ(where, mail_to_json(before).dump(), mail_to_json(again).dump());
+}
+
+found differ(const std::string& where, const table_row& before, const table_row& again) {
+  if (auto out = differ(where + ": its key", before.key, again.key))
+    return out;
+  if (auto out = differ(where + ": who it is about", before.about, again.about))
+    return out;
+  return differ(where + " \"" + before.key + "\"", before.value.data, again.value.data);
+}
+
 template <class Item>
 found differ_in_list(const std::string& what, const std::vector<Item>& before, const std::vector<Item>& again) {
   for (std::size_t i = 0; i < std::min(before.size(), again.size()); ++i)
@@ -101,6 +114,10 @@ found differ_in_state(const std::optional<state_value>& before, const std::optio
 } // namespace
 
 std::optional<std::string> find_difference(const turn_result& before, const turn_result& again) {
+  if (again.read != before.read)
+    return "it reads rows that it did not read then";
+  if (again.http != before.http)  // one that was given up has no answer
+    return before.error ? std::nullopt : found{"it makes a request that it did not make then"};
   if (before.error || again.error) {
     if (!before.error)
       return "it went well, and fails now: " + *again.error;
@@ -111,6 +128,10 @@ std::optional<std::string> find_difference(const turn_result& before, const turn
   if (auto out = differ_in_list("message", before.messages, again.messages))
     return out;
   if (auto out = differ_in_list("timer", before.timers, again.timers))
+    return out;
+  if (auto out = differ_in_list("mail", before.mail, again.mail))
+    return out;
+  if (auto out = differ_in_list("changed row", before.rows, again.rows))
     return out;
   if (before.seals != again.seals)
     return "the messages to be sealed are others";

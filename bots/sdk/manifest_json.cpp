@@ -1,6 +1,6 @@
 #include "signet/turn_json.hpp"
 
-#include "json_fields.hpp"
+#include "actor_json.hpp"
 
 #include <algorithm>
 
@@ -23,11 +23,16 @@ std::uint32_t number(json_fields& fields, const char* name, std::uint32_t usual,
 } // namespace
 
 std::string to_text(const program_manifest& manifest) {
-  return json{{"name", manifest.name}, {"version", manifest.version}, {"wants_presence", manifest.wants_presence},
-              {"parallel", manifest.parallel}, {"attempts_max", manifest.attempts_max},
-              {"pause_on_dead_letter", manifest.pause_on_dead_letter}, {"turn_timeout_ms", manifest.turn_timeout_ms},
-              {"memory_mib", manifest.memory_mib}, {"network", manifest.network}}
-    .dump(2);
+  json out{{"name", manifest.name}, {"version", manifest.version}, {"wants_presence", manifest.wants_presence},
+           {"parallel", manifest.parallel}, {"attempts_max", manifest.attempts_max},
+           {"pause_on_dead_letter", manifest.pause_on_dead_letter}, {"turn_timeout_ms", manifest.turn_timeout_ms},
+           {"memory_mib", manifest.memory_mib}, {"network", manifest.network}};
+  // Only if needed: nodes of the first release refuse these.
+  if (!manifest.actors.empty())
+    out["actors"] = manifest.actors;
+  if (manifest.last_word)
+    out["last_word"] = true;
+  return out.dump(2);
 }
 
 program_manifest read_manifest(std::string_view text) {
@@ -48,6 +53,12 @@ program_manifest read_manifest(std::string_view text) {
   out.turn_timeout_ms = number(fields, "turn_timeout_ms", out.turn_timeout_ms, 10, 600'000);
   out.memory_mib = number(fields, "memory_mib", out.memory_mib, 16, 16'384);
   out.network = fields.find_bool("network").value_or(out.network);
+  each(fields.find("actors"), "actors", [&](const json& kind) {
+    if (!kind.is_string() || !is_name(kind.get<std::string>()) || kind == "user")
+      fields.refuse("actors", "has a kind that is not 1 to 64 of a-z 0-9 - _, or is \"user\"");
+    out.actors.push_back(kind.get<std::string>());
+  });
+  out.last_word = fields.find_bool("last_word").value_or(false);
   fields.end();
   return out;
 }

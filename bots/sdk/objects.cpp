@@ -29,7 +29,7 @@ bool looks_like_json(bytes_view body) {
 } // namespace
 
 struct any_object::parts {
-  capnp::MallocMessageBuilder message;
+  capnp::MallocMessageBuilder message{64};  // words at first: a turn may hold thousands of rows
   capnp::AnyPointer::Builder root = message.getRoot<capnp::AnyPointer>();
 };
 any_object::any_object() : parts_{std::make_unique<parts>()} {}

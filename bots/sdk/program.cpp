@@ -1,10 +1,8 @@
-// What a bot declares, and one run of it.
+// What a bot declares.
 #include "context_parts.hpp"
 #include "objects.hpp"
-#include "signet/dialogue.capnp.h"
 #include "signet/turn_json.hpp"
 
-#include <cxxabi.h>
 
 #include <cstdlib>
 #include <typeinfo>
@@ -22,67 +20,6 @@ template <class Map, class Key, class Value>
 void add(Map& map, Key key, Value value, std::string_view what) {
   if (!map.emplace(std::move(key), std::move(value)).second)
     throw std::logic_error{"declared twice: " + std::string{what}};
-}
-
-void call(const program::handler& hook, context& c) {
-  if (hook)
-    hook(c);
-}
-
-void dispatch(const program::parts& program, const message_arrived& message, context& c) {
-  const auto own = program.messages.find(message.type);
-  call(own == program.messages.end() ? program.any_message : own->second, c);
-}
-void dispatch(const program::parts& program, const timer_fired& timer, context& c) {
-  const auto* hook = program.find_timer(timer.name);
-  if (!hook)  // set by another version of the bot: somebody must know that nobody acts on it
-    throw error{"this bot has no on_timer for \"" + timer.name + "\""};
-  (*hook)(c);
-}
-void dispatch(const program::parts& program, const message_sealed&, context& c) {
-  if (!program.sealed)
-    throw error{"this bot has no on_sealed, and an older version has asked for a seal"};
-  program.sealed(c);
-}
-void dispatch(const program::parts& program, const presence_changed& presence, context& c) {
-  call(presence.online ? program.online : program.offline, c);
-}
-
-std::string demangled(const std::type_info& type) {
-  int failed = 0;
-  const std::unique_ptr<char, void (*)(void*)> text{abi::__cxa_demangle(type.name(), nullptr, nullptr, &failed), std::free};
-  return failed == 0 && text ? text.get() : type.name();
-}
-
-turn_result failure(const turn_request& of, std::string error, std::vector<outside_call> outside) {
-  turn_result result;
-  result.id = of.id;
-  result.error = std::move(error);
-  result.outside = std::move(outside);
-  return result;
-}
-turn_result failure(context::parts& parts, std::string error) {
-  return failure(parts.request, std::move(error), std::move(parts.result.outside));
-}
-
-/// The handler has not come to what has happened now: its program is another than the one that began the dialogue.
-turn_result lost_dialogue(const context::parts& parts, const std::exception_ptr& failed) {
-  const auto& course = parts.course;
-  const auto how = parts.refused ? "it refuses what was taken" : failed ? describe_failure(failed) : "it ends";
-  return failure(course.now,
-                 "this version of the bot does not go on with a dialogue that has begun: where " +
-                   course.past[course.at].awaited + " was asked for, " + how,
-                 course.now.outside);
-}
-
-/// Of all that the handler has done, the refusal alone stays, and the answers from outside.
-void keep_refusal_only(context::parts& parts, context& c) {
-  parts.result.messages.clear();
-  parts.result.timers.clear();
-  parts.result.seals.clear();
-  parts.result.state.reset();
-  parts.state.reset();
-  c.reply<Refusal>([&](Refusal::Builder refusal) { refusal.setSentence(parts.sentence); });
 }
 
 } // namespace
@@ -133,10 +70,29 @@ void program::parallel(std::uint32_t turns) {
   check();
 }
 void program::attempts(std::uint32_t max) {
-  parts_->manifest.attempts_max = max;
+  parts_->attempts = parts_->manifest.attempts_max = max;
   check();
 }
-void program::on_dead_letter(after_dead_letter then) { parts_->manifest.pause_on_dead_letter = then == pause; }
+void program::on_dead_letter(after_dead_letter then) { parts_->pause = parts_->manifest.pause_on_dead_letter = then == pause; }
+
+void program::on_dead_letter(handler handle) {
+  set(parts_->last_word, std::move(handle), "on_dead_letter");
+  parts_->manifest.last_word = true;
+}
+
+void program::retry_for(milliseconds outage) { parts_->retry = outage; }
+
+kind_of_actors& program::actor_kind(std::string_view name) {
+  const auto [at, is_new] = parts_->kinds.try_emplace(std::string{name}, name);
+  if (is_new)
+    parts_->manifest.actors.emplace_back(name);
+  parts_->manifest.last_word = true;  // who has called must hear of it
+  at->second.parts_->whole = parts_.get();
+  check();
+  return at->second;
+}
+
+void kind_of_actors::open_to(std::string_view bot) { parts_->open_to.emplace_back(bot); }
 void program::timeout(milliseconds of_a_turn) {
   parts_->manifest.turn_timeout_ms = static_cast<std::uint32_t>(of_a_turn.count());
   check();
@@ -149,51 +105,6 @@ void program::network() { parts_->manifest.network = true; }
 
 void program::add_migration(const object_type& from, const object_type& to, std::function<void(any_object&, any_object&)> move) {
   add(parts_->migrations, from.id, parts::migration{to, std::move(move)}, "migrate from " + name_of(from));
-}
-
-std::string describe_failure(const std::exception_ptr& failure) {
-  try {
-    std::rethrow_exception(failure);
-  } catch (const error& why) {
-    return why.what();
-  } catch (const std::exception& why) {
-    const auto type = demangled(typeid(why));
-    return type.starts_with("std::") ? type + ": " + why.what() : type;
-  } catch (...) {
-    const auto* type = abi::__cxa_current_exception_type();
-    return type ? demangled(*type) : "an unknown exception";
-  }
-}
-
-turn_result run_turn(const program& of, const turn_request& request, const outside_world& outside) {
-  course course{request};
-  context::parts parts{of.inside(), course.request(0), course, outside};
-  context c{parts};
-  std::exception_ptr failed;
-  try {
-    std::visit([&](const auto& cause) { dispatch(parts.declared, cause, c); }, parts.request.cause);
-  } catch (...) {
-    failed = std::current_exception();
-  }
-  if (!course.is_now())
-    return lost_dialogue(parts, failed);
-  try {
-    if (parts.outside_failed)
-      return failure(parts, describe_failure(parts.outside_failed));
-    if (parts.refused)
-      keep_refusal_only(parts, c);
-    else if (failed)
-      return failure(parts, describe_failure(failed));
-    else if (course.wrote_too_late())
-      return failure(parts, "what c.state() gave before a co_await was written to after it; call c.state() again");
-    else
-      parts.save_state();
-  } catch (...) {
-    return failure(parts, describe_failure(std::current_exception()));
-  }
-  if (const auto excess = find_excess(parts.result))
-    return failure(parts, *excess);
-  return std::move(parts.result);
 }
 
 std::vector<program_getter>& registration::all() {

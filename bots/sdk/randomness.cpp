@@ -43,6 +43,8 @@ void append_cause(bytes& to, const turn_request& request) {
   } else if (const auto* sealed = std::get_if<message_sealed>(&request.cause)) {
     append(to, sealed->message.view());
     append(to, as_bytes("sealed"));
+  } else if (const auto* mail = std::get_if<actor_mail>(&request.cause)) {
+    append(to, as_bytes(mail->id));
   } else {
     append_u64(to, request.number);
   }

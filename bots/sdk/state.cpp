@@ -41,7 +41,10 @@ state_value without_past(const state_value& state) {
   return close(kept);
 }
 
-void write(PastTurn::Builder into, const past_turn& turn) {
+void write(PastTurn::Builder into, past_turn turn) {
+  turn.request.id = 0;
+  turn.request.contract = 1;
+  turn.request.config.clear();  // it holds secrets
   into.setRequest(to_line(turn.request));
   into.setSawState(turn.saw_state);
   into.setAwaited(turn.awaited);
@@ -58,12 +61,6 @@ void write_past(Kept::Builder into, const context::parts& now) {
   last.request.outside = now.result.outside;
   last.request.state = now.saw_state ? without_past(now.request.state) : state_value{};
   write(past[turns], last);
-}
-
-/// By Cap'n Proto's id.
-std::map<std::uint64_t, object_type>& remembered_types() {
-  static std::map<std::uint64_t, object_type> types;  // here, because files name types before this one is initialised
-  return types;
 }
 
 json show(Kept::Reader kept) {
@@ -84,6 +81,11 @@ json show(Kept::Reader kept) {
 
 } // namespace
 
+std::map<std::uint64_t, object_type>& remembered_types() {
+  static std::map<std::uint64_t, object_type> types;  // here, because files name types before this one is initialised
+  return types;
+}
+
 remembered_type::remembered_type(const object_type& type) { remembered_types().emplace(type.id, type); }
 
 std::string show_state(bytes_view state) {
@@ -97,20 +99,64 @@ std::string show_state(bytes_view state) {
 
 std::vector<past_turn> find_past(const turn_request& now) {
   const auto* message = std::get_if<message_arrived>(&now.cause);
-  if (!message || now.state.json || now.state.data.empty())
+  const auto* mail = std::get_if<actor_mail>(&now.cause);
+  if (!(message || ends_a_call(now.cause)) || now.state.json || now.state.data.empty())
     return {};
   std::vector<past_turn> past;
   try {
     auto kept = from_segment(now.state.data, nesting_max);
     const auto turns = kept.read<Kept>().getPast();
-    if (turns.size() == 0 || turns[turns.size() - 1].getAwaited() != message->type)
+    const auto came = message ? message->type : mail ? awaiting(*mail) : std::string{as_text(std::get<timer_fired>(now.cause).payload)};
+    if (turns.size() == 0 || turns[turns.size() - 1].getAwaited() != came || (message && came.find('/') != std::string::npos))
       return {};
     for (const auto turn : turns)
       past.push_back({read_request(turn.getRequest().cStr()), turn.getSawState(), turn.getAwaited()});
   } catch (const kj::Exception&) {  // not our writing; who looks at it will hear so
     return {};
   }
+  if (mail && mail->call != past.back().request.number)  // of a call before, too late
+    past.clear();
   return past;
+}
+
+any_object open_as(const state_value& state, const object_type& type, const program::parts& declared) {
+  auto kept = open(state);
+  auto id = kept.read<Kept>().getType();
+  any_object value;
+  root_of(value).set(kept.read<Kept>().getState());
+  const auto& migrations = declared.whole->migrations;
+  for (std::size_t steps = 0; id != 0 && id != type.id; ++steps) {
+    const auto step = migrations.find(id);
+    if (step == migrations.end() || steps == migrations.size())
+      throw error{"what is remembered of this user is no " + name_of(type) + " and no migrate<Old, New>() leads there"};
+    any_object next;
+    step->second.move(value, next);
+    id = step->second.to.id;
+    value = std::move(next);
+  }
+  return value;
+}
+
+state_value keep(const any_object& value, const object_type& type) {
+  any_object kept;
+  kept.build<Kept>().setType(type.id);
+  kept.build<Kept>().getState().set(root_of(value).asReader());
+  return close(kept);
+}
+
+turn_result without_request_ids(turn_result result) {
+  if (!result.state)
+    return result;
+  try {
+    auto kept = open(*result.state);
+    for (auto turn : kept.build<Kept>().getPast())
+      write(turn, {read_request(turn.getRequest().cStr()), turn.getSawState(), turn.getAwaited().cStr()});
+    if (kept.read<Kept>().hasPast())
+      result.state = close(kept);
+  } catch (...) {  // not our writing
+    return result;
+  }
+  return result;
 }
 
 any_object& context::remembered(const object_type& type) {
@@ -122,21 +168,8 @@ any_object& context::remembered(const object_type& type) {
   const auto& course = parts_.course;
   if (!parts_.forgot && !course.is_now() && !course.past[course.at].saw_state)
     throw error{"it looks at its state"};
-  auto kept = parts_.forgot ? any_object{} : open(parts_.request.state);
+  auto value = open_as(parts_.forgot ? state_value{} : parts_.request.state, type, parts_.declared);
   parts_.saw_state |= !parts_.forgot;
-  auto id = kept.read<Kept>().getType();
-  any_object value;
-  root_of(value).set(kept.read<Kept>().getState());
-  const auto& migrations = parts_.declared.migrations;
-  for (std::size_t steps = 0; id != 0 && id != type.id; ++steps) {
-    const auto step = migrations.find(id);
-    if (step == migrations.end() || steps == migrations.size())
-      throw error{"what is remembered of this user is no " + name_of(type) + " and no migrate<Old, New>() leads there"};
-    any_object next;
-    step->second.move(value, next);
-    id = step->second.to.id;
-    value = std::move(next);
-  }
   parts_.state_type = type;
   return parts_.state.emplace(std::move(value));
 }

@@ -1,3 +1,4 @@
+#include "actor_rules.hpp"
 #include "signet/turn.hpp"
 
 #include "json_fields.hpp"
@@ -93,6 +94,8 @@ std::optional<std::string> find_excess(const turn_result& result) {
   if (auto excess = find_excess(result.messages))
     return excess;
   if (auto excess = find_excess(result.seals, result.messages.size()))
+    return excess;
+  if (auto excess = find_excess_of_actors(result))
     return excess;
   return find_excess(result.timers);
 }

@@ -1,3 +1,4 @@
+#include "actor_json.hpp"
 #include "signet/turn_json.hpp"
 
 #include "json_fields.hpp"
@@ -17,27 +18,6 @@ struct answered {
 answered answered_by(const outgoing& message, const turn_request& of) {
   const auto* cause = std::get_if<message_arrived>(&of.cause);
   return cause && message.to == of.user ? answered{cause->link, cause->thread} : answered{};
-}
-
-json state_to_json(const state_value& state) {
-  if (state.data.empty())
-    return nullptr;
-  if (state.json)
-    return json::parse(as_text(state.data));
-  return {{"$bytes", to_base64url(state.data)}};
-}
-
-state_value state_from_json(const json& value) {
-  if (value.is_null())
-    return {};
-  if (value.is_object() && value.size() == 1 && value.contains("$bytes")) {
-    const auto& encoded = value["$bytes"];
-    auto raw = encoded.is_string() ? from_base64url(encoded.get_ref<const std::string&>()) : std::nullopt;
-    if (!raw)
-      throw std::invalid_argument{"state: \"$bytes\" is not base64url without padding"};
-    return {false, *std::move(raw)};
-  }
-  return {true, to_bytes(as_bytes(value.dump()))};
 }
 
 json outside_to_json(const std::vector<outside_call>& calls) {
@@ -87,8 +67,10 @@ json cause_to_json(const message_sealed& sealed) {
   return {{"message", sealed.message.hex()}, {"seal", json::parse(sealed.seal)}};
 }
 
+json cause_to_json(const actor_mail& mail) { return mail_to_json(mail); }
+
 const char* name_of(const turn_cause& cause) {
-  constexpr const char* names[] = {"message", "timer", "presence", "sealed"};
+  constexpr const char* names[] = {"message", "timer", "presence", "sealed", "mail"};
   return names[cause.index()];
 }
 
@@ -125,6 +107,8 @@ message_sealed sealed_from_json(const json& value) {
 }
 
 turn_cause cause_from_json(json_fields& request) {
+  if (const auto* mail = request.find("mail"))
+    return mail_from_json(*mail);
   const auto* message = request.find("message");
   const auto* timer = request.find("timer");
   const auto* presence = request.find("presence");
@@ -211,16 +195,6 @@ std::uint32_t seal_from_json(const json& value, const turn_request& of) {
   return static_cast<std::uint32_t>(*number);
 }
 
-template <class F>
-void each(const json* list, const char* name, F&& take) {
-  if (!list)
-    return;
-  if (!list->is_array())
-    throw std::invalid_argument{std::string{name} + " is no list"};
-  for (const auto& item : *list)
-    take(item);
-}
-
 /// Of at most `bytes_max`, cut between characters; other control characters than `allowed` become spaces.
 std::string tidy(std::string_view text, std::size_t bytes_max, char allowed) {
   auto size = std::min(text.size(), bytes_max);
@@ -273,6 +247,7 @@ std::string to_line(const turn_request& request) {
   if (!request.outside.empty())
     out["outside"] = outside_to_json(request.outside);
   out[name_of(request.cause)] = std::visit([](const auto& cause) { return cause_to_json(cause); }, request.cause);
+  write_actor_fields(out, request);
   return out.dump();
 }
 
@@ -292,6 +267,7 @@ turn_request read_request(std::string_view line) {
   if (const auto* outside = fields.find("outside"))
     request.outside = outside_from_json(*outside);
   request.cause = cause_from_json(fields);
+  read_actor_fields(fields, request);
   return request;
 }
 
@@ -303,6 +279,7 @@ std::string to_line(const turn_result& result, const turn_request& of) {
     out["trace"] = tidy(printable(result.trace), trace_bytes_max, '\n');
   if (!result.outside.empty())
     out["outside"] = outside_to_json(result.outside);
+  write_actor_fields(out, result);
   if (result.error)
     return out.dump();
   if (result.state)
@@ -340,6 +317,7 @@ turn_result read_result(std::string_view line, const turn_request& of) {
   const auto* messages = fields.find("send");
   const auto* timers = fields.find("timers");
   const auto* seals = fields.find("seal");
+  read_actor_fields(fields, error != nullptr, result);
   fields.end();
   if (error) {
     result.error = tidy(*error, error_bytes_max, ' ');

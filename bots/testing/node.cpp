@@ -1,5 +1,7 @@
 #include "node.hpp"
 
+#include "actor_rules.hpp"
+
 #include <algorithm>
 
 namespace signet::testing {
@@ -11,18 +13,6 @@ constexpr std::uint64_t sealed_after_ms = 2'000;
 constexpr std::uint32_t depth_max = 1'000;
 constexpr std::uint32_t reordered_max = 8;
 
-/// Ids follow from names, so that they are the same in each run.
-permalink id_of(std::string_view kind, std::string_view name) {
-  draws draw{14695981039346656037u};
-  for (const auto text : {kind, name})
-    for (const char c : text)
-      draw.state = (draw.state ^ static_cast<std::uint8_t>(c)) * 1099511628211u;
-  permalink out;
-  for (auto& byte : out.raw)
-    byte = static_cast<std::uint8_t>(draw());
-  return out;
-}
-
 bool comes_before(const waiting& a, const waiting& b) { return std::pair{a.at_ms, a.order} < std::pair{b.at_ms, b.order}; }
 
 /// Everything that may be next in this conversation, earliest first. What has failed comes before all, then what the operator
@@ -30,6 +20,8 @@ bool comes_before(const waiting& a, const waiting& b) { return std::pair{a.at_ms
 std::vector<const waiting*> candidates(const conversation& where) {
   if (where.failed)
     return {&*where.failed};
+  if (const auto call = where.timers.find(bots::call_timer); where.stopped_by == 0 && (call != where.timers.end() || !where.answers.empty()))
+    return {where.answers.empty() ? &call->second : &where.answers.front()};
   if (!where.letters.empty())
     return {&where.letters.front()};
   std::vector<const waiting*> out;
@@ -48,6 +40,17 @@ std::vector<const waiting*> candidates(const conversation& where) {
 
 } // namespace
 
+permalink id_of(std::string_view kind, std::string_view name) {
+  draws draw{14695981039346656037u};
+  for (const auto text : {kind, name})
+    for (const char c : text)
+      draw.state = (draw.state ^ static_cast<std::uint8_t>(c)) * 1099511628211u;
+  permalink out;
+  for (auto& byte : out.raw)
+    byte = static_cast<std::uint8_t>(draw());
+  return out;
+}
+
 node::node(std::vector<const bots::program*> bots, std::uint64_t seed, fate ahead)
   : programs_{std::move(bots)}, seed_{seed}, fate_{std::move(ahead)}, draw_{seed}, now_ms_{a_monday_morning_ms} {
   for (const auto* program : programs_) {
@@ -62,7 +65,9 @@ node::node(std::vector<const bots::program*> bots, std::uint64_t seed, fate ahea
 std::unique_ptr<node> node::anew(std::uint64_t seed, fate ahead) const {
   auto out = std::make_unique<node>(programs_, seed, std::move(ahead));
   for (const auto& [name, effect] : effects)
-    out->effects[name] = {effect.service, effect.failures, {}};
+    out->effects[name] = {effect.service, effect.failures, {}, effect.away_until_ms, effect.server};
+  for (std::size_t i = 0; i < bots_.size(); ++i)
+    out->bots_[i].config = bots_[i].config;
   return out;
 }
 
@@ -144,7 +149,7 @@ void node::list(conversation& where) {
     return;
   where.listed = {next.front()->at_ms, next.front()->order};
   agenda_.emplace(*where.listed, &where);
-  if (where.failed)
+  if (where.failed && !where.in_outage)
     retries_.insert(*where.listed);
 }
 
@@ -186,8 +191,10 @@ void node::crash() {
   for (const auto& [when, where] : agenda_)
     if (when.first <= now_ms_)
       due.push_back(where);
-  for (auto* where : due)
-    call(*find_bot(where->bot), request_for(*where, *candidates(*where).front()), false);
+  for (auto* where : due) {
+    auto request = request_for(*where, *candidates(*where).front());
+    call(*find_bot(where->bot), request, false);
+  }
 }
 
 // ---- turns -----------------------------------------------------------------------------------------------------------
@@ -209,6 +216,9 @@ bots::turn_request node::request_for(const conversation& where, const waiting& c
   out.state = where.state;
   out.outside = where.outside;
   out.cause = cause.what;
+  out.contract = bots::contract_of_actors;
+  out.actor = where.actor;
+  out.config = find_bot(where.bot)->config;
   return out;
 }
 
@@ -240,39 +250,10 @@ void node::run(conversation& where) {
   list(where);
 }
 
-bots::turn_result node::call(const bot_at_work& bot, const bots::turn_request& request, bool may_fail) {
-  return bots::run_turn(*bot.program, request, [&](std::string_view name, const std::string& key, const auto& call) {
-    return call_outside(name, key, call, may_fail);
-  });
-}
-
-std::string node::call_outside(std::string_view name, const std::string& key,
-                               const std::function<std::string(const std::string&)>& call, bool may_fail) {
-  auto& effect = effects[std::string{name}];
-  if (effect.failures > 0) {
-    --effect.failures;
-    throw bots::error{std::string{name} + " fails, as the test wants"};
-  }
-  enum : std::uint32_t { all_is_well, not_made, answer_lost, endings };
-  const auto ending = may_fail ? fate_.choose(endings, 15) : all_is_well;
-  if (ending == not_made) {
-    fate_.tell(std::string{name} + " cannot be reached");
-    throw bots::error{std::string{name} + " cannot be reached"};
-  }
-  effect.keys.push_back(key);
-  auto answer = effect.service ? effect.service(key) : call(key);
-  if (ending == answer_lost) {
-    fate_.tell(std::string{name} + " is done, and its answer is lost");
-    throw bots::error{"the answer of " + std::string{name} + " is lost"};
-  }
-  return answer;
-}
-
 void node::commit(bot_at_work& bot, conversation& where, const waiting& cause, bots::turn_request request,
                   bots::turn_result result) {
-  if (!result.error && std::any_of(result.messages.begin(), result.messages.end(),
-                                   [&](const auto& message) { return !is_known(message.to); }))
-    result.error = "a message was refused: not_for_here";
+  if (!result.error)
+    result.error = judge(bot, where, result);
   if (result.error)
     return fail(bot, where, cause, request, std::move(result));
   end_cause(where, cause);
@@ -281,6 +262,13 @@ void node::commit(bot_at_work& bot, conversation& where, const waiting& cause, b
     if (where.stopped_by == cause.letter)
       where.stopped_by = 0;
   }
+  const auto sent = take_effect(bot, where, cause, result);
+  for (const auto which : result.seals)
+    wait_for_seal(where, which == 0 ? std::get<bots::message_arrived>(request.cause).link : sent[which - 1]);
+  journal_.push_back({bot.program, std::move(request), std::move(result)});
+}
+
+std::vector<link> node::take_effect(bot_at_work& bot, conversation& where, const waiting& cause, const bots::turn_result& result) {
   if (result.state)
     where.state = *result.state;
   for (const auto& timer : result.timers) {
@@ -295,9 +283,14 @@ void node::commit(bot_at_work& bot, conversation& where, const waiting& cause, b
   std::vector<link> sent;
   for (const auto& message : result.messages)
     sent.push_back(send(bot.id, message.to, message, cause.depth + 1));
-  for (const auto which : result.seals)
-    wait_for_seal(where, which == 0 ? std::get<bots::message_arrived>(request.cause).link : sent[which - 1]);
-  journal_.push_back({bot.program, std::move(request), std::move(result)});
+  for (const auto& row : result.rows)
+    if (row.value.data.empty())
+      where.rows.erase(row.key);
+    else
+      where.rows[row.key] = row;
+  for (const auto& mail : result.mail)
+    post(bot, where, mail, cause.depth + 1);
+  return sent;
 }
 
 /// Nobody has signed it: what stands in its place names the message alone.
@@ -308,11 +301,11 @@ void node::wait_for_seal(conversation& where, const link& message) {
 
 void node::end_cause(conversation& where, const waiting& cause) {
   ++where.turns;
-  where.attempts = 0;
+  where.attempts = where.excused = 0;
   where.outside.clear();
   where.failed.reset();
   const auto is_it = [&](const waiting& each) { return each.order == cause.order; };
-  for (auto* queue : {&where.messages, &where.presence, &where.seals, &where.letters})
+  for (auto* queue : {&where.messages, &where.presence, &where.seals, &where.letters, &where.answers})
     std::erase_if(*queue, is_it);
   std::erase_if(where.timers, [&](const auto& each) { return is_it(each.second); });
 }
@@ -324,8 +317,12 @@ std::uint64_t node::wait_ms(std::uint32_t attempt) {
 
 void node::fail(bot_at_work& bot, conversation& where, const waiting& cause, const bots::turn_request& request,
                 bots::turn_result result) {
-  if (request.attempt >= bot.program->manifest().attempts_max)
+  if (const auto effect = effects.find(result.rule.outage); effect == effects.end() || effect->second.away_until_ms <= now_ms_)
+    result.rule.outage.clear();  // see world::fails
+  if (is_last_attempt(result.rule, bot.program->manifest(), request.attempt, where.excused))
     return set_aside(bot, where, cause, request, std::move(result));
+  where.in_outage = result.rule.is_outage();
+  where.excused += where.in_outage;
   where.attempts = request.attempt;
   where.outside = std::move(result.outside);
   auto again = cause;
@@ -336,6 +333,18 @@ void node::fail(bot_at_work& bot, conversation& where, const waiting& cause, con
 void node::set_aside(bot_at_work& bot, conversation& where, const waiting& cause, const bots::turn_request& request,
                      bots::turn_result result) {
   end_cause(where, cause);
+  if (const auto* mail = std::get_if<bots::actor_mail>(&cause.what); mail && mail->answers())
+    where.timers.erase(std::string{bots::call_timer});
+  auto pause = bot.program->manifest().pause_on_dead_letter;
+  if (bot.program->manifest().last_word) {
+    auto last = request;
+    last.given_up = result.error;
+    last.outside = result.outside;
+    if (const auto word = call(bot, last, false); !word.error && !judge(bot, where, word)) {
+      take_effect(bot, where, cause, word);
+      pause = word.rule.pause.value_or(pause);
+    }
+  }
   auto number = cause.letter;
   if (number == 0) {
     number = ++bot.letters_ever;
@@ -347,7 +356,7 @@ void node::set_aside(bot_at_work& bot, conversation& where, const waiting& cause
       letter.attempts += request.attempt;
     }
   bot.letters_outside[number] = std::move(result.outside);
-  if (bot.program->manifest().pause_on_dead_letter)
+  if (pause)
     where.stopped_by = number;
 }
 
@@ -406,8 +415,14 @@ std::string node::name_of(const bots::turn_request& request) const {
 std::string node::trouble_of(const permalink& user, const permalink& id) {
   auto* bot = find_bot(id);
   for (auto letter = bot->letters.rbegin(); letter != bot->letters.rend(); ++letter)
-    if (letter->user == name_of(user))
-      return bot->name + " has failed " + std::to_string(letter->attempts) + " times: " + letter->error;
+    if (const bool is_own = letter->user == name_of(user); is_own || letter->user.find('/') != std::string::npos)
+      return (is_own ? bot->name : letter->user) + " has failed " + std::to_string(letter->attempts) + " times: " + letter->error;
+  if (const auto own = bot->conversations.find(user); own != bot->conversations.end()) {
+    if (const auto call = own->second.timers.find(bots::call_timer); call != own->second.timers.end())
+      return "it waits for " + bots::read_callee(as_text(std::get<bots::timer_fired>(call->second.what).payload), bot->name).actor;
+    if (own->second.failed)
+      return "it waits for a service that is away";
+  }
   return {};
 }
 

@@ -7,6 +7,7 @@
 //  4. A timer is there until its turn has counted; another one of its name takes its place.
 //  5. Each coming and going waits for its turn like a message, from the first turn with a user on.
 //  6. A message that a turn wants sealed is sealed after two seconds, and that is told once.
+//  7. Who has called handles nothing but the answer or the deadline.
 
 #include "fate.hpp"
 #include "signet/testing.hpp"
@@ -28,12 +29,16 @@ struct waiting {
 
 struct conversation {
   permalink bot, user;
+  std::string actor;  ///< empty: a person's
+  std::map<std::string, bots::table_row> rows;
   std::uint64_t turns = 0;
   bots::state_value state;
-  std::deque<waiting> messages, presence, seals, letters;
+  std::deque<waiting> messages, presence, seals, letters, answers;
   std::map<std::string, waiting, std::less<>> timers;
   std::optional<waiting> failed;             ///< to be tried again
   std::uint32_t attempts = 0;                ///< of it
+  std::uint32_t excused = 0;                 ///< of these: outages
+  bool in_outage = false;
   std::vector<bots::outside_call> outside;   ///< made in them
   std::uint64_t stopped_by = 0;              ///< letter; 0: it runs
   std::optional<std::pair<std::uint64_t, std::uint64_t>> listed;  ///< in the agenda, as time and order
@@ -48,7 +53,11 @@ struct bot_at_work {
   std::map<std::uint64_t, std::vector<bots::outside_call>> letters_outside;  ///< what their attempts have done
   std::uint64_t letters_ever = 0;
   std::uint64_t inbox_end = 0;
+  bots::text_map config{};
 };
+
+/// Ids follow from names, so that they are the same in each run.
+permalink id_of(std::string_view kind, std::string_view name);
 
 /// A turn that counted.
 struct turn_done {
@@ -77,6 +86,7 @@ public:
   void crash();
 
   // Operator.
+  conversation& actor(bot_at_work& bot, const std::string& name);
   bot_at_work& bot(std::string_view name);
   bot_at_work* find_bot(const permalink& id);
   std::deque<bot_at_work>& bots() { return bots_; }
@@ -88,6 +98,8 @@ public:
     std::function<std::string(const std::string&)> service;  ///< empty: the call is made
     std::uint32_t failures = 0;                               ///< that still have to come
     std::vector<std::string> keys;                            ///< of the calls that were made
+    std::uint64_t away_until_ms = 0;
+    std::function<bots::http_response(const bots::http_request&)> server{};
   };
   std::map<std::string, effect, std::less<>> effects;
 
@@ -105,7 +117,14 @@ private:
   void run(conversation& where);
   waiting choose_cause(const conversation& where);
   bots::turn_request request_for(const conversation& where, const waiting& cause);
-  bots::turn_result call(const bot_at_work& bot, const bots::turn_request& request, bool may_fail);
+  /// `request` gains the rows that are read.
+  bots::turn_result call(const bot_at_work& bot, bots::turn_request& request, bool may_fail);
+  std::string call_server(const bots::http_wanted& wanted, bool may_fail);
+  std::optional<std::string> judge(bot_at_work& bot, const conversation& where, const bots::turn_result& result);
+  void post(bot_at_work& from, const conversation& sender, bots::actor_mail mail, std::uint32_t depth);
+  bot_at_work* find_bot(std::string_view name);
+  /// The links of the messages.
+  std::vector<link> take_effect(bot_at_work& bot, conversation& where, const waiting& cause, const bots::turn_result& result);
   std::string call_outside(std::string_view name, const std::string& key,
                            const std::function<std::string(const std::string&)>& call, bool may_fail);
   void commit(bot_at_work& bot, conversation& where, const waiting& cause, bots::turn_request request,

@@ -83,6 +83,8 @@ std::string cause_of(const bots::turn_cause& cause) {
                                    : "a " + message->type;
   if (const auto* timer = std::get_if<bots::timer_fired>(&cause))
     return "the timer " + timer->name;
+  if (const auto* mail = std::get_if<bots::actor_mail>(&cause))
+    return "a " + mail->type + " from " + mail->actor;
   if (std::holds_alternative<bots::message_sealed>(cause))
     return "a seal";
   return std::get<bots::presence_changed>(cause).online ? "coming online" : "going offline";

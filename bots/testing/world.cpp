@@ -1,3 +1,4 @@
+#include "context_parts.hpp"
 #include "node.hpp"
 
 #include <algorithm>
@@ -42,12 +43,14 @@ void person::sends(const bots::any_object& value, const bots::object_type& type)
 void person::connects() { node_.connect(id_, 1); }
 void person::disconnects() { node_.connect(id_, -1); }
 
-received person::got_message() {
+received person::got_message() { return next("a message"); }
+
+received person::next(const std::string& expected) {
   node_.settle();
   auto& inbox = node_.inbox(id_, bot_);
   if (inbox.empty()) {
     const auto trouble = node_.trouble_of(id_, bot_);
-    throw failure{name_ + " expects a message of " + node_.name_of(bot_) + ", and nothing has come" +
+    throw failure{name_ + " expects " + expected + " of " + node_.name_of(bot_) + ", and nothing has come" +
                   (trouble.empty() ? "" : "; " + trouble)};
   }
   auto out = std::move(inbox.front());
@@ -74,7 +77,7 @@ std::string person::got_text() {
 }
 
 void person::got(std::string_view text) {
-  const auto message = got_message();
+  const auto message = next("the text \"" + std::string{text} + "\"");
   if (message.type != "text" || message.text() != text)
     throw failure{name_ + " expects the text \"" + std::string{text} + "\" and has got " + describe(message)};
 }
@@ -125,6 +128,31 @@ void world::answers(std::string_view effect, std::function<std::string(const std
   node_->effects[std::string{effect}].service = std::move(service);
 }
 void world::fails(std::string_view effect, std::uint32_t times) { node_->effects[std::string{effect}].failures = times; }
+void world::away(std::string_view effect, milliseconds time) {
+  node_->effects[std::string{effect}].away_until_ms = node_->now_ms() + static_cast<std::uint64_t>(time.count());
+}
+
+void world::serves(std::string_view effect, std::function<bots::http_response(const bots::http_request&)> server) {
+  node_->effects[std::string{effect}].server = std::move(server);
+}
+
+void world::configures(std::string_view name, std::string_view text, std::string_view bot) { node_->bot(bot).config[std::string{name}] = text; }
+
+std::vector<std::pair<bots::typed_key, bots::any_object>> world::remembered(std::string_view kind, const bots::typed_key& key,
+                                                                            std::string_view table, const bots::object_type& type) {
+  node_->settle();
+  const auto end = kind.find('/');
+  auto& bot = node_->bot(end == std::string_view::npos ? "" : kind.substr(0, end));
+  const auto& actor = node_->actor(bot, std::string{kind.substr(end + 1)} + "/" + key.encoded());
+  std::vector<std::pair<bots::typed_key, bots::any_object>> out;
+  if (table.empty())
+    out.emplace_back(key, open_as(actor.state, type, bot.program->inside()));
+  for (const auto& [name, row] : actor.rows)
+    if (name.starts_with(std::string{table} + "/"))
+      out.emplace_back(bots::typed_key::decode(name.substr(table.size() + 1)), open_as(row.value, type, bot.program->inside()));
+  return out;
+}
+
 std::vector<std::string> world::calls(std::string_view effect) const {
   const auto found = node_->effects.find(effect);
   return found == node_->effects.end() ? std::vector<std::string>{} : found->second.keys;

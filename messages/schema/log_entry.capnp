@@ -170,6 +170,32 @@ struct BotTurn {
       pause @16 :Bool;             # The conversation waits for the operator.
     }
   }
+  more @18 :TurnOfActor;     # From level 2 on.
+}
+
+struct TurnOfActor {
+  mail @0 :List(Mail);
+  rows @1 :List(Row);
+  reads @2 :List(Read);      # Which rows the handler was given. The turns before it tell what they held.
+  messages @3 :UInt32;       # Of a turn that is set aside: its last word, as in `done`.
+  timers @4 :List(BotTimer);
+
+  struct Mail {
+    bot @0 :Identity.Permalink;
+    actor @1 :Text;          # KIND/KEY. A conversation with a person is user/PERMALINK.
+    what @2 :UInt8;          # tell, call, answer, refusal
+    call @3 :UInt64;         # Number of the turn that has called.
+    deadlineMs @4 :UInt64;
+    about @5 :Identity.Permalink;  # Its content goes with this person. May be empty.
+    content @6 :Data;        # type · 0x00 · body. Empty: gone.
+  }
+  struct Row {
+    key @0 :Text;            # TABLE/KEY
+    about @1 :Identity.Permalink;
+    json @2 :Bool;
+    value @3 :Data;          # Empty: the row is erased.
+  }
+  struct Read { from @0 :Text; before @1 :Text; rows @2 :UInt32; }
 }
 
 struct BotCause {
@@ -179,9 +205,15 @@ struct BotCause {
     online @2 :Void;
     offline @3 :Void;
     sealed @6 :SealedMessage;
+    mail @7 :MailPlace;      # From level 2 on.
   }
   letter @4 :UInt64;         # Number of the dead letter that is tried again; 0: none.
   change @5 :UInt64;         # online, offline: which coming or going; the numbers rise. 0 in older logs.
+}
+struct MailPlace {
+  index @0 :UInt64;          # Of the BotCommitted that has sent it.
+  item @1 :UInt16;           # Items of that entry: all turns, then the mail and the rows of each.
+  answers @2 :Bool;          # It ends a call.
 }
 struct SealedMessage {
   # A message that a turn of this conversation wanted sealed, and that a tree head covers now.
@@ -210,11 +242,18 @@ struct BotOrdered {
     release @5 :UInt64;       # Run the program of an earlier BotDeployed again: its index. Signed as a deployment is, if the
                               # bot has an owner.
     handOver @7 :Void;        # From here on it belongs to the user, or, without one, to those who run the cluster.
+    configure @11 :List(BotSetting);  # From level 2 on.
   }
   user @6 :Identity.Permalink;  # pause, resume; empty: the whole bot.
   step @8 :UInt64;              # release: as in BotDeployed.
   signer @9 :Identity.PublicKey;
   signature @10 :Identity.Signature;  # Label "deployment", over cluster id · bot name · 0x00 · step · release.
+}
+
+struct BotSetting {
+  name @0 :Text;
+  what @1 :UInt8;            # taken away, plain, secret
+  value @2 :Data;            # A secret: nonce · ciphertext, under a key that follows from the cluster's secret.
 }
 
 struct SealingKeyNamed {

@@ -106,6 +106,8 @@ std::optional<bytes> without_contents(table_ref where, bytes_view value) {
     case table::security_events::ref.slot: return changed<table::security_events>(value, [](event_row& what) { what.source.clear(); });
     case table::conversations::ref.slot: return changed<table::conversations>(value, [](conversation_row& what) { what.outside.clear(); });
     case table::bot_states::ref.slot: return changed<table::bot_states>(value, [](bot_state_row& what) { what.state = {false, bytes(1)}; });
+    case table::actor_rows::ref.slot: return changed<table::actor_rows>(value, [](actor_row& what) { what.value = {false, bytes(1)}; });
+    case table::mail::ref.slot: return changed<table::mail>(value, [](mail_row& what) { what.content.clear(); });
     case table::bot_timers::ref.slot: return bytes{};
     case table::dead_letters::ref.slot:
       return changed<table::dead_letters>(value, [](dead_letter_row& what) { what = {what.user, what.index, what.time, what.attempts, what.cause, {}, {}, {}, {}}; });

@@ -43,7 +43,7 @@ bool names_kept_message(husking& work, const committed_content& entry) {
 need need_of_contents(husking& work, const lives_row& standing, const past_record& record) {
   const auto batch = batch_of(record.entry);
   const auto* bot = std::get_if<committed_content>(&record.entry.what);
-  if (!is_spent(record, (batch ? batch->size() : 0) + (bot ? bot->turns.size() : 0), work.at.index) && !SIGNET_BUG("FOLD_UNREAD"))
+  if (!is_spent(record, (batch ? batch->size() : 0) + (bot ? count_items(bot->turns) : 0), work.at.index) && !SIGNET_BUG("FOLD_UNREAD"))
     return need::lasting;
   if (batch && is_awaited_by_bot(work, record, *batch))
     return need::for_now;

@@ -6,6 +6,7 @@
 #include "storage/folding/sweep.hpp"
 #include "storage/forgetting/husking.hpp"
 #include "storage/forgetting/steps.hpp"
+#include "storage/views/actors.hpp"
 #include "storage/views/bots.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/runs.hpp"
@@ -52,6 +53,7 @@ void erase_person(applying& at, const permalink& who) {
   at.moved.clear();  // no bot is told of him any more
   for (const auto& each : read_bots(at.txn))
     forget_user(at.txn, each.bot, who);
+  forget_about(at.txn, who);
   at.earlier.let_go(table::conversations::ref, {}, [who](const row& found) { return decode_key<table::conversations>(found).user == who; });
   at.earlier.let_go(table::bot_timers::ref, {}, [who](const row& found) { return decode_key<table::bot_timers>(found).user == who; });
   at.earlier.let_go(table::dead_letters::ref, {}, [who](const row& found) { return decode_value<table::dead_letters>(found).user == who; });
@@ -90,10 +92,15 @@ void purge_record(husking& work, const past_record& record) {
       if (all || is_erased(txn, header.recipient))
         work.parts_of(record).leaves.insert(leaf);
     });
-  if (const auto* bot = std::get_if<committed_content>(&record.entry.what))
+  if (const auto* bot = std::get_if<committed_content>(&record.entry.what)) {
     for (std::uint16_t i = 0; i < bot->turns.size(); ++i)
       if (is_erased(txn, bot->turns[i].user))
         work.parts_of(record).items.insert(i);
+    each_actor_part(bot->turns, [&](std::uint16_t item, const bot_turn&, const auto& part) {
+      if (is_erased(txn, person_of(part)))
+        work.parts_of(record).items.insert(item);
+    });
+  }
   if (const auto version = version_of(record.entry); version && is_erased(txn, version->permalink()))
     work.parts_of(record).leaves.insert(0);
   if (record.entry.kind == entry_kind::security_events)  // only these name addresses

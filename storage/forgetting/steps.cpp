@@ -6,6 +6,7 @@
 #include "storage/forgetting/erasure.hpp"
 #include "storage/forgetting/husking.hpp"
 #include "storage/seals/stored_tree.hpp"
+#include "storage/views/actors.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/runs.hpp"
 
@@ -74,6 +75,18 @@ public:
         work_.parts_of(record).items.insert(i);
         let_go_of_earlier(entry->bot, entry->turns[i], record.index);
       }
+    if (!entry)
+      return;
+    bool some_stay = false;
+    each_actor_part(entry->turns, [&](std::uint16_t item, const bot_turn& turn, const auto& part) {
+      work_.spend(1);
+      if (is_in_use(txn_, {entry->bot, {record.index, item}}, turn, part))
+        some_stay = true;
+      else
+        work_.parts_of(record).items.insert(item);
+    });
+    if (some_stay)
+      look_again(record, due_kind::turns, standing_.rules.turns);
   }
 
   void walk(std::uint32_t life_s, log_index& passed, void (step::*pass)(const past_record&)) {
@@ -209,9 +222,10 @@ private:
   /// Whether a node that replays the log would get a row wrong without it.
   bool is_needed(const permalink& bot, const bot_turn& turn, log_index index) {
     work_.spend(1);
-    if (turn.what != bot_turn::outcome::done)
-      return read_conversation(txn_, bot, turn.user).attempts > 0 ||
-             work_.has_letter(bot, turn.user, [&](const dead_letter_row& letter) { return letter.index >= index; });
+    if (turn.what != bot_turn::outcome::done &&
+        (read_conversation(txn_, bot, turn.user).attempts > 0 ||
+         work_.has_letter(bot, turn.user, [&](const dead_letter_row& letter) { return letter.index >= index; })))
+      return true;
     // Of a memory from level 1 nobody knows the turn.
     if (turn.state && get<table::bot_states>(txn_, {bot, turn.user}) &&
         get<table::memory_sources>(txn_, {bot, turn.user}).value_or(index_row{index}).index == index)

@@ -75,6 +75,15 @@ result<identity_version> first_bot_identity(const bot_keys& keys, std::string_vi
   return make_first_identity(draft_of(keys, bot_name));
 }
 
+result<data_key> find_settings_key(const key_folder& folder, std::string_view bot_name) {
+  constexpr std::uint8_t purpose_settings = 16;
+  return load_cluster_secret(folder).map([&](const root_secret& secret) {
+    std::optional<data_key> out;
+    secret.derive(purpose_settings, bot_name).lend_seed([&](auto seed) { out = data_key::from_bytes(seed); });
+    return std::move(*out);
+  });
+}
+
 result<bot_identity> find_bot_identity(const key_folder& folder, std::string_view bot_name) {
   auto secret = load_cluster_secret(folder);
   if (!secret)

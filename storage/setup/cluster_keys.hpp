@@ -3,6 +3,7 @@
 // DATA/keys/cluster.seed, which every node of the cluster holds: nothing else has to be handed over, and a crash before the
 // identity is published repeats the same publication.
 
+#include "messages/envelope/data_key.hpp"
 #include "messages/envelope/identity.hpp"
 #include "messages/envelope/key_folder.hpp"
 
@@ -30,6 +31,9 @@ status keep_cluster_secret(const key_folder& folder, const root_secret& secret);
 result<bot_keys> derive_bot_keys(const root_secret& secret, std::string_view bot_name);
 /// Version 1: both keys, and the name as profile. The same bytes each time.
 result<identity_version> first_bot_identity(const bot_keys& keys, std::string_view bot_name);
+
+/// Under which the log holds the secrets among its settings.
+result<data_key> find_settings_key(const key_folder& folder, std::string_view bot_name);
 
 /// Who the bot of this name is in this cluster.
 struct bot_identity {

@@ -6,7 +6,7 @@ namespace signet::storage {
 namespace {
 
 /// kind u8 ‖ position, due, change, or index of what is sealed, u64 ‖ letter u64 ‖ timer name, its length u16 before it; sealed:
-/// ‖ asked u64 ‖ leaf u32
+/// ‖ asked u64 ‖ leaf u32; mail: ‖ index u64 ‖ item u16 ‖ answers u8
 void append_cause(bytes& out, const bot_cause& cause) {
   const bool sealed = cause.what == bot_cause::kind::sealed;
   out.push_back(static_cast<std::uint8_t>(cause.what));
@@ -20,6 +20,8 @@ void append_cause(bytes& out, const bot_cause& cause) {
     append_u64(out, value(cause.seal.asked));
     append_u32(out, cause.seal.leaf);
   }
+  if (cause.what == bot_cause::kind::mail)
+    codec::write(out, cause.mail, false);
 }
 bot_cause cause_field(reader& in) {
   bot_cause out;
@@ -39,7 +41,9 @@ bot_cause cause_field(reader& in) {
     out.seal.asked = in.as<log_index>();
     out.seal.leaf = in.u32();
   }
-  in.insist(out.what <= bot_cause::kind::sealed);
+  if (out.what == bot_cause::kind::mail)
+    codec::read(in, out.mail, false);
+  in.insist(out.what <= bot_cause::kind::mail);
   return out;
 }
 

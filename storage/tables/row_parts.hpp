@@ -22,7 +22,7 @@ public:
   operator bytes_view() const { return view(); }
 
 private:
-  std::array<std::uint8_t, 192> raw_;
+  std::array<std::uint8_t, 360> raw_;
   std::size_t size_ = 0;
 };
 

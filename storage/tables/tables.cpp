@@ -178,7 +178,9 @@ std::span<const table_ref> all_tables() {
     table::node_keys::ref,    table::vouchers::ref,     table::erased::ref,         table::dues::ref,
     table::clearing::ref,     table::cleared::ref,      table::aged_cursors::ref,   table::memory_sources::ref,
     table::folded::ref,       table::stirred::ref,      table::old_cursors::ref,    table::lane_edges::ref,
-    table::inbox_edges::ref,  table::earlier::ref,      table::doomed::ref,
+    table::inbox_edges::ref,  table::earlier::ref,      table::doomed::ref,         table::actors::ref,
+    table::mail::ref,         table::mailboxes::ref,    table::actor_rows::ref,     table::rows_about::ref,
+    table::bot_settings::ref,
   };
   static_assert([] {
     for (std::size_t i = 0; i < std::size(all); ++i)

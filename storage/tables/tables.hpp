@@ -15,6 +15,7 @@
 // nobody here opens a transaction. A row that does not decode throws storage_failure (corrupt): the process must stop.
 // Values are copied out unless their comment says that they point into the map.
 
+#include "storage/tables/actor_tables.hpp"
 #include "storage/tables/bot_rows.hpp"
 #include "storage/tables/folding_tables.hpp"
 #include "storage/tables/forgetting_rows.hpp"

@@ -91,7 +91,7 @@ void add_token(json& out, const token_claim& token) {
 }
 
 json describe_turn(const bot_turn& turn, const describe_options& options) {
-  static constexpr std::string_view causes[] = {"message", "timer", "online", "offline", "sealed"};
+  static constexpr std::string_view causes[] = {"message", "timer", "online", "offline", "sealed", "mail"};
   static constexpr std::string_view outcomes[] = {"done", "failed", "set_aside"};
   json out{{"user", turn.user.hex()}, {"number", turn.number}, {"attempt", turn.attempt},
            {"cause", causes[static_cast<std::size_t>(turn.cause.what)]},
@@ -106,8 +106,12 @@ json describe_turn(const bot_turn& turn, const describe_options& options) {
     out["sealed"] = {{"index", value(turn.cause.seal.index)}, {"leaf", turn.cause.seal.leaf}};
   if (turn.cause.letter != 0)
     out["letter"] = turn.cause.letter;
-  if (turn.what == bot_turn::outcome::done)
+  if (turn.what == bot_turn::outcome::done || turn.messages > 0)
     out["messages"] = turn.messages;
+  for (const auto& mail : turn.mail)
+    out["mail_to"].push_back(mail.actor);
+  if (!turn.rows.empty())
+    out["rows"] = turn.rows.size();
   if (!turn.seals.empty())
     out["seals"] = turn.seals;
   out["outside_calls"] = turn.outside.size();
@@ -189,7 +193,7 @@ struct describer {
       out["batch"] = describe_batch(what.batch, entry, options);
   }
   void operator()(const bot_order_given& what) const {
-    static constexpr std::string_view orders[] = {"pause", "resume", "retry", "drop", "release", "hand_over"};
+    static constexpr std::string_view orders[] = {"pause", "resume", "retry", "drop", "release", "hand_over", "configure"};
     out["bot"] = what.bot.hex();
     out["order"] = orders[static_cast<std::size_t>(what.what)];
     if (what.number != 0)

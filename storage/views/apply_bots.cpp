@@ -63,6 +63,8 @@ void take_entry(applying& at, const started_content& what, entry_result& out) {
 
 void take_entry(applying& at, const bot_order_given& what, entry_result& out) {
   out.identity = what.bot;
+  if (at.level == level_first && what.what == bot_order_given::kind::configure)
+    return;
   out.code = obey_order(at.txn, what);
   watch_presence(at.txn, at.index, what.bot);
 }
@@ -72,7 +74,7 @@ void take_entry(applying& at, const committed_content& what, entry_result& out) 
   auto bot = find_bot(at.txn, what.bot);
   out.epoch = bot ? bot->epoch : 0;
   out.code = !bot ? ec::not_found : bot->epoch != what.epoch && !SIGNET_BUG("BOT_EPOCH") ? ec::taken_over : ec::malformed;
-  if (out.code != ec::malformed)
+  if (out.code != ec::malformed || (at.level == level_first && std::ranges::any_of(what.turns, &bot_turn::has_more)))
     return;
   std::optional<stored_batch> batch;
   if (!what.batch.empty()) {

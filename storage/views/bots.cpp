@@ -4,6 +4,7 @@
 
 #include "messages/envelope/keys.hpp"
 #include "messages/envelope/labels.hpp"
+#include "storage/views/actors.hpp"
 #include "storage/views/read.hpp"
 #include "storage/seals/sealing.hpp"
 
@@ -31,7 +32,7 @@ std::optional<std::pair<bot_queue_key, bot_queue_row>> first_queued(const read_t
 /// The same thing to do, whether it is tried for the first time or as a dead letter.
 bool same_cause(const bot_cause& a, const bot_cause& b) {
   return a.what == b.what && a.position == b.position && a.timer == b.timer && a.due == b.due && a.change == b.change &&
-         a.seal == b.seal;
+         a.seal == b.seal && a.mail == b.mail;
 }
 
 /// Where a conversation stands while the turns of one entry are judged.
@@ -42,6 +43,7 @@ struct standing {
   std::vector<std::uint64_t> letters_done;
   std::uint64_t told = 0;  ///< the newest coming or going in these turns
   std::vector<sealed_place> seals_done;
+  mail_place mail_done{}, answer_done{.answers = true};  ///< the newest ones in these turns
 };
 
 bool waits(const read_txn& txn, const permalink& bot, const standing& now, const bot_cause& cause) {
@@ -75,6 +77,7 @@ bool waits(const read_txn& txn, const permalink& bot, const standing& now, const
     case kind::sealed:
       return waits_for_seal(txn, bot, now.user, cause.seal) &&
              std::find(now.seals_done.begin(), now.seals_done.end(), cause.seal) == now.seals_done.end();
+    case kind::mail: return read_mailbox(txn, bot, now.user, cause.mail.answers ? now.answer_done : now.mail_done, 1) == std::vector{cause.mail};
   }
   return false;
 }
@@ -123,6 +126,8 @@ void write_effects(write_txn& txn, const permalink& bot, const bot_turn& turn) {
 }
 
 void forget_letter(write_txn& txn, const permalink& bot, bot_row& row, std::uint64_t number) {
+  if (const auto letter = get<table::dead_letters>(txn, {bot, number}); letter && letter->cause.what == kind::mail)
+    erase<table::mail>(txn, {bot, letter->cause.mail});
   erase<table::letter_retries>(txn, {bot, number});
   if (erase<table::dead_letters>(txn, {bot, number}))
     --row.dead_letters;
@@ -369,6 +374,8 @@ turns_verdict judge_turns(const read_txn& txn, const permalink& bot, const bot_r
       now->told = turn.cause.change;
     else if (turn.cause.what == kind::sealed)
       now->seals_done.push_back(turn.cause.seal);
+    else if (turn.cause.what == kind::mail)
+      (turn.cause.mail.answers ? now->answer_done : now->mail_done) = turn.cause.mail;
     now->timers.insert(now->timers.end(), turn.timers.begin(), turn.timers.end());
   }
   return happened == 0 ? turns_verdict::fine : happened == turns.size() ? turns_verdict::repeated : turns_verdict::refused;
@@ -403,14 +410,16 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
       told_presence(txn, bot, turn.user, turn.cause.change);
     } else if (turn.cause.what == kind::sealed) {
       end_seal(txn, bot, turn.user, turn.cause.seal);
+    } else if (turn.cause.what == kind::mail) {
+      take_mail(txn, bot, turn);
     }
 
     auto number = turn.cause.letter;
+    write_effects(txn, bot, turn);
+    ask_for_seals(txn, index, bot, turn, sent);
+    sent += turn.messages;
     if (turn.what == bot_turn::outcome::done) {
       ++row.turns;
-      write_effects(txn, bot, turn);
-      ask_for_seals(txn, index, bot, turn, sent);
-      sent += turn.messages;
       if (number != 0)
         forget_letter(txn, bot, row, number);
     } else {
@@ -432,11 +441,12 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
     put<table::conversations>(txn, who, conversation);
     if (turn.what == bot_turn::outcome::set_aside && conversation.letter != number)
       rest_letter(txn, bot, row, charter, number);
-    if (conversation.turn == 1)  // he may have gone before it
+    if (conversation.turn == 1 && turn.cause.what != kind::mail)  // he may have gone before it
       if (const auto watch = get<table::presence_watches>(txn, {bot});
           watch && !is_online(txn, turn.user) && !txn.get(table::bots::ref, turn.user.view()))
         add_presence(txn, index, bot, watch->since, turn.user, false);
   }
+  write_actor_parts(txn, index, bot, turns);
   put<table::bots>(txn, {bot}, row);
   write_charter(txn, bot, charter);
 }
@@ -507,7 +517,7 @@ ec obey_order(write_txn& txn, const bot_order_given& order) {
         bot->paused = pause;
         break;
       }
-      if (!txn.get(table::identities::ref, order.user.view()))
+      if (!txn.get(table::identities::ref, order.user.view()) && !get<table::actors>(txn, who))
         return ec::not_found;
       auto conversation = get<table::conversations>(txn, who).value_or(conversation_row{});
       const bool stands = conversation.letter != 0 && charter.rules > 0;
@@ -565,6 +575,7 @@ ec obey_order(write_txn& txn, const bot_order_given& order) {
       bot->release = log_index{order.number};
       break;
     }
+    case todo::configure: write_settings(txn, order.bot, order.settings); return ec::ok;
     case todo::hand_over:
       charter.owner = order.user.is_zero() ? order.bot : order.user;
       if (!find_identity(txn, charter.owner))

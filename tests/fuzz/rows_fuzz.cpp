@@ -46,7 +46,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
            table::presence_changes, table::partly_accepted, table::log_nodes, table::tree_heads, table::sealing_keys,
            table::bot_seals, table::watchers, table::people, table::invitations, table::node_keys, table::vouchers, table::erased, table::dues,
            table::clearing, table::cleared, table::aged_cursors, table::memory_sources, table::folded, table::stirred, table::old_cursors,
-           table::lane_edges, table::inbox_edges, table::doomed>(data[0], key, value);
+           table::lane_edges, table::inbox_edges, table::doomed, table::actors, table::mail, table::mailboxes, table::actor_rows,
+           table::rows_about, table::bot_settings>(data[0], key, value);
   if (data[0] == table::state::ref.slot)
     if (auto applied = applied_row::decode(value)) {
       bytes again;

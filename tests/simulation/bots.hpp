@@ -26,6 +26,8 @@ private:
   void carry_out(const start_bot_host& order);
   void carry_out(const stop_bot_host& order) { hosts_.erase(order.host); }
   void carry_out(const run_bot_turn& order);
+  void carry_out(const fetch_for_bot&) {}
+  void carry_out(const tell_of_bot&) {}
   void carry_out(const wake_bot_at& order);
   bots::turn_result run(const bots::turn_request& asked);
 

@@ -1,11 +1,9 @@
 // signet bot: deploys bots to a running node and operates them. For those who write one see bot_run_command.cpp.
-// One file, because its subcommands share their flags and the way in which they ask a node.
 
 #include "messages/entries.hpp"
 #include "signet/turn_json.hpp"
-#include "storage/tables/tables.hpp"
-#include "storage/views/read.hpp"
 #include "tools/cli/ask_node.hpp"
+#include "tools/cli/bot_asking.hpp"
 #include "tools/cli/bot_commands.hpp"
 #include "tools/cli/bot_program.hpp"
 #include "tools/cli/home.hpp"
@@ -23,39 +21,7 @@ namespace signet::cli {
 namespace {
 using namespace std::chrono_literals;
 using nlohmann::json;
-
-struct bot_flags {
-  std::string data = "signet-data", bot, file, as, user;
-  std::uint64_t letter = 0, release = 0;
-  bool follow = false, allow_network = false;
-};
-
-result<json> ask(const bot_flags& flags, json what) {
-  if (!flags.bot.empty())
-    what["bot"] = flags.bot;
-  return ask_node(flags.data, "/bots", what.dump());
-}
-
-/// Asks, and shows the answer as JSON or through `show`.
-int answer(const bot_flags& flags, const common_flags& common, json what, const std::function<void(const json&)>& show) {
-  auto said = ask(flags, std::move(what));
-  if (!said)
-    return report(said.error(), common);
-  if (common.json)
-    print(*said);
-  else
-    show(*said);
-  return exit_good;
-}
-
-std::string text(const json& from, const char* key) {
-  const auto found = from.find(key);
-  return found != from.end() && found->is_string() ? harmless(found->get<std::string>()) : "";
-}
-std::uint64_t number(const json& from, const char* key) {
-  const auto found = from.find(key);
-  return found != from.end() && found->is_number_unsigned() ? found->get<std::uint64_t>() : 0;
-}
+using namespace of_bots;
 
 // ---- looking ---------------------------------------------------------------------------------------------------------
 
@@ -89,73 +55,24 @@ void show_bot(const json& bot) {
             << number(here, "backing_off") << "\n  since it came here: turns " << number(here, "turns") << ", messages "
             << number(here, "messages") << ", failures " << number(here, "failures") << ", processes lost "
             << number(here, "hosts_lost") << "\n";
+  for (const auto& [name, waiting] : here.value("outages", std::map<std::string, std::uint64_t>{}))
+    std::cout << paint(colour::yellow, "  outage: ") << harmless(name) << " is away; conversations that wait for it: " << waiting << "\n";
+  if (const auto restless = text(here, "restless"); !restless.empty())
+    std::cout << paint(colour::yellow, "  never rests: ") << restless << "\n";
   if (const auto last = text(here, "last_failure"); !last.empty())
     std::cout << "  last failure: " << last << "\n";
-}
-
-/// The program that runs now, from the log as this node has it.
-result<bytes> load_program(const bot_flags& flags, const common_flags& common) {
-  const auto store = open_store(flags.data, common);
-  if (!store)
-    return tl::make_unexpected(store.error());
-  const auto txn = (*store)->read();
-  const auto bot = storage::find_bot_named(txn, flags.bot);
-  const auto row = bot ? storage::find_bot(txn, *bot) : std::nullopt;
-  const auto release = row ? storage::find_release(txn, *bot, row->release) : std::nullopt;
-  auto file = release ? storage::read_program(txn, release->program) : std::nullopt;
-  return file ? result<bytes>{std::move(*file)} : fail(ec::not_found, "this node does not have its program");
-}
-
-/// What a C++ bot remembers is Cap'n Proto, and only its program knows the fields.
-result<json> ask_program(const bot_flags& flags, const json& state, const common_flags& common) {
-  const auto raw = from_base64url(state.value("$bytes", ""));
-  const auto program = load_program(flags, common);
-  if (!program)
-    return tl::make_unexpected(program.error());
-  return show_state(*program, raw.value_or(bytes{}));
-}
-
-/// Fields in place of bytes; if that cannot be, "unreadable" says why.
-void show_fields(const bot_flags& flags, json& conversation, const common_flags& common) {
-  const auto state = conversation.value("state", json());
-  if (!state.is_object() || !state.contains("$bytes"))
-    return;
-  const auto shown = conversation.contains("shown") ? result<json>{conversation["shown"]} : ask_program(flags, state, common);
-  conversation.erase("shown");
-  if (!shown || shown->contains("unreadable")) {
-    conversation["unreadable"] = shown ? text(*shown, "unreadable") : shown.error().context;
-    return;
-  }
-  conversation["state"] = shown->value("fields", json());
-  conversation["state_type"] = shown->value("type", json());
-  conversation["waits_for"] = shown->value("waits_for", json());
-}
-
-void show_conversation(const json& what) {
-  std::cout << "turn " << number(what, "turn") << "  " << text(what, "status") << "  waiting messages " << number(what, "waiting");
-  if (const auto attempts = number(what, "attempts"); attempts > 0)
-    std::cout << "  failed attempts " << attempts;
-  if (what.contains("letter"))
-    std::cout << "  stopped by dead letter " << number(what, "letter");
-  std::cout << "\n";
-  for (const auto& timer : what.value("timers", json::array()))
-    std::cout << "  timer " << text(timer, "name") << "  due " << utc_text(number(timer, "due_ms")) << "\n";
-  if (const auto awaited = text(what, "waits_for"); !awaited.empty())
-    std::cout << "  waits for an answer of type " << awaited << "\n";
-  const auto type = text(what, "state_type"), unreadable = text(what, "unreadable");
-  std::cout << "  state " << type << (type.empty() ? "" : " ") << harmless(what.value("state", json()).dump())
-            << (unreadable.empty() ? "" : "  not readable: " + unreadable) << "\n";
 }
 
 void show_letters(const json& letters) {
   if (letters.empty())
     std::cout << "no dead letters\n";
   for (const auto& each : letters) {
-    std::cout << number(each, "letter") << "  " << utc_text(number(each, "time_ms")) << "  user " << text(each, "user") << "\n  after "
+    std::cout << number(each, "letter") << "  " << utc_text(number(each, "time_ms"))
+              << (text(each, "actor").empty() ? "  user " + text(each, "user") : "  actor " + harmless(readable_key(each.value("actor", "")))) << "\n  after "
               << number(each, "attempts") << " attempts: " << text(each, "error") << "\n  cause "
               << harmless(each.value("cause", json()).dump()) << "\n";
     if (const auto trace = each.value("trace", ""); !trace.empty())
-      std::cout << paint(colour::dim, harmless(trace)) << "\n";
+      std::cout << paint(colour::dim, harmless_lines(trace)) << "\n";
   }
 }
 
@@ -262,7 +179,7 @@ std::string find_trouble(const bot_flags& flags, std::uint64_t release) {
 }
 
 int deploy(bot_flags flags, const common_flags& common) {
-  auto file = read_file(flags.file, program_bytes_max);
+  auto file = read_program_file(flags.file);
   if (!file)
     return report(file.error(), common);
   auto manifest = describe_program(flags.file);
@@ -270,6 +187,10 @@ int deploy(bot_flags flags, const common_flags& common) {
     return report(manifest.error(), common);
   const auto program = hash(label::program, *file);
   flags.bot = manifest->name;
+  if (const auto runs = flags.changed_fields ? fail(ec::not_found) : load_program(flags))
+    if (const auto field = find_changed_field(*runs, *file))
+      return report({ec::configuration, *field + ", so what is remembered would be misread. Give the new field a new number; if it is only "
+                                                 "renamed: signet bot deploy --changed-fields"}, common);
 
   bot_deployment what;
   what.name = manifest->name;
@@ -296,7 +217,8 @@ int deploy(bot_flags flags, const common_flags& common) {
   const auto release = number(*done, "release");
   const auto trouble = find_trouble(flags, release);
   const auto who = permalink::parse(text(*done, "bot"));
-  if (who)
+  const auto alias = who && flags.is_trial ? home::find(common.home).offer_alias(flags.bot, *who) : flags.bot;
+  if (who && !flags.is_trial)
     (void)home::find(common.home).set_alias(flags.bot, *who);  // so that --to NAME works here
   if (common.json) {
     print({{"bot", flags.bot}, {"identity", text(*done, "bot")}, {"release", release}, {"program", program.hex()}, {"trouble", trouble}});
@@ -305,7 +227,7 @@ int deploy(bot_flags flags, const common_flags& common) {
   std::cout << flags.bot << " is deployed as release " << release << "  program " << program.hex().substr(0, 16) << "\n  identity "
             << text(*done, "bot") << "\n";
   if (trouble.empty())
-    std::cout << "  next:  signet send --as NAME --to " << flags.bot << " \"hello\"   signet bot tail " << flags.bot << "\n";
+    std::cout << "  next:  signet send --as NAME --to " << alias << " \"hello\"   signet bot tail " << flags.bot << "\n";
   else
     std::cout << paint(colour::red, "  it does not work: ") << trouble << "\n  back to the release before:  signet bot rollback "
               << flags.bot << "\n";
@@ -343,19 +265,33 @@ int order(const bot_flags& flags, const common_flags& common, const std::string&
   return answer(flags, common, std::move(request), [&](const json&) { std::cout << done << "\n"; });
 }
 
-int show_user(const bot_flags& flags, const common_flags& common) {
-  auto user = home::find(common.home).resolve(flags.user);
-  if (!user)
-    return report(user.error(), common);
-  auto said = ask(flags, {{"do", "conversation"}, {"user", user->hex()}});
-  if (!said)
-    return report(said.error(), common);
-  show_fields(flags, *said, common);
+/// Of one letter, or of all that stand now.
+int order_letters(const bot_flags& flags, const common_flags& common, const std::string& what, const std::string& done) {
+  if (flags.all == (flags.letter != 0))
+    return report({ec::configuration, "name one LETTER, or say --all"}, common);
+  if (!flags.all)
+    return order(flags, common, what, done);
+  std::vector<std::uint64_t> letters;
+  for (std::size_t before = SIZE_MAX; std::exchange(before, letters.size()) != letters.size();) {
+    const auto page = ask(flags, {{"do", "dead-letters"}, {"from", letters.empty() ? 0 : letters.back() + 1}});
+    if (!page)
+      return report(page.error(), common);
+    for (const auto& each : *page)
+      letters.push_back(number(each, "letter"));
+  }
+  for (const auto letter : letters)
+    if (const auto said = ask(flags, {{"do", what}, {"letter", letter}}); !said && said.error().code != ec::not_found)
+      return report(said.error(), common);
   if (common.json)
-    print(*said);
+    print({{"letters", letters.size()}});
   else
-    show_conversation(*said);
+    std::cout << "dead letters " << (what == "retry" ? "tried again: " : "dropped: ") << letters.size() << "\n";
   return exit_good;
+}
+
+int show_user(const bot_flags& flags, const common_flags& common) {
+  const auto user = home::find(common.home).resolve(flags.user);
+  return user ? show_one(flags, *user, common) : report(user.error(), common);
 }
 
 } // namespace
@@ -365,11 +301,12 @@ int deploy_bot(const std::filesystem::path& data, const std::string& file, const
   flags.data = data.string();
   flags.file = file;
   flags.as = as;
-  flags.allow_network = true;  // whoever tries his own program
+  flags.allow_network = flags.changed_fields = flags.is_trial = true;  // whoever tries his own program
   return deploy(std::move(flags), common);
 }
 
-status print_bot_log(const std::filesystem::path& data, const std::string& bot, std::uint64_t& seen, const common_flags& common) {
+status print_bot_log(const std::filesystem::path& data, const std::string& bot, std::uint64_t& seen, const common_flags& common,
+                     const std::string& of) {
   bot_flags flags;
   flags.data = data.string();
   flags.bot = bot;
@@ -380,6 +317,8 @@ status print_bot_log(const std::filesystem::path& data, const std::string& bot, 
     std::cerr << "the bot does not work on this node now; its log is where the leader is (signet cluster status)\n";
   for (const auto& each : said->value("lines", json::array())) {
     seen = number(each, "number");
+    if (!each.value("line", "").starts_with(of))
+      continue;
     if (common.json)
       print(each);
     else
@@ -394,16 +333,12 @@ void add_bot_commands(CLI::App& app, invocation& call) {
   auto* bot = app.add_subcommand("bot", "deploy bots, look into them, and deal with what they could not handle");
   bot->require_subcommand(1);
   const auto subcommand = [&](const char* name, const char* help, const std::string& shown, std::function<int()> run) {
-    auto* out = bot->add_subcommand(name, help);
-    out->add_option("--data", flags->data, "data directory of a running node of this machine")->capture_default_str()->option_text("DIR");
-    add_json(*out, call);
-    example(*out, shown);
-    out->callback([run = std::move(run), &call] { call.code = run(); });
-    return out;
+    return add_subcommand(*bot, *flags, call, name, help, shown, std::move(run));
   };
   const auto named = [&](CLI::App* command) { command->add_option("NAME", flags->bot, "the bot")->required(); return command; };
   const auto for_letter = [&](CLI::App* command) {
-    named(command)->add_option("LETTER", flags->letter, "its number, as dead-letters prints it")->required();
+    named(command)->add_option("LETTER", flags->letter, "its number, as dead-letters prints it");
+    command->add_flag("--all", flags->all, "all dead letters of this bot");
   };
   const auto for_user = [&](CLI::App* command, bool required) {
     command->add_option("--user", flags->user, "a name that this home knows, or a permalink")->required(required)->option_text("WHO");
@@ -413,12 +348,15 @@ void add_bot_commands(CLI::App& app, invocation& call) {
   auto* deployed = subcommand("deploy", "run this program as a bot, in place of the one of its name; no message is lost or doubled",
                               "signet bot deploy build/greeter --as alice", [=, &call] { return deploy(*flags, call.flags); });
   add_bot_run(*bot, call);
+  add_bot_config(*bot, call);
+  add_actor_commands(app, call);
   deployed->add_option("FILE", flags->file, "an executable that was built with the SDK, or a script that speaks its protocol")->required();
   const auto signed_as = [&](CLI::App* command) {
     command->add_option("--as", flags->as, "as this identity, which owns the bot; without: as those who run the cluster")->option_text("NAME");
     add_home(*command, call);
   };
   signed_as(deployed);
+  deployed->add_flag("--changed-fields", flags->changed_fields, "although a field of what it remembers has another name or type now");
   deployed->add_flag("--allow-network", flags->allow_network, "let it use sockets, if it asks for them");
 
   auto* back = named(subcommand("rollback", "run an earlier release again", "signet bot rollback greeter",
@@ -441,8 +379,8 @@ void add_bot_commands(CLI::App& app, invocation& call) {
   auto* state = named(subcommand("state", "what a bot remembers of a user, and what waits there", "signet bot state greeter --user alice",
                                  [=, &call] { return show_user(*flags, call.flags); }));
   for_user(state, true);
-  add_key_file(*state, call);  // the program that knows the fields is read from the store
-  named(subcommand("tail", "what a bot has written to its standard error", "signet bot tail greeter --follow",
+  add_key_file(*state, call);  // not needed; scripts may give it
+  named(subcommand("tail", "failures of a bot, and what it has written to its standard error", "signet bot tail greeter --follow",
                    [=, &call] { return tail(*flags, call.flags); }))
     ->add_flag("-f,--follow", flags->follow, "go on until interrupted");
 
@@ -451,9 +389,9 @@ void add_bot_commands(CLI::App& app, invocation& call) {
                    [=, &call] { return answer(*flags, call.flags, {{"do", "dead-letters"}, {"from", flags->letter}}, show_letters); }))
     ->add_option("--from", flags->letter, "from this number on; 100 at a time")->option_text("N");
   for_letter(subcommand("retry", "handle a dead letter again, after the program was mended", "signet bot retry greeter 3",
-                        [=, &call] { return order(*flags, call.flags, "retry", "it is tried again; look at signet bot dead-letters " + flags->bot); }));
+                        [=, &call] { return order_letters(*flags, call.flags, "retry", "it is tried again; look at signet bot dead-letters " + flags->bot); }));
   for_letter(subcommand("drop", "give a dead letter up; its conversation goes on", "signet bot drop greeter 3",
-                        [=, &call] { return order(*flags, call.flags, "drop", "dropped; the conversation goes on"); }));
+                        [=, &call] { return order_letters(*flags, call.flags, "drop", "dropped; the conversation goes on"); }));
   for_user(named(subcommand("pause", "begin nothing new, and let messages wait: of one user, or of all",  "signet bot pause greeter --user alice",
                             [=, &call] { return order(*flags, call.flags, "pause", "paused: what has begun ends, messages wait"); })),
            false);

@@ -4,12 +4,15 @@
 #include "json_fields.hpp"
 #include "messages/entries.hpp"
 #include "signet/turn_json.hpp"
+#include "storage/setup/saved_text.hpp"
+#include "tools/cli/commands.hpp"
 #include "tools/cli/home.hpp"
 
 #include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstring>
+#include <iostream>
 #include <fcntl.h>
 #include <poll.h>
 #include <spawn.h>
@@ -51,11 +54,22 @@ result<finished_command> ask_program(bytes_view program, const std::string& argu
   ::lseek(given.get(), 0, SEEK_SET);
   auto command = sandbox_arguments({"describe", describe_memory_mib, false, {argument}});
   command.insert(command.begin(), "/proc/self/exe");
-  return run_command(command, describe_seconds, file.get(), given.get());
+  // It may write to no file, and our standard error may be one. What does not fit the pipe is lost.
+  int ends[2];
+  if (::pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0)
+    return fail(ec::io, std::string{"pipe: "} + std::strerror(errno));
+  descriptor said{ends[0]}, says{ends[1]};
+  auto done = run_command(command, describe_seconds, file.get(), given.get(), says.get());
+  says.close();
+  std::string errors;
+  read_all(said.get(), errors, std::chrono::steady_clock::now() + std::chrono::seconds{1});
+  if (argument != "--shapes")  // programs need not know it
+    std::cerr << harmless_lines(errors);
+  return done;
 }
 } // namespace
 
-result<finished_command> run_command(const std::vector<std::string>& arguments, unsigned seconds, int program, int input) {
+result<finished_command> run_command(const std::vector<std::string>& arguments, unsigned seconds, int program, int input, int errors) {
   int output[2];
   if (::pipe2(output, O_CLOEXEC) != 0)
     return fail(ec::io, std::string{"pipe: "} + std::strerror(errno));
@@ -66,6 +80,8 @@ result<finished_command> run_command(const std::vector<std::string>& arguments, 
   else
     ::posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
   ::posix_spawn_file_actions_adddup2(&files, output[1], STDOUT_FILENO);
+  if (errors >= 0)
+    ::posix_spawn_file_actions_adddup2(&files, errors, STDERR_FILENO);
   if (program >= 0)
     ::posix_spawn_file_actions_adddup2(&files, program, sandbox_program_fd);
   std::vector<char*> words;
@@ -93,14 +109,35 @@ result<finished_command> run_command(const std::vector<std::string>& arguments, 
   return out;
 }
 
+result<bytes> read_program_file(const std::filesystem::path& file) {
+  constexpr std::string_view module =
+#include "embedded/bots/python/signet_bot.py.inc"
+    ;
+  auto content = read_file(file, program_bytes_max);
+  if (!content || file.extension() != ".py")
+    return content;
+  // Python itself reads what a coding line announces.
+  const auto source = std::ranges::count(*content, 0) > 0 ? to_bytes(as_utf8(*content).view()) : *content;
+  const auto imports = [&](std::string_view how) {
+    return as_text(source).substr(0, how.size() + 3).find(how) != std::string_view::npos || as_text(source).find("\n" + std::string{how}) != std::string_view::npos;
+  };
+  if (!imports("import signet_bot") && !imports("from signet_bot") && as_text(*content).starts_with("#!"))
+    return content;
+  const auto run = [](bytes_view text, const std::string& name, const std::string& within) {
+    return "exec(compile(bytes.fromhex('" + to_hex(text) + "'), bytes.fromhex('" + to_hex(as_bytes(name)) + "'), 'exec'), " + within + ")\n";
+  };
+  return to_bytes(as_bytes("#!/usr/bin/env python3\nimport sys, types\nsys.modules['signet_bot'] = types.ModuleType('signet_bot')\n" +
+                           run(as_bytes(module), "signet_bot.py", "vars(sys.modules['signet_bot'])") + run(source, file.filename(), "globals()")));
+}
+
 result<bots::program_manifest> describe_program(const std::filesystem::path& file) {
   const auto refuse = [&](const std::string& why) {
     return fail(ec::configuration, file.string() + " --describe " + why + ": this is no program of a bot (docs/bots.md)");
   };
   const auto path = std::filesystem::absolute(file).string();
-  if (::access(path.c_str(), X_OK) != 0)
+  if (file.extension() != ".py" && ::access(path.c_str(), X_OK) != 0)
     return fail(ec::configuration, path + " cannot be executed: " + std::strerror(errno));
-  const auto content = read_file(path, program_bytes_max);
+  const auto content = read_program_file(path);
   if (!content)
     return tl::make_unexpected(content.error());
   const auto done = ask_program(*content, "--describe");
@@ -115,6 +152,23 @@ result<bots::program_manifest> describe_program(const std::filesystem::path& fil
   } catch (const std::invalid_argument& why) {
     return refuse(std::string{"said something else: "} + why.what());
   }
+}
+
+std::optional<std::string> find_changed_field(bytes_view before, bytes_view now) {
+  using fields = std::map<std::string, std::map<std::string, std::string>>;
+  const auto fields_of = [](bytes_view program) {
+    try {
+      return bots::parse_object(ask_program(program, "--shapes").value().output, output_bytes_max).get<fields>();
+    } catch (const std::exception&) {
+      return fields{};
+    }
+  };
+  auto were = fields_of(before);
+  for (auto& [place, is] : were.empty() ? fields{} : fields_of(now))
+    if (auto& was = were[place]; !was.empty() && was != is)
+      return harmless("field " + place.substr(place.find(' ') + 1) + " was " + was["name"] + " (" + was["type"] + ") and is now " + is["name"] + " (" +
+                      is["type"] + ")");
+  return std::nullopt;
 }
 
 result<nlohmann::json> show_state(bytes_view program, bytes_view state) {

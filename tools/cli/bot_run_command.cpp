@@ -105,7 +105,7 @@ result<fs::path> build(const fs::path& file, const fs::path& into) {
   if (!sdk)
     return tl::make_unexpected(sdk.error());
   ::setenv("PKG_CONFIG_PATH", (*sdk / "lib/pkgconfig").c_str(), 1);
-  auto flags = run_command({"pkg-config", "--cflags", "--libs", "signet-bot"}, 10);
+  auto flags = run_command({"pkg-config", "--define-variable=strip=-g", "--cflags", "--libs", "signet-bot"}, 10);
   if (!flags || flags->status != 0)
     return fail(ec::configuration, "pkg-config does not find signet-bot in " + sdk->string() + "; is pkg-config installed?");
   std::vector<std::string> command{"c++", "-g", "-O1", "-Wall", "-Wextra", file.string(), "-o", into.string()};
@@ -220,7 +220,7 @@ int run_bot(const run_flags& flags, const common_flags& common) {
 void add_bot_run(CLI::App& bot, invocation& call) {
   auto flags = std::make_shared<run_flags>();
   auto* run = bot.add_subcommand("run", "try a bot here: starts a node for yourself, deploys, shows the bot's log, and again when the file changes");
-  run->add_option("FILE", flags->file, "one C++ source, or a program that something else builds")->required();
+  run->add_option("FILE", flags->file, "one source of C++ or Python, or a program that something else builds")->required();
   run->add_option("--data", flags->data, "data directory of the node; one that runs there is used")->capture_default_str()->option_text("DIR");
   run->add_option("--mqtt", flags->mqtt, "MQTT port of the node")->capture_default_str()->option_text("PORT");
   run->add_option("--as", flags->as, "sign the deployments with this identity")->option_text("NAME");

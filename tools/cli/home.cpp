@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <fcntl.h>
 #include <fstream>
+#include <iostream>
 #include <nlohmann/json.hpp>
 #include <sys/file.h>
 #include <unistd.h>
@@ -298,6 +299,15 @@ status home::set_alias(const std::string& name, const permalink& who) const {
     all[known] = permalink.hex();
   all[name] = who.hex();
   return write_file(directory_ / "aliases.json", as_bytes(all.dump(2) + "\n"), true);
+}
+
+std::string home::offer_alias(const std::string& name, const permalink& who) const {
+  auto free = name;
+  for (int number = 2; resolve(free).value_or(who) != who; ++number)
+    free = name + "-" + std::to_string(number);
+  if (free != name)
+    std::cerr << name << " names somebody else here, so this bot is " << free << ". To move the name: signet id alias " << name << " " << who.hex() << "\n";
+  return set_alias(free, who) ? free : who.hex();
 }
 
 status home::save_contact(const permalink& who, std::span<const bytes> chain) const {

@@ -79,6 +79,8 @@ public:
   result<permalink> resolve(const std::string& who) const;
   /// Calls somebody else by a name. configuration: not a name, or the name of an own identity.
   status set_alias(const std::string& name, const permalink& who) const;
+  /// Never in place of a name for somebody else: then NAME-2, NAME-3… Gives the word by which `who` is reached.
+  std::string offer_alias(const std::string& name, const permalink& who) const;
   /// For people: the name, if this home knows one, else the permalink.
   std::string name_of(const permalink& who) const;
 

@@ -6,6 +6,7 @@
 #include "messages/schema/message.capnp.h"
 #include "messages/schema/session.capnp.h"
 #include "tools/cli/messages.hpp"
+#include "tools/cli/readable_body.hpp"
 #include "tools/cli/reading.hpp"
 
 #include <array>
@@ -116,7 +117,7 @@ status print_message(const delivered_message& message, authors::verdict verdict,
   const auto mark = verdict == authors::verdict::verified ? paint(colour::green, "verified") : paint(colour::yellow, word(verdict));
   std::cout << value(message.position) << "  " << where.name_of(header.author).substr(0, 16)
             << (with_recipient ? " to " + where.name_of(header.recipient).substr(0, 16) : "") << "  n " << value(header.n) << "  " << mark << "  "
-            << (text ? harmless(as_text(object->body)) : "(" + harmless(object->type) + ", " + std::to_string(object->body.size()) + " bytes)") << "\n";
+            << readable_body(object->type, object->body) << "\n";
   if (object->type == erase_type)
     std::cout << "   asks you to erase a message. If it is theirs and you agree: signet erase --as NAME --index "
               << std::strtoull(std::string(as_text(object->body)).c_str(), nullptr, 10) << " --link " << header.reply_to.hex() << "\n";

@@ -83,8 +83,10 @@ int run_node(const node_settings& settings, const node_options& options, const c
   for (const auto& bot : node.bots()) {
     bots[bot.name] = bot.who.hex();
     // So that `--to echo` works at once for whoever tries this out.
-    if (dev)
+    if (dev && bot.name == "echo")
       (void)home::find(flags.home).set_alias(bot.name, bot.who);
+    else if (dev)
+      home::find(flags.home).offer_alias(bot.name, bot.who);
   }
   if (flags.json) {
     print({{"ready", !node.joining()}, {"node", settings.name}, {"cluster", node.cluster().hex()}, {"node_key", node.node_key().hex()},

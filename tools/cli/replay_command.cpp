@@ -1,13 +1,16 @@
 // signet replay, signet capture: a bot's conversation from the log, run again or kept as a test.
 
+#include "actors/bots/bot_settings.hpp"
 #include "actors/bots/history.hpp"
 #include "actors/bots/host.hpp"
 #include "actors/bots/sandbox.hpp"
 #include "actors/bots/turn_judge.hpp"
+#include "signet/bot.hpp"
 #include "signet/difference.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/tables/tables.hpp"
 #include "storage/views/read.hpp"
+#include "tools/cli/bot_asking.hpp"
 #include "tools/cli/bot_program.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/home.hpp"
@@ -105,7 +108,8 @@ struct where {
 };
 
 result<where> open(const replay_flags& flags, const common_flags& common) {
-  auto user = home::find(common.home).resolve(flags.user);
+  const bool is_actor = flags.user.find('/') != std::string::npos;
+  auto user = is_actor ? id_of_actor(of_bots::encoded_key(flags.user)) : home::find(common.home).resolve(flags.user);
   if (!user)
     return tl::make_unexpected(user.error());
   auto store = open_store(flags.data, common);
@@ -122,6 +126,8 @@ std::string describe(const bots::turn_cause& cause) {
     return "message " + to_string(message->position) + " (" + message->type + ")";
   if (const auto* timer = std::get_if<bots::timer_fired>(&cause))
     return "timer " + timer->name;
+  if (const auto* mail = std::get_if<bots::actor_mail>(&cause))
+    return (mail->answers() ? "answer of " : mail->type + " from ") + of_bots::readable_key(mail->actor);
   if (const auto* sealed = std::get_if<bots::message_sealed>(&cause))
     return "seal of " + sealed->message.hex();
   return std::get<bots::presence_changed>(cause).online ? "came online" : "went offline";
@@ -154,8 +160,8 @@ public:
 private:
   /// Told in fields where Cap'n Proto's bytes say little: in states.
   std::optional<std::string> find_difference(const past_turn& turn, const bots::turn_result& again) {
-    auto difference = bots::find_difference(turn.result, again);
-    auto was = turn.result, is = again;
+    auto was = bots::without_request_ids(turn.result), is = bots::without_request_ids(again);
+    auto difference = bots::find_difference(was, is);
     if (!difference || !put_fields(was, turn.release) || !put_fields(is, turn.release))
       return difference;
     const auto readable = bots::find_difference(was, is);
@@ -182,6 +188,13 @@ private:
     for (const auto* disguise : disguises)
       if (bots::find_difference(usual, run(disguise)))
         return "it depends on the order of addresses, for example of pointers in a set: sort by a value";
+    if (turn.result.error)
+      return "it failed then, perhaps for something outside of the program, or the program was mended";
+    const auto& ran = release_at(turn.release).program;
+    if (replacement_ && (!ran || *ran != *replacement_) && find_difference(turn, usual))
+      return "this is another program than the one that ran, and it does this each time: the change is in its code";
+    if (std::ranges::any_of(turn.request.config, [](const auto& each) { return each.second == secret_shown; }))
+      return "it uses a secret outside of c.effect() and c.http(), and replays are given none; or it remembers something in a global or a static";
     return "it remembers something between turns, in a global or a static: use c.state()";
   }
 
@@ -243,7 +256,7 @@ int replay(const replay_flags& flags, const common_flags& common) {
     return report(at.error(), common);
   std::shared_ptr<const bytes> replacement;
   if (!flags.program.empty()) {
-    auto file = read_file(flags.program, program_bytes_max);
+    auto file = read_program_file(flags.program);
     if (!file)
       return report(file.error(), common);
     replacement = std::make_shared<const bytes>(std::move(*file));
@@ -264,7 +277,7 @@ int replay(const replay_flags& flags, const common_flags& common) {
              {"difference", difference ? json(*difference) : json(nullptr)}});
     else
       std::cout << "turn " << turn.request.number << "  " << harmless(describe(turn.request.cause)) << "  "
-                << (difference ? paint(colour::red, "differs") + "\n  " + *difference : paint(colour::green, "same")) << "\n";
+                << (difference ? paint(colour::red, "differs") + "\n  " + harmless_lines(*difference) : paint(colour::green, "same")) << "\n";
     return flags.until == 0 || turn.request.number < flags.until;
   });
   if (flags.gdb)
@@ -306,7 +319,7 @@ void add_replay_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<replay_flags>();
   const auto common = [&](CLI::App& command) {
     command.add_option("--bot", flags->bot, "the bot")->required()->option_text("NAME");
-    command.add_option("--user", flags->user, "a name that this home knows, or a permalink")->required()->option_text("WHO");
+    command.add_option("--user,--actor", flags->user, "a name that this home knows, a permalink, or KIND/KEY")->required()->option_text("WHO");
     command.add_option("--until", flags->until, "no turn after this one")->option_text("N");
     command.add_option("--data", flags->data, "the data directory, also of a running node")->capture_default_str()->option_text("DIR");
     add_key_file(command, call);

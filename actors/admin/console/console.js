@@ -254,6 +254,8 @@ function state_of_bot(bot, leader) {
   if (bot.paused) return {text: 'paused', state: 'warn'};
   if (!bot.here) return {text: 'does not answer', state: 'warn'};
   if (bot.here.phase !== 'working') return leader ? `works on ${leader}` : bot.here.phase;
+  if (bot.here.in_outage > 0) return {text: `${count(bot.here.in_outage)} wait for a service`, state: 'warn'};
+  if (bot.here.never_rests) return {text: 'never rests', state: 'warn'};
   return bot.here.host === 'ready' ? {text: 'works', state: 'good'} : {text: `process: ${bot.here.host}`, state: 'warn'};
 }
 function draw_bots(status) {
@@ -263,7 +265,7 @@ function draw_bots(status) {
     {text: bot.users_waiting >= 100 ? '100 or more' : count(bot.users_waiting), state: bot.users_waiting > 0 ? 'busy' : ''},
     {text: count(bot.dead_letters), state: bot.dead_letters > 0 ? 'warn' : ''},
     {text: count(bot.here?.hosts_lost), state: bot.here?.hosts_lost > 0 ? 'warn' : ''},
-    bot.here?.last_cause || '–',
+    bot.here?.last_cause || '–', count(bot.here?.calls),
   ], 'No bot is deployed.');
 }
 

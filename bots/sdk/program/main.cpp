@@ -32,7 +32,7 @@ constexpr int exit_internal = 70, exit_io = 71, exit_configuration = 73;
 
 struct flags {
   std::string bot;
-  bool describe = false, show_state = false, help = false;
+  bool describe = false, show_state = false, shapes = false, help = false;
   std::optional<std::uint64_t> witness;
 };
 
@@ -52,6 +52,8 @@ flags read_flags(std::span<char*> words) {
       out.describe = true;
     else if (word == "--show-state")
       out.show_state = true;
+    else if (word == "--shapes")
+      out.shapes = true;
     else if (word == "--help" || word == "-h")
       out.help = true;
     else if (word == "--bot" && i + 1 < words.size())
@@ -59,7 +61,7 @@ flags read_flags(std::span<char*> words) {
     else if (word == "--witness" && i + 1 < words.size())
       out.witness = read_number(words[++i]);
     else
-      throw std::invalid_argument{"unknown argument; there are --describe, --show-state, --bot NAME, --witness NUMBER and --help"};
+      throw std::invalid_argument{"unknown argument; there are --describe, --show-state, --shapes, --bot NAME, --witness NUMBER and --help"};
   }
   return out;
 }
@@ -112,6 +114,8 @@ int run(std::span<char*> words) {
   const auto& bot = choose(wanted.bot);
   if (wanted.describe) {
     std::cout << to_text(bot.manifest()) << "\n";
+  } else if (wanted.shapes) {
+    std::cout << show_shapes() << "\n";
   } else if (wanted.show_state) {
     const std::string state{std::istreambuf_iterator<char>{std::cin}, {}};
     std::cout << show_state(signet::as_bytes(state)) << "\n";

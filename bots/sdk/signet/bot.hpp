@@ -12,260 +12,9 @@
 // Threads: turns of one user run one after another. Turns of different users run side by side if the bot says parallel(n)
 // with n > 1; then what handlers capture, and globals, are shared, and may only be read. What `c` gives is the turn's own.
 
-#include "signet/typed.hpp"
-
-#include <chrono>
-#include <coroutine>
-#include <functional>
-#include <stdexcept>
-#include <type_traits>
+#include "signet/context.hpp"
 
 namespace signet::bots {
-
-/// Thrown by a handler to say why it failed: the sentence stands in the dead letter and in the operator's log, so no message
-/// content belongs in it. Of other exceptions than std:: ones only the type is kept.
-class error : public std::runtime_error {
-public:
-  using std::runtime_error::runtime_error;
-};
-
-using std::chrono::milliseconds;
-/// Milliseconds since 1970, UTC.
-using time_point = std::chrono::sys_time<milliseconds>;
-
-/// The turn's random numbers: unpredictable for users, the same again when the turn runs again. Fits <random> and <algorithm>.
-class randomness {
-public:
-  explicit randomness(const std::array<std::uint8_t, 32>& seed) : key_{seed} {}
-  using result_type = std::uint64_t;
-  static constexpr result_type min() { return 0; }
-  static constexpr result_type max() { return UINT64_MAX; }
-  result_type operator()();
-  /// Of [0, end), each as likely. Throws error if end is 0.
-  std::uint64_t below(std::uint64_t end);
-
-private:
-  std::array<std::uint8_t, 32> key_;
-  std::array<std::uint8_t, 224> drawn_{};
-  std::size_t next_ = sizeof drawn_;
-};
-
-class program;
-class context;
-
-/// Makes a type of states known to show_state(). One for each T of c.state<T>() and of migrate.
-struct remembered_type {
-  explicit remembered_type(const object_type& type);
-};
-template <class T>
-inline const remembered_type remembers{type_of<T>()};
-
-/// What ask() gives. In a dialogue, co_await it: a T::Reader, or the text as std::string_view; both live as long as the call.
-/// In other handlers leave it alone; what the user sends finds its handler.
-template <class T>
-class answer {
-public:
-  explicit answer(context& to) : to_{&to} {}
-  bool await_ready() const;
-  void await_suspend(std::coroutine_handle<>) const noexcept {}
-  auto await_resume() const;
-
-private:
-  context* to_;
-};
-
-/// A handler that returns this may wait for answers, however long they take:
-///
-///   on_text([](context& c) -> dialogue {
-///     const auto person = co_await c.ask<Person>("Who are you?");
-///     const auto city = co_await c.ask("Where do you live?");
-///     c.reply(std::string{person.getName().cStr()} + " of " + std::string{city});
-///   });
-///
-/// Waiting ends the turn, and what was done so far is in the log. When a message of the type comes that is waited for, the
-/// handler runs again from its beginning: it is given the same answers, times, random numbers and states as before, what it
-/// does again has no effect, and behind the last co_await it goes on. So all rules for handlers hold, and three more:
-/// - c.state() is that of the turn: ask for it again after a co_await. Writing to an older one fails the run.
-/// - A user has one dialogue at a time; another that waits takes its place. Messages of other types go to their handlers.
-///   If an answer is refused, it is waited for again.
-/// - Its turns are kept with the state, some 600 bytes and the message for each, and count as state: for dozens of answers, not
-///   for thousands. A new version of a bot must ask running dialogues the same in the same order; if not, the run fails
-///   and says where they part.
-class [[nodiscard]] dialogue {
-public:
-  struct promise_type {
-    std::exception_ptr failed;
-    dialogue get_return_object() { return dialogue{std::coroutine_handle<promise_type>::from_promise(*this)}; }
-    std::suspend_always initial_suspend() const noexcept { return {}; }
-    std::suspend_always final_suspend() const noexcept { return {}; }
-    void return_void() const {}
-    void unhandled_exception() { failed = std::current_exception(); }
-    template <class T>
-    answer<T> await_transform(answer<T> awaited) const {
-      return awaited;
-    }
-  };
-  explicit dialogue(std::coroutine_handle<promise_type> of) : handle_{of} {}
-  dialogue(const dialogue&) = delete;
-  ~dialogue() { handle_.destroy(); }
-
-  /// Until it waits or ends. Once.
-  void run() const {
-    handle_.resume();
-    if (handle_.promise().failed)
-      std::rethrow_exception(handle_.promise().failed);
-  }
-
-private:
-  std::coroutine_handle<promise_type> handle_;
-};
-
-/// What a handler is given: its conversation, at this moment. Lives for one call. Not thread-safe.
-///
-/// Whatever breaks a limit throws error at once, with the limit in its sentence; all limits stand in signet/turn.hpp.
-class context {
-public:
-  context(const context&) = delete;
-  ~context();
-
-  // What has happened.
-  const permalink& bot() const;
-  const permalink& user() const;
-  /// The message that came; throws error if a timer or presence is the cause. Its `link` names it for ever.
-  const message_arrived& message() const;
-  /// Its text, or the payload of the timer. Valid for the call.
-  std::string_view text() const;
-  /// The object in the message; on<T> hands it over already. Throws error if the message is of another type; what cannot be
-  /// read as a T is refused, see validate().
-  template <class T>
-  typename T::Reader object() {
-    return received(type_of<T>()).template read<T>();
-  }
-  /// The timer that is due; throws error if there is none.
-  const timer_fired& timer() const;
-  /// The seal that is there; throws error if there is none.
-  const message_sealed& sealed() const;
-  /// When this turn began; the same at every attempt that the log keeps.
-  time_point now() const;
-  randomness& random();
-
-  // Messages. They leave when the turn is in the log, in this order: at most 256 and 448 KiB, each at most 190 KiB.
-  /// To the user; names the message that came, and stays in its thread.
-  void reply(std::string_view text);
-  /// The same with an object: reply<Offer>([&](auto offer) { offer.setPrice(5); }).
-  template <class T, class Fill>
-  void reply(Fill&& fill) {
-    send<T>(user(), std::forward<Fill>(fill));
-  }
-  /// To anybody. What they answer arrives in a conversation of their own.
-  void send(const permalink& to, std::string_view text);
-  template <class T, class Fill>
-  void send(const permalink& to, Fill&& fill) {
-    any_object value;
-    fill(value.template build<T>());
-    send(to, value, type_of<T>());
-  }
-  void send(outgoing message);
-
-  // A dialogue, with the objects of signet/dialogue.capnp.
-  /// Asks the user for an object: sends an Ask that names the type, its fields and the question.
-  template <class T>
-  answer<T> ask(std::string_view question) {
-    ask(type_of<T>(), question);
-    return answer<T>{*this};
-  }
-  /// Asks for a text, with a text.
-  answer<std::string_view> ask(std::string_view question) {
-    reply(question);
-    return answer<std::string_view>{*this};
-  }
-  /// Unless `holds`, refuses what the user has sent: the handler ends here, the user is sent a Refusal with this sentence, and
-  /// nothing else of this run counts. That is no failure. Do not catch what it throws.
-  void validate(bool holds, std::string_view sentence) {
-    if (!holds)
-      refuse(sentence);
-  }
-  [[noreturn]] void refuse(std::string_view sentence);
-  /// Issues a Verification to the user: this bot has checked the message `what`, and how. What makes it count is the bot's
-  /// signature, which every message carries.
-  void verify(const link& what, std::string_view how);
-
-  // Seals: the cluster signs that it has accepted a message, which anybody can check offline. on_sealed of this conversation is
-  // called when the seal is there, once, mostly within three seconds.
-  /// Of the message that came. Any other link is refused: error is thrown, as it is if the bot has no on_sealed.
-  void seal(const link& message);
-  /// Of the message that this turn has sent last, which has no link yet. Throws error if there is none.
-  void seal_sent();
-  /// Hands on the seal that is there, as a message of type Seal.
-  void send_seal(const permalink& to);
-
-  // Time. At most 256 changes in a turn; a name has 1 to 64 bytes, a payload at most 4 KiB.
-  /// Calls on_timer(name) of this conversation later, once. In place of the timer of that name, if one stands.
-  /// Throws error if the bot has no on_timer for it.
-  void remind(std::string_view name, milliseconds after, std::string_view payload = {}) {
-    remind(name, now() + after, payload);
-  }
-  void remind(std::string_view name, time_point at, std::string_view payload = {});
-  /// No effect if there is none.
-  void cancel(std::string_view name);
-
-  // Memory.
-  /// What the bot remembers of this user: all zero at first; changes are saved with the turn. At most 64 KiB. The struct may
-  /// grow fields as Cap'n Proto allows; for another struct see program::migrate. Throws error if another type stands there.
-  template <class T>
-  typename T::Builder state() {
-    static_cast<void>(&remembers<T>);
-    return remembered(type_of<T>()).template build<T>();
-  }
-  void forget();
-
-  // The world outside.
-  /// Does something outside of Signet, once, and remembers the answer (text or any bytes): later attempts and replays get the
-  /// answer and do not call. Only here may a handler use clocks, files, sockets. `name` is unique within the turn; names
-  /// and answers together take at most 64 KiB.
-  /// A crash between the call and the log repeats the call. So `call` may take a std::string: a key that is the same at each
-  /// repetition and nowhere else; hand it to the service (as an idempotency key) and it happens once there too.
-  /// If `call` throws, the run fails, even if the handler catches that: errors to go on with are answers.
-  template <class Call>
-  std::string effect(std::string_view name, Call&& call) {
-    if constexpr (std::is_invocable_v<Call&, const std::string&>)
-      return outside(name, std::ref(call));
-    else
-      return outside(name, [&](const std::string&) { return call(); });
-  }
-
-  struct parts;
-  explicit context(parts& of) : parts_{of} {}
-
-private:
-  template <class T>
-  friend class answer;
-  /// Whether a message of this type has ended the waiting; then it is what has happened, from now on.
-  bool goes_on(std::string_view awaited);
-  any_object& received(const object_type& type);
-  any_object& remembered(const object_type& type);
-  void send(const permalink& to, const any_object& value, const object_type& type);
-  void ask(const object_type& type, std::string_view question);
-  std::string outside(std::string_view name, const std::function<std::string(const std::string& key)>& call);
-  void ask_for_seal(std::uint32_t of);
-
-  parts& parts_;
-};
-
-template <class T>
-bool answer<T>::await_ready() const {
-  if constexpr (std::is_same_v<T, std::string_view>)
-    return to_->goes_on("text");
-  else
-    return to_->goes_on(name_of(type_of<T>()));
-}
-template <class T>
-auto answer<T>::await_resume() const {
-  if constexpr (std::is_same_v<T, std::string_view>)
-    return to_->text();
-  else
-    return to_->template object<T>();
-}
 
 /// void(context&), or dialogue(context&).
 class handler : public std::function<void(context&)> {
@@ -288,6 +37,8 @@ private:
 /// Whether a conversation waits for the operator after a dead letter, or goes on with what comes next.
 enum class after_dead_letter : std::uint8_t { pause, skip };
 
+class kind_of_actors;
+
 /// What SIGNET_BOT(name) { … } declares; the block calls these. A second handler for the same thing throws std::logic_error.
 class program {
 public:
@@ -304,6 +55,8 @@ protected:
   using context = bots::context;
   using dialogue = bots::dialogue;
   using error = bots::error;
+  using call_failed = bots::call_failed;
+  using typed_key = bots::typed_key;
   static constexpr auto pause = after_dead_letter::pause;
   static constexpr auto skip = after_dead_letter::skip;
 
@@ -328,11 +81,17 @@ protected:
   void on_online(handler handle);
   void on_offline(handler handle);
 
+  /// Each key of a kind is an actor, with a mailbox, state, tables, timers and dead letters of its own. 1 to 64 of a-z 0-9 - _.
+  kind_of_actors& actor_kind(std::string_view name);
+
   // How it runs.
   void version(std::string_view text);      ///< for people
   void parallel(std::uint32_t turns);       ///< of different users at once: 1 to 64, usually 1
   void attempts(std::uint32_t max);         ///< then the cause is set aside as a dead letter: 1 to 100, usually 5
   void on_dead_letter(after_dead_letter then);  ///< usually pause
+  void on_dead_letter(handler handle);      ///< a last word: its messages, tells and timers count, state and rows do not
+  /// An outside call that fails is tried for about so long: 12 h, unless attempts() alone is said.
+  void retry_for(milliseconds outage);
   void timeout(milliseconds of_a_turn);     ///< 10 ms to 10 min, usually 10 s; then the process is ended, and that is a failure
   void memory_mib(std::uint32_t max);       ///< 16 to 16384, usually 256
   void network();                           ///< asks for sockets; the operator must grant it
@@ -348,11 +107,21 @@ protected:
   }
 
 private:
+  friend class kind_of_actors;
   void check() const;
   void on_object(const object_type& type, handler handle);
   void add_migration(const object_type& from, const object_type& to, std::function<void(any_object&, any_object&)> move);
 
   std::unique_ptr<parts> parts_;
+};
+
+/// Handlers and rules of one kind. Rules that it does not say are those of the program.
+class kind_of_actors : public program {
+public:
+  explicit kind_of_actors(std::string_view name) : program{name} {}
+  using program::attempts, program::on, program::on_dead_letter, program::on_sealed, program::on_text, program::on_timer, program::retry_for;
+  /// That bot may tell and call them too, and is believed for whom it does.
+  void open_to(std::string_view bot);
 };
 
 /// For tests: stands between handlers and the world outside. It is given each call that context::effect would make, and gives
@@ -366,6 +135,11 @@ turn_result run_turn(const program& of, const turn_request& request, const outsi
 /// What a node keeps of a user (state_value::data), as JSON for people: {"type":"Customer","fields":{…},"waits_for":"Order"}, the last
 /// while a dialogue waits; {"unreadable":WHY} if another program wrote it. Holds what users have said. Thread-safe.
 std::string show_state(bytes_view state);
+
+/// The fields of all structs that are remembered, as JSON: {"ID @NUMBER":{"name":"Struct.field","type":…}}.
+std::string show_shapes();
+/// Dialogues of the first release kept the ids of their requests, which mean nothing. For comparing results.
+turn_result without_request_ids(turn_result result);
 
 /// The programs of this executable, in no order.
 using program_getter = const program& (*)();

@@ -12,6 +12,7 @@
 #include "messages/ids.hpp"
 
 #include <array>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -32,6 +33,20 @@ inline constexpr std::size_t timer_name_bytes_max = 64;
 inline constexpr std::size_t timer_payload_bytes_max = 4096;
 inline constexpr std::size_t error_bytes_max = 1024;            ///< longer ones are cut
 inline constexpr std::size_t trace_bytes_max = 4096;            ///< longer ones are cut
+inline constexpr std::size_t turn_mail_max = 256;
+inline constexpr std::size_t mail_bytes_max = 64 * 1024;
+inline constexpr std::size_t key_bytes_max = 250;               ///< of KIND/KEY, and of TABLE/KEY
+inline constexpr std::size_t key_text_bytes_max = 128;          ///< of one text in a key
+inline constexpr std::size_t row_bytes_max = 64 * 1024;
+inline constexpr std::size_t turn_rows_max = 1024;              ///< that are written or erased
+inline constexpr std::size_t turn_reads_max = 256;
+inline constexpr std::size_t turn_read_bytes_max = 768 * 1024;  ///< see size_of(table_row)
+
+/// From this one on a node knows actors, tables, rules for failures, settings and HTTP.
+inline constexpr std::uint32_t contract_of_actors = 2;
+/// While this timer stands, its conversation waits for an answer and handles nothing else. Its payload names who was called:
+/// BOT/KIND/KEY, with an empty BOT for the same one.
+inline constexpr std::string_view call_timer = "signet:call";
 
 /// What a bot remembers of one user. The node never looks inside; `json` only says how it travels in JSON lines.
 struct state_value {
@@ -71,7 +86,73 @@ struct message_sealed {
   std::string seal;  ///< JSON text (docs/protocol.md, Seals): whoever has it can check it, offline, and needs to ask nobody
   bool operator==(const message_sealed&) const = default;
 };
-using turn_cause = std::variant<message_arrived, timer_fired, presence_changed, message_sealed>;
+enum class mail_kind : std::uint8_t { tell, call, answer, refusal };
+/// From one actor to another. `bot` and `actor` name the other one.
+struct actor_mail {
+  mail_kind kind = mail_kind::tell;
+  std::string bot{};       ///< empty: the same
+  std::string actor{};     ///< KIND/KEY; the conversation with a person is user/PERMALINK
+  std::uint64_t call = 0;  ///< number of the turn that has called
+  wall_ms deadline{};      ///< of a call
+  permalink about{};       ///< the person for whom it is sent; zero: nobody
+  std::string type{};      ///< "text", or that of an object in JSON; empty: erased with its person
+  bytes body{};
+  std::string id{};        ///< of mail that has come: names it for ever
+  bool answers() const { return kind >= mail_kind::answer; }
+  bool operator==(const actor_mail&) const = default;
+};
+using turn_cause = std::variant<message_arrived, timer_fired, presence_changed, message_sealed, actor_mail>;
+
+struct table_row {
+  std::string key;    ///< TABLE/KEY
+  permalink about;    ///< it is erased with this person; zero: nobody
+  state_value value;  ///< empty: there is no such row
+  bool operator==(const table_row&) const = default;
+};
+inline std::size_t size_of(const table_row& row) { return 96 + row.key.size() + row.value.data.size(); }
+/// All rows that an actor has in [from, before), as they stood when the turn began.
+struct row_range {
+  std::string from, before;
+  std::vector<table_row> rows{};
+};
+struct rows_wanted {
+  std::string from, before;
+  std::uint32_t max = 1;
+  bool operator==(const rows_wanted&) const = default;
+};
+
+using text_map = std::map<std::string, std::string, std::less<>>;
+struct http_request {
+  std::string url;
+  std::string method = "GET";
+  text_map headers{};
+  std::string body{};
+  std::uint32_t timeout_ms = 10'000;  ///< at most 120'000
+  bool operator==(const http_request&) const = default;
+};
+struct http_response {
+  int status = 200;
+  std::string body{};
+  text_map headers{};  ///< names in lower case
+};
+/// As the answer of an outside call: a line with the status, one for each header, an empty one, the body.
+std::string to_answer(const http_response& response);
+http_response read_http_answer(std::string_view answer);
+struct http_wanted {
+  std::string name, key;  ///< of the outside call; its idempotency key
+  http_request request;
+  bool operator==(const http_wanted&) const = default;
+};
+
+/// What is to become of a turn that fails. What is not said follows the manifest.
+struct failure_rule {
+  std::string outage{};        ///< the outside call that has failed; empty: the handler has
+  std::uint64_t retry_ms = 0;  ///< an outage is tried for about so long; 0: it counts as any failure
+  std::optional<std::uint32_t> attempts{};
+  std::optional<bool> pause{};
+  bool is_outage() const { return !outage.empty() && retry_ms > 0; }
+  bool operator==(const failure_rule&) const = default;
+};
 
 /// Something done outside of Signet, and what it answered. Durable with the turn, or with the failed attempt in which it
 /// was made: the next attempt finds it here and does not call again.
@@ -91,6 +172,11 @@ struct turn_request {
   state_value state;
   std::vector<outside_call> outside;    ///< made by former attempts
   turn_cause cause;
+  std::uint32_t contract = 1;           ///< what the node knows
+  std::string actor{};                  ///< KIND/KEY, and `user` is no person; empty: the conversation with `user`
+  std::vector<row_range> rows{};        ///< what the turn has asked for so far
+  text_map config{};
+  std::optional<std::string> given_up{};  ///< the last attempt has failed with this: the program may say a last word
 };
 
 /// A message that the bot wants to send. Number, signature and place in the lane are the node's business.
@@ -123,6 +209,12 @@ struct turn_result {
   /// Messages to be sealed, each once: 0 is the one that came, 1 the first of `messages`…
   std::vector<std::uint32_t> seals;
   std::vector<outside_call> outside;   ///< all of this turn, those of the request included
+  std::vector<actor_mail> mail{};      ///< in order
+  std::vector<table_row> rows{};       ///< that have changed
+  /// With one of these the turn is not over: it runs again, with what it lacks. Nothing else counts but `outside` and `rule`.
+  std::optional<rows_wanted> read{};
+  std::optional<http_wanted> http{};
+  failure_rule rule{};
   bool operator==(const turn_result&) const = default;
 };
 /// Which of the limits above a result breaks, as a sentence for the author of the program. Nothing: none.
@@ -139,6 +231,8 @@ struct program_manifest {
   std::uint32_t turn_timeout_ms = 10'000;  ///< 10 to 600'000
   std::uint32_t memory_mib = 256;      ///< address space of the process, 16 to 16'384
   bool network = false;                ///< asks for sockets; the operator must grant it
+  std::vector<std::string> actors{};   ///< its kinds
+  bool last_word = false;              ///< it is asked once more when a cause is given up
   bool operator==(const program_manifest&) const = default;
 };
 

@@ -45,6 +45,10 @@ public:
   typename T::Reader read() {
     return build<T>().asReader();
   }
+  template <class T, class Any = capnp::AnyPointer>
+  void copy(typename T::Reader from) {
+    static_cast<typename Any::Builder*>(root())->template setAs<T>(from);
+  }
   /// A capnp::AnyPointer::Builder.
   void* root() const;
 

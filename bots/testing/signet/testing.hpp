@@ -49,7 +49,7 @@ struct received {
 /// What was set aside after its last attempt.
 struct dead_letter {
   std::uint64_t number = 0;    ///< of this bot: 1, 2, 3…
-  std::string bot, user;       ///< names
+  std::string bot, user;       ///< names; of an actor KIND/KEY
   bots::turn_cause cause;
   std::string error;           ///< of the last attempt
   std::uint32_t attempts = 0;  ///< all of them, those of retry() included
@@ -95,6 +95,7 @@ private:
   person(node& at, std::string name, const permalink& id, const permalink& bot)
     : node_{at}, name_{std::move(name)}, id_{id}, bot_{bot} {}
   void sends(const bots::any_object& value, const bots::object_type& type);
+  received next(const std::string& expected);
   bots::any_object got(const bots::object_type& type);
 
   node& node_;
@@ -129,12 +130,31 @@ public:
   /// Another version takes over, between two turns: of the first bot, or of the one that is named.
   void deploys(const bots::program& next, std::string_view in_place_of = {});
 
+  // Actors. Both let the bots finish first. `kind` may be BOT/KIND; "user" with a person's id is that conversation.
+  template <class T>
+  bots::object_of<T> state(std::string_view kind, const bots::typed_key& key) {
+    return bots::object_of<T>{std::move(remembered(kind, key, {}, bots::type_of<T>()).front().second)};
+  }
+  template <class T>
+  std::vector<std::pair<bots::typed_key, bots::object_of<T>>> rows(std::string_view kind, const bots::typed_key& key, std::string_view table) {
+    std::vector<std::pair<bots::typed_key, bots::object_of<T>>> out;
+    for (auto& [row, value] : remembered(kind, key, table, bots::type_of<T>()))
+      out.emplace_back(row, bots::object_of<T>{std::move(value)});
+    return out;
+  }
+
   // The world outside. Calls of c.effect are really made, unless one of these says otherwise.
   void answers(std::string_view effect, std::string answer);
   /// A service of the test's own. It is given the key that is the same at each repetition of a call.
   void answers(std::string_view effect, std::function<std::string(const std::string& key)> service);
-  /// The next calls throw, before anything has happened.
+  /// The next calls throw, before anything has happened. Each counts as an attempt, as a failure of the handler does; so does
+  /// a service of the test that throws.
   void fails(std::string_view effect, std::uint32_t times = 1);
+  /// An outage from now on, as a node sees it: turns wait, by the rule of retry_for(). Only advance() moves time for them.
+  void away(std::string_view effect, milliseconds time);
+  /// For c.http, in place of answers(), which gives a body and 200.
+  void serves(std::string_view effect, std::function<bots::http_response(const bots::http_request&)> server);
+  void configures(std::string_view name, std::string_view text, std::string_view bot = {});
   /// The keys of all calls that were made. The same one twice: a crash has come between the call and the log.
   std::vector<std::string> calls(std::string_view effect) const;
 
@@ -159,6 +179,8 @@ public:
 
 private:
   explicit world(std::unique_ptr<node> of);
+  std::vector<std::pair<bots::typed_key, bots::any_object>> remembered(std::string_view kind, const bots::typed_key& key, std::string_view table,
+                                                                       const bots::object_type& type);
   std::unique_ptr<node> node_;
   std::vector<std::unique_ptr<person>> people_;
 };

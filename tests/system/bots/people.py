@@ -1,5 +1,7 @@
 """People who talk with the counter bot (bots/counter), each on a thread of its own, and keep on whatever happens to the nodes.
 They know the right answer to each message: nothing lost, nothing done twice, nothing out of order shows in the sums."""
+import datetime
+import json
 import pathlib
 import random
 import sys
@@ -23,10 +25,10 @@ class Counting(threading.Thread):
         self.draw = random.Random(seed)
         self.identity = envelope.Identity()
         self.client = self.lane = None
-        self.unanswered = None        # (batch, numbers), signed once and sent until it is answered
+        self.unanswered = None        # (batch, answers), signed once and sent until it is answered
         self.expected = []            # the bot's answer to each message that was accepted
         self.answers = {}             # position -> text
-        self.sum = 0
+        self.sum, self.seed = 0, seed
         self.enough = threading.Event()
         self.failure = None
         self.start()
@@ -61,20 +63,24 @@ class Counting(threading.Thread):
             self.client.close()
         self.client = None
 
+    def wish(self):
+        """The next message, and its answer."""
+        number = self.draw.randrange(-1000, 1000)
+        self.sum += number
+        return self.lane.next(str(number).encode()), f"{self.lane.n} {self.sum}"
+
     def step(self):
         if not self.unanswered and not self.enough.is_set():
-            numbers = [self.draw.randrange(-1000, 1000) for _ in range(self.draw.randrange(1, 5))]
-            self.unanswered = envelope.Batch(self.client.key, [self.lane.next(str(n).encode()) for n in numbers]), numbers
+            bodies, answers = zip(*(self.wish() for _ in range(self.draw.randrange(1, 5))))
+            self.unanswered = envelope.Batch(self.client.key, list(bodies)), answers
         if self.unanswered:
-            batch, numbers = self.unanswered
+            batch, answers = self.unanswered
             receipt, _ = self.client.send(batch, timeout=10)
             codes = {outcome["code"] for outcome in receipt["outcomes"]}
             if not codes <= {"accepted", "duplicate"}:  # duplicate: it was, before we were cut off
                 raise RuntimeError(f"outcomes {codes}")
             self.unanswered = None
-            for number in numbers:
-                self.sum += number
-                self.expected.append(f"{len(self.expected) + 1} {self.sum}")
+            self.expected += answers
         self.client.drain(self.pause_s)
         came = list(self.client.deliveries)
         for message in self.client.messages():
@@ -96,3 +102,13 @@ class Counting(threading.Thread):
             raise AssertionError(f"{len(got)} answers to {len(self.expected)} messages; from message {wrong + 1} on: "
                                  f"{got[wrong:wrong + 3]} instead of {self.expected[wrong:wrong + 3]}")
         return len(got)
+
+
+class Booking(Counting):
+    """The same with bots/clinic. All share the days, and each has a slot: books it, cancels, books it again. What counted twice, or was
+    lost, would be refused."""
+
+    def wish(self):
+        day, slot = str(datetime.date(2100, 1, 1) + datetime.timedelta(self.lane.n // 3)), self.seed % 40
+        kind, done = ("Cancel", "Cancelled") if self.lane.n % 3 == 1 else ("Book", "Booked")
+        return self.lane.next(json.dumps({"day": day, "slot": slot}).encode(), kind=kind), f"{done}: {day}, slot {slot}"

@@ -39,6 +39,8 @@ struct stage {
   };
   std::map<std::uint64_t, process> hosts;
   std::deque<propose_for_bot> proposals;
+  std::deque<fetch_for_bot> fetches;
+  std::vector<tell_of_bot> told;
   steady_ms wake = never;
   std::uint64_t term = 0, entries = 0;
   std::size_t ran = 0, most_at_once = 0;
@@ -197,6 +199,8 @@ private:
   }
   void take(const stop_bot_host& order) { hosts.erase(order.host); }
   void take(run_bot_turn& order) { hosts.at(order.host).waiting.push_back(std::move(order)); }
+  void take(const fetch_for_bot& order) { fetches.push_back(order); }
+  void take(const tell_of_bot& order) { told.push_back(order); }
   void take(const wake_bot_at& order) { wake = order.at; }
 };
 

@@ -93,6 +93,32 @@ BOOST_AUTO_TEST_CASE(without_a_rule_logins_and_acknowledgements_go_after_90_days
   BOOST_TEST(verified() == "clean");
 }
 
+BOOST_AUTO_TEST_CASE(rows_and_mail_stay_while_they_are_in_use_and_go_one_by_one) {
+  deploy();
+  rule({.read = 1, .turns = 1, .records = 1});
+  const auto text = [](std::string_view said) { return to_bytes(as_bytes(said)); };
+  const auto guest = join().id();
+  send();
+  auto turn = turn_of(alice.id(), 1, message_at(inbox_position{1}));
+  turn.mail = {{bob.id(), "day/1", {}, text("first mail")}, {bob.id(), "day/1", {.about = guest}, text("guest mail")}};
+  turn.rows = {{"t/1", {}, {false, text("old row")}}, {"t/2", guest, {false, text("guest row")}}, {"t/3", {}, {false, text("lasting row")}}};
+  take(turn);
+  bot_cause mail;
+  mail.what = bot_cause::kind::mail;
+  mail.mail = {index(), 1};
+  rounds(4);
+  BOOST_TEST((holds("first mail") && holds("old row") && holds("guest mail") && holds("guest row")));
+  take(turn_of(id_of_actor("day/1"), 1, mail));
+  send();
+  turn = turn_of(alice.id(), 2, message_at(inbox_position{2}));
+  turn.rows = {{"t/1", {}, {false, text("new row")}}};
+  take(turn);
+  want({.what = kind::person, .who = guest});
+  wait(2);
+  BOOST_TEST((!holds("first mail") && !holds("old row") && !holds("guest ") && holds("lasting row") && holds("new row")));
+  BOOST_TEST(verified() == "clean");
+}
+
 BOOST_AUTO_TEST_CASE(rules_say_otherwise) {
   const auto login = log_in();
   for (const auto rules : {lives{.records = 0}, lives{.events = said_for_ever}, lives{.events = 500 * day_s}}) {

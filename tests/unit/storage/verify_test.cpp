@@ -133,6 +133,9 @@ struct sample {
     world.apply(batch_entry(must(make_batch(guest.sign, std::array{draft}, guest.tails)).serialised));
     auto turn = testing::turn_of(guest.id(), 1, testing::message_at(read_inbox_head(world.txn(), bot.id())));
     turn.state = bot_memory{false, bytes(8, 1)};
+    turn.mail = {{bot.id(), "day/1", {}, bytes(8, 1)}};
+    turn.rows = {{"slots/9", guest.id(), *turn.state}};
+    world.apply(bot_ordered_entry({.bot = bot.id(), .what = bot_order_given::kind::configure, .user = {}, .settings = {{"a", bot_setting::kind::plain}}}));
     world.apply(bot_committed_entry(bot.id(), find_bot(world.txn(), bot.id())->epoch, {&turn, 1}, {}));
     world.apply(forgetting_entry({.what = kind::rules, .node = "a", .rules = {.read = 1}}));
     world.apply(forgetting_entry({.what = kind::person, .node = "a", .who = world.join().id()}));

@@ -156,7 +156,7 @@ BOOST_AUTO_TEST_CASE(a_failure_says_what_came_instead_and_why_nothing_came) {
   alice.got("7");
   alice.sends("poison");
   BOOST_TEST(failure_of([&] { alice.got("?"); }) ==
-             "alice expects a message of adder, and nothing has come; adder has failed 3 times: no number");
+             "alice expects the text \"?\" of adder, and nothing has come; adder has failed 3 times: no number");
   BOOST_TEST(has(failure_of([&] { w.user("adder"); }), "needs another name"));
   BOOST_TEST(has(failure_of([&] { w.user("bob", "addder"); }), "no bot called addder"));
 }

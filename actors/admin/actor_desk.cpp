@@ -1,0 +1,127 @@
+#include "actors/admin/actor_desk.hpp"
+
+#include "actors/bots/actor_turns.hpp"
+#include "actors/bots/bot_settings.hpp"
+#include "storage/views/actors.hpp"
+#include "storage/views/read.hpp"
+
+namespace signet {
+namespace {
+
+using nlohmann::json;
+
+constexpr std::size_t actors_at_once = 1'000, mail_counted_max = 1'000, rows_at_once = 20, tables_shown_max = 100;
+constexpr std::size_t settings_bytes_max = 64UL * 1024, secret_bytes_min = 8;
+
+std::optional<std::string> grant_of_host(const std::string& host) {
+  const auto normal = host.size() < 200 && host.find_first_of("/?#*") == std::string::npos ? host_of_url("https://" + host) : std::nullopt;
+  return normal ? std::optional{std::string{host_grant} + *normal} : std::nullopt;
+}
+
+std::optional<std::string> grant_of_address(const std::string& address) {
+  const auto normal = normal_address(address);
+  return normal ? std::optional{std::string{address_grant} + *normal} : std::nullopt;
+}
+
+bool is_setting_name(const std::string& name) {
+  return !name.empty() && name.size() <= 64 &&
+         std::ranges::all_of(name, [](unsigned char c) { return std::isalnum(c) != 0 || c == '_' || c == '-' || c == '.'; });
+}
+
+} // namespace
+
+json list_actors(const storage::read_txn& txn, const permalink& bot, const std::string& kind, const permalink& after) {
+  json out{{"actors", json::array()}, {"after", nullptr}};
+  std::size_t seen = 0;
+  storage::scan<storage::table::actors>(txn, storage::encode_key(storage::bot_user_key{bot, after}), [&](const auto& key, const auto& name) {
+    if (key.bot != bot)
+      return false;
+    if (key.user != after && (kind.empty() || as_text(name.raw).starts_with(kind + "/"))) {
+      const auto row = storage::read_conversation(txn, bot, key.user);
+      out["actors"].push_back({{"actor", as_text(name.raw)}, {"turn", row.turn}, {"status", storage::name(row.status)},
+                               {"waiting", storage::read_mailbox(txn, bot, key.user, {}, mail_counted_max).size()}});
+    }
+    if (++seen == actors_at_once)
+      out["after"] = key.user.hex();
+    return seen < actors_at_once;
+  });
+  return out;
+}
+
+void show_actor(const storage::read_txn& txn, const permalink& bot, const permalink& actor, const std::string& table, const std::string& after,
+                json& into) {
+  const auto party = read_party(txn, bot, actor);
+  if (!party.actor.empty()) {
+    into["actor"] = party.actor;
+    into["waiting"] = storage::read_mailbox(txn, bot, actor, {}, mail_counted_max).size();
+  }
+  if (party.calling)
+    into["calls"] = party.calling->substr(party.calling->starts_with('/') ? 1 : 0);
+  std::optional<std::string> next = "";
+  for (std::size_t tables = 0; next && tables < tables_shown_max; ++tables)
+    storage::scan_actor_rows(txn, {bot, actor, *std::exchange(next, std::nullopt)}, [&](const bot_row_change& row) {
+      into["tables"].push_back(row.key.substr(0, row.key.find('/')));
+      next = row.key.substr(0, row.key.find('/')) + '0';  // follows the slash
+      return false;
+    });
+  if (table.empty())
+    return;
+  auto& rows = into["rows"] = json::array();
+  const auto from = table + "/" + after + (after.empty() ? "" : "\1");
+  storage::scan_actor_rows(txn, {bot, actor, from.substr(0, actor_text_bytes_max)}, [&](const bot_row_change& row) {
+    if (!row.key.starts_with(table + "/"))
+      return false;
+    const auto& held = row.value;
+    rows.push_back({{"key", row.key.substr(table.size() + 1)},
+                    {"about", row.about.is_zero() ? json() : json(row.about.hex())},
+                    {"state", held.json ? json::parse(as_text(held.data), nullptr, false) : json{{"$bytes", to_base64url(held.data)}}}});
+    return rows.size() < rows_at_once;
+  });
+}
+
+json show_settings(const std::vector<bot_setting>& all) {
+  bot_settings shown;
+  shown.take(all);
+  return {{"settings", shown.values}, {"hosts", shown.grants.hosts}, {"addresses", shown.grants.addresses}};
+}
+
+result<std::vector<bot_setting>> read_setting_changes(const json& asked, const std::vector<bot_setting>& standing, const data_key& key) {
+  using enum bot_setting::kind;
+  const auto refuse = [](const std::string& why) { return fail(ec::configuration, why + "; nothing was changed"); };
+  std::vector<bot_setting> out;
+  for (const auto& word : asked.value("unset", std::vector<std::string>{})) {
+    const auto before = out.size();
+    for (const auto& each : standing)
+      if (each.name == word || each.name == grant_of_host(word) || each.name == grant_of_address(word))
+        out.push_back({each.name, none});
+    if (out.size() == before)
+      return refuse("'" + word + "' is neither set nor granted");
+  }
+  for (const auto what : {plain, secret})
+    for (const auto& [name, text] : asked.value(what == plain ? "set" : "secrets", std::map<std::string, std::string>{})) {
+      if (!is_setting_name(name))
+        return refuse("the name of a setting has 1 to 64 of A-Z a-z 0-9 _ - .");
+      if (what == secret && text.size() < secret_bytes_min)
+        return refuse("the secret " + name + " has fewer than " + std::to_string(secret_bytes_min) + " bytes, too few to be hidden in outputs");
+      out.push_back({name, what, what == plain ? to_bytes(as_bytes(text)) : key.encrypt(as_bytes(name), as_bytes(text), system_random())});
+    }
+  for (const bool hosts : {true, false})
+    for (const auto& word : asked.value(hosts ? "hosts" : "addresses", std::vector<std::string>{})) {
+      const auto grant = hosts ? grant_of_host(word) : grant_of_address(word);
+      if (!grant)
+        return refuse(hosts ? "a host is NAME or NAME:PORT, without https://, path or *" : "'" + word + "' is no IP address");
+      out.push_back({*grant, plain});
+    }
+  std::map<std::string, std::size_t> sizes;
+  for (const auto* list : {&standing, &std::as_const(out)})
+    for (const auto& each : *list)
+      sizes[each.name] = each.what == none ? 0 : 64 + each.name.size() + each.value.size();
+  std::size_t together = 0;
+  for (const auto& [name, size] : sizes)
+    together += size;
+  if (together > settings_bytes_max)
+    return refuse("the settings of a bot take at most " + std::to_string(settings_bytes_max) + " bytes together");
+  return out;
+}
+
+} // namespace signet

@@ -1,0 +1,29 @@
+#pragma once
+// What the operator has set for a bot. Grants stand among the settings as "host NAME:PORT" and "address ADDRESS".
+
+#include "actors/bots/http_grants.hpp"
+#include "messages/actor_parts.hpp"
+#include "messages/envelope/data_key.hpp"
+#include "signet/turn.hpp"
+
+namespace signet {
+
+inline constexpr std::string_view host_grant = "host ", address_grant = "address ";
+/// What people and replays see in place of a secret.
+inline constexpr std::string_view secret_shown = "(secret)";
+
+class bot_settings {
+public:
+  /// In order. Without a key, secrets are secret_shown.
+  void take(const std::vector<bot_setting>& changes, const data_key* key = nullptr);
+  /// For what a program says: it may quote a secret.
+  void hide_secrets(std::string& text) const;
+
+  bots::text_map values;
+  http_grants grants;
+
+private:
+  std::vector<std::string> hidden_;
+};
+
+} // namespace signet

@@ -1,0 +1,87 @@
+// Of conversation_queue: what becomes of a turn that fails, and what the operator is told.
+#include "actor_rules.hpp"
+#include "actors/bots/actor_turns.hpp"
+#include "actors/bots/turn_judge.hpp"
+
+namespace signet {
+namespace {
+
+constexpr std::uint64_t tell_outage_every_ms = 600'000, rest_ms = 2'000;
+constexpr std::size_t troubles_max = 64, outage_name_bytes_max = 64;
+
+} // namespace
+
+void conversation_queue::run_again(turn_so_far what) {
+  auto& where = conversations_.at(what.turn.user);
+  what.id = where.running = next_turn_id();
+  unfinished(where.suspect).push_back(std::move(what));
+}
+
+/// One more failed attempt; after the last one a last word, and a dead letter.
+void conversation_queue::fail_turn(turn_so_far what, std::string_view error, std::string_view trace, const bots::failure_rule& rule) {
+  auto& turn = what.turn;
+  auto& where = conversations_.at(turn.user);
+  const auto& program = scene_.standing.program;
+  tell_of_bot news{"turn_failed", name_as_actor(where.party.actor, turn.user), clean(error, bot_error_bytes_max), clean(trace, bot_trace_bytes_max),
+                   turn.attempt};
+  if (!what.is_given_up()) {
+    ++scene_.counts.failures;
+    scene_.counts.last_failure = scene_.counts.last_cause = turn.error = news.sentence;
+    if (bots::is_last_attempt(rule, program, turn.attempt, where.excused)) {
+      news.event = "dead_letter";
+      turn.what = bot_turn::outcome::set_aside;
+      turn.trace = news.trace;
+      turn.pause = rule.pause.value_or(program.pause_on_dead_letter);
+      if (where.party.calling && turn.cause.mail.answers)
+        turn.timers.push_back({std::string{bots::call_timer}, {}, {}});
+      where.not_before = {};
+    } else {
+      turn.what = bot_turn::outcome::failed;
+      where.not_before = never;  // until it is durable
+    }
+  }
+  where.outage = rule.is_outage() && !what.is_given_up() ? clean(rule.outage, outage_name_bytes_max) : "";
+  if (where.outage.empty()) {
+    scene_.orders.emplace_back(news);
+  } else {
+    ++where.excused;
+    std::erase_if(outages_told_, [&](const auto& told) { return told.second + tell_outage_every_ms <= scene_.now.steady; });
+    if (outages_told_.size() < troubles_max && outages_told_.emplace(where.outage, scene_.now.steady).second)
+      scene_.orders.emplace_back(tell_of_bot{"outage", news.actor, where.outage + " is away, and turns wait for it: " + news.sentence});
+  }
+  if (news.event == "dead_letter" && program.last_word)
+    run_again(std::move(what));
+  else
+    end_turn(std::move(turn), {});
+}
+
+/// A turn feeds a loop if it writes to the bot that has written, tells itself, or sets a timer that is due.
+void conversation_queue::watch_for_rest(const conversation& what, const ended_turn& ended) {
+  const auto& turn = ended.turn;
+  const auto is_due = [&](const bot_timer& timer) { return value(timer.due) != 0 && timer.due <= turn.now; };
+  const bool feeds = (what.party.is_bot && std::ranges::count(ended.messages, turn.user, &bots::outgoing::to) > 0) ||
+                     std::ranges::count(turn.mail, what.party.actor, &bot_mail::actor) > 0 ||
+                     (turn.cause.what == bot_cause::kind::timer && std::ranges::any_of(turn.timers, is_due));
+  if (!feeds && streaks_.empty())
+    return;
+  const auto name = name_as_actor(what.party.actor, turn.user);
+  std::erase_if(streaks_, [&](const auto& each) { return each.second.last + rest_ms <= scene_.now.steady || (!feeds && each.first == name); });
+  if (!feeds || (streaks_.size() == troubles_max && !streaks_.contains(name)))
+    return;
+  auto& row = streaks_[name];
+  row.last = scene_.now.steady;
+  if (++row.turns == scene_.rules.restless_turns)
+    scene_.orders.emplace_back(tell_of_bot{"never_rests", name, "it has answered itself or another bot " + std::to_string(row.turns) +
+                                                                  " times without a rest; if that is a loop: signet bot pause " + scene_.standing.row.name});
+}
+
+void conversation_queue::show_troubles(bot_picture& out) const {
+  for (const auto& [user, each] : conversations_)
+    if (!each.outage.empty() && (out.outages.size() < troubles_max || out.outages.contains(each.outage)))
+      ++out.outages[each.outage];
+  for (const auto& [name, row] : streaks_)
+    if (row.turns >= scene_.rules.restless_turns && scene_.now.steady < row.last + rest_ms)
+      out.restless = name;
+}
+
+} // namespace signet

@@ -1,0 +1,230 @@
+#include "actors/bots/http_fetcher.hpp"
+
+#include <curl/curl.h>
+#include <deque>
+#include <mutex>
+#include <netdb.h>
+#include <thread>
+
+namespace signet {
+namespace {
+
+constexpr std::size_t requests_at_once = 64;
+constexpr int redirects_max = 5;
+using fetch_end = bot_fetched::kind;
+
+std::string in_lower_case(std::string text) {
+  std::ranges::transform(text, text.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  return text;
+}
+
+bool is_http_word(std::string_view text) {
+  return !text.empty() && std::ranges::all_of(text, [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '_'; });
+}
+
+/// One request, through its redirects.
+class transfer {
+public:
+  transfer(fetch_for_bot order, http_grants grants, const std::string& bot)
+    : order_{std::move(order)}, grants_{std::move(grants)}, command_{"signet bot config " + bot} {
+    auto& headers = order_.wanted.request.headers;
+    if (std::ranges::none_of(headers, [](const auto& each) { return in_lower_case(each.first) == "idempotency-key"; }))
+      headers.emplace("Idempotency-Key", order_.wanted.key);
+  }
+  CURL* handle() const { return easy_.get(); }
+
+  /// Nothing: handle() is ready to be sent.
+  std::optional<bot_fetched> prepare() {
+    auto& request = order_.wanted.request;
+    const auto host = host_of_url(request.url);
+    if (!host)
+      return end(fetch_end::refused, "a request, or its redirect, names no URL of the form https://HOST/PATH");
+    if (!grants_.hosts.contains(*host))
+      return end(fetch_end::refused, *host + " is not granted; if it shall be: " + command_ + " --allow-host " + *host);
+    if (const auto before = std::exchange(host_, *host); !before.empty() && before != host_)  // passwords are for the first one
+      std::erase_if(request.headers, [](const auto& each) { return each.first != "Idempotency-Key" && in_lower_case(each.first) != "content-type"; });
+    if (std::ranges::count(std::array{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"}, request.method) == 0 || !write_headers())
+      return end(fetch_end::refused, "a request has an unknown method, a header that is not one line, or one that the node sets itself");
+    set_options();
+    return std::nullopt;
+  }
+
+  /// Nothing: it goes on at another address; prepare() again.
+  std::optional<bot_fetched> finish(CURLcode code) {
+    if (code != CURLE_OK && !barred_.empty() && !tried_)
+      return end(fetch_end::refused, host_ + " is at " + barred_ + ", which is private; if that is meant: " + command_ + " --allow-address " + barred_);
+    if (size_bytes_ > bots::turn_outside_bytes_max)
+      return end(fetch_end::refused, host_ + " answers with more than " + std::to_string(bots::turn_outside_bytes_max) + " bytes");
+    if (code != CURLE_OK)
+      return end(fetch_end::away, host_ + ": " + curl_easy_strerror(code));
+    long status = 0;
+    const char* next = nullptr;
+    curl_easy_getinfo(handle(), CURLINFO_RESPONSE_CODE, &status);
+    curl_easy_getinfo(handle(), CURLINFO_REDIRECT_URL, &next);
+    if (status == 429 || (status >= 502 && status <= 504))
+      return end(fetch_end::away, host_ + " answers with " + std::to_string(status));
+    if (next == nullptr)
+      return end(fetch_end::answered, bots::to_answer(response(static_cast<int>(status))));
+    if (++redirects_ > redirects_max)
+      return end(fetch_end::refused, host_ + " redirects more than " + std::to_string(redirects_max) + " times");
+    auto& request = order_.wanted.request;
+    request.url = next;
+    if ((status == 303 && request.method != "HEAD") || (status < 303 && request.method == "POST"))
+      request.method = "GET";
+    return std::nullopt;
+  }
+
+private:
+  bot_fetched end(fetch_end how, std::string text) const { return {order_.id, how, std::move(text)}; }
+
+  bool write_headers() {
+    headers_.reset();
+    for (const auto& [name, text] : order_.wanted.request.headers) {
+      if (!is_http_word(name) || std::ranges::any_of(text, [](unsigned char c) { return c < ' ' && c != '\t'; }) ||
+          std::ranges::count(std::array{"host", "content-length", "transfer-encoding", "connection", "upgrade"}, in_lower_case(name)) > 0)
+        return false;
+      headers_.reset(curl_slist_append(headers_.release(), std::string{name}.append(text.empty() ? ";" : ": ").append(text).c_str()));
+    }
+    return true;
+  }
+
+  void set_options() {
+    const auto& request = order_.wanted.request;
+    const auto now = std::chrono::steady_clock::now();
+    if (redirects_ == 0)
+      until_ = now + std::chrono::milliseconds{request.timeout_ms};
+    easy_.reset(curl_easy_init());
+    body_ = barred_ = {};
+    size_bytes_ = 0;
+    tried_ = false;
+    const auto set = [&](CURLoption option, auto to) { curl_easy_setopt(handle(), option, to); };
+    set(CURLOPT_URL, request.url.c_str());
+    set(CURLOPT_PROTOCOLS_STR, "https");
+    set(CURLOPT_PROXY, "");
+    set(CURLOPT_NOSIGNAL, 1L);
+    set(CURLOPT_FORBID_REUSE, 1L);  // each connection is judged by the grants of its request
+    set(CURLOPT_FRESH_CONNECT, 1L);
+    set(CURLOPT_TIMEOUT_MS, std::max(1L, std::chrono::ceil<std::chrono::milliseconds>(until_ - now).count()));
+    set(CURLOPT_USERAGENT, "signet");
+    set(CURLOPT_HTTPHEADER, headers_.get());
+    if (const char* authorities = std::getenv("SSL_CERT_FILE"))
+      set(CURLOPT_CAINFO, authorities);
+    if (request.method == "HEAD") {
+      set(CURLOPT_NOBODY, 1L);
+    } else if (request.method != "GET") {
+      set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
+      set(CURLOPT_POSTFIELDSIZE, static_cast<long>(request.body.size()));
+      set(CURLOPT_POSTFIELDS, request.body.data());
+    }
+    for (const auto option : {CURLOPT_WRITEDATA, CURLOPT_HEADERDATA, CURLOPT_OPENSOCKETDATA})
+      set(option, this);
+    set(CURLOPT_WRITEFUNCTION, &take_body);
+    set(CURLOPT_HEADERFUNCTION, &count_bytes);
+    set(CURLOPT_OPENSOCKETFUNCTION, &open_socket);
+  }
+
+  static std::size_t count_bytes(char*, std::size_t, std::size_t size, void* self) {
+    return (static_cast<transfer*>(self)->size_bytes_ += size) > bots::turn_outside_bytes_max ? 0 : size;
+  }
+
+  static std::size_t take_body(char* data, std::size_t, std::size_t size, void* self) {
+    static_cast<transfer*>(self)->body_.append(data, size);
+    return count_bytes(data, 1, size, self);
+  }
+
+  /// Judged here, where no answer of a name server can change it any more.
+  static curl_socket_t open_socket(void* of, curlsocktype, curl_sockaddr* to) {
+    auto& self = *static_cast<transfer*>(of);
+    std::array<char, NI_MAXHOST> address{};
+    ::getnameinfo(&to->addr, to->addrlen, address.data(), address.size(), nullptr, 0, NI_NUMERICHOST);
+    if (!self.grants_.allows_address(address.data())) {
+      self.barred_ = self.barred_.empty() ? address.data() : self.barred_;
+      return CURL_SOCKET_BAD;
+    }
+    self.tried_ = true;
+    return ::socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
+  }
+
+  bots::http_response response(int status) {
+    bots::http_response out{status, std::move(body_)};
+    for (curl_header* each = nullptr; (each = curl_easy_nextheader(handle(), CURLH_HEADER, -1, each)) != nullptr;) {
+      auto& text = out.headers[in_lower_case(each->name)];
+      text.append(text.empty() ? "" : ", ").append(each->value);
+      std::ranges::replace(text, '\n', ' ');
+    }
+    return out;
+  }
+
+  fetch_for_bot order_;
+  http_grants grants_;
+  std::string command_, host_, body_, barred_;
+  std::size_t size_bytes_ = 0;
+  bool tried_ = false;  // an address that is allowed
+  int redirects_ = 0;
+  std::chrono::steady_clock::time_point until_;
+  std::unique_ptr<curl_slist, void (*)(curl_slist*)> headers_{nullptr, curl_slist_free_all};
+  std::unique_ptr<CURL, void (*)(CURL*)> easy_{nullptr, curl_easy_cleanup};
+};
+
+} // namespace
+
+struct http_fetcher::state {
+  std::string bot;
+  std::function<void(bot_fetched)> done;
+  CURLM* multi = nullptr;
+  std::mutex mutex;
+  std::deque<std::pair<fetch_for_bot, http_grants>> waiting;
+  std::jthread thread;
+
+  void work(const std::stop_token& stop) {
+    std::map<CURL*, std::unique_ptr<transfer>> running;
+    const auto send = [&](std::unique_ptr<transfer> one) {
+      if (const auto refused = one->prepare())
+        return done(*refused);
+      auto* handle = one->handle();
+      curl_multi_add_handle(multi, handle);
+      running.emplace(handle, std::move(one));
+    };
+    for (int count = 0; !stop.stop_requested(); curl_multi_poll(multi, nullptr, 0, 60'000, nullptr)) {
+      curl_multi_perform(multi, &count);
+      while (const auto* news = curl_multi_info_read(multi, &count)) {
+        auto one = std::move(running.extract(news->easy_handle).mapped());
+        const auto ended = one->finish(news->data.result);
+        curl_multi_remove_handle(multi, one->handle());
+        if (ended)
+          done(*ended);
+        else
+          send(std::move(one));
+      }
+      for (const std::lock_guard lock{mutex}; !waiting.empty() && running.size() < requests_at_once; waiting.pop_front())
+        send(std::make_unique<transfer>(std::move(waiting.front().first), std::move(waiting.front().second), bot));
+    }
+    for (const auto& [handle, one] : running)
+      curl_multi_remove_handle(multi, handle);
+  }
+};
+
+http_fetcher::http_fetcher(std::string bot, std::function<void(bot_fetched)> done) : state_{std::make_unique<state>()} {
+  static const auto ready = curl_global_init(CURL_GLOBAL_DEFAULT);
+  state_->bot = std::move(bot);
+  state_->done = std::move(done);
+  state_->multi = ready == CURLE_OK ? curl_multi_init() : nullptr;
+  if (state_->multi == nullptr)
+    throw std::runtime_error("libcurl cannot be started");
+  state_->thread = std::jthread{[this](const std::stop_token& stop) { state_->work(stop); }};
+}
+
+http_fetcher::~http_fetcher() {
+  state_->thread.request_stop();
+  curl_multi_wakeup(state_->multi);
+  state_->thread.join();
+  curl_multi_cleanup(state_->multi);
+}
+
+void http_fetcher::fetch(fetch_for_bot order, http_grants grants) {
+  const std::lock_guard lock{state_->mutex};
+  state_->waiting.emplace_back(std::move(order), std::move(grants));
+  curl_multi_wakeup(state_->multi);
+}
+
+} // namespace signet

@@ -1,0 +1,1 @@
+signet_add_bot(bot_room room.cpp SCHEMAS room.capnp)

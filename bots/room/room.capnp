@@ -1,0 +1,23 @@
+@0xe58b19c3a7d4f062;
+using Cxx = import "/capnp/c++.capnp";
+$Cxx.namespace("room");
+
+# What people send. People are permalinks in hex.
+struct Join    { room @0 :Text; }                     # the first who joins is the moderator
+struct Leave   { room @0 :Text; }
+struct Say     { room @0 :Text; text @1 :Text; }      # at most 8,000 bytes; the room never looks into it
+struct History { room @0 :Text; after @1 :UInt64; }   # the next 8 Said
+struct Ban     { room @0 :Text; who @1 :Text; }       # for the moderator
+struct Remove  { room @0 :Text; number @1 :UInt64; }  # from the history; for the moderator and the author
+
+# What every member gets, in the order of `number`. `link` names the Say that its author has signed.
+struct Said { room @0 :Text; number @1 :UInt64; author @2 :Text; link @3 :Text; text @4 :Text; }
+
+# What a room remembers.
+struct Member { since @0 :UInt64; }  # gets what is said behind this number
+struct Room {
+  moderator @0 :Text;
+  said @1 :UInt64;
+  sent @2 :UInt64;   # up to here all members have it
+  reached @3 :Text;  # the next one has gone to all members up to this one
+}

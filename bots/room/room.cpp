@@ -1,0 +1,114 @@
+// ROOM: chat rooms with members, a history and a moderator. Each room is an actor, and so puts what is said into one order.
+// Every member gets a message of their own, some hundred in a turn.
+#include "room.capnp.h"
+
+#include <signet/bot.hpp>
+
+namespace {
+
+using namespace room;
+using signet::bots::context;
+
+constexpr std::size_t text_bytes_max = 8'000, history_page = 8;
+
+void send_said(context& c, const signet::permalink& to, const signet::bots::parcel& said) {
+  c.send({to, said.type, std::string{signet::bots::content_type_json}, said.body, {}, {}});
+}
+
+/// One page of members, and a timer for the next.
+void send_on(context& c) {
+  auto state = c.state<Room>();
+  const auto number = state.getSent() + 1;
+  std::string reached;
+  if (const auto row = c.table<Said>("history").find(number)) {
+    const signet::bots::parcel said{*row};
+    const auto page = std::min(signet::bots::turn_messages_max, signet::bots::turn_bytes_max / said.body.size());
+    const auto members = c.table<Member>("members").after(state.getReached(), page);
+    for (const auto& [who, member] : members)
+      if (member.getSince() < number)
+        send_said(c, who.person(), said);
+    reached = members.size() == page ? members.back().first.text() : "";
+  }
+  state.setReached(reached);
+  if (reached.empty())
+    state.setSent(number);
+  if (state.getSent() < state.getSaid())
+    c.remind("send", c.now());
+}
+
+void need_member(context& c) { c.validate(c.table<Member>("members").find(c.user()).has_value(), "Join this room first."); }
+bool is_moderator(context& c) { return c.state<Room>().getModerator().cStr() == c.user().hex(); }
+
+} // namespace
+
+SIGNET_BOT(room) {
+  const auto tell_room = [](context& c, auto wish) { c.tell("room", wish.getRoom(), wish); };
+  on<Join>(tell_room);
+  on<Leave>(tell_room);
+  on<History>(tell_room);
+  on<Remove>(tell_room);
+  on<Ban>([=](context& c, Ban::Reader ban) {
+    c.validate(signet::permalink::parse({ban.getWho().cStr(), ban.getWho().size()}).has_value(), "Name a person by their permalink.");
+    tell_room(c, ban);
+  });
+  on<Say>([](context& c, Say::Reader say) {
+    c.validate(say.getText().size() <= text_bytes_max, "That is too long.");
+    c.tell("room", say.getRoom(), c.make<Said>([&](Said::Builder said) {
+      said.setLink(c.message().link.hex());
+      said.setText(say.getText());
+    }));
+  });
+
+  auto& each = actor_kind("room");
+  each.on_dead_letter(skip);
+  each.on_timer("send", send_on);
+
+  each.on<Join>([](context& c, Join::Reader) {
+    c.validate(!c.table<Member>("banned").find(c.user()), "You may not join this room.");
+    auto state = c.state<Room>();
+    if (state.getModerator().size() == 0)
+      state.setModerator(c.user().hex());
+    if (!c.table<Member>("members").find(c.user()))
+      c.table<Member>("members").put(c.user(), c.user()).setSince(state.getSaid());
+    c.reply("Joined: " + c.key().text());
+  });
+
+  each.on<Leave>([](context& c, Leave::Reader) {
+    c.table<Member>("members").erase(c.user());
+    c.reply("Left: " + c.key().text());
+  });
+
+  each.on<Said>([](context& c, Said::Reader came) {
+    need_member(c);
+    auto state = c.state<Room>();
+    state.setSaid(state.getSaid() + 1);
+    auto said = c.table<Said>("history").put(state.getSaid(), c.user());
+    said.setRoom(c.key().text());
+    said.setNumber(state.getSaid());
+    said.setAuthor(c.user().hex());
+    said.setLink(came.getLink());
+    said.setText(came.getText());
+    send_on(c);
+  });
+
+  each.on<History>([](context& c, History::Reader wish) {
+    need_member(c);
+    for (const auto& [number, said] : c.table<Said>("history").after(wish.getAfter(), history_page))
+      send_said(c, c.user(), said);
+  });
+
+  each.on<Ban>([](context& c, Ban::Reader ban) {
+    c.validate(is_moderator(c), "That is for the moderator.");
+    const auto who = typed_key{ban.getWho()}.person();
+    c.table<Member>("members").erase(who);
+    c.table<Member>("banned").put(who, who);
+    c.reply("Banned: " + who.hex());
+  });
+
+  each.on<Remove>([](context& c, Remove::Reader wish) {
+    const auto said = c.table<Said>("history").find(wish.getNumber());
+    c.validate(said && (is_moderator(c) || said->getAuthor().cStr() == c.user().hex()), "That is not yours to remove.");
+    c.table<Said>("history").erase(wish.getNumber());
+    c.reply("Removed: " + std::to_string(wish.getNumber()));
+  });
+}

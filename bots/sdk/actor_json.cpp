@@ -1,0 +1,202 @@
+#include "actor_json.hpp"
+
+#include <algorithm>
+
+namespace signet::bots {
+namespace {
+
+constexpr std::array<std::string_view, 4> mail_kinds{"tell", "call", "answer", "refusal"};
+
+std::string text_or(json_fields& fields, const char* name, const char* usual = "") {
+  const auto* found = fields.find_text(name);
+  return found ? *found : usual;
+}
+
+text_map texts_in(json_fields& fields, const char* name) {
+  text_map out;
+  if (const auto* object = fields.find(name)) {
+    if (!object->is_object() || !std::all_of(object->begin(), object->end(), std::mem_fn(&json::is_string)))
+      fields.refuse(name, "is no object of texts");
+    for (const auto& item : object->items())
+      out.emplace(item.key(), item.value().get<std::string>());
+  }
+  return out;
+}
+
+json rows_to_json(const std::vector<table_row>& rows) {
+  auto out = json::array();
+  for (const auto& row : rows) {
+    out.push_back({{"key", row.key}, {"value", state_to_json(row.value)}});
+    if (!row.about.is_zero())
+      out.back()["about"] = row.about.hex();
+  }
+  return out;
+}
+
+std::vector<table_row> rows_from_json(const json* list) {
+  std::vector<table_row> out;
+  each(list, "rows", [&](const json& item) {
+    json_fields fields{item, "rows"};
+    auto held = state_from_json(fields.get("value"));
+    const auto about = fields.find_id<permalink>("about").value_or(permalink{});
+    out.push_back({fields.get_text("key"), about, std::move(held)});
+    fields.end();
+  });
+  return out;
+}
+
+json http_to_json(const http_wanted& wanted) {
+  const auto& request = wanted.request;
+  json out{{"name", wanted.name}, {"key", wanted.key}, {"url", request.url}, {"method", request.method},
+           {"headers", request.headers}, {"timeout_ms", request.timeout_ms}};
+  write_body(out, as_bytes(request.body));
+  return out;
+}
+
+http_wanted http_from_json(const json& value) {
+  json_fields fields{value, "http"};
+  http_wanted out;
+  out.name = fields.get_text("name");
+  out.key = fields.get_text("key");
+  out.request.url = fields.get_text("url");
+  out.request.method = text_or(fields, "method", "GET");
+  out.request.headers = texts_in(fields, "headers");
+  out.request.body = as_text(fields.body());
+  out.request.timeout_ms = static_cast<std::uint32_t>(fields.find_number("timeout_ms", 1, 120'000).value_or(out.request.timeout_ms));
+  fields.end();
+  return out;
+}
+
+failure_rule rule_from_json(const json& value) {
+  json_fields fields{value, "rule"};
+  failure_rule out;
+  out.outage = text_or(fields, "outage");
+  out.retry_ms = fields.find_number("retry_ms").value_or(0);
+  if (const auto attempts = fields.find_number("attempts", 1, 100))
+    out.attempts = static_cast<std::uint32_t>(*attempts);
+  out.pause = fields.find_bool("pause");
+  fields.end();
+  return out;
+}
+
+} // namespace
+
+json state_to_json(const state_value& state) {
+  if (state.data.empty())
+    return nullptr;
+  if (state.json)
+    return json::parse(as_text(state.data));
+  return {{"$bytes", to_base64url(state.data)}};
+}
+
+state_value state_from_json(const json& value) {
+  if (value.is_null())
+    return {};
+  if (value.is_object() && value.size() == 1 && value.contains("$bytes")) {
+    const auto& encoded = value["$bytes"];
+    auto raw = encoded.is_string() ? from_base64url(encoded.get_ref<const std::string&>()) : std::nullopt;
+    if (!raw)
+      throw std::invalid_argument{"state: \"$bytes\" is not base64url without padding"};
+    return {false, *std::move(raw)};
+  }
+  return {true, to_bytes(as_bytes(value.dump()))};
+}
+
+json mail_to_json(const actor_mail& mail) {
+  json out{{"kind", mail_kinds.at(static_cast<std::size_t>(mail.kind))}, {"actor", mail.actor}, {"type", mail.type}};
+  if (!mail.bot.empty())
+    out["bot"] = mail.bot;
+  if (mail.call != 0)
+    out["call"] = mail.call;
+  if (value(mail.deadline) != 0)
+    out["deadline_ms"] = value(mail.deadline);
+  if (!mail.about.is_zero())
+    out["about"] = mail.about.hex();
+  if (!mail.id.empty())
+    out["id"] = mail.id;
+  write_body(out, mail.body);
+  return out;
+}
+
+actor_mail mail_from_json(const json& value) {
+  json_fields fields{value, "mail"};
+  const auto* kind = std::ranges::find(mail_kinds, text_or(fields, "kind", "tell"));
+  if (kind == mail_kinds.end())
+    fields.refuse("kind", "is none of tell, call, answer and refusal");
+  actor_mail out{static_cast<mail_kind>(kind - mail_kinds.begin())};
+  out.bot = text_or(fields, "bot");
+  out.actor = fields.get_text("actor");
+  out.call = fields.find_number("call").value_or(0);
+  out.deadline = wall_ms{fields.find_number("deadline_ms").value_or(0)};
+  out.about = fields.find_id<permalink>("about").value_or(permalink{});
+  out.type = text_or(fields, "type", "text");
+  out.body = fields.body();
+  out.id = text_or(fields, "id");
+  return out;
+}
+
+void write_actor_fields(json& into, const turn_request& request) {
+  if (request.contract > 1)
+    into["contract"] = request.contract;
+  if (!request.actor.empty())
+    into["actor"] = request.actor;
+  for (const auto& range : request.rows)
+    into["ranges"].push_back({{"from", range.from}, {"before", range.before}, {"rows", rows_to_json(range.rows)}});
+  if (!request.config.empty())
+    into["config"] = request.config;
+  if (request.given_up)
+    into["given_up"] = *request.given_up;
+}
+
+void read_actor_fields(json_fields& from, turn_request& request) {
+  request.contract = static_cast<std::uint32_t>(from.find_number("contract", 1, UINT32_MAX).value_or(1));
+  request.actor = text_or(from, "actor");
+  each(from.find("ranges"), "ranges", [&](const json& item) {
+    json_fields fields{item, "ranges"};
+    request.rows.push_back({fields.get_text("from"), fields.get_text("before"), rows_from_json(fields.find("rows"))});
+  });
+  request.config = texts_in(from, "config");
+  if (const auto* why = from.find_text("given_up"))
+    request.given_up = *why;
+}
+
+void write_actor_fields(json& into, const turn_result& result) {
+  const auto& rule = result.rule;
+  if (!rule.outage.empty())
+    into["rule"]["outage"] = rule.outage;
+  if (rule.retry_ms != 0)
+    into["rule"]["retry_ms"] = rule.retry_ms;
+  if (rule.attempts)
+    into["rule"]["attempts"] = *rule.attempts;
+  if (rule.pause)
+    into["rule"]["pause"] = *rule.pause;
+  if (result.error)
+    return;
+  for (const auto& mail : result.mail)
+    into["mail"].push_back(mail_to_json(mail));
+  if (!result.rows.empty())
+    into["rows"] = rows_to_json(result.rows);
+  if (result.read)
+    into["read"] = {{"from", result.read->from}, {"before", result.read->before}, {"max", result.read->max}};
+  if (result.http)
+    into["http"] = http_to_json(*result.http);
+}
+
+void read_actor_fields(json_fields& from, bool failed, turn_result& result) {
+  if (const auto* rule = from.find("rule"))
+    result.rule = rule_from_json(*rule);
+  const auto *mail = from.find("mail"), *rows = from.find("rows"), *read = from.find("read"), *http = from.find("http");
+  if (failed)
+    return;
+  each(mail, "mail", [&](const json& item) { result.mail.push_back(mail_from_json(item)); });
+  result.rows = rows_from_json(rows);
+  if (read) {
+    json_fields fields{*read, "read"};
+    result.read = {fields.get_text("from"), fields.get_text("before"), static_cast<std::uint32_t>(fields.get_number("max", 1, UINT32_MAX))};
+    fields.end();
+  }
+  if (http)
+    result.http = http_from_json(*http);
+}
+
+} // namespace signet::bots

@@ -1,0 +1,140 @@
+#include "actor_rules.hpp"
+
+#include "json_fields.hpp"
+
+#include <algorithm>
+#include <charconv>
+
+namespace signet::bots {
+namespace {
+
+constexpr std::size_t ring_max = 1'024;
+
+bool is_key(std::string_view key) {
+  return key.find('/') != std::string_view::npos && key.size() <= key_bytes_max && is_utf8(key) &&
+         std::ranges::none_of(key, [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7F; });
+}
+bool is_bound(std::string_view key) { return !key.empty() && key.size() <= key_bytes_max + 1 && is_utf8(key) && key.find('\0') == std::string_view::npos; }
+
+std::string more_than(std::size_t max, const char* what) { return "more than " + std::to_string(max) + " " + what; }
+std::string bad_key(const char* of) {
+  return std::string{"the key of "} + of + " is no text of one line, or has " + more_than(key_bytes_max, "bytes with the name before it");
+}
+
+} // namespace
+
+std::optional<std::string> find_excess_of_actors(const turn_result& result) {
+  if (result.mail.size() > turn_mail_max)
+    return more_than(turn_mail_max, "tells in one turn");
+  if (result.rows.size() > turn_rows_max)
+    return more_than(turn_rows_max, "rows changed in one turn");
+  if (result.read && !(is_bound(result.read->from) && is_bound(result.read->before)))
+    return bad_key("a row");
+  std::size_t together = 0;
+  for (const auto& mail : result.mail) {
+    if (!is_key(mail.actor))
+      return bad_key("an actor");
+    if (mail.type.empty() || mail.type.size() > message_type_bytes_max || !is_bound(mail.type))
+      return "mail whose type is no name";
+    if (mail.body.size() > mail_bytes_max)
+      return more_than(mail_bytes_max, "bytes in one tell, call or answer");
+    together += mail.actor.size() + mail.body.size();
+  }
+  for (const auto& row : result.rows) {
+    if (!is_key(row.key))
+      return bad_key("a row");
+    if (row.value.data.size() > row_bytes_max)
+      return more_than(row_bytes_max, "bytes in one row");
+    together += size_of(row);
+  }
+  return together > turn_bytes_max ? std::optional{more_than(turn_bytes_max, "bytes of mail and changed rows in one turn")} : std::nullopt;
+}
+
+bool is_last_attempt(const failure_rule& rule, const program_manifest& manifest, std::uint32_t attempt, std::uint32_t excused) {
+  if (!rule.is_outage())
+    return attempt - std::min(attempt, excused) >= rule.attempts.value_or(manifest.attempts_max);
+  // The log counts attempts, so no restart moves the end. Waits double from 0.2 s to a minute, and take half of that on average.
+  const std::uint64_t waits = attempt - 1, doubling = std::min<std::uint64_t>(waits, 9);
+  return (std::uint64_t{100} << doubling) + (waits - doubling) * 30'000 >= rule.retry_ms;
+}
+
+std::optional<std::string> judge_address(const actor_mail& mail, const std::vector<std::string>* kinds) {
+  const auto kind = mail.actor.substr(0, mail.actor.find('/'));
+  if (kinds == nullptr)
+    return "there is no bot " + mail.bot;
+  if (!mail.answers() && std::ranges::count(*kinds, kind) == 0)
+    return (mail.bot.empty() ? "this bot" : "bot " + mail.bot) + " has no actor_kind(\"" + kind + "\")";
+  return std::nullopt;
+}
+
+actor_address read_callee(std::string_view payload, const std::string& own_bot) {
+  const auto end = payload.find('/');
+  return {end == 0 ? own_bot : std::string{payload.substr(0, end)}, std::string{payload.substr(end + 1)}};
+}
+
+std::optional<std::string> find_ring(const actor_address& self, const turn_result& result,
+                                     const std::function<std::optional<actor_address>(const actor_address&)>& waits_for) {
+  const auto address = [&](const actor_mail& mail) { return actor_address{mail.bot.empty() ? self.bot : mail.bot, mail.actor}; };
+  const auto call = std::ranges::find(result.mail, mail_kind::call, &actor_mail::kind);
+  auto next = call == result.mail.end() ? std::nullopt : std::optional{address(*call)};
+  std::string ring = self.actor;
+  for (std::size_t steps = 0; next && steps < ring_max; ++steps, next = waits_for(*next)) {
+    ring += " calls " + (next->bot == self.bot ? "" : next->bot + "/") + next->actor;
+    if (*next == self)
+      return "a ring of calls, of which one must be a tell: " + ring;
+    if (std::ranges::any_of(result.mail, [&](const actor_mail& mail) { return mail.answers() && address(mail) == *next; }))
+      break;
+  }
+  return std::nullopt;
+}
+
+range_reader::range_reader(const rows_wanted& wanted, const std::vector<row_range>& before) : range_{wanted.from, wanted.before}, max_{wanted.max} {
+  for (const auto& range : before)
+    for (const auto& row : range.rows)
+      bytes_ += size_of(row);
+}
+
+bool range_reader::take(table_row row) {
+  if (row.key >= range_.before || bytes_ > turn_read_bytes_max)
+    return false;
+  if (row.value.data.empty())
+    return true;
+  bytes_ += size_of(row);
+  range_.rows.push_back(std::move(row));
+  if (range_.rows.size() >= max_)
+    range_.before = range_.rows.back().key + '\1';
+  return range_.rows.size() < max_;
+}
+
+std::optional<std::string> range_reader::finish(std::vector<row_range>& into) {
+  if (into.size() == turn_reads_max)
+    return more_than(turn_reads_max, "reads in one turn; read a range at once");
+  if (bytes_ > turn_read_bytes_max)
+    return more_than(turn_read_bytes_max, "bytes of rows read in one turn; give the read a limit, and go on in another turn");
+  into.push_back(std::move(range_));
+  return std::nullopt;
+}
+
+std::string to_answer(const http_response& response) {
+  auto out = std::to_string(response.status) + "\n";
+  for (const auto& [name, text] : response.headers)
+    out.append(name).append(":").append(text).append("\n");
+  return out + "\n" + response.body;
+}
+
+http_response read_http_answer(std::string_view answer) {
+  const auto next_line = [&] {
+    const auto line = answer.substr(0, answer.find('\n'));
+    answer.remove_prefix(std::min(answer.size(), line.size() + 1));
+    return line;
+  };
+  http_response out{0};
+  auto line = next_line();
+  std::from_chars(line.data(), line.data() + line.size(), out.status);
+  for (line = next_line(); !line.empty(); line = next_line())
+    out.headers.emplace(line.substr(0, line.find(':')), line.substr(line.find(':') + 1));
+  out.body = answer;
+  return out;
+}
+
+} // namespace signet::bots

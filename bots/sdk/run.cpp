@@ -1,0 +1,219 @@
+// One run of a program: which handler, and what counts of what it did.
+#include "context_parts.hpp"
+#include "objects.hpp"
+#include "signet/dialogue.capnp.h"
+
+#include <algorithm>
+#include <cxxabi.h>
+
+namespace signet::bots {
+namespace {
+
+void call(const program::handler& hook, context& c) {
+  if (hook)
+    hook(c);
+}
+
+void dispatch(const program::parts& program, const message_arrived& message, context& c) {
+  const auto own = program.messages.find(message.type);
+  call(own == program.messages.end() ? program.any_message : own->second, c);
+}
+void dispatch(const program::parts& program, const timer_fired& timer, context& c) {
+  const auto* hook = program.find_timer(timer.name);
+  if (!hook)  // set by another version of the bot: somebody must know that nobody acts on it
+    throw error{"this bot has no on_timer for \"" + timer.name + "\""};
+  (*hook)(c);
+}
+void dispatch(const program::parts& program, const message_sealed&, context& c) {
+  if (!program.sealed)
+    throw error{"this bot has no on_sealed, and an older version has asked for a seal"};
+  program.sealed(c);
+}
+void dispatch(const program::parts& program, const presence_changed& presence, context& c) {
+  call(presence.online ? program.online : program.offline, c);
+}
+
+void dispatch(const program::parts& program, const actor_mail& mail, context& c) {
+  if (!mail.bot.empty() && std::ranges::count(program.open_to, mail.bot) == 0) {
+    c.attempts(1);
+    throw error{"bot " + mail.bot + " has written to it, and its kind does not say open_to(\"" + mail.bot + "\")"};
+  }
+  const bool is_call = mail.kind == mail_kind::call;
+  if (is_call && std::cmp_greater_equal(c.now().time_since_epoch().count(), value(mail.deadline)))
+    c.refuse("There was no answer in time.");
+  if (is_call && mail.type.empty())
+    c.refuse("The call was erased.");
+  if (const auto own = program.messages.find(mail.type); own != program.messages.end())
+    own->second(c);
+  else if (!mail.type.empty())
+    throw error{"actors of the kind " + program.manifest.name + " have no handler for " + mail.type};
+}
+
+std::string demangled(const std::type_info& type) {
+  int failed = 0;
+  const std::unique_ptr<char, void (*)(void*)> text{abi::__cxa_demangle(type.name(), nullptr, nullptr, &failed), std::free};
+  return failed == 0 && text ? text.get() : type.name();
+}
+
+turn_result failure(const turn_request& of, std::string error, std::vector<outside_call> outside) {
+  turn_result result;
+  result.id = of.id;
+  result.error = std::move(error);
+  result.outside = std::move(outside);
+  return result;
+}
+/// The handler's word counts before that of its kind, and that before the program's. Attempts alone hold for outages too.
+failure_rule rule_of(const context::parts& parts) {
+  constexpr milliseconds usual = std::chrono::hours{12};
+  if (parts.course.now.contract < contract_of_actors)
+    return {};
+  const auto nearest = [](const auto& a, const auto& b, const auto& c) { return a ? a : b ? b : c; };
+  const auto attempts = nearest(parts.course.attempts, parts.declared.attempts, parts.declared.whole->attempts);
+  const auto retry = nearest(parts.course.retry, parts.declared.retry, parts.declared.whole->retry).value_or(attempts ? milliseconds{} : usual);
+  return {parts.result.rule.outage, static_cast<std::uint64_t>(std::max(retry, milliseconds{}).count()), attempts};
+}
+
+turn_result failure(context::parts& parts, std::string error) {
+  auto result = failure(parts.request, std::move(error), std::move(parts.result.outside));
+  result.rule = rule_of(parts);
+  return result;
+}
+
+turn_result ask_node(context::parts& parts) {
+  auto result = failure(parts, {});
+  result.error.reset();
+  result.read = std::move(parts.result.read);
+  result.http = std::move(parts.result.http);
+  result.error = find_excess(result);
+  return result;
+}
+
+/// The handler has not come to what has happened now: its program is another than the one that began the dialogue.
+turn_result lost_dialogue(const context::parts& parts, const std::exception_ptr& failed) {
+  const auto& course = parts.course;
+  const auto how = parts.refused ? "it refuses what was taken" : failed ? describe_failure(failed) : "it ends";
+  return failure(course.now,
+                 "this version of the bot does not go on with a dialogue that has begun: where " +
+                   course.past[course.at].awaited + " was asked for, " + how,
+                 course.now.outside);
+}
+
+/// Of all that the handler has done, the refusal alone stays, and the answers from outside.
+void keep_refusal_only(context::parts& parts, context& c) {
+  auto& result = parts.result;
+  parts.course.answered = parts.course.answered && std::ranges::none_of(result.mail, &actor_mail::answers);
+  result.messages.clear();
+  result.timers.clear();
+  result.seals.clear();
+  result.mail.clear();
+  result.state.reset();
+  parts.state.reset();
+  if (ends_a_call(parts.request.cause)) {  // no other answer will come: the dialogue is over
+    parts.forgot = false;
+    parts.course.awaited.clear();
+    parts.save_state();
+  }
+  if (parts.course.answered || !parts.answer(mail_kind::refusal, parts.sentence)) {
+    if (parts.person().is_zero())
+      throw error{"it was refused, or its call has failed, and there is nobody to tell"};
+    c.send<Refusal>(c.user(), [&](Refusal::Builder refusal) { refusal.setSentence(parts.sentence); });
+  }
+}
+
+void keep_all(context::parts& parts) {
+  if (parts.course.wrote_too_late())
+    throw error{"what c.state() gave before a co_await was written to after it; call c.state() again. The same holds for rows"};
+  if (parts.call && parts.course.awaited != awaiting(*parts.call))
+    throw error{"a call without co_await; use c.tell() for what needs no answer"};
+  parts.save_state();
+  parts.result.rows = parts.changed_rows();
+  if (parts.course.awaited.empty() && !parts.course.answered)
+    parts.answer(mail_kind::answer, "");
+}
+
+/// Who has called is told, whatever the handler did. So the actor can go on; it also does behind mail that it may not take.
+turn_result keep_last_word(context::parts& parts, bool failed) {
+  auto& result = parts.result;
+  if (failed) {
+    result = failure(parts.request, {}, std::move(result.outside));
+    result.error.reset();
+    parts.course.answered = false;
+  }
+  result.state.reset();
+  result.seals.clear();
+  const auto* mail = std::get_if<actor_mail>(&parts.cause());
+  const bool was_called = parts.course.answered || parts.answer(mail_kind::refusal, "This could not be done.");
+  const bool is_stranger = mail && !mail->bot.empty() && std::ranges::count(parts.declared.open_to, mail->bot) == 0;
+  result.rule = {.pause = was_called || is_stranger ? false : parts.declared.pause};
+  return std::move(result);
+}
+
+std::exception_ptr run_handler(context::parts& parts, context& c) {
+  try {
+    if (parts.request.given_up)
+      call(parts.declared.last_word, c);
+    else if (!ends_a_call(parts.request.cause))  // else nobody waits for it any more
+      std::visit([&](const auto& cause) { dispatch(parts.declared, cause, c); }, parts.request.cause);
+  } catch (const call_failed& why) {
+    parts.refused = true;
+    parts.sentence = why.what();
+  } catch (...) {
+    return std::current_exception();
+  }
+  return nullptr;
+}
+
+} // namespace
+
+std::string describe_failure(const std::exception_ptr& failure) {
+  try {
+    std::rethrow_exception(failure);
+  } catch (const error& why) {
+    return why.what();
+  } catch (const std::exception& why) {
+    const auto type = demangled(typeid(why));
+    return type.starts_with("std::") ? type + ": " + why.what() : type;
+  } catch (...) {
+    const auto* type = abi::__cxa_current_exception_type();
+    return type ? demangled(*type) : "an unknown exception";
+  }
+}
+
+turn_result run_turn(const program& of, const turn_request& request, const outside_world& outside) {
+  const auto kind_name = request.actor.substr(0, request.actor.find('/'));
+  const auto kind = of.inside().kinds.find(kind_name);
+  if (!request.actor.empty() && kind == of.inside().kinds.end())
+    return failure(request, "this version of the bot has no actor_kind(\"" + kind_name + "\")", request.outside);
+  course course{request};
+  context::parts parts{request.actor.empty() ? of.inside() : kind->second.inside(), course.request(course.at), course, outside};
+  context c{parts};
+  const auto failed = run_handler(parts, c);
+  if (!course.is_now())
+    return lost_dialogue(parts, failed);
+  if (parts.lacks_input())
+    return ask_node(parts);
+  try {
+    if (request.given_up) {
+      if (parts.refused)
+        keep_refusal_only(parts, c);
+      return keep_last_word(parts, (failed && !parts.refused) || parts.outside_failed);
+    }
+    if (parts.outside_failed)
+      return failure(parts, describe_failure(parts.outside_failed));
+    if (parts.refused)
+      keep_refusal_only(parts, c);
+    else if (failed)
+      return failure(parts, describe_failure(failed));
+    else
+      keep_all(parts);
+  } catch (...) {
+    return failure(parts, describe_failure(std::current_exception()));
+  }
+  if (!course.past.empty() && ends_a_call(request.cause))
+    parts.result.timers.insert(parts.result.timers.begin(), {std::string{call_timer}, std::nullopt, {}});
+  if (const auto excess = find_excess(parts.result))
+    return failure(parts, *excess);
+  return std::move(parts.result);
+}
+
+} // namespace signet::bots

@@ -1,0 +1,338 @@
+#pragma once
+// CONTEXT: all that a handler can ask and do. Included by signet/bot.hpp.
+
+#include "signet/parcel.hpp"
+#include "signet/table.hpp"
+
+#include <chrono>
+#include <coroutine>
+#include <functional>
+#include <stdexcept>
+#include <type_traits>
+
+namespace signet::bots {
+
+/// Thrown by a handler to say why it failed: the sentence stands in the dead letter and in the operator's log, so no message
+/// content belongs in it. Of other exceptions than std:: ones only the type is kept.
+class error : public std::runtime_error {
+public:
+  using std::runtime_error::runtime_error;
+};
+
+using std::chrono::milliseconds;
+/// Milliseconds since 1970, UTC.
+using time_point = std::chrono::sys_time<milliseconds>;
+
+/// The turn's random numbers: unpredictable for users, the same again when the turn runs again. Fits <random> and <algorithm>.
+class randomness {
+public:
+  explicit randomness(const std::array<std::uint8_t, 32>& seed) : key_{seed} {}
+  using result_type = std::uint64_t;
+  static constexpr result_type min() { return 0; }
+  static constexpr result_type max() { return UINT64_MAX; }
+  result_type operator()();
+  /// Of [0, end), each as likely. Throws error if end is 0.
+  std::uint64_t below(std::uint64_t end);
+
+private:
+  std::array<std::uint8_t, 32> key_;
+  std::array<std::uint8_t, 224> drawn_{};
+  std::size_t next_ = sizeof drawn_;
+};
+
+class program;
+class context;
+
+/// Makes a type of states known to show_state(). One for each T of c.state<T>() and of migrate.
+struct remembered_type {
+  explicit remembered_type(const object_type& type);
+};
+template <class T>
+inline const remembered_type remembers{type_of<T>()};
+
+/// What ask() gives. In a dialogue, co_await it: a T::Reader, or the text as std::string_view; both live as long as the call.
+/// In other handlers leave it alone; what the user sends finds its handler.
+template <class T>
+class answer {
+public:
+  explicit answer(context& to) : to_{&to} {}
+  bool await_ready() const;
+  void await_suspend(std::coroutine_handle<>) const noexcept {}
+  auto await_resume() const;
+
+private:
+  context* to_;
+};
+
+/// What call() gives; co_await it at once.
+template <class T>
+class [[nodiscard]] call_answer {
+public:
+  explicit call_answer(context& to) : to_{&to} {}
+  bool await_ready() const;
+  void await_suspend(std::coroutine_handle<>) const noexcept {}
+  auto await_resume() const;
+
+private:
+  context* to_;
+};
+
+/// A handler that returns this may wait for answers, however long they take:
+///
+///   on_text([](context& c) -> dialogue {
+///     const auto person = co_await c.ask<Person>("Who are you?");
+///     const auto city = co_await c.ask("Where do you live?");
+///     c.reply(std::string{person.getName().cStr()} + " of " + std::string{city});
+///   });
+///
+/// Waiting ends the turn, and what was done so far is in the log. When a message of the type comes that is waited for, the
+/// handler runs again from its beginning: it is given the same answers, times, random numbers and states as before, what it
+/// does again has no effect, and behind the last co_await it goes on. So all rules for handlers hold, and three more:
+/// - c.state() is that of the turn: ask for it again after a co_await. Writing to an older one fails the run.
+/// - A user has one dialogue at a time; another that waits takes its place. Messages of other types go to their handlers.
+///   If an answer is refused, it is waited for again.
+/// - Its turns are kept with the state, some 600 bytes and the message for each, and count as state: for dozens of answers, not
+///   for thousands. A new version of a bot must ask running dialogues the same in the same order; if not, the run fails
+///   and says where they part.
+class [[nodiscard]] dialogue {
+public:
+  struct promise_type {
+    std::exception_ptr failed;
+    dialogue get_return_object() { return dialogue{std::coroutine_handle<promise_type>::from_promise(*this)}; }
+    std::suspend_always initial_suspend() const noexcept { return {}; }
+    std::suspend_always final_suspend() const noexcept { return {}; }
+    void return_void() const {}
+    void unhandled_exception() { failed = std::current_exception(); }
+    template <class T>
+    answer<T> await_transform(answer<T> awaited) const {
+      return awaited;
+    }
+    template <class T>
+    call_answer<T> await_transform(call_answer<T> awaited) const {
+      return awaited;
+    }
+  };
+  explicit dialogue(std::coroutine_handle<promise_type> of) : handle_{of} {}
+  dialogue(const dialogue&) = delete;
+  ~dialogue() { handle_.destroy(); }
+
+  /// Until it waits or ends. Once.
+  void run() const {
+    handle_.resume();
+    if (handle_.promise().failed)
+      std::rethrow_exception(handle_.promise().failed);
+  }
+
+private:
+  std::coroutine_handle<promise_type> handle_;
+};
+
+/// What a handler is given: its conversation, at this moment. Lives for one call. Not thread-safe.
+///
+/// Whatever breaks a limit throws error at once, with the limit in its sentence; all limits stand in signet/turn.hpp.
+class context {
+public:
+  context(const context&) = delete;
+  ~context();
+
+  // What has happened.
+  const permalink& bot() const;
+  /// In an actor: the person for whom it was told or called; throws error if there is none.
+  const permalink& user() const;
+  /// Of this actor; of a conversation it is the user.
+  typed_key key() const;
+  /// The message that came; throws error if a timer or presence is the cause. Its `link` names it for ever.
+  const message_arrived& message() const;
+  /// Its text, or the payload of the timer. Valid for the call.
+  std::string_view text() const;
+  /// The object in the message; on<T> hands it over already. Throws error if the message is of another type; what cannot be
+  /// read as a T is refused, see validate().
+  template <class T>
+  typename T::Reader object() {
+    return received(type_of<T>()).template read<T>();
+  }
+  /// The timer that is due; throws error if there is none.
+  const timer_fired& timer() const;
+  /// The seal that is there; throws error if there is none.
+  const message_sealed& sealed() const;
+  /// When this turn began; the same at every attempt that the log keeps.
+  time_point now() const;
+  randomness& random();
+
+  // Messages. They leave when the turn is in the log, in this order: at most 256 and 448 KiB, each at most 190 KiB.
+  /// To the user; names the message that came, and stays in its thread. In an actor that was called: the answer, once.
+  void reply(std::string_view text);
+  /// The same with an object: reply<Offer>([&](auto offer) { offer.setPrice(5); }).
+  template <class T, class Fill>
+  void reply(Fill&& fill) {
+    any_object value;
+    fill(value.template build<T>());
+    reply(value, type_of<T>());
+  }
+  /// To anybody. What they answer arrives in a conversation of their own.
+  void send(const permalink& to, std::string_view text);
+  template <class T, class Fill>
+  void send(const permalink& to, Fill&& fill) {
+    any_object value;
+    fill(value.template build<T>());
+    send(to, value, type_of<T>());
+  }
+  void send(outgoing message);
+
+  // A dialogue, with the objects of signet/dialogue.capnp.
+  /// Asks the user for an object: sends an Ask that names the type, its fields and the question.
+  template <class T>
+  answer<T> ask(std::string_view question) {
+    ask(type_of<T>(), question);
+    return answer<T>{*this};
+  }
+  /// Asks for a text, with a text.
+  answer<std::string_view> ask(std::string_view question) {
+    reply(question);
+    return answer<std::string_view>{*this};
+  }
+  /// Unless `holds`, refuses what the user has sent: the handler ends here, the user is sent a Refusal with this sentence, and
+  /// nothing else of this run counts. That is no failure. Do not catch what it throws.
+  void validate(bool holds, std::string_view sentence) {
+    if (!holds)
+      refuse(sentence);
+  }
+  [[noreturn]] void refuse(std::string_view sentence);
+  /// Issues a Verification to the user: this bot has checked the message `what`, and how. What makes it count is the bot's
+  /// signature, which every message carries.
+  void verify(const link& what, std::string_view how);
+
+  // Actors. `kind` is one of this program, or BOT/KIND. Each counts once, in the order in which it was sent.
+  void tell(std::string_view kind, const typed_key& key, const parcel& what);
+  /// For a dialogue: co_await gives the T::Reader or the text that the actor replies, or throws call_failed. Until then this
+  /// conversation handles nothing else. A call that has not begun by its deadline is passed over.
+  template <class T = std::string_view>
+  call_answer<T> call(std::string_view kind, const typed_key& key, const parcel& what, milliseconds within = std::chrono::hours{24}) {
+    prepare_call(kind, key, what, within);
+    return call_answer<T>{*this};
+  }
+  /// c.tell("day", day, c.make<Book>([&](auto wish) { wish.setHour(9); }))
+  template <class T, class Fill>
+  parcel make(Fill&& fill) const {
+    any_object value;
+    fill(value.template build<T>());
+    return {value, type_of<T>()};
+  }
+
+  // Failures of this turn, in place of what the program says.
+  void attempts(std::uint32_t max);
+  void retry_for(milliseconds outage);
+  /// In the handler of on_dead_letter: the error of the last attempt.
+  const std::string& failure() const;
+
+  // Seals: the cluster signs that it has accepted a message, which anybody can check offline. on_sealed of this conversation is
+  // called when the seal is there, once, mostly within three seconds.
+  /// Of the message that came. Any other link is refused: error is thrown, as it is if the bot has no on_sealed.
+  void seal(const link& message);
+  /// Of the message that this turn has sent last, which has no link yet. Throws error if there is none.
+  void seal_sent();
+  /// Hands on the seal that is there, as a message of type Seal.
+  void send_seal(const permalink& to);
+
+  // Time. At most 256 changes in a turn; a name has 1 to 64 bytes, a payload at most 4 KiB.
+  /// Calls on_timer(name) of this conversation later, once. In place of the timer of that name, if one stands.
+  /// Throws error if the bot has no on_timer for it.
+  void remind(std::string_view name, milliseconds after, std::string_view payload = {}) {
+    remind(name, now() + after, payload);
+  }
+  void remind(std::string_view name, time_point at, std::string_view payload = {});
+  /// No effect if there is none.
+  void cancel(std::string_view name);
+
+  // Memory.
+  /// What the bot remembers of this user: all zero at first; changes are saved with the turn. At most 64 KiB. The struct may
+  /// grow fields as Cap'n Proto allows; for another struct see program::migrate. Throws error if another type stands there.
+  template <class T>
+  typename T::Builder state() {
+    static_cast<void>(&remembers<T>);
+    return remembered(type_of<T>()).template build<T>();
+  }
+  void forget();
+  /// Rows of this actor or conversation; `name` has 1 to 64 of a-z 0-9 - _. They migrate as state does.
+  template <class T>
+  table_of<T> table(std::string_view name) {
+    static_cast<void>(&remembers<T>);
+    return {*this, name, type_of<T>()};
+  }
+  /// What `signet bot config` has set. Without `usual`, throws error if it has not.
+  std::string config(std::string_view name, std::optional<std::string_view> usual = {}) const;
+
+  // The world outside.
+  /// Does something outside of Signet, once, and remembers the answer (text or any bytes): later attempts and replays get the
+  /// answer and do not call. Only here may a handler use clocks, files, sockets. `name` is unique within the turn; names
+  /// and answers together take at most 64 KiB.
+  /// A crash between the call and the log repeats the call. So `call` may take a std::string: a key that is the same at each
+  /// repetition and nowhere else; hand it to the service (as an idempotency key) and it happens once there too.
+  /// If `call` throws, the run fails, even if the handler catches that: errors to go on with are answers.
+  template <class Call>
+  std::string effect(std::string_view name, Call&& call) {
+    if constexpr (std::is_invocable_v<Call&, const std::string&>)
+      return outside(name, std::ref(call));
+    else
+      return outside(name, [&](const std::string&) { return call(); });
+  }
+
+  /// The same for a request that the node makes, to a host that the operator has granted, with the key as Idempotency-Key.
+  /// No answer, and 429, 502, 503 and 504, are an outage; every other status is an answer.
+  http_response http(std::string_view name, const http_request& request);
+
+  struct parts;
+  explicit context(parts& of) : parts_{of} {}
+
+private:
+  template <class T>
+  friend class answer;
+  template <class T>
+  friend class call_answer;
+  friend class any_table;
+  void prepare_call(std::string_view kind, const typed_key& key, const parcel& what, milliseconds within);
+  bool is_answered();
+  std::string_view answered_text(std::string_view type) const;
+  any_object& answered(const object_type& type);
+  void reply(const any_object& value, const object_type& type);
+  /// Whether a message of this type has ended the waiting; then it is what has happened, from now on.
+  bool goes_on(std::string_view awaited);
+  any_object& received(const object_type& type);
+  any_object& remembered(const object_type& type);
+  void send(const permalink& to, const any_object& value, const object_type& type);
+  void ask(const object_type& type, std::string_view question);
+  std::string outside(std::string_view name, const std::function<std::string(const std::string& key)>& call);
+  void ask_for_seal(std::uint32_t of);
+
+  parts& parts_;
+};
+
+template <class T>
+bool answer<T>::await_ready() const {
+  if constexpr (std::is_same_v<T, std::string_view>)
+    return to_->goes_on("text");
+  else
+    return to_->goes_on(name_of(type_of<T>()));
+}
+template <class T>
+auto answer<T>::await_resume() const {
+  if constexpr (std::is_same_v<T, std::string_view>)
+    return to_->text();
+  else
+    return to_->template object<T>();
+}
+
+template <class T>
+bool call_answer<T>::await_ready() const {
+  return to_->is_answered();
+}
+
+template <class T>
+auto call_answer<T>::await_resume() const {
+  if constexpr (std::is_same_v<T, std::string_view>)
+    return to_->answered_text("text");
+  else
+    return to_->answered(type_of<T>()).template read<T>();
+}
+
+} // namespace signet::bots

@@ -1,0 +1,54 @@
+// Keyed actors in the world of tests: addresses, mail, rings.
+#include "actor_rules.hpp"
+#include "node.hpp"
+
+#include <algorithm>
+
+namespace signet::testing {
+namespace {
+
+std::string name_as_actor(const conversation& where) { return where.actor.empty() ? "user/" + where.user.hex() : where.actor; }
+
+} // namespace
+
+bot_at_work* node::find_bot(std::string_view name) {
+  const auto found = std::ranges::find(bots_, name, &bot_at_work::name);
+  return found == bots_.end() ? nullptr : &*found;
+}
+
+conversation& node::actor(bot_at_work& bot, const std::string& name) {
+  if (const auto user = name.starts_with("user/") ? permalink::parse(name.substr(name.find('/') + 1)) : std::nullopt)
+    return talk(bot, *user);
+  auto& out = talk(bot, id_of("actor ", name));
+  names_[out.user] = out.actor = name;
+  return out;
+}
+
+std::optional<std::string> node::judge(bot_at_work& bot, const conversation& where, const bots::turn_result& result) {
+  if (std::ranges::any_of(result.messages, [&](const auto& message) { return !is_known(message.to); }))
+    return "a message was refused: not_for_here";
+  for (const auto& mail : result.mail) {
+    const auto* to = mail.bot.empty() ? &bot : find_bot(mail.bot);
+    if (auto wrong = judge_address(mail, to ? &to->program->manifest().actors : nullptr))
+      return wrong;
+  }
+  return find_ring({bot.name, name_as_actor(where)}, result, [&](const bots::actor_address& who) -> std::optional<bots::actor_address> {
+    const auto& other = actor(*find_bot(who.bot), who.actor);
+    const auto call = other.timers.find(bots::call_timer);
+    if (call == other.timers.end() || !other.answers.empty())
+      return std::nullopt;
+    return bots::read_callee(as_text(std::get<bots::timer_fired>(call->second.what).payload), who.bot);
+  });
+}
+
+void node::post(bot_at_work& from, const conversation& sender, bots::actor_mail mail, std::uint32_t depth) {
+  auto& to = actor(mail.bot.empty() ? from : *find_bot(mail.bot), mail.actor);
+  mail.bot = to.bot == from.id ? "" : from.name;
+  mail.actor = name_as_actor(sender);
+  mail.id = std::to_string(++last_order_);
+  auto& box = mail.answers() ? to.answers : to.messages;
+  box.push_back({now_ms_, last_order_, std::move(mail), 0, depth});
+  list(to);
+}
+
+} // namespace signet::testing

@@ -1,0 +1,88 @@
+#pragma once
+// What keyed actors add to the turns in the log: mail between them, and rows of their tables. And the settings of a bot.
+
+#include "messages/ids.hpp"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace signet {
+
+inline constexpr std::size_t actor_text_bytes_max = 256;           ///< of the name of an actor or a setting, and of the key of a row
+inline constexpr std::size_t actor_content_bytes_max = 66 * 1024;  ///< of one mail, row or setting
+
+/// Under which its conversation stands. Of "user/PERMALINK" it is that permalink.
+permalink id_of_actor(std::string_view name);
+inline std::string actor_of_user(const permalink& user) { return "user/" + user.hex(); }
+
+struct bot_memory {
+  bool json = false;
+  bytes data;  ///< empty: nothing is remembered
+  bool operator==(const bot_memory&) const = default;
+};
+
+struct mail_head {
+  enum class kind : std::uint8_t { tell, call, answer, refusal };
+  kind what = kind::tell;
+  std::uint64_t call = 0;  ///< number of the turn that has called
+  wall_ms deadline{};
+  permalink about{};       ///< the content goes with this person
+  bool answers() const { return what >= kind::answer; }
+  bool operator==(const mail_head&) const = default;
+};
+struct bot_mail {
+  permalink bot;
+  std::string actor;
+  mail_head head;
+  bytes content;  ///< type ‖ 0 ‖ body; empty: gone
+  bool operator==(const bot_mail&) const = default;
+};
+/// Where the log holds a mail.
+struct mail_place {
+  log_index index{};
+  std::uint16_t item = 0;
+  bool answers = false;
+  auto operator<=>(const mail_place&) const = default;
+};
+
+struct bot_row_change {
+  std::string key;
+  permalink about;
+  bot_memory value;  ///< empty: the row is erased
+  bool operator==(const bot_row_change&) const = default;
+};
+struct bot_rows_read {
+  std::string from, before;
+  std::uint32_t rows = 0;
+  bool operator==(const bot_rows_read&) const = default;
+};
+
+/// Each mail and each row of an entry is an item that can go by itself (husk.hpp); they are counted on behind the turns.
+/// Calls visit(item, turn, mail or row), and gives the number of all items.
+std::size_t each_actor_part(auto& turns, const auto& visit) {
+  auto item = turns.size();
+  for (auto& turn : turns) {
+    for (auto& mail : turn.mail)
+      visit(static_cast<std::uint16_t>(item++), turn, mail);
+    for (auto& row : turn.rows)
+      visit(static_cast<std::uint16_t>(item++), turn, row);
+  }
+  return item;
+}
+std::size_t count_items(const auto& turns) {
+  return each_actor_part(turns, [](const auto&...) {});
+}
+inline const permalink& person_of(const bot_mail& mail) { return mail.head.about; }
+inline const permalink& person_of(const bot_row_change& row) { return row.about; }
+inline void drop_contents(bot_mail& mail) { mail.content.clear(); }
+inline void drop_contents(bot_row_change& row) { row.value = {false, bytes(row.value.data.empty() ? 0 : 1)}; }
+
+struct bot_setting {
+  enum class kind : std::uint8_t { none, plain, secret };
+  std::string name;
+  kind what = kind::none;
+  bytes value{};
+};
+
+} // namespace signet

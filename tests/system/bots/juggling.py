@@ -1,0 +1,32 @@
+"""People who talk with juggler.cpp and juggler.py on a node."""
+import os
+import pathlib
+
+from cluster_bots import HERE, wait_for
+from talking import Talking
+from visitors import batch
+
+PROGRAMS = {"juggler": pathlib.Path(os.environ.get("SIGNET_BUILD", "."), "tests/system/bots/juggler"), "pyjuggler": HERE / "juggler.py"}
+COULD_NOT = '{"sentence":"This could not be done."}'
+
+
+class Juggling(Talking):
+    def deploy_both(self):
+        wait_for("level 2", lambda: self.node.status()["replica"]["level"] == 2)
+        self.bots = {name: bytes.fromhex(self.order("bot", "deploy", file)[-1]["identity"]) for name, file in PROGRAMS.items()}
+
+    def person(self, bot="juggler"):
+        """A function that sends texts, and gives so many answers."""
+        client = self.attach(self.node)
+        lane = client.lane(self.bots[bot])
+
+        def says(*texts, answers=1):
+            if texts:
+                client.send(batch(client, lane, *map(str.encode, texts)))
+            return [each["content"].decode() for each in client.messages(answers, 60)] if answers else None
+        says.who = client.identity.permalink.hex()
+        return says
+
+    def shown(self, *words, **how):
+        done = self.signet(*words, "--data", self.node.data, check=False, **how)
+        return done.stdout + done.stderr

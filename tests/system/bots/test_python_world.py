@@ -1,0 +1,52 @@
+"""signet_testing, and the actors of signet_bot in it."""
+import pathlib
+import sys
+import unittest
+import unittest.mock
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "bots/python"))
+import signet_bot  # noqa: E402
+from juggler import bot  # noqa: E402
+from signet_testing import World  # noqa: E402
+
+
+class PythonWorld(unittest.TestCase):
+    def test_calls_count_once_in_any_order(self):
+        def scenario(world):
+            people = [world.user(name) for name in "abc"]
+            for each in people:
+                each.sends(f"tell a put {each.name} here")
+                each.sends("call a call b add 1")
+            orders.add("".join(each.got() for each in people))
+            self.assertEqual((world.state("box", "b"), list(world.rows("box", "a", "notes"))), (3, ["a", "b", "c"]))
+        orders = set()
+        World(bot).explore(100, scenario)
+        self.assertEqual(orders, {"123", "132", "213", "231", "312", "321"})
+
+    def test_an_outage_passes_and_a_deadline_too(self):
+        world = World(bot)
+        service = world.services["service"] = unittest.mock.Mock(side_effect=OSError, return_value=signet_bot.Response(200, b"fine", {}))
+        alice, bob = world.user("alice"), world.user("bob")
+        alice.sends("call a http https://service.invalid")
+        bob.sends("hurry a add 5")
+        world.advance(signet_bot.HOUR_MS)
+        alice.got_nothing()
+        bob.got({"sentence": "There was no answer in time."}, "Refusal")
+        service.side_effect = None
+        world.advance(60_000)
+        alice.got("200 fine")
+        self.assertEqual((world.dead_letters(), world.state("box", "a")), ([], None))
+
+    def test_it_says_what_came_instead_and_why(self):
+        alice = World(bot).user("alice")
+        alice.sends("call a call a add 1")
+        with self.assertRaisesRegex(AssertionError, "could not be done.*box/a calls box/a"):
+            alice.got("1")
+
+    def test_keys_sort_as_their_parts_do(self):
+        rising = [("", 1), ("a", -2**63), ("a", -1), ("a", 0), ("a", 9), ("a", 10), ("a b", 0)]
+        self.assertEqual(list(map(signet_bot.decode_key, sorted(map(signet_bot.encode_key, rising)))), rising)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,120 @@
+"""c.http and secrets, against servers of this test on loopback."""
+import http.server
+import os
+import pathlib
+import ssl
+import sys
+import tempfile
+import threading
+import unittest
+import unittest.mock
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from cluster import wait_for  # noqa: E402
+from juggling import PROGRAMS, Juggling  # noqa: E402
+from node import Node, make_certificate  # noqa: E402
+
+SECRET = "correct-horse-battery"
+
+
+class Service(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.server.asked.append(self.headers)
+        if self.server.silent:
+            return self.rfile.read()
+        what, _, to = self.path[1:].partition("?")
+        body = {"large": bytes(70_000), "quote": self.headers.get("Authorization", "nobody").encode()}.get(what, self.command.encode() + body)
+        self.send_response(self.server.status or (int(what) if what.isdigit() else 200))
+        self.send_header("Location", to or self.path)
+        self.send_header("Content-Length", len(body))
+        self.end_headers()
+        self.wfile.write(body)
+
+    do_POST = do_GET
+
+    def log_message(self, *_):
+        pass
+
+
+class Requests(Juggling):
+    def certify(self):
+        return make_certificate(pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())))
+
+    def serve(self, files):
+        server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Service))
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(files["certificate"], files["key"])
+        server.socket = tls.wrap_socket(server.socket, server_side=True)
+        server.asked, server.status, server.silent, server.host = [], None, False, f"127.0.0.1:{server.server_port}"
+        threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
+        self.addCleanup(server.shutdown)
+        return server
+
+    def setUp(self):
+        files = self.certify()
+        self.service, self.other = self.serve(files), self.serve(files)
+        self.ask = f"http https://{self.service.host}/"
+        self.enterContext(unittest.mock.patch.dict(os.environ, SSL_CERT_FILE=files["certificate"]))
+        self.node = self.enterContext(Node())
+        self.signet = self.node.signet
+        self.deploy_both()
+        for bot in PROGRAMS:
+            self.assertIn("changed;", self.shown("bot", "config", bot, "--secret", "token=-", "--allow-host", self.service.host,
+                                                 "--allow-address", "127.0.0.1", input=f"\ufeff{SECRET}\r\n"))
+
+    def error_of(self, text):
+        self.assertEqual(self.person()(text), ["sorry"])
+        return self.order("bot", "dead-letters", "juggler")[0][-1]["error"]
+
+    def test_a_secret_reaches_the_service_and_nothing_else(self):
+        for bot in PROGRAMS:
+            says = self.person(bot)
+            self.assertEqual(says(self.ask + "404", self.ask + "307?/ ä", self.ask + "303?/ x", f"call a {self.ask}quote", "fail with:", answers=5),
+                             ["404 GET", "200 POSTä", "200 GET", "200 (secret)", "sorry"])
+            self.assertIn("6 turns, 0 differ", self.shown("replay", "--bot", bot, "--user", says.who))
+            said = "".join(self.shown("bot", what, bot) for what in ("config", "tail", "stats", "dead-letters"))
+            self.assertIn("token=(secret)", said)
+            self.assertNotIn(SECRET, said + self.shown("capture", "--bot", bot, "--user", says.who) + self.node.words())
+        self.assertEqual([each["Authorization"] for each in self.service.asked], [SECRET] * 12)
+        self.assertNotIn(SECRET.encode(), (self.node.data / "data.mdb").read_bytes())
+        self.assertNotIn(SECRET, self.shown("bot", "config", "juggler", "--secret", "token=" + SECRET))
+
+    def test_requests_stay_within_what_is_granted(self):
+        elsewhere = f"https://{self.other.host}/quote"
+        for text, why in ((f"http {elsewhere}", "--allow-host " + self.other.host), (f"{self.ask}302?{elsewhere}", "is not granted"),
+                          (f"http http://{self.service.host}/", "https://HOST/PATH"), (self.ask + "302", "redirects more than 5"),
+                          (self.ask + "large", "more than 65536 bytes")):
+            self.assertIn(why, self.error_of(text))
+        self.assertEqual(self.other.asked, [])
+        self.order("bot", "config", "juggler", "--allow-host", self.other.host)
+        self.assertEqual(self.person()(f"{self.ask}302?{elsewhere}"), ["200 nobody"])
+        self.order("bot", "config", "juggler", "--unset", "127.0.0.1")
+        self.assertIn("--allow-address 127.0.0.1", self.error_of(self.ask))
+        self.order("bot", "config", "juggler", "token=a\r\nOther: b")
+        self.assertIn("not one line", self.error_of(self.ask))
+
+    def test_a_service_that_is_away_is_one_outage(self):
+        def fails_with(why):
+            wait_for(why, lambda: why in self.shown("bot", "stats", "juggler"))
+        self.service.silent, self.service.status = True, 503
+        people = [self.person() for _ in range(5)]
+        for says in people:
+            says(self.ask, answers=0)
+        fails_with("Timeout")
+        self.service.silent = False
+        wait_for("more attempts than a bug gets", lambda: len(self.service.asked) > 15)
+        wait_for("one notice", lambda: "a service that is away, in 5 of" in self.shown("status"))
+        self.service.status = None
+        self.assertEqual([says() for says in people], [["200 GET"]] * 5)
+        self.assertEqual(len({each["Idempotency-Key"] for each in self.service.asked}), 5)
+        self.assertEqual(self.node.words().count("bot_outage"), 1)
+        unknown = self.serve(self.certify())
+        self.order("bot", "config", "juggler", "--allow-host", unknown.host)
+        people[0](f"http https://{unknown.host}/", answers=0)
+        fails_with("certificate")
+        self.assertEqual(unknown.asked, [])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,193 @@
+// Keyed actors: the SDK, the runner's decisions and the real apply, together.
+#include "actors/bots/history.hpp"
+#include "actors/bots/http_grants.hpp"
+#include "signet/bot.hpp"
+#include "signet/difference.hpp"
+#include "tests/unit/bots/stage.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+#include <random>
+
+using namespace signet;
+using namespace signet::testing;
+
+const bots::program& juggler_program();
+
+namespace {
+
+using lines = std::vector<std::string>;
+using todo = bot_order_given::kind;
+const std::string could_not = R"({"sentence":"This could not be done."})";
+
+struct juggling : stage {
+  bool is_away = false;
+  explicit juggling(std::uint64_t seed = 1, std::uint32_t level = 2)
+    : stage{[this](const auto& request) { return run(request); }, juggler_program().manifest(), seed} {
+    if (level > 1)
+      must_apply(level_raised_entry(level));
+    start();
+  }
+  bots::turn_result run(const bots::turn_request& request) const {
+    if (const auto* mail = std::get_if<bots::actor_mail>(&request.cause); mail && as_text(mail->body) == "die" && !request.given_up)
+      throw dies{};
+    const auto result = run_turn(juggler_program(), bots::read_request(to_line(request)), [&](auto, const auto& key, const auto& call) {
+      return is_away ? throw bots::error{"no route"} : call(key);
+    });
+    return read_result(to_line(result, request), request);
+  }
+  void says(std::size_t who, const lines& all, std::uint64_t then_ms = 5'000) {
+    for (const auto& text : all)
+      say(who, text);
+    advance(then_ms);
+  }
+  std::size_t count_told(std::string_view event) const { return static_cast<std::size_t>(std::ranges::count(told, event, &tell_of_bot::event)); }
+  void stumble(std::mt19937& draw) {
+    for (auto steps = draw() % 8; steps > 0; --steps)
+      if (const auto fate = draw() % 100; fate < 2) {
+        write_one(true);
+        crash();
+        start();
+      } else if (fate < 4) {
+        feed(bot_changed{});
+      } else if (fate < 20) {
+        write_one(fate == 4);
+      } else if (!hosts.empty()) {
+        run_one(hosts.begin()->first);
+      }
+  }
+};
+
+} // namespace
+
+BOOST_AUTO_TEST_SUITE(keyed_actors)
+
+BOOST_AUTO_TEST_CASE(calls_count_once_and_tables_are_a_map_whatever_crashes_and_all_replays) {
+  for (std::uint32_t seed = 1; seed <= 20; ++seed) {
+    juggling it{seed};
+    std::mt19937 draw{seed};
+    std::map<std::string, std::string> model;
+    lines listed, sums;
+    for (int i = 0; i < 80; ++i, it.stumble(draw)) {
+      const auto key = std::to_string(draw() % 10);
+      if (const auto what = draw() % 5; what < 2) {
+        it.say(0, "tell a put " + key + " " + (model[key] = std::to_string(i)));
+      } else if (what == 2) {
+        model.erase(key);
+        it.say(0, "tell a erase " + key);
+      } else if (what == 3) {
+        std::string text;
+        for (auto [row, left] = std::pair{model.upper_bound(key), 3}; row != model.end() && left-- > 0; ++row)
+          text += row->first + "=" + row->second + " ";
+        listed.push_back(text + ".");
+        it.say(0, "tell a list 3 " + key);
+      } else {
+        sums.push_back(std::to_string(sums.size() + 1));
+        it.say(1, "call a call b add 1");
+      }
+    }
+    it.advance(60'000);
+    BOOST_TEST(it.texts(0) == listed);
+    BOOST_TEST(it.texts(1) == sums);
+    BOOST_TEST((it.row().failures == 0 && it.core->picture().conversations == 0 && it.world.env->read().count(storage::table::mail::ref) == 0));
+    std::size_t same = 0;
+    visit_conversation(*it.world.env, it.bot(), id_of_actor("box/a"), [&](const past_turn& turn) {
+      BOOST_TEST(find_difference(turn.result, it.run(turn.request)).value_or("") == "");
+      return ++same > 0;
+    });
+    BOOST_TEST(same == 80 + sums.size());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_call_that_fails_is_answered_and_the_actor_goes_on) {
+  for (const std::string how : {"fail bug", "die", "misdirect", "call b call a add 1", "list 9999"}) {
+    juggling it;
+    it.says(0, {"tell a fill 0 390", "tell a fill 390 390", "call a " + how, "call a add 1"});
+    BOOST_TEST(it.texts(0) == (lines{could_not, "1"}), how);
+    BOOST_TEST(it.dead_letters().size() == 1U);
+    it.order(todo::drop, 1);
+    BOOST_TEST(it.world.env->read().count(storage::table::mail::ref) == 0U);
+  }
+}
+
+BOOST_FIXTURE_TEST_CASE(two_that_call_each_other_at_once_are_a_ring, juggling) {
+  says(0, {"tell a call b add 1", "tell b call a add 1"});
+  BOOST_TEST(dead_letters().at(0).row.error.ends_with("box/b calls box/a calls box/b"));
+}
+
+BOOST_FIXTURE_TEST_CASE(who_was_just_answered_may_be_called, juggling) {
+  says(0, {"call b add 0"});
+  order(todo::pause, 0, id_of_actor("box/b"));
+  says(0, {"tell a call b add 1"});
+  says(0, {"tell b call a add 5"});
+  order(todo::resume, 0, id_of_actor("box/b"));
+  settle();
+  BOOST_TEST((texts(0) == lines{"0", "1", "5"} && row().failures == 0));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_call_that_has_not_begun_by_its_deadline_never_counts, juggling) {
+  says(0, {"tell a fail bug", "hurry a add 100", "call a add 1", "add 7"});
+  crash();
+  start();
+  order(todo::drop, 1);
+  settle();
+  BOOST_TEST(texts(0) == (lines{R"({"sentence":"There was no answer in time."})", "1", "7"}));
+}
+
+BOOST_FIXTURE_TEST_CASE(an_hour_of_outage_needs_no_operator_and_a_bug_beside_it_is_named_at_once, juggling) {
+  is_away = true;
+  say(0, "effect bank");
+  say(1, "call a effect bank");
+  says(2, {"fail bug"}, 0);
+  BOOST_TEST((count_told("outage") == 1 && count_told("turn_failed") == 1 && core->picture().outages.at("bank") == 2));
+  advance(1'800'000);
+  crash();
+  start();
+  advance(1'800'000);
+  is_away = false;
+  advance(61'000);
+  BOOST_TEST((texts(0) == lines{"done"} && texts(1) == lines{"done"} && texts(2) == lines{"sorry"}));
+  BOOST_TEST((dead_letters().size() == 1 && count_told("dead_letter") == 1 && core->picture().outages.empty()));
+  is_away = true;
+  says(0, {"effect bank"}, 10'000'000);
+  BOOST_TEST(texts(0).back() == "sorry");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_request_is_repeated_with_its_key_after_a_crash, juggling) {
+  says(0, {"http https://service.invalid/"});
+  crash();
+  start();
+  settle();
+  BOOST_TEST(fetches.at(0).wanted.key == fetches.at(1).wanted.key);
+  feed(bot_fetched{fetches[1].id, bot_fetched::kind::answered, bots::to_answer({404, "no\n\nsuch"})});
+  settle();
+  BOOST_TEST(texts(0) == lines{"404 no\n\nsuch"});
+}
+
+BOOST_FIXTURE_TEST_CASE(erasing_a_person_blocks_no_actor_that_waits_for_their_call, juggling) {
+  says(0, {"tell b fail bug", "tell a put k private", "call a call b add 5"});
+  must_apply(forgetting_entry({.what = forgetting::kind::person, .node = "a", .who = people[0].id()}));
+  order(todo::drop, 1);
+  says(1, {"call a list 9", "call b add 0"});
+  BOOST_TEST(texts(1) == (lines{".", "0"}));
+}
+
+BOOST_AUTO_TEST_CASE(nothing_new_goes_into_a_log_that_older_nodes_read) {
+  juggling it{1, 1};
+  it.says(0, {"put k v"});
+  BOOST_TEST((it.dead_letters().at(0).row.error.ends_with("finish the upgrade") && it.texts(0).empty()));
+}
+
+BOOST_AUTO_TEST_CASE(private_addresses_need_a_grant_however_they_are_written) {
+  for (const auto* address : {"127.0.0.9", "0.0.0.0", "10.1.2.3", "172.31.0.1", "192.168.1.1", "169.254.1.1", "100.64.0.1", "255.255.255.255", "::", "::1",
+                              "::ffff:10.0.0.1", "64:ff9b::a00:1", "2002:a00:1::", "fd00::1", "fe80::1"}) {
+    BOOST_TEST(!http_grants{}.allows_address(address), address);
+    BOOST_TEST((http_grants{{}, {normal_address(address).value()}}.allows_address(address)));
+  }
+  BOOST_TEST((http_grants{}.allows_address("203.0.113.7") && http_grants{}.allows_address("2001:db8:77::7")));
+  BOOST_TEST(host_of_url("HTTPS://Example.COM/a?b#@c").value_or("") == "example.com:443");
+  for (const auto* url : {"http://example.com", "https://example.com@example.org", "example.com", "file:///a", "https://a b"})
+    BOOST_TEST(!host_of_url(url), url);
+}
+
+BOOST_AUTO_TEST_SUITE_END()

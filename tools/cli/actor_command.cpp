@@ -1,0 +1,91 @@
+// signet actor: looks into the keyed actors of a bot, stops one, lets it go on.
+#include "messages/actor_parts.hpp"
+#include "tools/cli/bot_asking.hpp"
+#include "tools/cli/bot_commands.hpp"
+
+#include <iostream>
+#include <thread>
+
+namespace signet::cli {
+namespace {
+
+using of_bots::bot_flags;
+
+int list_actors(const bot_flags& flags, const common_flags& common) {
+  for (nlohmann::json after = ""; !after.is_null();) {
+    auto page = of_bots::ask(flags, {{"do", "actors"}, {"kind", flags.user}, {"after", after}});
+    if (!page)
+      return report(page.error(), common);
+    for (auto& each : (*page)["actors"]) {
+      each["actor"] = of_bots::readable_key(each.value("actor", ""));
+      if (common.json)
+        print(each);
+      else
+        std::cout << of_bots::text(each, "actor") << "  turn " << each["turn"] << "  " << of_bots::text(each, "status") << "  waiting " << each["waiting"] << "\n";
+    }
+    after = (*page)["after"];
+  }
+  return exit_good;
+}
+
+/// Its failures as they happen, and how it stands whenever that has changed.
+int tail_actor(const bot_flags& flags, const permalink& who, const common_flags& common) {
+  nlohmann::json stood;
+  for (std::uint64_t seen = 0;; std::this_thread::sleep_for(std::chrono::milliseconds{300})) {
+    const auto stands = of_bots::ask(flags, {{"do", "conversation"}, {"user", who.hex()}});
+    if (!stands)
+      return report(stands.error(), common);
+    if (std::exchange(stood, *stands) == *stands)
+      continue;
+    (void)print_bot_log(flags.data, flags.bot, seen, common, of_bots::encoded_key(flags.user) + ": ");
+    if (const auto code = of_bots::show_one(flags, who, common); code != exit_good || !flags.follow)
+      return code;
+    std::cout.flush();
+  }
+}
+
+auto order_actor(const char* what, const char* done) {
+  return [=](const bot_flags& flags, const permalink& who, const common_flags& common) {
+    return of_bots::answer(flags, common, {{"do", what}, {"user", who.hex()}}, [=](const nlohmann::json&) { std::cout << done << "\n"; });
+  };
+}
+
+result<permalink> find_actor(const bot_flags& flags) {
+  const auto who = id_of_actor(of_bots::encoded_key(flags.user));
+  return of_bots::ask(flags, {{"do", "conversation"}, {"user", who.hex()}}).and_then([&](const nlohmann::json& stands) -> result<permalink> {
+    if (!stands.contains("actor") && stands["turn"] == 0)
+      return fail(ec::not_found, "nobody has spoken to " + flags.user + "; signet actor list " + flags.bot + " names all");
+    return who;
+  });
+}
+
+} // namespace
+
+void add_actor_commands(CLI::App& app, invocation& call) {
+  auto flags = std::make_shared<bot_flags>();
+  auto* actor = app.add_subcommand("actor", "look into the keyed actors of a bot, and stop one")->require_subcommand(1);
+  const auto of_bot = [&](const char* name, const char* help, const std::string& more, std::function<int()> run) {
+    auto* out = of_bots::add_subcommand(*actor, *flags, call, name, help, std::string{"signet actor "} + name + " clinic " + more, std::move(run));
+    out->add_option("BOT", flags->bot, "the bot")->required();
+    return out;
+  };
+  const auto of_one = [&](const char* name, const char* help, auto run) {
+    auto* out = of_bot(name, help, "day/2027-01-04", [=, &call] {
+      const auto who = find_actor(*flags);
+      return who ? run(*flags, *who, call.flags) : report(who.error(), call.flags);
+    });
+    out->add_option("ACTOR", flags->user, "KIND/KEY, as list prints it")->required();
+    return out;
+  };
+  of_bot("list", "all actors that were spoken to", "day", [=, &call] { return list_actors(*flags, call.flags); })
+    ->add_option("KIND", flags->user, "of this kind alone");
+  auto* state = of_one("state", "what an actor remembers, whom it has called, and what waits", of_bots::show_one);
+  state->add_option("--table", flags->table, "with 20 rows of this table")->option_text("NAME");
+  state->add_option("--after", flags->after, "those behind this key")->option_text("KEY");
+  auto* tail = of_one("tail", "the failures of an actor, and how it stands", tail_actor);
+  tail->add_flag("-f,--follow", flags->follow, "again after each change, until interrupted");
+  of_one("stop", "begin no turn of this actor; its mail waits", order_actor("pause", "stopped: what has begun ends, mail waits"));
+  of_one("resume", "let it go on", order_actor("resume", "it goes on"));
+}
+
+} // namespace signet::cli

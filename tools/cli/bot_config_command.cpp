@@ -1,0 +1,70 @@
+// signet bot config: settings and secrets of a bot, and where its requests may go.
+#include "json_fields.hpp"
+#include "storage/setup/saved_text.hpp"
+#include "tools/cli/bot_asking.hpp"
+#include "tools/cli/bot_commands.hpp"
+#include "tools/cli/home.hpp"
+
+#include <iostream>
+
+namespace signet::cli {
+namespace {
+
+struct bot_config_flags : of_bots::bot_flags {
+  std::vector<std::string> set, secrets, unset, hosts, addresses;
+};
+
+result<std::string> read_bot_secret(const std::string& source) {
+  constexpr std::size_t bytes_max = 64UL * 1024;
+  if (source != "-" && !source.starts_with('@'))
+    return fail(ec::configuration, "others can read a command line: say --secret NAME=- for standard input, or NAME=@FILE");
+  std::string typed(source == "-" ? 2 * bytes_max + 2 : 0, 0);  // the node refuses what is cut here
+  typed.resize(static_cast<std::size_t>(std::cin.read(typed.data(), std::ssize(typed)).gcount()));
+  return (source == "-" ? to_bytes(as_utf8(as_bytes(typed)).view()) : read_saved_text(source.substr(1), bytes_max)).map([](const bytes& raw) {
+    return std::string{as_text(raw).substr(0, as_text(raw).find_last_not_of("\r\n") + 1)};
+  });
+}
+
+void print_bot_settings(const nlohmann::json& all) {
+  for (const auto& each : all["settings"].items())
+    std::cout << each.key() << "=" << harmless(each.value().get<std::string>()) << "\n";
+  for (const auto* granted : {"hosts", "addresses"})
+    std::cout << "granted " << granted << ": " << harmless(all[granted].dump()) << "\n";
+}
+
+int configure_bot(const bot_config_flags& flags, const common_flags& common) {
+  nlohmann::json request{{"do", "configure"}, {"unset", flags.unset}, {"hosts", flags.hosts}, {"addresses", flags.addresses}};
+  for (const bool secret : {false, true})
+    for (const auto& word : secret ? flags.secrets : flags.set) {
+      const auto end = word.find('=');
+      const auto said = secret ? read_bot_secret(word.substr(end + 1)) : word.substr(end + 1);
+      if (!said)
+        return report(said.error(), common);
+      if (end == std::string::npos || !bots::is_utf8(word) || !bots::is_utf8(*said))
+        return report({ec::configuration, "a setting is NAME=VALUE, in UTF-8"}, common);
+      request[secret ? "secrets" : "set"][word.substr(0, end)] = *said;
+    }
+  if (flags.set.size() + flags.secrets.size() + flags.unset.size() + flags.hosts.size() + flags.addresses.size() == 0)
+    return of_bots::answer(flags, common, {{"do", "settings"}}, print_bot_settings);
+  return of_bots::answer(flags, common, request, [](const nlohmann::json&) { std::cout << "changed; it holds from the next turn on\n"; });
+}
+
+} // namespace
+
+void add_bot_config(CLI::App& bot, invocation& call) {
+  auto flags = std::make_shared<bot_config_flags>();
+  auto* config = of_bots::add_subcommand(bot, *flags, call, "config", "show or change the settings of a bot, and the hosts that it may ask",
+                                         "signet bot config rates currency=EUR --secret token=- --allow-host api.example.com",
+                                         [=, &call] { return configure_bot(*flags, call.flags); });
+  config->add_option("NAME", flags->bot, "the bot")->required();
+  config->add_option("SETTINGS", flags->set, "KEY=VALUE, for c.config(KEY)");
+  const auto many = [&](const char* name, std::vector<std::string>& into, const char* shown, const char* help) {
+    config->add_option(name, into, help)->option_text(shown)->allow_extra_args(false);
+  };
+  many("--secret", flags->secrets, "KEY=-", "from standard input, or KEY=@FILE; encrypted in the log, and never shown");
+  many("--allow-host", flags->hosts, "HOST", "c.http may ask this NAME or NAME:PORT");
+  many("--allow-address", flags->addresses, "IP", "a granted host may be at this private address");
+  many("--unset", flags->unset, "WHAT", "take a setting, host or address away");
+}
+
+} // namespace signet::cli

@@ -1,0 +1,13 @@
+#pragma once
+// What a terminal shows of a message.
+
+#include "messages/bytes.hpp"
+
+#include <string>
+
+namespace signet::cli {
+
+/// Lines after the first are indented, so that none can pass for another message.
+std::string readable_body(std::string_view type, bytes_view body);
+
+} // namespace signet::cli
