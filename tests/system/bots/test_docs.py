@@ -30,14 +30,17 @@ class Docs(unittest.TestCase):
             project.mkdir()
             for _, name, content in BLOCKS:
                 if "." in name:
-                    (project / name).write_text(content)
+                    with open(project / name, "a") as file:
+                        file.write(content)
             with open(project / "CMakeLists.txt", "a") as more:
                 more.write("signet_add_bot(talk talk.cpp SCHEMAS orders.capnp)\n")
             commands = "".join(content for language, name, content in BLOCKS if language == "sh" and not name)
+            commands = "PATH=$SIGNET_BUILD:$PATH; trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n" + commands
             done = subprocess.run(["bash", "-e"], input=commands, cwd=project, env={**os.environ, "CMAKE_PREFIX_PATH": work + "/sdk"},
                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
             self.assertEqual(done.returncode, 0, done.stdout)
             self.assertIn('"name": "orders"', done.stdout)
+            self.assertRegex(done.stdout, r'(?s)Heard by 0.*Heard by 1(.*row \w+  {"lines":1}){2}')
 
             with BotProcess(project / "build/talk") as talk:
                 first = talk.ask(1, "hello")
