@@ -37,7 +37,7 @@ std::vector<std::string> replicator::state::sources() const {
   for (const auto& [node, each] : known.all())
     if (each.vitals && each.vitals->beginning == arriving->as.beginning && std::ranges::count(arriving->as.voters, node) > 0)
       out.push_back(node);
-  std::ranges::stable_partition(out, [this](const std::string& node) { return node != arriving->leader; });
+  std::stable_partition(out.begin(), out.end(), [this](const std::string& node) { return node != arriving->leader; });
   return 2 * out.size() > arriving->as.voters.size() || SIGNET_BUG("BEGINNING_OF_ONE") ? out : std::vector<std::string>{};
 }
 

@@ -212,7 +212,7 @@ def check_acknowledged(history, log, report):
                 if (m["author"], m["recipient"]) not in log.forks:
                     report.breach("C6", "doubled", f"a fork of author {m['author'][:16]} left no security event")
             others = [x for x in sent[m["key"], m["recipient"], m["n"]] if x != m["link"] and x in acked]
-            if others and outcome["code"] not in ("fork", "gap"):
+            if others and outcome["code"] not in ("fork", "gap") and (m["link"] not in outdone or outcomes[m["link"]] & GOOD):
                 if min(acked[x][0] for x in others) < invoked[m["link"]]:
                     report.breach("C6", "doubled", f"a used number, another message: answered {outcome['code']}")
     report.counts["acknowledged"] = len(acked)

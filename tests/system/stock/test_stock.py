@@ -1,5 +1,6 @@
 """Stock MQTT clients send and receive signed messages: batches from `signet encode`, checked by `signet decode`."""
 import json
+import os
 import pathlib
 import shutil
 import signal
@@ -18,6 +19,10 @@ from signet_client.client import Client
 import paho.mqtt.client as paho
 
 INBOX, OUTBOX, RECEIPTS = "signet/v1/inbox", "signet/v1/outbox", "signet/v1/receipts"
+
+
+# Large blocks go back when they are freed. Else holes in the heap, up to 15 MB by chance, look like memory that a node holds.
+os.environ["MALLOC_MMAP_THRESHOLD_"] = "131072"
 
 
 class Stock(unittest.TestCase):

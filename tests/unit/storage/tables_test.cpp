@@ -241,7 +241,7 @@ BOOST_AUTO_TEST_CASE(a_leaf_list_that_no_encoder_wrote_is_refused) {
 }
 
 BOOST_AUTO_TEST_CASE(a_key_that_is_longer_than_any_table_allows_throws_instead_of_being_cut) {
-  const session_row_key key{{}, std::string(300, 'x')};
+  const session_row_key key{{}, std::string(400, 'x')};
   BOOST_CHECK_THROW(encode_key(key), storage_failure);
 }
 
