@@ -58,6 +58,7 @@ void fanout_state::read_on() {
     auto txn = store_->read();
     const auto end = std::min(value(applied_), value(cursor_) + entries_per_look_max);
     while (value(cursor_) < end) {
+      txn.forget_rows();
       auto record = storage::event_log::find(txn, next(cursor_));
       if (const auto kept = record ? std::nullopt : storage::event_log::find_first(txn, next(cursor_))) {  // a new node has taken a beginning
         cursor_ = log_index{value(*kept) - 1};
