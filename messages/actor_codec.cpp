@@ -21,6 +21,13 @@ struct part_reader {
     good = good && (out || in.size() == 0);
     return out.value_or(permalink{});
   }
+  std::vector<permalink> people(capnp::Data::Reader in) {
+    std::vector<permalink> out;
+    for (std::size_t at = 0; at < in.size(); at += permalink::size)
+      out.push_back(who(in.slice(at, std::min(in.size(), at + permalink::size))));
+    good = good && std::ranges::adjacent_find(out, std::greater_equal{}) == out.end();
+    return out;
+  }
   bytes content(capnp::Data::Reader in) {
     good = good && in.size() <= actor_content_bytes_max;
     return good ? bytes{in.begin(), in.end()} : bytes{};
@@ -65,6 +72,13 @@ void write_actor_parts(schema::TurnOfActor::Builder out, const bot_turn& turn) {
     to.setBefore(read->before);
     to.setRows(read++->rows);
   }
+  for (auto audience = turn.audiences.begin(); auto to : out.initAudiences(static_cast<unsigned>(turn.audiences.size()))) {
+    bytes people;
+    for (const auto& who : audience->people)
+      append(people, who.view());
+    to.setPeople(as_data(people));
+    to.setMessage(audience++->message);
+  }
 }
 
 bool read_actor_parts(schema::TurnOfActor::Reader in, bot_turn& turn) {
@@ -77,6 +91,10 @@ bool read_actor_parts(schema::TurnOfActor::Reader in, bot_turn& turn) {
     turn.rows.push_back({read.name(row.getKey()), read.who(row.getAbout()), {row.getJson(), read.content(row.getValue())}});
   });
   read.each(in.getReads(), [&](auto range) { turn.reads.push_back({read.name(range.getFrom()), read.name(range.getBefore()), range.getRows()}); });
+  read.each(in.getAudiences(), [&](auto audience) {
+    turn.audiences.push_back({audience.getMessage(), read.people(audience.getPeople())});
+    read.good = read.good && audience.getMessage() < turn.messages;
+  });
   return read.good && turn.what != bot_turn::outcome::failed && (turn.what == bot_turn::outcome::done || turn.rows.empty());
 }
 
@@ -96,12 +114,15 @@ bool read_settings(schema::BotOrdered::Reader in, std::vector<bot_setting>& sett
   return read.good;
 }
 
-std::vector<permalink> other_bots_in(schema::BotCommitted::Reader in) {
+std::vector<permalink> others_reached_in(schema::BotCommitted::Reader in) {
   std::vector<permalink> out;
-  for (const auto turn : in.getTurns())
+  for (const auto turn : in.getTurns()) {
+    for (const auto audience : turn.getMore().getAudiences())
+      std::ranges::copy(part_reader{}.people(audience.getPeople()), std::back_inserter(out));
     for (const auto mail : turn.getMore().getMail())
       if (mail.getBot() != in.getBot())
         out.push_back(part_reader{}.who(mail.getBot()));
+  }
   return out;
 }
 

@@ -11,6 +11,6 @@ void write_actor_parts(schema::TurnOfActor::Builder out, const bot_turn& turn);
 bool read_actor_parts(schema::TurnOfActor::Reader in, bot_turn& turn);
 void write_settings(schema::BotOrdered::Builder out, const std::vector<bot_setting>& settings);
 bool read_settings(schema::BotOrdered::Reader in, std::vector<bot_setting>& settings);
-std::vector<permalink> other_bots_in(schema::BotCommitted::Reader in);
+std::vector<permalink> others_reached_in(schema::BotCommitted::Reader in);
 
 } // namespace signet

@@ -58,6 +58,13 @@ struct bot_rows_read {
   bool operator==(const bot_rows_read&) const = default;
 };
 
+/// Who gets a message that is addressed to_many.
+struct bot_audience {
+  std::uint32_t message = 0;      ///< of its turn
+  std::vector<permalink> people;  ///< rising
+  bool operator==(const bot_audience&) const = default;
+};
+
 /// Each mail and each row of an entry is an item that can go by itself (husk.hpp); they are counted on behind the turns.
 /// Calls visit(item, turn, mail or row), and gives the number of all items.
 std::size_t each_actor_part(auto& turns, const auto& visit) {

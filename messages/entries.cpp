@@ -273,6 +273,8 @@ std::size_t size_of(const bot_turn& turn) {
     out += 160 + each.actor.size() + each.content.size();
   for (const auto& each : turn.rows)
     out += 96 + each.key.size() + each.value.data.size();
+  for (const auto& each : turn.audiences)
+    out += 32 + each.people.size() * permalink::size;
   for (const auto& each : turn.reads)
     out += 48 + each.from.size() + each.before.size();
   return out;

@@ -158,8 +158,10 @@ struct bot_turn {
   std::vector<bot_mail> mail{};
   std::vector<bot_row_change> rows{};
   std::vector<bot_rows_read> reads{};
+  std::vector<bot_audience> audiences{};
   bool has_more() const {
-    return !mail.empty() || !rows.empty() || !reads.empty() || (what == outcome::set_aside && (messages > 0 || !timers.empty()));
+    return !mail.empty() || !rows.empty() || !reads.empty() || !audiences.empty() ||
+           (what == outcome::set_aside && (messages > 0 || !timers.empty()));
   }
   bool operator==(const bot_turn&) const = default;
 };

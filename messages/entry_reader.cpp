@@ -411,9 +411,9 @@ bytes_view batch_in_entry(bytes_view aligned) {
   }).value_or(bytes_view{});
 }
 
-std::vector<permalink> other_bots_in_entry(bytes_view aligned) {
+std::vector<permalink> others_reached_by(bytes_view aligned) {
   return read_outer_aligned<schema::LogEntry>(bare_entry(aligned), entry_bytes_max, [](schema::LogEntry::Reader in) -> result<std::vector<permalink>> {
-    return in.isBotCommitted() ? other_bots_in(in.getBotCommitted()) : std::vector<permalink>{};
+    return in.isBotCommitted() ? others_reached_in(in.getBotCommitted()) : std::vector<permalink>{};
   }).value_or(std::vector<permalink>{});
 }
 

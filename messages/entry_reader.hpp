@@ -63,8 +63,8 @@ result<entry_content> read_entry(bytes_view aligned);
 
 /// Only the batch of an entry, of an author or of a bot. Empty: it has none.
 bytes_view batch_in_entry(bytes_view aligned);
-/// To whose actors the turns of a bot send mail.
-std::vector<permalink> other_bots_in_entry(bytes_view aligned);
+/// Whom the turns of a bot reach beside the recipients of its batch: audiences, and other bots.
+std::vector<permalink> others_reached_by(bytes_view aligned);
 
 /// With what is known of its messages that are gone. Nothing: it has none that can be read. Lives as long as the bytes of the entry.
 std::optional<stored_batch> batch_of(const entry_content& entry);

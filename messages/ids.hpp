@@ -45,6 +45,12 @@ std::string to_string(const id<Tag, N>& x) { return x.hex(); }
 using link = id<struct link_tag, 32>;
 /// Link of the first version of an identity: its name for ever.
 using permalink = id<struct permalink_tag, 32>;
+/// The recipient of a message that a bot sends to many at once: all bits set.
+inline constexpr permalink to_many = [] {
+  permalink out;
+  out.raw.fill(0xFF);
+  return out;
+}();
 /// Ed25519 public key.
 using public_key = id<struct public_key_tag, 32>;
 /// Ed25519 signature.

@@ -314,8 +314,8 @@ private:
       const auto manifest = bots::read_manifest(what.manifest);
       if (manifest.name != what.name)
         return fail(ec::configuration, "the program calls itself " + manifest.name);
-      if ((manifest.last_word || !manifest.actors.empty()) && storage::find_level(txn_) == level_first)
-        return fail(ec::configuration, "actors and handlers of dead letters need all nodes of the cluster at this release; finish the upgrade first");
+      if (manifest.is_of_actors() && storage::find_level(txn_) == level_first)
+        return fail(ec::configuration, "actors, signatures() and handlers of dead letters need all nodes of the cluster at this release; finish the upgrade first");
       if (manifest.network && !asked_.value("allow_network", false))
         return fail(ec::configuration, "this program asks for the network; if it shall have it: signet bot deploy --allow-network");
     } catch (const std::invalid_argument& why) {

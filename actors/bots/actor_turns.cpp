@@ -87,6 +87,9 @@ std::optional<std::string> take_result(bot_scene& scene, conversation_queue& que
   const auto& actor = queue.find(turn.user)->party.actor;
   const auto about = [&](const permalink& said) { return actor.empty() ? turn.user : said; };
   turn.messages = static_cast<std::uint32_t>(result.messages.size());
+  for (std::uint32_t i = 0; i < turn.messages; ++i)
+    if (const auto& people = result.messages[i].audience; !people.empty())
+      turn.audiences.push_back({i, people});
   for (const auto& timer : result.timers)
     turn.timers.push_back({timer.name, timer.due.value_or(wall_ms{}), timer.payload});
   for (const auto& mail : result.mail) {

@@ -92,7 +92,7 @@ void bot_hosts::run(std::uint64_t host, turn_so_far what, conversation& where) {
   what.id = where.running = queue_.next_turn_id();
   scene_.orders.push_back(run_bot_turn{host, what.id, user, turn.number, turn.attempt, turn.cause, turn.now, turn.seed, turn.outside, where.memory,
                                        is_wary(host) ? std::max(longest_cpu_ms_ * 4, scene_.rules.wary_cpu_ms) : 0, where.party.actor, what.rows,
-                                       what.is_given_up() ? std::optional{turn.error} : std::nullopt});
+                                       what.is_given_up() ? std::optional{turn.error} : std::nullopt, scene_.standing.program.wants_signatures});
   work.begun = std::move(what);
   here.turns.emplace(where.running, std::move(work));
 }

@@ -148,6 +148,7 @@ struct run_bot_turn {
   std::string actor{};
   std::vector<bots::row_range> rows{};
   std::optional<std::string> given_up{};
+  bool with_signature = false;
 };
 struct fetch_for_bot { std::uint64_t id = 0; bots::http_wanted wanted; };  ///< bot_fetched
 /// For who watches the bot. May hold what its program says.

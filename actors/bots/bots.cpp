@@ -92,7 +92,7 @@ private:
     what.identity = to_bytes(here->first.serialised());
     what.manifest = bots::to_text(program.manifest);
     const auto txn = services_.store->read();
-    if (program.manifest.last_word && storage::find_level(txn) == level_first)  // older nodes could not read its manifest
+    if (program.manifest.is_of_actors() && storage::find_level(txn) == level_first)  // older nodes could not read its manifest
       return false;
     const auto standing = storage::find_release(txn, here->who);
     const auto charter = storage::read_charter(txn, here->who);

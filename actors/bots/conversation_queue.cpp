@@ -123,6 +123,7 @@ void conversation_queue::take_back(std::size_t at, const std::string& why) {
   seals_read_.reset();
   seals_at_ = scene_.now.steady;
   turn.messages = 0;
+  turn.audiences.clear();
   if (turn.what == bot_turn::outcome::set_aside)  // the rest of its last word stands
     return end_turn(std::move(turn), {});
   turn.seals.clear();

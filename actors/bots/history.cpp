@@ -15,6 +15,8 @@
 
 #include <map>
 
+#include <nlohmann/json.hpp>
+
 namespace signet {
 namespace {
 
@@ -31,6 +33,9 @@ public:
       epoch_ = value(index);
     if (const auto* order = std::get_if<bot_order_given>(&entry.what); order && order->bot == bot_)
       settings_.take(order->settings);
+    if (const auto* deployed = std::get_if<bot_deployment>(&entry.what); deployed && deployed->bot == bot_)
+      if (auto says = nlohmann::json::parse(deployed->manifest, nullptr, false); says.is_object() && says["wants_signatures"] == true)
+        with_signatures_.insert(index);
     const auto* committed = std::get_if<committed_content>(&entry.what);
     if (!committed || committed->bot != bot_ || committed->epoch != epoch_)
       return true;
@@ -113,6 +118,9 @@ private:
           range.rows.push_back(row->second);
       whole = whole && range.rows.size() == read.rows;
     }
+    for (const auto& audience : turn.audiences)
+      if (audience.message < out.result.messages.size())
+        out.result.messages[audience.message].audience = audience.people;
     for (const auto& mail : turn.mail)
       out.result.mail.push_back(sent_mail(txn, bot_, mail));
     for (const auto& row : turn.rows)
@@ -152,6 +160,7 @@ private:
     order.seed = turn.seed;
     order.outside = turn.outside;
     order.memory = memory_;
+    order.with_signature = with_signatures_.contains(turn.release);
     auto out = stored_.request_for(order);
     if (auto* timer = std::get_if<bots::timer_fired>(&out.cause))  // its row is gone
       timer->payload = payloads_[{timer->name, timer->due}];
@@ -223,6 +232,7 @@ private:
   bool memory_gone_ = false;
   std::map<std::string, bots::table_row> rows_;
   bot_settings settings_;
+  std::set<log_index> with_signatures_;  // releases
 };
 
 } // namespace

@@ -1,6 +1,7 @@
 #include "actors/bots/stored_bot.hpp"
 
 #include "actors/bots/actor_turns.hpp"
+#include "messages/envelope/delivery.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/folding/folded.hpp"
 #include "storage/forgetting/erasure.hpp"
@@ -148,7 +149,7 @@ const loaded_batch& stored_bot::batch(const storage::read_txn& txn, log_index in
   return batches_.front().second;
 }
 
-bots::message_arrived stored_bot::message(const storage::read_txn& txn, inbox_position position) {
+bots::message_arrived stored_bot::message(const storage::read_txn& txn, inbox_position position, bool with_signature) {
   const auto slices = storage::read_inbox(txn, who_, position, 1, 1);
   if (slices.empty())
     throw storage::storage_failure(ec::corrupt, "inbox of bot " + who_.hex() + " lacks position " + to_string(position) +
@@ -174,6 +175,8 @@ bots::message_arrived stored_bot::message(const storage::read_txn& txn, inbox_po
     out.type = object->type;
     out.content_type = object->content_type;
     out.body = to_bytes(object->body);
+    if (delivery_builder proof{delivery_bytes_max}; with_signature && proof.add(position, out.index, from, leaf))
+      out.signed_by_author = to_base64url(proof.finish());
   }
   return out;
 }
@@ -209,7 +212,7 @@ bots::turn_request stored_bot::request_for(const run_bot_turn& order) {
     out.outside.push_back({call.name, std::string{as_text(call.answer)}});
   const auto& cause = order.cause;
   switch (cause.what) {
-    case bot_cause::kind::message: out.cause = message(txn, cause.position); break;
+    case bot_cause::kind::message: out.cause = message(txn, cause.position, order.with_signature); break;
     case bot_cause::kind::timer: {
       bots::timer_fired timer{cause.timer, cause.due, {}};
       if (cause.letter != 0) {

@@ -43,7 +43,7 @@ public:
 
 private:
   const loaded_batch& batch(const storage::read_txn& txn, log_index index);
-  bots::message_arrived message(const storage::read_txn& txn, inbox_position position);
+  bots::message_arrived message(const storage::read_txn& txn, inbox_position position, bool with_signature);
   bots::message_sealed sealed(const storage::read_txn& txn, const sealed_place& place);
 
   const storage::environment& store_;

@@ -3,6 +3,7 @@
 #include "messages/envelope/delivery.hpp"
 #include "storage/folding/folded_runs.hpp"
 #include "storage/forgetting/erasure.hpp"
+#include "storage/views/audiences.hpp"
 #include "storage/views/read.hpp"
 
 #include <algorithm>
@@ -55,6 +56,7 @@ std::optional<pulled_delivery> pull_inbox(const storage::read_txn& txn, const pe
   std::vector<std::shared_ptr<const loaded_batch>> batches;  // must live until finish()
   const auto as_of = storage::read_lives(txn).newest;
   const auto cleared = value(as_of) == 0 ? inbox_position{} : storage::inbox_gone(txn, who);
+  const bool any_to_many = txn.count(storage::table::holders::ref) > 0;
   bool full = false;
   auto position = first;
   while (!full && position <= last) {
@@ -88,7 +90,9 @@ std::optional<pulled_delivery> pull_inbox(const storage::read_txn& txn, const pe
           break;
         }
         const bool gone = position <= cleared || of_erased || batch.is_gone(leaf);
-        const bool fitted = !gone && fits_alone(payload_bytes_max, batch, leaf)
+        const bool fitted = !gone && any_to_many && storage::is_held_by_many(txn, slice.index, leaf)
+                              ? builder.add_to_many(position, slice.index, batch, leaf)
+                            : !gone && fits_alone(payload_bytes_max, batch, leaf)
                               ? builder.add(position, slice.index, batch, leaf)
                               : builder.add_reference(position, slice.index, batch.link(leaf), batch.size_of(leaf), gone);
         if (!fitted) {

@@ -62,7 +62,7 @@ news news_of(bytes_view entry, log_index index, bool inboxes) {
     std::visit(news_reader{out, index}, content->what);
   }
   if (entry_kind_number(entry) == static_cast<std::uint16_t>(entry_kind::bot_committed))
-    std::ranges::copy(other_bots_in_entry(entry), std::back_inserter(out.inboxes));
+    std::ranges::copy(others_reached_by(entry), std::back_inserter(out.inboxes));
   return out;
 }
 

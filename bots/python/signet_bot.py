@@ -169,6 +169,12 @@ class Context:
                 more = {"reply_to": self.message["link"], "thread": self.message.get("thread", ""), **more}
             self._sent.append({**more, **_write_bytes(text, "text")})
 
+    def send_to_many(self, people, what, type="text"):
+        """One message, stored once, into the inboxes of all: a text, or with a `type` any JSON value."""
+        body = _write_bytes(what, "text") if type == "text" else {"text": json.dumps(what), "content_type": "application/json"}
+        if audience := sorted(people):
+            self._sent.append({"audience": audience, "type": type, **body})
+
     def tell(self, kind, key, what, type="text"):
         """To an actor of this program, or of "BOT/KIND": a text, or with a `type` any JSON value."""
         bot, _, kind = kind.rpartition("/")

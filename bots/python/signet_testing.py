@@ -52,7 +52,8 @@ class _Conversation:
         call = self.timers.get(CALL_TIMER)
         if cause := self.answer() if call else next(iter(self.waiting), None):
             return 0, cause
-        timer = call or min(self.timers.values(), key=lambda each: each["due_ms"], default={"due_ms": float("inf")})
+        timers: list[Json] = [call] if call else [*self.timers.values(), {"due_ms": float("inf")}]
+        timer = min(timers, key=lambda each: each["due_ms"])
         return timer["due_ms"], {"timer": timer}
 
 
@@ -236,7 +237,10 @@ class World:
             self._at(mail.get("bot") or where.bot, mail["actor"]).waiting.append({"mail": came})
         for message in result.get("send", ()):
             to = message.pop("to", user)
-            if bot := next((name for name in self._bots if _id_of(name) == to), None):
+            if "audience" in message:
+                for who in set(message.pop("audience")):
+                    self._inboxes[who, where.bot].append(message)
+            elif bot := next((name for name in self._bots if _id_of(name) == to), None):
                 self._deliver(bot, _id_of(where.bot), message)
             else:
                 self._inboxes[to, where.bot].append(message)

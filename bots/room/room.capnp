@@ -6,12 +6,12 @@ $Cxx.namespace("room");
 struct Join    { room @0 :Text; }                     # the first who joins is the moderator
 struct Leave   { room @0 :Text; }
 struct Say     { room @0 :Text; text @1 :Text; }      # at most 8,000 bytes; the room never looks into it
-struct History { room @0 :Text; after @1 :UInt64; }   # the next 8 Said
+struct History { room @0 :Text; after @1 :UInt64; }   # the next 6 Said
 struct Ban     { room @0 :Text; who @1 :Text; }       # for the moderator
 struct Remove  { room @0 :Text; number @1 :UInt64; }  # from the history; for the moderator and the author
 
-# What every member gets, in the order of `number`. `link` names the Say that its author has signed.
-struct Said { room @0 :Text; number @1 :UInt64; author @2 :Text; link @3 :Text; text @4 :Text; }
+# What every member gets, in the order of `number`. `signed` is the Say as its author has signed it (docs/actors.md).
+struct Said { room @0 :Text; number @1 :UInt64; author @2 :Text; signed @3 :Text; text @4 :Text; }
 
 # What a room remembers.
 struct Member { since @0 :UInt64; }  # gets what is said behind this number

@@ -1,5 +1,4 @@
 // ROOM: chat rooms with members, a history and a moderator. Each room is an actor, and so puts what is said into one order.
-// Every member gets a message of their own, some hundred in a turn.
 #include "room.capnp.h"
 
 #include <signet/bot.hpp>
@@ -9,11 +8,8 @@ namespace {
 using namespace room;
 using signet::bots::context;
 
-constexpr std::size_t text_bytes_max = 8'000, history_page = 8;
-
-void send_said(context& c, const signet::permalink& to, const signet::bots::parcel& said) {
-  c.send({to, said.type, std::string{signet::bots::content_type_json}, said.body, {}, {}});
-}
+constexpr std::size_t text_bytes_max = 8'000, signed_bytes_max = 16'000, history_page = 6;
+constexpr std::size_t page = 3'000;  // members that one turn can read
 
 /// One page of members, and a timer for the next.
 void send_on(context& c) {
@@ -21,12 +17,12 @@ void send_on(context& c) {
   const auto number = state.getSent() + 1;
   std::string reached;
   if (const auto row = c.table<Said>("history").find(number)) {
-    const signet::bots::parcel said{*row};
-    const auto page = std::min(signet::bots::turn_messages_max, signet::bots::turn_bytes_max / said.body.size());
     const auto members = c.table<Member>("members").after(state.getReached(), page);
+    std::vector<signet::permalink> people;
     for (const auto& [who, member] : members)
       if (member.getSince() < number)
-        send_said(c, who.person(), said);
+        people.push_back(who.person());
+    c.send_to_many(people, *row);
     reached = members.size() == page ? members.back().first.text() : "";
   }
   state.setReached(reached);
@@ -42,6 +38,7 @@ bool is_moderator(context& c) { return c.state<Room>().getModerator().cStr() == 
 } // namespace
 
 SIGNET_BOT(room) {
+  signatures();
   const auto tell_room = [](context& c, auto wish) { c.tell("room", wish.getRoom(), wish); };
   on<Join>(tell_room);
   on<Leave>(tell_room);
@@ -52,9 +49,9 @@ SIGNET_BOT(room) {
     tell_room(c, ban);
   });
   on<Say>([](context& c, Say::Reader say) {
-    c.validate(say.getText().size() <= text_bytes_max, "That is too long.");
+    c.validate(say.getText().size() <= text_bytes_max && c.message().signed_by_author.size() <= signed_bytes_max, "That is too long.");
     c.tell("room", say.getRoom(), c.make<Said>([&](Said::Builder said) {
-      said.setLink(c.message().link.hex());
+      said.setSigned(c.message().signed_by_author);
       said.setText(say.getText());
     }));
   });
@@ -86,7 +83,7 @@ SIGNET_BOT(room) {
     said.setRoom(c.key().text());
     said.setNumber(state.getSaid());
     said.setAuthor(c.user().hex());
-    said.setLink(came.getLink());
+    said.setSigned(came.getSigned());
     said.setText(came.getText());
     send_on(c);
   });
@@ -94,7 +91,7 @@ SIGNET_BOT(room) {
   each.on<History>([](context& c, History::Reader wish) {
     need_member(c);
     for (const auto& [number, said] : c.table<Said>("history").after(wish.getAfter(), history_page))
-      send_said(c, c.user(), said);
+      c.send({c.user(), "Said", "application/json", signet::bots::parcel{said}.body, {}, {}});
   });
 
   each.on<Ban>([](context& c, Ban::Reader ban) {

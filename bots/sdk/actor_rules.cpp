@@ -31,6 +31,10 @@ std::optional<std::string> find_excess_of_actors(const turn_result& result) {
   if (result.read && !(is_bound(result.read->from) && is_bound(result.read->before)))
     return bad_key("a row");
   std::size_t together = 0;
+  for (const auto& message : result.messages)
+    together += message.audience.size();
+  if (std::exchange(together, 0) > turn_audience_max)
+    return more_than(turn_audience_max, "people to whom one turn sends");
   for (const auto& mail : result.mail) {
     if (!is_key(mail.actor))
       return bad_key("an actor");
@@ -95,7 +99,7 @@ range_reader::range_reader(const rows_wanted& wanted, const std::vector<row_rang
 }
 
 bool range_reader::take(table_row row) {
-  if (row.key >= range_.before || bytes_ > turn_read_bytes_max)
+  if (row.key >= range_.before || range_.rows.size() >= max_ || bytes_ > turn_read_bytes_max)
     return false;
   if (row.value.data.empty())
     return true;

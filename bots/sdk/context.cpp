@@ -79,6 +79,14 @@ void context::send(outgoing message) {
   add(parts_.result, parts_.result.messages, std::move(message));
 }
 
+void context::send_to_many(std::vector<permalink> people, const parcel& what) {
+  parts_.need_actors();
+  std::ranges::sort(people);
+  people.erase(std::unique(people.begin(), people.end()), people.end());
+  if (!people.empty())
+    send({to_many, what.type, std::string{what.type == "text" ? "" : content_type_json}, what.body, {}, {}, std::move(people)});
+}
+
 void context::refuse(std::string_view sentence) {
   parts_.refused = true;
   parts_.sentence = sentence;

@@ -50,6 +50,8 @@ found differ(const std::string& what, const id<Tag, N>& before, const id<Tag, N>
 found differ(const std::string& where, const outgoing& before, const outgoing& again) {
   if (auto out = differ(where + ": its recipient", before.to, again.to))
     return out;
+  if (before.audience != again.audience)
+    return where + " goes to other people";
   if (auto out = differ(where + ": its type", before.type, again.type))
     return out;
   if (auto out = differ(where + ": its content type", before.content_type, again.content_type))

@@ -32,6 +32,8 @@ std::string to_text(const program_manifest& manifest) {
     out["actors"] = manifest.actors;
   if (manifest.last_word)
     out["last_word"] = true;
+  if (manifest.wants_signatures)
+    out["wants_signatures"] = true;
   return out.dump(2);
 }
 
@@ -59,6 +61,7 @@ program_manifest read_manifest(std::string_view text) {
     out.actors.push_back(kind.get<std::string>());
   });
   out.last_word = fields.find_bool("last_word").value_or(false);
+  out.wants_signatures = fields.find_bool("wants_signatures").value_or(false);
   fields.end();
   return out;
 }

@@ -101,6 +101,8 @@ void program::memory_mib(std::uint32_t max) {
   parts_->manifest.memory_mib = max;
   check();
 }
+void program::signatures() { parts_->manifest.wants_signatures = true; }
+
 void program::network() { parts_->manifest.network = true; }
 
 void program::add_migration(const object_type& from, const object_type& to, std::function<void(any_object&, any_object&)> move) {

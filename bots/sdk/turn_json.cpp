@@ -4,6 +4,7 @@
 #include "json_fields.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace signet::bots {
 namespace {
@@ -54,6 +55,8 @@ json cause_to_json(const message_arrived& message) {
     out["thread"] = message.thread.hex();
   if (!message.reply_to.is_zero())
     out["reply_to"] = message.reply_to.hex();
+  if (!message.signed_by_author.empty())
+    out["signed"] = message.signed_by_author;
   write_body(out, message.body);
   return out;
 }
@@ -82,6 +85,8 @@ message_arrived message_from_json(const json& value) {
   message.index = log_index{fields.get_number("index")};
   message.time = wall_ms{fields.get_number("time_ms")};
   message.type = fields.get_text("type");
+  if (const auto* proof = fields.find_text("signed"))
+    message.signed_by_author = *proof;
   if (const auto* content_type = fields.find_text("content_type"))
     message.content_type = *content_type;
   message.thread = fields.find_id<link>("thread").value_or(link{});
@@ -126,6 +131,8 @@ turn_cause cause_from_json(json_fields& request) {
 
 json to_json(const outgoing& message, const turn_request& of) {
   json out = json::object();
+  for (const auto& who : message.audience)
+    out["audience"].push_back(who.hex());
   if (message.to != of.user)
     out["to"] = message.to.hex();
   if (message.type != "text")
@@ -145,6 +152,17 @@ outgoing outgoing_from_json(const json& value, const turn_request& of) {
   json_fields fields{value, "send"};
   outgoing message;
   message.to = fields.find_id<permalink>("to").value_or(of.user);
+  std::set<permalink> audience;
+  const auto* listed = fields.find("audience");
+  each(listed, "audience", [&](const json& item) {
+    const auto who = item.is_string() ? permalink::parse(item.get_ref<const std::string&>()) : std::nullopt;
+    if (!who)
+      fields.refuse("audience", "holds something that is no permalink");
+    audience.insert(*who);
+  });
+  if (listed)
+    message.to = to_many;
+  message.audience.assign(audience.begin(), audience.end());
   if (message.to.is_zero())
     fields.refuse("to", "names nobody");
   if (const auto* type = fields.find_text("type"))

@@ -100,6 +100,8 @@ conversation& node::talk(bot_at_work& bot, const permalink& user) {
 
 link node::send(const permalink& from, const permalink& to, bots::outgoing message, std::uint32_t depth) {
   const auto name = draw_id<link>();
+  for (const auto& who : message.audience)
+    inboxes_[{who, from}].push_back({name, message.thread, message.reply_to, message.type, message.content_type, message.body});
   auto* bot = find_bot(to);
   if (!bot) {
     inboxes_[{to, from}].push_back({name, message.thread, message.reply_to, std::move(message.type),

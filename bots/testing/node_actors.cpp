@@ -25,7 +25,7 @@ conversation& node::actor(bot_at_work& bot, const std::string& name) {
 }
 
 std::optional<std::string> node::judge(bot_at_work& bot, const conversation& where, const bots::turn_result& result) {
-  if (std::ranges::any_of(result.messages, [&](const auto& message) { return !is_known(message.to); }))
+  if (std::ranges::any_of(result.messages, [&](const auto& message) { return message.audience.empty() && !is_known(message.to); }))
     return "a message was refused: not_for_here";
   for (const auto& mail : result.mail) {
     const auto* to = mail.bot.empty() ? &bot : find_bot(mail.bot);

@@ -15,7 +15,7 @@ constexpr std::size_t words_item = 2;                       // discriminant, poi
 constexpr std::size_t words_bundle = 2 + 4 + 4 + 8 + 1;     // index, leafCount · pointers · key · signature · tag
 constexpr std::size_t words_message = 2 + 1;                // position, leaf · pointer; without the body
 constexpr std::size_t words_proof_hash = 1 + 4;             // pointer, hash
-constexpr std::size_t words_reference = 3 + 1 + 4;          // position, index, sizeBytes · pointer · link
+constexpr std::size_t words_reference = 3 + 2 + 4;          // position, index, sizeBytes · pointers · link
 
 static_assert(delivery_bytes_min >= 8 * (words_base + words_item + words_reference));
 
@@ -76,6 +76,19 @@ bool delivery_builder::add(inbox_position position, log_index index, const store
   return true;
 }
 
+bool delivery_builder::add_to_many(inbox_position position, log_index index, const stored_batch& batch, std::uint32_t leaf) {
+  const auto size = batch.size_of(leaf);
+  const auto alone = delivery_size_alone(batch.size(), leaf, size) / 8 + words_reference;
+  if (alone > words_max_)
+    return add_reference(position, index, batch.link(leaf), size);
+  if (words_ + alone - words_base > words_max_ || !add_reference(position, index, batch.link(leaf), size))
+    return false;
+  words_ += alone - words_base - words_item - words_reference;
+  std::get<reference>(items_.back()).holds =
+    bundle{index, &batch, {{position, leaf}}, merkle_cover_count(batch.size(), 0, leaf) + merkle_cover_count(batch.size(), leaf + 1, batch.size())};
+  return true;
+}
+
 bool delivery_builder::add_reference(inbox_position position, log_index index, const signet::link& link,
                                      std::uint32_t body_size_bytes, bool gone) {
   if (!items_.empty() && position != next(last_))
@@ -93,17 +106,19 @@ bytes delivery_builder::finish() {
   outer_builder<schema::Delivery> message{words_ * 8};
   auto items = message.root().initItems(static_cast<capnp::uint>(items_.size()));
   for (capnp::uint i = 0; i < items.size(); ++i) {
-    if (const auto* from = std::get_if<reference>(&items_[i])) {
+    const auto* around = std::get_if<reference>(&items_[i]);
+    if (const auto* from = around) {
       auto to = items[i].initReference();
       to.setPosition(value(from->position));
       to.setIndex(value(from->index));
       to.setLink(data_of(from->link.view()));
       to.setSizeBytes(from->body_size_bytes);
       to.setGone(from->gone);
-      continue;
+      if (!from->holds)
+        continue;
     }
-    const auto& from = std::get<bundle>(items_[i]);
-    auto to = items[i].initBundle();
+    const auto& from = around ? *around->holds : std::get<bundle>(items_[i]);
+    auto to = around ? items[i].getReference().initToMany() : items[i].initBundle();
     to.setIndex(value(from.index));
     to.setSigningKey(data_of(from.batch->signer().view()));
     to.setSignature(data_of(from.batch->proof().view()));
@@ -190,8 +205,8 @@ result<std::vector<delivery_item>> open_delivery(bytes_view raw) {
       if (items.size() > delivery_bytes_max / 16)
         return fail(ec::malformed, "more items than fit");
       for (const auto item : items) {
-        if (item.isBundle()) {
-          auto bundle = read_bundle(item.getBundle());
+        if (item.isBundle() || (item.isReference() && item.getReference().hasToMany())) {
+          auto bundle = read_bundle(item.isBundle() ? item.getBundle() : item.getReference().getToMany());
           if (!bundle)
             return tl::make_unexpected(std::move(bundle).error());
           for (const auto& message : bundle->messages)

@@ -179,6 +179,12 @@ struct TurnOfActor {
   reads @2 :List(Read);      # Which rows the handler was given. The turns before it tell what they held.
   messages @3 :UInt32;       # Of a turn that is set aside: its last word, as in `done`.
   timers @4 :List(BotTimer);
+  audiences @5 :List(Audience);
+
+  struct Audience {
+    message @0 :UInt32;      # Of this turn's share, from 0. Its recipient has all bits set.
+    people @1 :Data;         # Permalinks, rising. It goes into the inboxes of those that are people here.
+  }
 
   struct Mail {
     bot @0 :Identity.Permalink;

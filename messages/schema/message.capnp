@@ -96,6 +96,7 @@ struct Reference {
   link @2 :Identity.Link;
   sizeBytes @3 :UInt32;    # Of its body. Attach with a larger Maximum Packet Size, then ask for it again (deliverFrom).
   gone @4 :Bool;  # Its contents have expired or were erased: no client will get them.
+  toMany @5 :Bundle;  # The message itself, if a bot has sent it to many: its recipient has all bits set.
 }
 
 struct Delivery {

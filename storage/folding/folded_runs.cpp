@@ -44,7 +44,7 @@ void move_edges(write_txn& txn, const lane_id& lane, lane_number first, lane_num
 
 } // namespace
 
-std::size_t fold_runs(write_txn& txn, log_index index, const stored_batch& batch, const leaf_list& accepted) {
+std::size_t fold_runs(write_txn& txn, log_index index, const stored_batch& batch, const leaf_list& accepted, const audiences& many) {
   struct run {
     lane_number first{}, last{};
     std::uint16_t last_leaf = 0;
@@ -56,15 +56,27 @@ std::size_t fold_runs(write_txn& txn, log_index index, const stored_batch& batch
     to.last = header.n;
     to.last_leaf = accepted.at(i);
   }
+  const auto drop_from_inbox = [&](const permalink& who, inbox_position position) {
+    if (value(position) != 0)
+      drop_runs<table::inbox>(txn, who, position, read_inbox_head(txn, who),
+                              [&](std::uint64_t first, inbox_position last) { count_folded(txn, who, inbox_position{first}, last); });
+  };
   for (const auto& [recipient, each] : runs) {
     const lane_id lane{batch.signer(), recipient};
     const auto position = position_of(txn, recipient, index, each.last_leaf);
-    move_edges(txn, lane, each.first, each.last, position, batch.link(each.last_leaf));
+    if (recipient != to_many)
+      move_edges(txn, lane, each.first, each.last, position, batch.link(each.last_leaf));
     drop_runs<table::lanes>(txn, lane, each.last, read_lane(txn, lane).n, [](auto...) {});
-    drop_runs<table::inbox>(txn, recipient, position, read_inbox_head(txn, recipient),
-                            [&](std::uint64_t first, inbox_position last) { count_folded(txn, lane.recipient, inbox_position{first}, last); });
+    drop_from_inbox(recipient, position);
   }
-  return runs.size();
+  auto touched = runs.size();
+  for (const auto& [leaf, people] : many) {
+    erase<table::holders>(txn, {index, leaf});
+    for (const auto& who : people)
+      drop_from_inbox(who, position_of(txn, who, index, leaf));
+    touched += people.size();
+  }
+  return touched;
 }
 
 link folded_link(const read_txn& txn, const permalink& who, inbox_position position) {

@@ -3,11 +3,12 @@
 
 #include "messages/envelope/batch.hpp"
 #include "storage/tables/tables.hpp"
+#include "storage/views/audiences.hpp"
 
 namespace signet::storage {
 
-/// For the batch of a record that has just been folded. Returns how many lanes it had.
-std::size_t fold_runs(write_txn& txn, log_index index, const stored_batch& batch, const leaf_list& accepted);
+/// For the batch of a record that has just been folded. Returns how many lanes and readers it had.
+std::size_t fold_runs(write_txn& txn, log_index index, const stored_batch& batch, const leaf_list& accepted, const audiences& many);
 /// Of a folded position; all ones where no reader needs it.
 link folded_link(const read_txn& txn, const permalink& who, inbox_position position);
 

@@ -83,7 +83,7 @@ private:
     const auto batch = batch_of(record.entry);
     const auto accepted = batch ? find_sealed_batch(txn_, record.index).value().accepted : leaf_list{};
     fold_leaf(txn_, record.index, leaf_from_bytes(txn_, record.index));
-    work_.spend(3 + (batch ? 8 * fold_runs(txn_, record.index, *batch, accepted) : 0));
+    work_.spend(3 + (batch ? 8 * fold_runs(txn_, record.index, *batch, accepted, audiences_of(record.entry)) : 0));
     erase<table::partly_accepted>(txn_, {record.index});
     if (folded_.empty() || next(folded_.back().second) != record.index)
       folded_.emplace_back(record.index, record.index);

@@ -43,9 +43,7 @@ tl::expected<std::uint16_t, ec> find_own_message(const read_txn& txn, const forg
   return tl::make_unexpected(ec::not_found);
 }
 
-bool is_cleared(const read_txn& txn, const permalink& who, inbox_position up_to) {
-  return up_to <= std::max(inbox_gone(txn, who), get<table::cleared>(txn, {who}).value_or(cursor_row{}).position);
-}
+bool is_cleared(const read_txn& txn, const permalink& who, inbox_position up_to) { return up_to <= inbox_gone(txn, who); }
 
 void erase_person(applying& at, const permalink& who) {
   put<table::erased>(at.txn, {who}, {at.index});
@@ -71,7 +69,9 @@ lives_row read_lives(const read_txn& txn) { return read_named<table::state, live
 
 bool is_erased(const read_txn& txn, const permalink& who) { return txn.count(table::erased::ref) > 0 && get<table::erased>(txn, {who}); }
 
-inbox_position inbox_gone(const read_txn& txn, const permalink& who) { return get<table::clearing>(txn, {who}).value_or(cursor_row{}).position; }
+inbox_position inbox_gone(const read_txn& txn, const permalink& who) {
+  return std::max(get<table::clearing>(txn, {who}).value_or(cursor_row{}).position, get<table::cleared>(txn, {who}).value_or(cursor_row{}).position);
+}
 
 bool is_signed_by_erased(const read_txn& txn, const stored_batch& batch) {
   const auto key = txn.count(table::erased::ref) == 0 ? std::nullopt : find_key(txn, batch.signer());

@@ -7,6 +7,7 @@
 #include "storage/forgetting/husking.hpp"
 #include "storage/seals/stored_tree.hpp"
 #include "storage/views/actors.hpp"
+#include "storage/views/audiences.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/runs.hpp"
 
@@ -35,21 +36,29 @@ public:
     if (const auto version = version_of(record.entry); version && !version->is_first())  // the device that was waited for may be gone
       clear_read(version->permalink());
     pass_handled(record);
-    (void)accepted_of(record);
+    for (const auto& [leaf, header] : accepted_of(record))
+      if (header.recipient == to_many && !is_held_by_many(txn_, record.index, leaf))
+        work_.parts_of(record).leaves.insert(leaf);
   }
 
   void pass_unread(const past_record& record) {
     std::map<permalink, inbox_position> positions;  // of the message before, in this record
     std::map<permalink, inbox_position> read, gone;
+    const auto many = audiences_of(record.entry);
     for (const auto& [leaf, header] : accepted_of(record)) {
       const auto& who = header.recipient;
+      if (who == to_many) {
+        if (is_unread(many.at(leaf), record.index, leaf))
+          work_.parts_of(record).leaves.insert(leaf);
+        continue;
+      }
       if (!positions.contains(who)) {
         work_.spend(4);
         positions[who] = inbox_head_before(txn_, who, record.index);
         if (!find_bot(txn_, who))
           read[who] = read_by_all(txn_, who);
       }
-      const auto position = positions[who] = next(positions[who]);
+      const auto position = positions[who] = many.empty() ? next(positions[who]) : position_of(txn_, who, record.index, leaf);
       if (read.contains(who) ? position > read[who] : work_.waits_for_bot(who, header.author, position)) {
         work_.parts_of(record).leaves.insert(leaf);
         gone[who] = position;
@@ -112,12 +121,21 @@ public:
       const auto goal = decode_value<table::clearing>(*first).position;
       auto done = get<table::cleared>(txn_, {who}).value_or(cursor_row{}).position;
       work_.spend(2);
+      std::vector<std::pair<log_index, std::uint16_t>> shared;
       scan_inbox(txn_, who, next(done), [&](const inbox_run& run) {
         done = std::clamp(inbox_position{value(run.first) - 1}, done, goal);
-        for (auto& parts = work_.parts_of(run.index); done < std::min(goal, last_of(run)); done = next(done))
-          parts.leaves.insert(run.leaves.at(value(next(done)) - value(run.first)));
+        for (; done < std::min(goal, last_of(run)); done = next(done))
+          if (const auto leaf = run.leaves.at(value(next(done)) - value(run.first)); is_held_by_many(txn_, run.index, leaf)) {
+            work_.spend(1);
+            shared.emplace_back(run.index, leaf);
+          } else {
+            work_.parts_of(run.index).leaves.insert(leaf);
+          }
         return done < goal && work_.may_go_on();
       });
+      for (const auto& [index, leaf] : shared)
+        if (let_go_of(txn_, index, leaf))
+          work_.parts_of(index).leaves.insert(leaf);
       put<table::cleared>(txn_, {who}, {done});
       if (done == goal)
         erase<table::clearing>(txn_, {who});
@@ -165,6 +183,14 @@ private:
           work_.parts_of(record).leaves.insert(leaf);
       });
     return out;
+  }
+
+  bool is_unread(std::span<const permalink> people, log_index index, std::uint16_t leaf) {
+    return std::ranges::any_of(people, [&](const permalink& who) {
+      work_.spend(4);
+      const auto position = position_of(txn_, who, index, leaf);
+      return position > inbox_gone(txn_, who) && position > read_by_all(txn_, who);
+    });
   }
 
   void pass_ends(const past_record& record) {

@@ -3,6 +3,7 @@
 #include "storage/folding/folded.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/views/read.hpp"
+#include "storage/views/runs.hpp"
 
 namespace signet::storage {
 namespace {
@@ -16,7 +17,8 @@ std::optional<std::uint32_t> find_leaf(const read_txn& txn, const permalink& who
     const std::uint32_t leaf = sealed->accepted.at(i);
     const auto header = read_header(loaded.batch.body(leaf));
     // Whose it is comes first: no time is spent on the links of others, so none can be measured.
-    if (header && (header->author == who || header->recipient == who) && (!request.message || loaded.batch.link(leaf) == *request.message))
+    const bool is_reader = header && (header->recipient == to_many ? value(position_of(txn, who, request.index, leaf)) != 0 : header->recipient == who);
+    if (header && (header->author == who || is_reader) && (!request.message || loaded.batch.link(leaf) == *request.message))
       return leaf;
   }
   return std::nullopt;

@@ -12,5 +12,6 @@ SIGNET_KEY(setting_key, row.name.size() <= actor_text_bytes_max)
 SIGNET_VALUE(mail_row, row.head.what <= mail_head::kind::refusal)
 SIGNET_VALUE(actor_row)
 SIGNET_VALUE(setting_row)
+SIGNET_VALUE(holders_row)
 
 } // namespace signet::storage

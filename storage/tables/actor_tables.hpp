@@ -82,6 +82,14 @@ struct setting_row {
   static std::optional<setting_row> decode(bytes_view raw);
 };
 
+/// inboxes u32
+struct holders_row {
+  std::uint32_t inboxes = 0;
+  bool operator==(const holders_row&) const = default;
+  void encode(bytes& out) const;
+  static std::optional<holders_row> decode(bytes_view raw);
+};
+
 namespace table {
 
 /// Bot ‖ actor → its name, from its first mail on. This and the next four are written by botCommitted.
@@ -124,6 +132,13 @@ struct bot_settings {
   static constexpr table_ref ref{61, "bot_settings"};
   using key = setting_key;
   using value = setting_row;
+};
+
+/// Index ‖ leaf of a message to many → how many have not let go of it. Written by botCommitted and Forgetting.
+struct holders {
+  static constexpr table_ref ref{62, "holders"};
+  using key = event_key;
+  using value = holders_row;
 };
 
 } // namespace table

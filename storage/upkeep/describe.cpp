@@ -110,6 +110,8 @@ json describe_turn(const bot_turn& turn, const describe_options& options) {
     out["messages"] = turn.messages;
   for (const auto& mail : turn.mail)
     out["mail_to"].push_back(mail.actor);
+  for (const auto& audience : turn.audiences)
+    out["audiences"].push_back(audience.people.size());
   if (!turn.rows.empty())
     out["rows"] = turn.rows.size();
   if (!turn.seals.empty())

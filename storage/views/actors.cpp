@@ -51,7 +51,8 @@ void forget_about(write_txn& txn, const permalink& person) {
     erase<table::rows_about>(txn, key);
   }
   std::vector<std::pair<mail_key, mail_row>> emptied;
-  scan<table::mail>(txn, {}, [&](const mail_key& key, const mail_row& mail) {
+  scan<table::mail>(txn, {}, [&, rows = txn.rows_so_far()](const mail_key& key, const mail_row& mail) {
+    txn.forget_rows(rows);
     if (mail.head.about == person)
       emptied.emplace_back(key, mail_row{mail.to, mail.from_bot, mail.from, mail.head, {}});
     return true;

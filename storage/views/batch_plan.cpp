@@ -2,6 +2,7 @@
 
 #include "messages/hooks.hpp"
 #include "storage/forgetting/erasure.hpp"
+#include "storage/views/audiences.hpp"
 #include "storage/views/bots.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/runs.hpp"
@@ -48,6 +49,7 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
   if (signer)
     out.identity = signer->identity;
   counts_ = signer && at.level > level_first;
+  const auto many = audiences_of(at.entry);
   std::optional<allowance> may;
   if (counts_ && out.kind == entry_kind::batch_accepted)
     may.emplace(at.txn, signer->identity, at.now);
@@ -63,7 +65,8 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
       verdict.code = outcome_code::bad_signature;
       continue;
     }
-    if (!cluster || message.header.cluster != *cluster) {
+    if (!cluster || message.header.cluster != *cluster ||
+        (counts_ && (message.header.recipient == to_many) != many.contains(static_cast<std::uint16_t>(leaf)))) {
       verdict.code = outcome_code::not_for_here;
       continue;
     }
@@ -74,7 +77,8 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
       plan.judge = lane_judge{plan.stored.n, plan.stored.link};
       plan.barred = barred;
       // Who has a lane is known: the row of an identity stays.
-      if (!barred && value(plan.stored.n) == 0 && !at.txn.get(table::identities::ref, plan.recipient.view()))
+      if (!barred && value(plan.stored.n) == 0 && !many.contains(static_cast<std::uint16_t>(leaf)) &&
+          !at.txn.get(table::identities::ref, plan.recipient.view()))
         plan.barred = outcome_code::not_for_here;
       if (!barred && may && is_erased(at.txn, plan.recipient))
         plan.barred = outcome_code::not_for_here;
@@ -113,21 +117,41 @@ void batch_plan::write_messages(applying& at, const stored_batch& batch, std::si
   for (const auto end : ends_)
     put<table::dues>(at.txn, {end, at.index, due_kind::expiry}, {});
   traffic sent{0, at.entry.left ? at.entry.left->batch_bytes : batch_bytes};
+  std::map<permalink, std::set<std::uint16_t>> shared;
+  if (const auto plan = std::ranges::find(plans_.all(), to_many, &lane_plan::recipient); plan != plans_.all().end())
+    shared = share_out(at.txn, at.index, audiences_of(at.entry), plan->leaves);
+  const auto with_shared = [&](const permalink& who, const leaf_list& own) {  // an entry adds one run to an inbox
+    auto found = shared.extract(who);
+    if (!found)
+      return own;
+    for (std::size_t i = 0; i < own.size(); ++i)
+      found.mapped().insert(own.at(i));
+    leaf_list out;
+    for (const auto leaf : found.mapped())
+      out.add(leaf);
+    return out;
+  };
   for (const auto& plan : plans_.all()) {
     if (plan.leaves.size() == 0)
       continue;
     if (SIGNET_BUG("DEDUP_FORGET") && fresh_start_)
       continue;
     add_run(at.txn, {batch.signer(), plan.recipient}, {at.index, plan.first, plan.judge.tail_link(), plan.leaves}, at.level > level_first);
-    const auto head = value(read_inbox_head(at.txn, plan.recipient));
-    add_run(at.txn, plan.recipient, {at.index, inbox_position{head + 1}, plan.size_bytes, plan.leaves}, at.level > level_first);
-    const bool to_bot = at.txn.get(table::bots::ref, plan.recipient.view()).has_value();
     sent.messages += plan.leaves.size();
+    if (plan.recipient == to_many)
+      continue;
+    const auto head = value(read_inbox_head(at.txn, plan.recipient));
+    add_run(at.txn, plan.recipient, {at.index, inbox_position{head + 1}, plan.size_bytes, with_shared(plan.recipient, plan.leaves)}, at.level > level_first);
+    const bool to_bot = at.txn.get(table::bots::ref, plan.recipient.view()).has_value();
     if (counts_)
       count_received(at.txn, plan.recipient, inbox_position{head}, plan.size_bytes, !to_bot);
     if (to_bot)
       queue_for_bot(at.txn, plan.recipient, author, inbox_position{head + plan.leaves.size()},
                     {at.index, inbox_position{head + 1}, plan.leaves});
+  }
+  while (!shared.empty()) {
+    const auto who = shared.begin()->first;
+    add_run(at.txn, who, {at.index, next(read_inbox_head(at.txn, who)), 0, with_shared(who, {})}, true);
   }
   if (counts_)
     count_sent(at.txn, author, at.now, sent);

@@ -57,6 +57,14 @@ bot_turn turn_of(const turn_result& result) {
   if (result.state)
     turn.state = bot_memory{result.state->json, result.state->data};
   turn.seals = result.seals;
+  for (const auto& mail : result.mail)
+    turn.mail.push_back({asked().bot, mail.actor, {static_cast<mail_head::kind>(mail.kind), mail.call, mail.deadline, mail.about}, mail.body});
+  for (const auto& row : result.rows)
+    turn.rows.push_back({row.key, row.about, {row.value.json, row.value.data}});
+  if (result.read)
+    turn.reads.push_back({result.read->from, result.read->before});
+  for (std::uint32_t i = 0; i < turn.messages; ++i)
+    turn.audiences.push_back({i, result.messages[i].audience});
   return turn;
 }
 

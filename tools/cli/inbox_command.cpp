@@ -116,7 +116,7 @@ status print_message(const delivered_message& message, authors::verdict verdict,
   }
   const auto mark = verdict == authors::verdict::verified ? paint(colour::green, "verified") : paint(colour::yellow, word(verdict));
   std::cout << value(message.position) << "  " << where.name_of(header.author).substr(0, 16)
-            << (with_recipient ? " to " + where.name_of(header.recipient).substr(0, 16) : "") << "  n " << value(header.n) << "  " << mark << "  "
+            << (header.recipient == to_many ? " to many" : with_recipient ? " to " + where.name_of(header.recipient).substr(0, 16) : "") << "  n " << value(header.n) << "  " << mark << "  "
             << readable_body(object->type, object->body) << "\n";
   if (object->type == erase_type)
     std::cout << "   asks you to erase a message. If it is theirs and you agree: signet erase --as NAME --index "

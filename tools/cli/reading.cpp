@@ -6,6 +6,14 @@
 namespace signet::cli {
 namespace {
 constexpr std::size_t file_bytes_max = 64 << 20;
+/// What a bot sends to many is a lane of its own, of which a reader sees only some.
+public_key lane_key_of(const delivered_message& message) {
+  auto key = message.signer;
+  if (message.header.recipient == to_many)
+    std::ranges::reverse(key.raw);
+  return key;
+}
+
 } // namespace
 
 result<std::vector<inbox_entry>> open_entries(bytes_view raw) {
@@ -57,16 +65,16 @@ std::optional<std::string> reading::follow(const inbox_entry& entry) {
   const auto& header = message.header;
   const auto n = value(header.n);
   const auto at = "position " + to_string(message.position) + " holds a message ";
-  if (header.recipient != who_)
+  if (header.recipient != who_ && header.recipient != to_many)
     return at + "that " + header.author.hex() + " wrote to " + header.recipient.hex() + ", not to you";
   if (header.cluster != cluster_)
     return at + "of another cluster, " + header.cluster.hex();
-  const auto [last, is_first] = lanes_.try_emplace(message.signer, place{n, message.link});
+  const auto [last, is_first] = lanes_.try_emplace(lane_key_of(message), place{n, message.link});
   if (is_first)
     return std::nullopt;
   if (n <= last->second.n)
     return at + "that came before, number " + std::to_string(n) + " of " + header.author.hex();
-  if (!(n == last->second.n + 1 && header.previous == last->second.link) && !left_out_.contains(header.previous))
+  if (header.recipient != to_many && !(n == last->second.n + 1 && header.previous == last->second.link) && !left_out_.contains(header.previous))
     return at + "with number " + std::to_string(n) + " of " + header.author.hex() + ", and what follows number " +
            std::to_string(last->second.n) + " is left out";
   last->second = {n, message.link};
@@ -74,7 +82,7 @@ std::optional<std::string> reading::follow(const inbox_entry& entry) {
 }
 
 bool reading::was_printed(const delivered_message& message) const {
-  const auto lane = printed_.find(message.signer);
+  const auto lane = printed_.find(lane_key_of(message));
   if (lane == printed_.end())
     return false;
   const auto& [ranges, newest] = lane->second;
@@ -87,10 +95,12 @@ bool reading::was_printed(const delivered_message& message) const {
 }
 
 void reading::note_printed(const delivered_message& message) {
-  auto& [ranges, newest] = printed_[message.signer];
+  auto& [ranges, newest] = printed_[lane_key_of(message)];
   const auto n = value(message.header.n);
   if (ranges.empty() || n >= ranges.rbegin()->second)
     newest = message.link;
+  if (message.header.recipient == to_many && !ranges.empty())
+    ranges.rbegin()->second = std::max(ranges.rbegin()->second, n);
   auto at = ranges.upper_bound(n);
   if (at != ranges.begin() && std::prev(at)->second >= n - 1)
     --at;

@@ -94,6 +94,7 @@ protected:
   void retry_for(milliseconds outage);
   void timeout(milliseconds of_a_turn);     ///< 10 ms to 10 min, usually 10 s; then the process is ended, and that is a failure
   void memory_mib(std::uint32_t max);       ///< 16 to 16384, usually 256
+  void signatures();                        ///< for passing on c.message().signed_by_author
   void network();                           ///< asks for sockets; the operator must grant it
 
   /// State that stands as Old is handed over when a handler asks for New: move(old, now) fills the new one. Steps follow one

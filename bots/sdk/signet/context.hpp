@@ -113,8 +113,11 @@ public:
     }
   };
   explicit dialogue(std::coroutine_handle<promise_type> of) : handle_{of} {}
-  dialogue(const dialogue&) = delete;
-  ~dialogue() { handle_.destroy(); }
+  dialogue(dialogue&& other) noexcept : handle_{std::exchange(other.handle_, {})} {}
+  ~dialogue() {
+    if (handle_)
+      handle_.destroy();
+  }
 
   /// Until it waits or ends. Once.
   void run() const {
@@ -178,6 +181,8 @@ public:
     send(to, value, type_of<T>());
   }
   void send(outgoing message);
+  /// One message, stored once, into the inboxes of all these people. Clients of release 0.1.0 see a reference in its place.
+  void send_to_many(std::vector<permalink> people, const parcel& what);
 
   // A dialogue, with the objects of signet/dialogue.capnp.
   /// Asks the user for an object: sends an Ask that names the type, its fields and the question.

@@ -33,6 +33,7 @@ inline constexpr std::size_t timer_name_bytes_max = 64;
 inline constexpr std::size_t timer_payload_bytes_max = 4096;
 inline constexpr std::size_t error_bytes_max = 1024;            ///< longer ones are cut
 inline constexpr std::size_t trace_bytes_max = 4096;            ///< longer ones are cut
+inline constexpr std::size_t turn_audience_max = 10000;         ///< of all messages to many together
 inline constexpr std::size_t turn_mail_max = 256;
 inline constexpr std::size_t mail_bytes_max = 64 * 1024;
 inline constexpr std::size_t key_bytes_max = 250;               ///< of KIND/KEY, and of TABLE/KEY
@@ -66,6 +67,7 @@ struct message_arrived {
   std::string type;         ///< "text" is UTF-8 text
   std::string content_type;
   bytes body;
+  std::string signed_by_author{};  ///< if the program says signatures(): a Delivery of it in base64url, which anybody can check
   bool operator==(const message_arrived&) const = default;
 };
 /// A timer of this conversation is due.
@@ -187,6 +189,7 @@ struct outgoing {
   bytes body;
   signet::link thread;
   signet::link reply_to;
+  std::vector<permalink> audience{};  ///< rising; then `to` is to_many
   bool operator==(const outgoing&) const = default;
 };
 /// Sets the timer of that name of this conversation, in place of one that stands; without `due` takes it away.
@@ -233,6 +236,9 @@ struct program_manifest {
   bool network = false;                ///< asks for sockets; the operator must grant it
   std::vector<std::string> actors{};   ///< its kinds
   bool last_word = false;              ///< it is asked once more when a cause is given up
+  bool wants_signatures = false;
+  /// Nodes of the first release refuse it then.
+  bool is_of_actors() const { return !actors.empty() || last_word || wants_signatures; }
   bool operator==(const program_manifest&) const = default;
 };
 

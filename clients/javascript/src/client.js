@@ -3,7 +3,7 @@
 import { base64, equal, hex, keyPair, random, ready, unbase64, unhex } from './crypto.js'
 import { Connection } from './connection.js'
 import { Directory } from './directory.js'
-import { isAbout, readReceipt } from './envelope.js'
+import { isAbout, isToMany, readDelivery, readReceipt } from './envelope.js'
 import { SignetError } from './errors.js'
 import { makeVersion } from './identity.js'
 import { Inbox } from './inbox.js'
@@ -46,6 +46,7 @@ class Message {
     this.#client = client
     const { object } = entry
     this.from = hex(entry.author)
+    this.toMany = isToMany(entry)
     this.type = object.type
     this.contentType = object.contentType
     this.bytes = object.body
@@ -254,6 +255,22 @@ export class Signet {
     const { version, profile, keys } = versions.at(-1)
     const devices = keys.filter((key) => key.purpose === 'sign').map((key) => hex(key.publicKey))
     return { permalink, version, profile: text.decode(profile), devices }
+  }
+
+  /** @param {string} signed */
+  async openSigned (signed) {
+    let raw
+    try {
+      raw = unbase64(signed)
+    } catch {
+      throw wrong('A signed message is a text in base64url')
+    }
+    const [{ isReference, clusterId, author, signingKey, recipient, link, object }] = readDelivery(raw)
+    const connection = await this.#attached()
+    if (isReference || !equal(clusterId, connection.cluster) || !await this.#directory.isSignKey(connection, author, signingKey)) {
+      throw new SignetError('bad_signature', 'Its author has not signed this message for this cluster')
+    }
+    return { from: hex(author), to: hex(recipient), link: hex(link), type: object.type, bytes: object.body, text: text.decode(object.body) }
   }
 
   // ---- erasing ------------------------------------------------------------------------------------------------------

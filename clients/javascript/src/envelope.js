@@ -108,6 +108,7 @@ function readBundle ({ index, signingKey, signature, leafCount, messages, proof 
 export function readDelivery (bytes) {
   const entries = decode(schema.delivery, bytes).items.flatMap((item) => {
     if (item.which === 'bundle') return readBundle(item.bundle)
+    if (item.which === 'reference' && item.reference.toMany?.leafCount > 0) return readBundle(item.reference.toMany)
     return item.which === 'reference' ? [{ ...item.reference, isReference: true }] : refuse('malformed', 'An item of unknown kind')
   })
   if (entries.length === 0 || entries.some((each, i) => each.position !== entries[0].position + i)) {
@@ -116,5 +117,8 @@ export function readDelivery (bytes) {
   return entries
 }
 
+/** @param {{ recipient: Uint8Array }} message */
+export const isToMany = ({ recipient }) => recipient.every((byte) => byte === 0xff)
+
 /** Is this message for this identity at this cluster? */
-export const isAddressed = (message, cluster, recipient) => equal(message.clusterId, cluster) && equal(message.recipient, recipient)
+export const isAddressed = (message, cluster, recipient) => equal(message.clusterId, cluster) && (equal(message.recipient, recipient) || isToMany(message))

@@ -1,6 +1,6 @@
 import { encode } from './capnp.js'
 import { equal, hex, unhex } from './crypto.js'
-import { isAddressed, readDelivery } from './envelope.js'
+import { isAddressed, isToMany, readDelivery } from './envelope.js'
 import { SignetError } from './errors.js'
 import { Lanes } from './lanes.js'
 import * as schema from './schema.js'
@@ -189,6 +189,7 @@ export class Inbox {
         { position: entry.position, link: hex(entry.link) }))
       return this.#finish(entry.position, {})
     }
+    if (isToMany(entry)) return this.#passToMany(entry)
     const problem = this.#lanes.judge(entry)
     if (problem) {
       this.#readAgain()
@@ -209,6 +210,19 @@ export class Inbox {
     if (reading !== this.#reading) return void this.#state.save({ ...lane, given: position }).catch(() => {})
     this.#lanes.follow(entry)
     this.#finish(entry.position, lane)
+  }
+
+  /** Of that lane a reader sees only some messages: their numbers rise, with gaps. */
+  async #passToMany (entry) {
+    const lane = `many/${hex(entry.signingKey)}`
+    const reading = this.#reading
+    this.#begun = entry.position
+    if (entry.n <= (this.#state.get(lane) ?? 0)) return this.#finish(entry.position, {})
+    const position = Math.max(entry.position, this.#given + 1)
+    await this.#handle({ ...entry, position })
+    this.#given = position
+    if (reading === this.#reading) this.#finish(entry.position, { [lane]: entry.n })
+    else this.#state.save({ [lane]: entry.n, given: position }).catch(() => {})
   }
 
   /** Everything up to this position has been dealt with. */

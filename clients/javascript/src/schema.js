@@ -33,7 +33,7 @@ const bundle = layout({
   messages: [[delivered], 2],
   proof: ['datas', 3]
 })
-const reference = layout({ position: ['u64', 0], index: ['u64', 8], sizeBytes: ['u32', 16], gone: ['bool', 20], link: ['data', 0] })
+const reference = layout({ position: ['u64', 0], index: ['u64', 8], sizeBytes: ['u32', 16], gone: ['bool', 20], link: ['data', 0], toMany: [bundle, 1] })
 const item = layout({ bundle: [bundle, 0], reference: [reference, 0] }, { at: 0, of: ['bundle', 'reference'] })
 export const delivery = layout({ items: [[item], 0] })
 export const position = layout({ position: ['u64', 0] })

@@ -69,6 +69,8 @@ export type Outcome = Accepted | Refused
 export interface Message {
   /** Permalink of the author. */
   readonly from: string
+  /** A bot has sent it to many at once. That this reader is among them is the node's word. */
+  readonly toMany: boolean
   readonly type: string
   readonly contentType: string
   readonly bytes: Uint8Array
@@ -144,6 +146,8 @@ export class Signet {
   askToErase (sent: Place & { to: string }): Promise<Accepted>
   /** Erases on all nodes what this device has handled; with `unread`, all of the inbox. Other devices do not get it any more. */
   emptyInbox (options?: { unread?: boolean }): Promise<void>
+  /** Checks a message of somebody else that a bot passes on. Rejects unless its author has signed it. */
+  openSigned (signed: string): Promise<Pick<Message, 'from' | 'type' | 'bytes' | 'text' | 'link'> & { to: string }>
   /** Asks the node for an identity, and checks all its versions. */
   lookup (permalink: string): Promise<Identity>
   /** Makes an invitation, a secret for one more device: `Signet.open({ identity: invitation, … })` there. */

@@ -63,6 +63,19 @@ struct folding_world : forgetting_world {
     apply(bot_started_entry(bob.id()));
   }
   void take(const bot_turn& turn) { BOOST_TEST(name(apply(bot_committed_entry(bob.id(), find_bot(txn(), bob.id())->epoch, {&turn, 1}, {})).code) == "ok"); }
+  /// A bot writes to Bob, to many, and to Bob again, in one turn.
+  log_index send_to_many(person& bot, std::vector<permalink> people) {
+    apply(bot_deployed_entry(deployment_of(bot.version, "crier")));
+    const auto epoch = apply(bot_started_entry(bot.id())).epoch;
+    apply(batch_entry(batch(alice, bot.id()).serialised));
+    const auto position = read_inbox_head(txn(), bot.id());
+    auto turn = turn_of(alice.id(), value(position), message_at(position), 3);
+    std::ranges::sort(people);
+    turn.audiences = {{1, people}};
+    const auto sent = must(make_batch(bot.sign, std::array{draft(bot, bob.id()), draft(bot, to_many, "for many"), draft(bot, bob.id())}, bot.tails));
+    BOOST_TEST(apply(bot_committed_entry(bot.id(), epoch, {&turn, 1}, sent.serialised)).all_good());
+    return index();
+  }
   void remember(std::uint64_t number, const std::string& text) {
     send();
     auto turn = turn_of(alice.id(), number, message_at(inbox_position{number}));
@@ -116,6 +129,36 @@ BOOST_AUTO_TEST_CASE(rows_and_mail_stay_while_they_are_in_use_and_go_one_by_one)
   want({.what = kind::person, .who = guest});
   wait(2);
   BOOST_TEST((!holds("first mail") && !holds("old row") && !holds("guest ") && holds("lasting row") && holds("new row")));
+  BOOST_TEST(verified() == "clean");
+}
+
+BOOST_AUTO_TEST_CASE(a_message_to_many_goes_when_the_last_inbox_lets_go_and_leaves_no_rows) {
+  auto bot = person::make(random);
+  const auto guest = join().id();
+  for (int i = 0; i < 20; ++i)
+    send_to_many(bot, {alice.id(), bob.id(), guest, bot.id(), random_id<permalink>(random)});
+  BOOST_TEST((inbox() == std::string(60, 'm') && value(read_inbox_head(txn(), guest)) == 20 && value(read_inbox_head(txn(), bot.id())) == 20));
+  BOOST_TEST(name(apply(batch_entry(batch(alice, to_many).serialised)).outcomes.at(0).code) == "not_for_here");
+  rule({.read = 1, .turns = 1, .records = 1});
+  acknowledge(bob.device(), 60);
+  want({.what = kind::person, .who = guest});
+  rounds(4);
+  BOOST_TEST((inbox().starts_with("-m--m-") && value(inbox_gone(txn(), bob.id())) == 60));
+  want({.what = kind::inbox, .who = alice.id(), .device = alice.device(), .place = 20});
+  rounds(6);
+  BOOST_TEST((inbox() == std::string(60, '.') && !holds("for many")));
+  BOOST_TEST((txn().count(table::holders::ref) == 0 && txn().count(table::inbox::ref) == 4));
+  BOOST_TEST(verified() == "clean");
+}
+
+BOOST_AUTO_TEST_CASE(a_message_to_many_is_unread_while_one_has_not_read_it) {
+  auto bot = person::make(random);
+  send_to_many(bot, {bob.id(), alice.id()});
+  send_to_many(bot, {bob.id()});
+  acknowledge(bob.device(), 5);
+  rule({.unread = 1});
+  wait(2);
+  BOOST_TEST(inbox() == "m-mmm-");
   BOOST_TEST(verified() == "clean");
 }
 

@@ -124,7 +124,7 @@ struct sample {
                                                world.cluster, by)));
   }
   /// Rows of what lets contents go.
-  void let_go(testing::person& alice, const testing::person& bob, const testing::person& bot) {
+  void let_go(testing::person& alice, const testing::person& bob, testing::person& bot) {
     using kind = forgetting::kind;
     world.apply(level_raised_entry(2));
     auto guest = world.join();
@@ -136,7 +136,9 @@ struct sample {
     turn.mail = {{bot.id(), "day/1", {}, bytes(8, 1)}};
     turn.rows = {{"slots/9", guest.id(), *turn.state}};
     world.apply(bot_ordered_entry({.bot = bot.id(), .what = bot_order_given::kind::configure, .user = {}, .settings = {{"a", bot_setting::kind::plain}}}));
-    world.apply(bot_committed_entry(bot.id(), find_bot(world.txn(), bot.id())->epoch, {&turn, 1}, {}));
+    turn.messages = 1;
+    turn.audiences = {{0, {guest.id()}}};
+    world.apply(bot_committed_entry(bot.id(), find_bot(world.txn(), bot.id())->epoch, {&turn, 1}, world.batch(bot, to_many).serialised));
     world.apply(forgetting_entry({.what = kind::rules, .node = "a", .rules = {.read = 1}}));
     world.apply(forgetting_entry({.what = kind::person, .node = "a", .who = world.join().id()}));
     world.now = wall_ms{value(world.now) + 1'000};
@@ -423,17 +425,18 @@ BOOST_AUTO_TEST_CASE(records_removed_reordered_or_edited_under_a_chain_made_to_f
           std::swap(records[at], records[at + 1]);
           break;
         default: {
-          // Any record of a batch, somewhere in what its author has signed.
+          // Any record of a batch, somewhere in what its author has signed. Of a husk that is gone.
           std::vector<std::size_t> batches;
           for (std::size_t i = 0; i < records.size(); ++i)
-            if (records[i].type == 1 && load_batch(records[i].payload))
+            if (records[i].type == 1 && load_batch(records[i].payload) && !remains_of(records[i].payload))
               batches.push_back(i);
-          auto& payload = records[batches[random.below(batches.size())]].payload;
+          const auto chosen = batches[random.below(batches.size())];
+          auto& payload = records[chosen].payload;
           auto loaded = load_batch(payload);
           const auto body = loaded->batch.body(static_cast<std::uint32_t>(random.below(loaded->batch.size())));
           const auto offset = static_cast<std::size_t>(body.data() - loaded->raw.view().data());
           payload[offset + random.below(body.size())] ^= static_cast<std::uint8_t>(1 + random.below(255));
-          what = "edited a body";
+          what = "edited a body of record " + std::to_string(chosen + 1);
         }
       }
       write_log(txn, records);

@@ -77,9 +77,9 @@ BOOST_AUTO_TEST_CASE(the_clinic_refuses_reminds_and_knows_its_staff) {
 }
 
 BOOST_AUTO_TEST_CASE(all_members_of_a_room_hear_the_same_in_the_same_order) {
-  world{room_program()}.explore(3, [](world& w) {
+  world{room_program()}.explore(1, [](world& w) {
     std::vector<person*> all;
-    for (int i = 0; i < 600; ++i) {
+    for (int i = 0; i < 3'100; ++i) {
       all.emplace_back(&w.user(std::to_string(i)))->sends("Join", R"({"room":"r"})");
       all.back()->got("Joined: r");
     }

@@ -33,7 +33,7 @@ RECEIPT = Layout(1, {"retryAfterMs": (0, "I")}, {"root": "data", "outcomes": [OU
 DELIVERED = Layout(2, {"position": (0, "Q"), "leaf": (8, "I")}, {"body": "data"})
 BUNDLE = Layout(2, {"index": (0, "Q"), "leafCount": (8, "I")},
                 {"signingKey": "data", "signature": "data", "messages": [DELIVERED], "proof": "datas"})
-REFERENCE = Layout(3, {"position": (0, "Q"), "index": (8, "Q"), "sizeBytes": (16, "I"), "gone": (20, "?")}, {"link": "data"})
+REFERENCE = Layout(3, {"position": (0, "Q"), "index": (8, "Q"), "sizeBytes": (16, "I"), "gone": (20, "?")}, {"link": "data", "toMany": BUNDLE})
 ITEM = Layout(1, {}, {"bundle": BUNDLE, "reference": REFERENCE}, union=(0, ["bundle", "reference"]),
               slots={"bundle": 0, "reference": 0})
 DELIVERY = Layout(0, {}, {"items": [ITEM]})
@@ -254,7 +254,9 @@ def read_delivery(payload, recipient, cluster, key_is_authors):
     out = []
     position = None
     for item in capnp.decode(DELIVERY, payload)["items"]:
-        if item["which"] == "reference":
+        if item["which"] == "reference" and (held := item["reference"].pop("toMany")) and held["leafCount"]:
+            entries = _check_bundle(held, b"\xff" * 32, cluster, key_is_authors)
+        elif item["which"] == "reference":
             entries = [{"reference": True, **item["reference"]}]
         elif item["which"] == "bundle":
             entries = _check_bundle(item["bundle"], recipient, cluster, key_is_authors)
