@@ -14,6 +14,7 @@ from signet_client import capnp, envelope, mqtt
 from signet_client.client import ROLES, Client, LoginRefused
 
 LOST = (mqtt.Closed, mqtt.Timeout, LoginRefused, OSError, envelope.Refused, capnp.Malformed)
+AHEAD_MAX = 200  # wishes without an answer: on a busy machine people write faster than calls are answered
 
 
 class Counting(threading.Thread):
@@ -70,7 +71,7 @@ class Counting(threading.Thread):
         return self.lane.next(str(number).encode()), f"{self.lane.n} {self.sum}"
 
     def step(self):
-        if not self.unanswered and not self.enough.is_set():
+        if not self.unanswered and not self.enough.is_set() and len(self.expected) - len(self.answers) < AHEAD_MAX:
             bodies, answers = zip(*(self.wish() for _ in range(self.draw.randrange(1, 5))))
             self.unanswered = envelope.Batch(self.client.key, list(bodies)), answers
         if self.unanswered:
