@@ -125,16 +125,16 @@ void bot_state::due(const bot_time_due& time) {
 
 void bot_state::look_at(bot_event& event) {
   if (std::holds_alternative<bot_changed>(event) || std::holds_alternative<bot_leads>(event)) {
-    settings_before_ = std::exchange(settings_, {});
+    settings_.values.clear();
+    settings_.grants = {};
     settings_.take(storage::read_settings(services_.store->read(), who_), &*settings_key_);
   }
   if (!leads_.surely)
     fetcher_.reset();
-  if (auto* ended = std::get_if<bot_turn_ended>(&event); ended && ended->result.error)
-    for (const auto* known : {&settings_, &settings_before_}) {
-      known->hide_secrets(*ended->result.error);
-      known->hide_secrets(ended->result.trace);
-    }
+  if (auto* ended = std::get_if<bot_turn_ended>(&event); ended && ended->result.error) {
+    settings_.hide_secrets(*ended->result.error);
+    settings_.hide_secrets(ended->result.trace);
+  }
   if (auto* fetched = std::get_if<bot_fetched>(&event))  // a service may quote it, and answers go into the log
     settings_.hide_secrets(fetched->text);
 }
@@ -266,8 +266,7 @@ void bot_state::carry_out(const wake_bot_at& order) {
 
 void bot_state::said(const bot_said& what) {
   log_.push_back({++lines_said_, services_.clock->wall(), what.line});
-  for (const auto* known : {&settings_, &settings_before_})
-    known->hide_secrets(log_.back().line);
+  settings_.hide_secrets(log_.back().line);
   if (log_.size() > log_lines_kept)
     log_.pop_front();
 }

@@ -123,7 +123,7 @@ private:
   std::deque<log_line> log_;
   std::uint64_t lines_said_ = 0;
   std::optional<data_key> settings_key_;
-  bot_settings settings_, settings_before_;  // turns at work may still know the older ones
+  bot_settings settings_;
   std::uint64_t told_in_s_ = 0, told_ = 0;   // lines in the node's log, in this second
   std::unique_ptr<http_fetcher> fetcher_;
   digest program_{};  // what program_file_ holds; processes start often when a bot is bad

@@ -19,7 +19,7 @@ void bot_settings::take(const std::vector<bot_setting>& changes, const data_key*
       std::istringstream lines{values[each.name] = as_text(opened->view())};  // a log comes line by line
       for (std::string line; std::getline(lines, line);)
         if (!line.empty())
-          hidden_.push_back(line);
+          hidden_.insert(line);
     }
   }
 }

@@ -23,7 +23,8 @@ public:
   http_grants grants;
 
 private:
-  std::vector<std::string> hidden_;
+  /// Also replaced ones, which turns and requests at work still know. One that begins with another comes before it.
+  std::set<std::string, std::greater<>> hidden_;
 };
 
 } // namespace signet

@@ -80,6 +80,10 @@ class Requests(Juggling):
         self.assertNotIn(SECRET.encode(), (self.node.data / "data.mdb").read_bytes())
         self.assertNotIn(SECRET, self.shown("bot", "config", "juggler", "--secret", "token=" + SECRET))
 
+    def test_a_secret_stays_hidden_when_it_is_replaced(self):
+        self.assertIn("changed;", self.shown("bot", "config", "juggler", "--secret", "token=-", input=SECRET + "-staple"))
+        self.assertEqual(self.person()(f"{self.ask} {SECRET}", self.ask + "quote", answers=2), ["200 POST(secret)", "200 (secret)"])
+
     def test_requests_stay_within_what_is_granted(self):
         elsewhere = f"https://{self.other.host}/quote"
         for text, why in ((f"http {elsewhere}", "--allow-host " + self.other.host), (f"{self.ask}302?{elsewhere}", "is not granted"),
