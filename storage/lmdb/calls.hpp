@@ -3,8 +3,15 @@
 #include "storage/lmdb/environment.hpp"
 
 #include <lmdb.h>
+#include <sys/resource.h>
 
 namespace signet::storage {
+
+inline rlim_t rlimit_of_files() {
+  rlimit found{};
+  ::getrlimit(RLIMIT_FSIZE, &found);
+  return found.rlim_cur;
+}
 
 inline ec code_of(int rc) {
   switch (rc) {
@@ -16,6 +23,8 @@ inline ec code_of(int rc) {
     case MDB_INVALID:
     case MDB_VERSION_MISMATCH:
     case MDB_INCOMPATIBLE: return ec::corrupt;
+    case EFBIG:  // unless a limit says so, a page number that lies beyond any file
+      return rlimit_of_files() == RLIM_INFINITY ? ec::corrupt : ec::io;
     case MDB_MAP_FULL: return ec::disk_full;
     case MDB_BAD_VALSIZE: return ec::too_large;
     default: return ec::io;
