@@ -85,6 +85,10 @@ struct node::state {
   std::shared_ptr<admission> gate;
   std::shared_ptr<session_counts> sessions = std::make_shared<session_counts>();
   std::shared_ptr<unwritten> beside_log = std::make_shared<unwritten>();
+  std::shared_ptr<signal_board> signals = std::make_shared<signal_board>([this](bytes_view signal) {
+    if (peers)
+      peers->say(aside::signal, signal);
+  });
   caf_config config;
   std::optional<caf::actor_system> system;
   supervision::supervisor_actor root;
@@ -214,6 +218,7 @@ caf::actor node::state::open_door(starting& at) {
   services->gate = gate;
   services->counts = sessions;
   services->beside_log = beside_log;
+  services->signals = signals;
   services->clock = clock.get();
   services->doubted_time = [this] { return clock->doubted(); };
   return door.open(*system, live->now(), services);
@@ -269,6 +274,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
     if (!link_key)
       return tl::make_unexpected(link_key.error());
     s->peers = std::make_unique<peering>(settings, s->cluster, replicating.process);
+    s->peers->listen(aside::signal, [to = s->signals](const std::string&, bytes_view signal, const link_credit_ptr&) { to->pass_on(signal); });
     if (auto opened_port = s->peers->open(*link_key); !opened_port)
       return tl::make_unexpected(opened_port.error());
   } else if (s->store->picture().role != raft::role::leader) {

@@ -410,6 +410,10 @@ bytes node_vouched_entry(const node_vouched& what) {
   });
 }
 
+bytes reader_named_entry(const reader_record& what) {
+  return build(256, [&](auto& entry) { entry.setReaderNamed(octets(encode(what))); });
+}
+
 bytes forgetting_entry(const forgetting& what) {
   return build(256, [&](auto& entry) {
     const auto or_none = [](const auto& id) { return octets(id.is_zero() ? bytes_view{} : id.view()); };

@@ -3,6 +3,7 @@
 // the replica sets it when it appends (set_entry_time).
 
 #include "messages/actor_parts.hpp"
+#include "messages/envelope/reader.hpp"
 #include "messages/envelope/voucher.hpp"
 #include "messages/events.hpp"
 #include "messages/forgetting.hpp"
@@ -233,6 +234,7 @@ bytes level_raised_entry(std::uint32_t level);
 bytes roster_changed_entry(const roster_change& what);
 bytes node_vouched_entry(const node_vouched& what);
 bytes forgetting_entry(const forgetting& what);
+bytes reader_named_entry(const reader_record& what);
 bytes clock_set_entry();
 bytes member_ordered_entry(const member_ordered& what);
 

@@ -4,6 +4,7 @@
 #include "messages/envelope/canonical.hpp"
 #include "messages/envelope/identity.hpp"
 #include "messages/envelope/token.hpp"
+#include "messages/field_reader.hpp"
 #include "messages/schema/log_entry.capnp.h"
 
 #include <algorithm>
@@ -13,48 +14,6 @@ namespace {
 
 constexpr std::size_t event_id_bytes_max = 64;
 constexpr std::size_t event_text_bytes_max = 256;
-
-/// Reads fields and remembers whether one of them was not what it must be.
-class field_reader {
-public:
-  template <class Id>
-  Id as(capnp::Data::Reader data) {
-    auto found = required_id<Id>(data);
-    good = good && found;
-    return found.value_or(Id{});
-  }
-  template <class Id>
-  Id as_or_none(capnp::Data::Reader data) {
-    Id out;
-    good = optional_id(data, out) && good;
-    return out;
-  }
-  std::string text(capnp::Text::Reader data, std::size_t size_max) {
-    const bytes_view raw{reinterpret_cast<const std::uint8_t*>(data.begin()), data.size()};
-    good = good && is_clean_text(raw, size_max);
-    return std::string{as_text(raw)};
-  }
-  bytes data(capnp::Data::Reader in, std::size_t size_max) {
-    good = good && in.size() <= size_max;
-    return good ? to_bytes(view_of(in)) : bytes{};
-  }
-  signet::session_key session(schema::SessionKey::Reader in) {
-    signet::session_key out{as<permalink>(in.getIdentity()), as<public_key>(in.getDeviceKey()),
-                            text(in.getClientId(), client_id_bytes_max)};
-    good = good && !out.client_id.empty();
-    return out;
-  }
-  template <class Reader>
-  token_claim token(Reader in) {
-    token_claim out{as_or_none<token_nonce>(in.getTokenNonce()), wall_ms{in.getTokenIssuedMs()},
-                    wall_ms{in.getTokenEndsMs()}};
-    // Without a token there is nothing to claim.
-    good = good && (value(out.issued) != 0 || (out.nonce.is_zero() && value(out.ends) == 0));
-    return out;
-  }
-
-  bool good = true;
-};
 
 template <class Out, class List, class Read>
 std::vector<Out> read_list(List list, Read&& read) {
@@ -382,6 +341,10 @@ result<entry_content> read_content(schema::LogEntry::Reader in) {
     case schema::LogEntry::FORGETTING:
       out.kind = entry_kind::forgetting;
       out.what = read_forgetting(fields, in.getForgetting());
+      break;
+    case schema::LogEntry::READER_NAMED:
+      out.kind = entry_kind::reader_named;
+      out.what = fields.need(parse_reader(view_of(in.getReaderNamed())));
       break;
     case schema::LogEntry::CLOCK_SET:
       out.kind = entry_kind::clock_set;

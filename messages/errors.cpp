@@ -38,6 +38,7 @@ row about(ec code) {
     case ec::not_invited: return {"not_invited", "this cluster takes only who was invited"};
     case ec::banned: return {"banned", "this identity is banned here"};
     case ec::acknowledged: return {"acknowledged", "its recipient has it already"};
+    case ec::not_private: return {"not_private", "this message cannot be private"};
     case ec::internal: return {"internal", "a defect of this program"};
   }
   return {"internal", "a defect of this program"};

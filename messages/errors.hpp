@@ -52,6 +52,7 @@ enum class ec : std::uint8_t {
   not_invited,        ///< a newcomer whom nobody has let in
   banned,             ///< an identity that the operator has shut out
   acknowledged,       ///< too late to take it back
+  not_private,        ///< of clients: the recipient cannot read private messages
 };
 
 /// A sentence for people; ends without a full stop so that context can follow.

@@ -42,7 +42,9 @@ void peering::run(const replica_actor& replica) {
     caf::anon_send(replica, peer_link_changed{node, true});
   };
   handlers.down = [replica](const std::string& node) { caf::anon_send(replica, peer_link_changed{node, false}); };
-  handlers.frame = [replica](const std::string& node, shared_bytes raw, link_credit_ptr credit) {
+  handlers.frame = [this, replica](const std::string& node, shared_bytes raw, link_credit_ptr credit) {
+    if (const auto found = raw->empty() ? asides_.end() : asides_.find(aside{raw->front()}); found != asides_.end())
+      return found->second(node, bytes_view{*raw}.subspan(1), std::move(credit));
     auto frame = peer::decode_frame(*raw);
     if (!frame) {
       spdlog::warn("peer_frame_malformed peer={} bytes={} problem=\"{}\"", node, raw->size(), render(frame.error()));
@@ -58,6 +60,15 @@ void peering::run(const replica_actor& replica) {
                                                     std::string{name(reason)}, address});
   };
   wire_->run(std::move(handlers), peers_of(table()));
+}
+
+void peering::say(aside kind, bytes_view content, const std::string& node) {
+  bytes raw(1, static_cast<std::uint8_t>(kind));
+  append(raw, content);
+  const auto frame = share(std::move(raw));
+  for (const auto& each : table())
+    if (each.name != settings_.name && (node.empty() || each.name == node))
+      wire_->send(each.name, frame);
 }
 
 void peering::report_to(const security_actor& security) {

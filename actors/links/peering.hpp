@@ -10,10 +10,14 @@
 
 #include <caf/typed_event_based_actor.hpp>
 #include <filesystem>
+#include <map>
 #include <mutex>
 #include <optional>
 
 namespace signet {
+
+/// What nodes say to each other beside the log, from level 2 on. The first byte of such a frame; one for the replica begins with 0.
+enum class aside : std::uint8_t { signal = 1 };
 
 class peering {
 public:
@@ -26,6 +30,11 @@ public:
   status open(const signing_key& link_key);
   /// Accepts and dials; the replica hears of it. Once.
   void run(const replica_actor& replica);
+  /// Before run(). It is called on the thread of the links.
+  using aside_handler = std::function<void(const std::string& node, bytes_view content, link_credit_ptr credit)>;
+  void listen(aside kind, aside_handler handler) { asides_[kind] = std::move(handler); }
+  /// To all if no node is named. It may be lost.
+  void say(aside kind, bytes_view content, const std::string& node = {});
   /// Who writes down what was refused; may be given anew.
   void report_to(const security_actor& security);
   void set_table(const std::vector<cluster_node>& table);
@@ -42,6 +51,8 @@ private:
   const cluster_id cluster_;
   const peer::process_id process_;
   const std::shared_ptr<links> wire_;
+
+  std::map<aside, aside_handler> asides_;
 
   mutable std::mutex mutex_;
   security_actor security_;

@@ -31,7 +31,7 @@ session_outputs session_core::step(session_input input, moment now, std::size_t 
   if (phase_ != phase::closed)
     std::visit([this](auto& what) { on(what); }, input);
   if (phase_ == phase::attached)
-    life_.hold_back(now_.steady, inbound_.full());
+    life_.hold_back(now_.steady, is_full());
   return std::exchange(outputs_, {});
 }
 
@@ -93,7 +93,7 @@ void session_core::on(in::read_done& done) {
   credit_held_ += done.credit;
   if (phase_ == phase::closed)
     return;
-  if (phase_ != phase::attached || !inbound_.full())
+  if (phase_ != phase::attached || !is_full())
     put(out::give_credit{std::exchange(credit_held_, 0)});
 }
 

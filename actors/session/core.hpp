@@ -77,6 +77,7 @@ private:
   void on(in::stale&);
   void on(in::close&);
   void on(in::yield&);
+  void on(desk_said&);
 
   // handshake (core_handshake.cpp)
   void take_connect(mqtt::connect& packet);
@@ -135,6 +136,7 @@ private:
   void put(session_output one) { outputs_.push_back(std::move(one)); }
   void send(mqtt::packet packet);
   void report(security_kind kind, std::string_view detail);
+  bool is_full() const { return inbound_.full() || at_desks_ >= settings_.receive_maximum; }
   bool v5() const { return facts_.v5(); }
 
   surroundings around_;
@@ -171,6 +173,7 @@ private:
   bool output_paused_ = false;
   steady_ms paused_since_{};
   std::size_t credit_held_ = 0;
+  std::size_t at_desks_ = 0;                 // requests without an answer
   token_bucket lookups_, identities_, proofs_;
   steady_ms next_picture_ = never;           // while this client watches
   bool picture_asked_ = false;

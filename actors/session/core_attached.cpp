@@ -13,6 +13,8 @@ using mqtt::reason_code;
 namespace {
 // Publications of one session that wait for their entry.
 constexpr std::size_t publications_max = 8;
+// Behind more than this a signal would come too late to mean anything.
+constexpr std::size_t signals_queued_bytes_max = 32 << 10;
 } // namespace
 
 void session_core::take_attached(mqtt::packet& packet) {
@@ -63,6 +65,12 @@ void session_core::take(mqtt::publish& packet) {
     return pump_inbound();
   }
   const auto slot = inbound_.open(packet.id);
+  if (is_for_desks(*role)) {
+    ++at_desks_;
+    put(out::ask_desk{*role, std::move(packet.payload), payload_bytes_max_});
+    inbound_.complete(slot, reason_code::success);
+    return pump_inbound();
+  }
   if (*role == topic_role::ack)
     take_position(slot, packet.payload);
   else if (*role == topic_role::session)
@@ -73,6 +81,15 @@ void session_core::take(mqtt::publish& packet) {
     take_proof_request(slot, packet.payload);
   pump_inbound();
   pump_delivery();
+}
+
+void session_core::on(desk_said& what) {
+  if (phase_ != phase::attached || !standing())
+    return;
+  at_desks_ -= what.answers ? 1 : 0;
+  if (what.answers || queued_ < signals_queued_bytes_max)
+    publish_if_subscribed(what.role, std::move(what.payload));
+  pump_inbound();
 }
 
 void session_core::take_position(std::uint64_t slot, bytes_view payload) {

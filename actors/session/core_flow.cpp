@@ -31,7 +31,7 @@ void session_core::pump_inbound(bool all) {
     }
     send(std::move(ack));
   }
-  if (credit_held_ > 0 && !inbound_.full())
+  if (credit_held_ > 0 && !is_full())
     put(out::give_credit{std::exchange(credit_held_, 0)});
 }
 

@@ -2,6 +2,7 @@
 // SESSION: one actor for each connection. Receives, asks session_core, does what it says. Lives as long as its
 // connection: it ends after link_lost, or after it has closed the link itself.
 
+#include "actors/desks/signal_board.hpp"
 #include "actors/session/counts.hpp"
 #include "actors/session/messages.hpp"
 #include "actors/session/settings.hpp"
@@ -39,6 +40,7 @@ struct session_services {
   std::shared_ptr<admission> gate;
   std::shared_ptr<session_counts> counts = std::make_shared<session_counts>();
   std::shared_ptr<unwritten> beside_log = std::make_shared<unwritten>();
+  std::shared_ptr<signal_board> signals = std::make_shared<signal_board>();
   clock_source* clock = &system_clock();
   std::function<wall_ms()> doubted_time{};  ///< see session_reads; thread-safe
   random_source* random = &system_random();

@@ -4,9 +4,9 @@ namespace signet {
 namespace {
 
 constexpr std::string_view topic_prefix = "signet/v1/";
-constexpr std::array<std::string_view, 9> topics{"signet/v1/outbox", "signet/v1/ack",      "signet/v1/session",
-                                                 "signet/v1/identity", "signet/v1/seal",   "signet/v1/receipts",
-                                                 "signet/v1/inbox",  "signet/v1/status",   "signet/v1/metrics"};
+constexpr auto topics = std::to_array<std::string_view>(
+  {"signet/v1/outbox", "signet/v1/ack", "signet/v1/session", "signet/v1/identity", "signet/v1/seal", "signet/v1/readers", "signet/v1/signal",
+   "signet/v1/receipts", "signet/v1/inbox", "signet/v1/status", "signet/v1/metrics"});
 
 } // namespace
 

@@ -14,14 +14,17 @@
 namespace signet {
 
 /// The topics, all of them: signet/v1/ and these words.
-enum class topic_role : std::uint8_t { outbox, ack, session, identity, seal, receipts, inbox, status, metrics, foreign };
+enum class topic_role : std::uint8_t { outbox, ack, session, identity, seal, readers, signal, receipts, inbox, status, metrics, foreign };
 topic_role role_of(std::string_view topic);
 std::string_view topic_of(topic_role role);
 /// What a client may publish to, and what it may subscribe to.
-constexpr bool may_publish(topic_role role) { return role <= topic_role::seal; }
+constexpr bool may_publish(topic_role role) { return role < topic_role::receipts; }
 constexpr bool may_subscribe(topic_role role) {
   return role >= topic_role::session && role != topic_role::foreign;
 }
+/// Answered outside of the session core: actors/desks.
+constexpr bool is_for_desks(topic_role role) { return role > topic_role::seal && may_publish(role); }
+inline constexpr std::string_view offers_property = "offers", desks_offered = "readers,signal";
 /// Only with a grant; for all others these topics are as foreign as any that does not exist.
 constexpr bool is_for_watchers(topic_role role) { return role == topic_role::status || role == topic_role::metrics; }
 
@@ -70,6 +73,13 @@ struct parked_state {
   mqtt::packet_id last_id = 0;
   std::size_t payload_bytes_max = 0;          ///< of a delivery as it was packed then
   bool operator==(const parked_state&) const = default;
+};
+
+/// DESKS → SESSION: for the client, on this topic.
+struct desk_said {
+  topic_role role{};
+  bytes payload;
+  bool answers = true;  ///< else nobody has asked for it, and it may be dropped
 };
 
 /// Why a connection is closed by this side: the words of SessionNotice.closing.

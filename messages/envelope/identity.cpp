@@ -4,6 +4,7 @@
 #include "messages/schema/identity.capnp.h"
 
 #include <algorithm>
+#include <set>
 
 namespace signet {
 namespace {
@@ -14,7 +15,21 @@ struct parsed_body {
   std::vector<identity_key> keys;
   digest commitment;
   bytes profile;
+  std::optional<equal_devices> equals;
 };
+
+constexpr std::size_t recovery_bytes = 32 + 48;
+
+/// Never refuses: the first release takes a version whatever stands in these fields, and both must judge it alike.
+std::optional<equal_devices> read_equals(schema::IdentityBody::Reader body) {
+  if (!body.getEquals())
+    return std::nullopt;
+  try {
+    return equal_devices{to_bytes(view_of(body.getAbsent())), to_bytes(view_of(body.getRecovery())), body.getLeaving() % 2 == 1};
+  } catch (const kj::Exception&) {
+    return equal_devices{bytes(1), {}};
+  }
+}
 
 result<parsed_body> read_identity_body(schema::IdentityBody::Reader body) {
   parsed_body out;
@@ -47,6 +62,7 @@ result<parsed_body> read_identity_body(schema::IdentityBody::Reader body) {
   if (!can_update || !can_sign)
     return fail(ec::malformed, "an identity holds at least one update key and one sign key");
   out.profile = to_bytes(view_of(body.getProfile()));
+  out.equals = read_equals(body);
   return out;
 }
 } // namespace
@@ -77,6 +93,7 @@ result<identity_version> identity_version::parse(bytes_view serialised, bool che
       out.keys_ = std::move(fields->keys);
       out.commitment_ = fields->commitment;
       out.profile_ = std::move(fields->profile);
+      out.equals_ = std::move(fields->equals);
       if (!optional_id(version.getUpdateSignature(), out.update_signature_) ||
           out.update_signature_.is_zero() != out.is_first())
         return fail(ec::malformed, "update signature");
@@ -135,6 +152,55 @@ std::optional<key_purpose> identity_version::find_purpose(const public_key& key)
   return std::nullopt;
 }
 
+std::vector<public_key> identity_version::devices() const {
+  std::vector<public_key> out;
+  for (const auto& entry : keys_)
+    if (entry.purpose == key_purpose::sign)
+      out.push_back(entry.key);
+  if (equals_ && equals_->leaving)
+    out.pop_back();
+  for (std::size_t at = 0; equals_ && at + public_key::size <= equals_->absent.size(); at += public_key::size)
+    out.push_back(*public_key::from(bytes_view{equals_->absent}.subspan(at, public_key::size)));
+  return out;
+}
+
+bool identity_version::retires(bytes_view key) const {
+  return read_outer<schema::IdentityVersion>(serialised(), identity_bytes_max, [&](schema::IdentityVersion::Reader whole) {
+    return read_body<schema::IdentityBody>(view_of(whole.getBody()), identity_bytes_max, [&](schema::IdentityBody::Reader body) -> result<bool> {
+      return as_text(view_of(body.getRetired())).find(as_text(key)) != std::string_view::npos;
+    });
+  }).value_or(false);
+}
+
+public_key identity_version::recovery_key() const {
+  return equals_ && equals_->recovery.size() == recovery_bytes ? *public_key::from(bytes_view{equals_->recovery}.first(public_key::size)) : public_key{};
+}
+
+status check_equals(const identity_version* previous, const identity_version& next) {
+  const bool is_bound = previous != nullptr && previous->equals();
+  if (!next.equals())
+    return is_bound ? fail(ec::bad_signature, "equal devices stay so") : status{};
+  const auto& [absent, recovery, leaving] = *next.equals();
+  const auto devices = next.devices();
+  const std::set<public_key> all{devices.begin(), devices.end()};
+  const auto signers = next.keys().subspan(1);
+  if (absent.size() % public_key::size != 0 || all.size() != devices.size() || all.size() >= identity_keys_max || !next.commitment().is_zero() ||
+      std::ranges::any_of(signers, [](const identity_key& each) { return each.purpose != key_purpose::sign; }) ||
+      (!recovery.empty() && !all.contains(next.recovery_key())))
+    return fail(ec::malformed, "the keys of equal devices");
+  const auto before = previous != nullptr ? previous->devices() : std::vector<public_key>{};
+  const auto stood = [&](const public_key& key) { return std::ranges::count(before, key) > 0; };
+  if (!std::ranges::all_of(std::span{devices}.last(absent.size() / public_key::size), stood) || (leaving && (all.empty() || !stood(signers.back().key))))
+    return fail(ec::malformed, "a key is absent or leaves that was no device, or none stays");
+  if (!is_bound)
+    return {};
+  if (next.keys().front() != previous->keys().front() || std::ranges::none_of(signers, stood, &identity_key::key))
+    return fail(ec::bad_signature, "no device of the version before has signed it");
+  if (const auto paper = previous->recovery_key(); !paper.is_zero() && recovery != previous->equals()->recovery && !next.has(paper, key_purpose::sign))
+    return fail(ec::bad_signature, "only the recovery key can replace itself");
+  return {};
+}
+
 status check_succession(const identity_version& previous, const identity_version& next) {
   if (next.is_first() || next.permalink() != previous.permalink() || next.previous() != previous.link() ||
       next.version() - 1 != previous.version())
@@ -166,6 +232,8 @@ result<std::vector<identity_version>> verify_chain(std::span<const bytes> versio
     } else if (auto good = check_succession(out.back(), *version); !good) {
       return tl::make_unexpected(std::move(good).error());
     }
+    if (auto good = check_equals(out.empty() ? nullptr : &out.back(), *version); !good)
+      return tl::make_unexpected(std::move(good).error());
     out.push_back(std::move(*version));
   }
   if (out.empty())

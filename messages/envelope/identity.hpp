@@ -32,6 +32,13 @@ inline constexpr std::size_t identity_keys_max = 16;
 /// Of a serialised version, body and signatures together.
 inline constexpr std::size_t identity_bytes_max = 8192;
 
+/// What a version with `equals` says beside its keys (docs/protocol.md, 2.5). Not checked before check_equals().
+struct equal_devices {
+  bytes absent;
+  bytes recovery;
+  bool leaving = false;  ///< the last key has signed, and does not stay
+};
+
 /// Immutable; copies are cheap enough (≤ 8 KiB). Thread-safe.
 class identity_version {
 public:
@@ -57,6 +64,13 @@ public:
   std::span<const identity_key> keys() const { return keys_; }
   std::optional<key_purpose> find_purpose(const public_key& key) const;
   bool has(const public_key& key, key_purpose purpose) const { return find_purpose(key) == purpose; }
+  const std::optional<equal_devices>& equals() const { return equals_; }
+  /// All sign keys that stand with it, also the absent ones.
+  std::vector<public_key> devices() const;
+  /// Whether it says that nothing is to be sealed to this reading key any more.
+  bool retires(bytes_view key) const;
+  /// The sign key that is kept on paper; all zero: none.
+  public_key recovery_key() const;
   /// To the update key that signs the next version; all zero: none was made.
   const digest& commitment() const { return commitment_; }
   bytes_view profile() const { return profile_; }
@@ -77,6 +91,7 @@ private:
   std::vector<identity_key> keys_;
   digest commitment_;
   bytes profile_;
+  std::optional<equal_devices> equals_;
   signature update_signature_;
 };
 
@@ -84,6 +99,9 @@ private:
 /// `bad_signature`: not signed by a key that may. Which may: without a commitment in `previous`, any of its update
 /// keys; with one, only the key it commits to: an update key of `previous`, or one kept secret until now, of `next`.
 status check_succession(const identity_version& previous, const identity_version& next);
+
+/// What holds besides for equal devices. `malformed`, `bad_signature`. The first release knows nothing of it.
+status check_equals(const identity_version* previous, const identity_version& next);
 
 /// A whole chain, oldest first, as a node answers a lookup: every version stands alone, follows the one before, and
 /// the first is the one that `who` names.

@@ -38,6 +38,9 @@ enum class label : std::uint8_t {
   grant,         ///< signature of a node over who may watch the cluster: grant_content
   invitation,    ///< hash: name of an invitation, over its word
   voucher,       ///< signature of a node over cluster id · key of another node · end
+  reader,        ///< signature of a device over cluster id · its reader record
+  private_key,   ///< hash: the key of a box, see box.hpp
+  private_check, ///< hash: what binds a box to its key and place
 };
 
 struct label_row {
@@ -76,6 +79,9 @@ inline constexpr std::array label_table{
   label_row{label::grant, "signet/v1/grant\0"sv},
   label_row{label::invitation, "signet/v1/invitation\0"sv},
   label_row{label::voucher, "signet/v1/voucher\0"sv},
+  label_row{label::reader, "signet/v1/reader\0"sv},
+  label_row{label::private_key, "signet/v1/private-key\0"sv},
+  label_row{label::private_check, "signet/v1/private-check\0"sv},
 };
 
 /// In the order of the enum; each prefix well-formed; no label the beginning of another, even without the 0x00.

@@ -34,6 +34,11 @@ struct IdentityBody {
                                # version: one of this version, or one kept secret until it stands in the next.
                                # Empty: any update key of this version may.
   profile @5 :Data;            # Opaque to nodes: name, picture link… at most what the size limit leaves.
+  equals @6 :Bool;             # Each device can make the next version alone: docs/protocol.md, 2.5.
+  absent @7 :Data;             # With `equals`: sign keys that stay without signing, 32 bytes each.
+  recovery @8 :Data;           # With `equals`: the sign key on paper, and the update key, locked for it. Or empty.
+  retired @9 :Data;            # Reading keys, 32 bytes each, that were given to another device: never seal to them again.
+  leaving @10 :UInt8;          # With `equals`, if it is odd: the last of `keys` signs this version and does not stay.
 }
 
 struct IdentityVersion {

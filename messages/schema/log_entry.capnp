@@ -32,6 +32,7 @@ struct LogEntry {
     rosterChanged @21 :RosterChanged;
     nodeVouched @22 :NodeVouched;
     forgetting @23 :Forgetting;
+    readerNamed @24 :Data;             # A reader record, as it arrived.
   }
 }
 

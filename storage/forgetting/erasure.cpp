@@ -9,6 +9,7 @@
 #include "storage/views/actors.hpp"
 #include "storage/views/bots.hpp"
 #include "storage/views/quota.hpp"
+#include "storage/views/readers.hpp"
 #include "storage/views/runs.hpp"
 
 namespace signet::storage {
@@ -52,6 +53,7 @@ void erase_person(applying& at, const permalink& who) {
   for (const auto& each : read_bots(at.txn))
     forget_user(at.txn, each.bot, who);
   forget_about(at.txn, who);
+  forget_readers(at.txn, at.index, who);
   at.earlier.let_go(table::conversations::ref, {}, [who](const row& found) { return decode_key<table::conversations>(found).user == who; });
   at.earlier.let_go(table::bot_timers::ref, {}, [who](const row& found) { return decode_key<table::bot_timers>(found).user == who; });
   at.earlier.let_go(table::dead_letters::ref, {}, [who](const row& found) { return decode_value<table::dead_letters>(found).user == who; });

@@ -299,9 +299,9 @@ inbox_position read_by_all(const read_txn& txn, const permalink& who, table_ref 
       out = std::max(out, acknowledged[key.device] = decode_value<table::cursors>(found).position);
     return key.identity == who;
   });
-  for (const auto version = identity_version::open_stored(published->published).value(); const auto& each : version.keys())
-    if (each.purpose == key_purpose::sign && acknowledged[each.key] < out)
-      out = std::min(out, std::max(acknowledged[each.key], inbox_head_before(txn, who, find_key(txn, each.key).value().since)));
+  for (const auto version = identity_version::open_stored(published->published).value(); const auto& device : version.devices())
+    if (device != version.recovery_key() && acknowledged[device] < out && judge_key(txn, who, device, key_purpose::sign) == ec::ok)
+      out = std::min(out, std::max(acknowledged[device], inbox_head_before(txn, who, find_key(txn, device).value().since)));
   return out;
 }
 

@@ -180,7 +180,7 @@ std::span<const table_ref> all_tables() {
     table::folded::ref,       table::stirred::ref,      table::old_cursors::ref,    table::lane_edges::ref,
     table::inbox_edges::ref,  table::earlier::ref,      table::doomed::ref,         table::actors::ref,
     table::mail::ref,         table::mailboxes::ref,    table::actor_rows::ref,     table::rows_about::ref,
-    table::bot_settings::ref, table::holders::ref,
+    table::bot_settings::ref, table::holders::ref,      table::readers::ref,        table::reader_changes::ref,
   };
   static_assert([] {
     for (std::size_t i = 0; i < std::size(all); ++i)

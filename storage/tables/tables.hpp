@@ -19,6 +19,7 @@
 #include "storage/tables/bot_rows.hpp"
 #include "storage/tables/folding_tables.hpp"
 #include "storage/tables/forgetting_rows.hpp"
+#include "storage/tables/reader_tables.hpp"
 #include "storage/tables/roster_rows.hpp"
 #include "storage/tables/rows.hpp"
 #include "storage/tables/seal_rows.hpp"

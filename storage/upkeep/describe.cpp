@@ -31,6 +31,9 @@ json describe_version(bytes_view published, const entry_content& entry, const de
   out["keys"] = json::array();
   for (const auto& key : version->keys())
     out["keys"].push_back({{"purpose", name(key.purpose)}, {"key", key.key.hex()}});
+  for (const auto& key : version->devices())
+    if (!version->find_purpose(key))
+      out["keys"].push_back({{"purpose", "sign"}, {"key", key.hex()}, {"absent", true}});
   out["profile_size_bytes"] = version->profile().size();
   if (options.with_content)
     out["profile"] = to_hex(version->profile());
@@ -262,6 +265,9 @@ struct describer {
   }
   void operator()(const node_vouched& what) const {
     out.update({{"node", what.node}, {"by", what.what.by.hex()}, {"key", what.what.key.hex()}, {"ends_ms", value(what.what.ends)}});
+  }
+  void operator()(const reader_record& what) const {
+    out.update({{"who", what.who.hex()}, {"device_key", what.device.hex()}, {"step", what.step}, {"reads", what.reads}, {"key", what.key.hex()}});
   }
   void operator()(const watch_grant& what) const {
     out["watcher"] = what.watcher.hex();

@@ -9,6 +9,7 @@
 #include "storage/views/batch_plan.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/member_orders.hpp"
+#include "storage/views/readers.hpp"
 #include "storage/views/roster.hpp"
 #include "storage/views/vouchers.hpp"
 #include "storage/views/watchers.hpp"
@@ -128,6 +129,7 @@ void take_entry(applying& at, const node_vouched& what, entry_result& out) {
     out.code = take_voucher(at.txn, *cluster, at.now, what);
 }
 
+void take_entry(applying& at, const reader_record& what, entry_result& out) { out.code = take_reader(at.txn, at.index, what); }
 void take_entry(applying& at, const member_ordered& what, entry_result& out) { out.code = take_member_order(at.txn, at.index, what); }
 void take_entry(applying& at, const level_content& what, entry_result& out) {
   out.code = raise_level(at.txn, what.level);

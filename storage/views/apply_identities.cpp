@@ -2,11 +2,33 @@
 
 #include "storage/forgetting/erasure.hpp"
 #include "storage/views/applying.hpp"
+#include "storage/views/readers.hpp"
 #include "storage/views/roster.hpp"
 
 #include <algorithm>
 
 namespace signet::storage {
+namespace {
+
+std::vector<public_key> keys_standing(const applying& at, const identity_version& in) {
+  const bool are_equal = at.level > level_first && in.equals();
+  auto out = are_equal ? in.devices() : std::vector<public_key>{};
+  for (const auto& key : in.keys())
+    if (!are_equal || key.purpose != key_purpose::sign)
+      out.push_back(key.key);
+  return out;
+}
+
+std::vector<public_key> keys_lost(const applying& at, const identity_version& before, const identity_version& now) {
+  auto out = keys_standing(at, before);
+  std::erase_if(out, [&, staying = keys_standing(at, now)](const public_key& key) {
+    // At level 1 nobody has checked whose the absent keys are.
+    return std::ranges::count(staying, key) > 0 || (!before.find_purpose(key) && judge_key(at.txn, now.permalink(), key, key_purpose::sign) != ec::ok);
+  });
+  return out;
+}
+
+} // namespace
 
 /// Why not is in out.code, and in the events.
 std::optional<publication> judge_publication(applying& at, bytes_view published, entry_result& out) {
@@ -36,6 +58,11 @@ std::optional<publication> judge_publication(applying& at, bytes_view published,
     return publication{std::move(*version), {}, {}, true};
   }
 
+  const bool knows_equals = at.level > level_first;
+  if (knows_equals && version->is_first() && !check_equals(nullptr, *version)) {
+    out.code = ec::malformed;
+    return std::nullopt;
+  }
   std::vector<public_key> revoked;
   if (!version->is_first()) {
     if (!newest) {
@@ -48,15 +75,16 @@ std::optional<publication> judge_publication(applying& at, bytes_view published,
       throw storage_failure(ec::corrupt, "identity " + version->permalink().hex() +
                                            " lacks its newest version; run: signet verify DATA");
     before->restore_link(newest->link);  // it may have come as a husk
-    if (auto may = check_succession(*before, *version); !may) {
+    auto may = check_succession(*before, *version);
+    if (may && knows_equals)
+      may = check_equals(&*before, *version);
+    if (!may) {
       out.code = may.error().code;
       if (out.code == ec::bad_signature)
         at.note(security_kind::bad_signature, version->permalink().view(), {}, "identity_version");
       return std::nullopt;
     }
-    for (const auto& key : before->keys())
-      if (!version->find_purpose(key.key))
-        revoked.push_back(key.key);
+    revoked = keys_lost(at, *before, *version);
   }
 
   // Every key, whoever published what before: none may belong, or ever have belonged, to another identity.
@@ -106,6 +134,8 @@ void write_publication(applying& at, const publication& what, entry_result& out)
   out.published = at.index;
   if (version.is_first())
     at.note(security_kind::identity_created, who.view());
+  else if (at.level > level_first)
+    change_readers(at.txn, at.index, who, what.revoked);
   if (!what.revoked.empty())
     for (const auto& session : read_sessions(at.txn, who))
       if (std::find(what.revoked.begin(), what.revoked.end(), session.row.device) != what.revoked.end()) {

@@ -20,6 +20,11 @@ foreach(program IN ITEMS fuzz_websocket replay_websocket fuzz_session_preauth re
     target_link_libraries(${program} PRIVATE signet_actors)
   endif()
 endforeach()
+foreach(program IN ITEMS fuzz_question replay_question)
+  if(TARGET ${program})
+    target_sources(${program} PRIVATE "${PROJECT_SOURCE_DIR}/actors/desks/question.cpp")
+  endif()
+endforeach()
 foreach(program IN ITEMS fuzz_turn_json replay_turn_json)
   if(TARGET ${program})
     target_sources(${program} PRIVATE "${PROJECT_SOURCE_DIR}/actors/bots/turn_judge.cpp")  # all it needs of the actors

@@ -17,3 +17,4 @@ add_test(NAME envelope_vectors_hold_for_an_independent_implementation
           --capnp "${CAPNP_COMPILER}" --schemas "${PROJECT_SOURCE_DIR}/messages/schema"
           "${CMAKE_CURRENT_SOURCE_DIR}/envelope")
 add_test(NAME layouts_are_those_of_the_schemas COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/layouts.py" "${CAPNP_COMPILER}")
+add_test(NAME box_vectors_are_those_of_an_independent_implementation COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/boxes.py")

@@ -128,6 +128,7 @@ struct sample {
     using kind = forgetting::kind;
     world.apply(level_raised_entry(2));
     auto guest = world.join();
+    world.apply(reader_named_entry(signed_by(alice.sign, world.cluster, {alice.id(), alice.device(), 1, {}, 1, {}})));
     auto draft = world.draft(guest, bot.id());
     draft.expires = wall_ms{UINT64_MAX};
     world.apply(batch_entry(must(make_batch(guest.sign, std::array{draft}, guest.tails)).serialised));
