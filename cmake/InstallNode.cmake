@@ -1,5 +1,6 @@
 # cmake --install BUILD --prefix DIR installs all three components: node, service, and sdk (InstallSdk.cmake).
 install(TARGETS signet RUNTIME COMPONENT node)
+install(TARGETS bot_room RUNTIME DESTINATION lib/signet COMPONENT node)
 install(FILES tools/install/signet.bash DESTINATION share/bash-completion/completions RENAME signet COMPONENT node)
 install(FILES tools/install/_signet DESTINATION share/zsh/site-functions COMPONENT node)
 install(FILES tools/install/signet.fish DESTINATION share/fish/vendor_completions.d COMPONENT node)

@@ -10,6 +10,10 @@ struct History { room @0 :Text; after @1 :UInt64; }   # the next 6 Said
 struct Ban     { room @0 :Text; who @1 :Text; }       # for the moderator
 struct Remove  { room @0 :Text; number @1 :UInt64; }  # from the history; for the moderator and the author
 
+# A room named PERMALINK/ANYTHING is closed: nobody joins, and that person says who is in. It keeps no history, answers only with refusals,
+# and leaves `text` of Said empty. Private groups use it (docs/protocol.md, 17.3).
+struct Admit { room @0 :Text; add @1 :List(Text); remove @2 :List(Text); }  # at most 200 people at a time
+
 # What every member gets, in the order of `number`. `signed` is the Say as its author has signed it (docs/actors.md).
 struct Said { room @0 :Text; number @1 :UInt64; author @2 :Text; signed @3 :Text; text @4 :Text; }
 

@@ -8,8 +8,16 @@ namespace {
 using namespace room;
 using signet::bots::context;
 
-constexpr std::size_t text_bytes_max = 8'000, signed_bytes_max = 16'000, history_page = 6;
+constexpr std::size_t text_bytes_max = 8'000, signed_bytes_max = 16'000, history_page = 6, admitted_max = 200;
 constexpr std::size_t page = 3'000;  // members that one turn can read
+
+std::optional<signet::permalink> person_named(capnp::Text::Reader hex) { return signet::permalink::parse({hex.cStr(), hex.size()}); }
+
+/// Of a closed room.
+std::optional<signet::permalink> owner_of(context& c) {
+  const auto name = c.key().text();
+  return name.find('/') == 2 * signet::permalink::size ? signet::permalink::parse(name.substr(0, name.find('/'))) : std::nullopt;
+}
 
 /// One page of members, and a timer for the next.
 void send_on(context& c) {
@@ -28,6 +36,8 @@ void send_on(context& c) {
   state.setReached(reached);
   if (reached.empty())
     state.setSent(number);
+  if (reached.empty() && owner_of(c))
+    c.table<Said>("history").erase(number);
   if (state.getSent() < state.getSaid())
     c.remind("send", c.now());
 }
@@ -45,8 +55,15 @@ SIGNET_BOT(room) {
   on<History>(tell_room);
   on<Remove>(tell_room);
   on<Ban>([=](context& c, Ban::Reader ban) {
-    c.validate(signet::permalink::parse({ban.getWho().cStr(), ban.getWho().size()}).has_value(), "Name a person by their permalink.");
+    c.validate(person_named(ban.getWho()).has_value(), "Name a person by their permalink.");
     tell_room(c, ban);
+  });
+  on<Admit>([=](context& c, Admit::Reader wish) {
+    c.validate(wish.getAdd().size() + wish.getRemove().size() <= admitted_max, "That is too many at a time.");
+    for (const auto list : {wish.getAdd(), wish.getRemove()})
+      for (const auto who : list)
+        c.validate(person_named(who).has_value(), "Name a person by their permalink.");
+    tell_room(c, wish);
   });
   on<Say>([](context& c, Say::Reader say) {
     c.validate(say.getText().size() <= text_bytes_max && c.message().signed_by_author.size() <= signed_bytes_max, "That is too long.");
@@ -61,7 +78,7 @@ SIGNET_BOT(room) {
   each.on_timer("send", send_on);
 
   each.on<Join>([](context& c, Join::Reader) {
-    c.validate(!c.table<Member>("banned").find(c.user()), "You may not join this room.");
+    c.validate(!owner_of(c) && !c.table<Member>("banned").find(c.user()), "You may not join this room.");
     auto state = c.state<Room>();
     if (state.getModerator().size() == 0)
       state.setModerator(c.user().hex());
@@ -72,7 +89,16 @@ SIGNET_BOT(room) {
 
   each.on<Leave>([](context& c, Leave::Reader) {
     c.table<Member>("members").erase(c.user());
-    c.reply("Left: " + c.key().text());
+    if (!owner_of(c))
+      c.reply("Left: " + c.key().text());
+  });
+
+  each.on<Admit>([](context& c, Admit::Reader wish) {
+    c.validate(owner_of(c) == c.user(), "That is for the owner of a closed room.");
+    for (const auto who : wish.getRemove())
+      c.table<Member>("members").erase(*person_named(who));
+    for (const auto who : wish.getAdd())
+      c.table<Member>("members").put(*person_named(who), *person_named(who)).setSince(c.state<Room>().getSaid());
   });
 
   each.on<Said>([](context& c, Said::Reader came) {
@@ -84,7 +110,8 @@ SIGNET_BOT(room) {
     said.setNumber(state.getSaid());
     said.setAuthor(c.user().hex());
     said.setSigned(came.getSigned());
-    said.setText(came.getText());
+    if (!owner_of(c))
+      said.setText(came.getText());
     send_on(c);
   });
 
