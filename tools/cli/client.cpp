@@ -110,6 +110,10 @@ status client::keep(mqtt::packet what) {
   auto* message = std::get_if<mqtt::publish>(&what);
   if (!message)
     return {};
+  if (desks_.contains(message->topic)) {
+    keep_desk_answer(message->payload);
+    return {};
+  }
   unread_bytes_ += message->payload.size();
   if (!topics_.contains(message->topic) || unread_bytes_ > unread_bytes_max)
     return fail(ec::unknown_outcome, "the node sends what was not asked for, on " + message->topic);
@@ -158,6 +162,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     .add(mqtt::property_id::authentication_data, encode(transcript.hello));
   const auto known = where.find_pin(options.url);
   hello.props.add_user(std::string(known_nodes_property), known ? known->node_key.hex() : "none");
+  hello.props.add_user("offers", "?");
   if (auto sent = me.send(hello); !sent)
     return tl::make_unexpected(sent.error());
   auto is_login = [](const mqtt::packet& got) {
@@ -220,6 +225,9 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   if (!said || said->code != mqtt::reason_code::success)
     return said ? refused(*said) : fail(ec::malformed, "an AUTH where a CONNACK belongs");
   me.session_present_ = said->session_present;
+  for (const std::string desk : {"readers"})
+    if (said->props.find_user("offers").value_or("").find(desk) != std::string_view::npos)
+      me.desks_.insert("signet/v1/" + desk);
   if (auto pinned = known ? status{} : where.pin(options.url, me.node_); !pinned)
     return tl::make_unexpected(pinned.error());
   for (const auto& other : vouched_by(me.node_, said->props))

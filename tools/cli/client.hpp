@@ -10,6 +10,8 @@
 #include <functional>
 #include <set>
 
+#include <nlohmann/json.hpp>
+
 namespace signet::cli {
 
 struct client_options {
@@ -57,6 +59,16 @@ public:
   result<identity_answer> publish_identity(const identity_version& version);
   result<identity_answer> lookup(const permalink& who);
 
+  /// The topics that speak JSON (docs/protocol.md, 16.2), by their last word. A refusal is an error; wrong_format: the cluster is too old.
+  struct desk_answer {
+    nlohmann::json fields;
+    bytes data;
+  };
+  result<desk_answer> ask_desk(const std::string& desk, const nlohmann::json& request);
+  /// The same in two halves, for several at a time.
+  result<std::uint64_t> post(const std::string& desk, nlohmann::json request, bytes_view data = {});
+  result<desk_answer> answer_to(std::uint64_t id);
+
   const pinned_node& node() const { return node_; }
   const public_key& device() const { return device_; }
   const std::string& client_id() const { return options_.client_id; }
@@ -72,6 +84,7 @@ private:
   result<mqtt::packet> await(const std::function<bool(const mqtt::packet&)>& wanted, const char* what);
   /// Puts a publish where next() or ask() finds it.
   status keep(mqtt::packet what);
+  void keep_desk_answer(bytes_view payload);
   status keep_alive();
   result<identity_answer> ask(bytes request, std::uint64_t correlation);
 
@@ -80,7 +93,9 @@ private:
   mqtt::decoder decoder_;
   std::deque<mqtt::publish> arrived_;
   std::deque<mqtt::publish> answers_;  // on signet/v1/identity
-  std::size_t unread_bytes_ = 0;       // of both
+  std::map<std::uint64_t, std::optional<desk_answer>> posted_;
+  std::set<std::string> desks_;        // topics that the node offers
+  std::size_t unread_bytes_ = 0;       // of arrived_ and answers_
   std::set<std::string> topics_;       // subscribed to
   pinned_node node_;
   public_key device_;

@@ -19,6 +19,7 @@ struct invocation {
 /// Adds --json.
 void add_json(CLI::App& command, invocation& call);
 /// Adds --home, and --node where the command talks to a node.
+void add_privacy(CLI::App& command, std::string& into, const std::string& means);
 void add_home(CLI::App& command, invocation& call);
 void add_node(CLI::App& command, invocation& call);
 /// Both, and how the node's certificate is judged.

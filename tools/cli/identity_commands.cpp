@@ -5,6 +5,7 @@
 #include "tools/cli/commands.hpp"
 #include "tools/cli/invitation_link.hpp"
 #include "tools/cli/publishing.hpp"
+#include "tools/cli/reading_keys.hpp"
 
 #include <iostream>
 #include <nlohmann/json.hpp>
@@ -13,15 +14,24 @@ namespace signet::cli {
 namespace {
 
 struct identity_flags {
-  std::string name, as, client_id, permalink, save, invitation;
+  std::string name, as, client_id, permalink, save, invitation, privacy;
   std::string ca;
   bool insecure = false, reusable = false, options = false, permalink_only = false;
   std::uint32_t life_s = 300;
 };
 
+/// With the devices that have not signed this version.
+std::vector<identity_key> all_keys(const identity_version& of) {
+  std::vector<identity_key> out{of.keys().begin(), of.keys().end()};
+  for (const auto& key : of.devices())
+    if (!of.find_purpose(key))
+      out.push_back({key_purpose::sign, key});
+  return out;
+}
+
 nlohmann::json picture(const own_identity& who) {
   nlohmann::json keys = nlohmann::json::array();
-  for (const auto& key : who.newest().keys())
+  for (const auto& key : all_keys(who.newest()))
     keys.push_back({{"purpose", name(key.purpose)}, {"key", key.key.hex()}});
   return {{"name", who.name}, {"permalink", who.who().hex()}, {"version", who.newest().version()},
           {"link", who.newest().link().hex()}, {"keys", keys}, {"directory", who.directory.string()}};
@@ -33,7 +43,7 @@ void show(const own_identity& who, const common_flags& flags) {
     return;
   }
   std::cout << who.name << "  version " << who.newest().version() << "\n  permalink " << who.who().hex() << "\n";
-  for (const auto& key : who.newest().keys())
+  for (const auto& key : all_keys(who.newest()))
     std::cout << "  " << name(key.purpose) << std::string(9 - name(key.purpose).size(), ' ') << " " << key.key.hex() << "\n";
 }
 
@@ -60,10 +70,35 @@ status follow_invitation(identity_flags& flags, common_flags& common, bool node_
   return known && known->cluster == link->node.cluster ? status{} : where.pin(common.node, link->node);
 }
 
+/// Only for an identity that has announced a key before. False: the node cannot be reached.
+bool announce_by_itself(const home& where, const own_identity& who, const client_options& how) {
+  if (!std::filesystem::exists(who.directory / "reading"))
+    return true;
+  const auto to = client::connect(where, who, how);
+  if (to) {
+    announce_reading_key(where, who, **to);
+    (*to)->leave();
+  }
+  return to.has_value();
+}
+
+/// A stock client cannot open private messages.
+void withdraw_unused_key(const home& where, const own_identity& who, const client_options& how) {
+  if (how_it_reads(who) != reads_with::unknown || !note_how_it_reads(who, reads_with::stock_client))
+    return;
+  if (!announce_by_itself(where, who, how))
+    (void)note_how_it_reads(who, reads_with::unknown);
+  else if (std::filesystem::exists(who.directory / "reading"))
+    std::cerr << "signet: " << who.name << " is written to in the clear from now on, for a stock client. To undo that: signet id publish " << who.name
+              << " --privacy preferred\n";
+}
+
 int id_new(const identity_flags& flags, const common_flags& common) {
   auto made = home::find(common.home).make_identity(flags.name);
   if (!made)
     return report(made.error(), common);
+  if (auto noted = note_how_it_reads(*made, reads_with::unknown); !noted)
+    return report(noted.error(), common);
   show(*made, common);
   if (!common.json)
     std::cout << "  keys in " << made->directory.string() << " (keep a copy; nobody else has them)\n";
@@ -119,7 +154,11 @@ int id_publish(const identity_flags& flags, const common_flags& common) {
   auto to = client::connect(where, *who, options_from(flags, common));
   if (!to)
     return report(to.error(), common);
+  if (auto noted = flags.privacy.empty() ? status{} : note_how_it_reads(*who, flags.privacy == "off" ? reads_with::no_key : reads_with::signet); !noted)
+    return report(noted.error(), common);
   auto answer = publish_missing(**to, *who);
+  if (answer)
+    announce_reading_key(where, *who, **to);
   (*to)->leave();
   if (!answer)
     return report(answer.error(), common);
@@ -154,6 +193,7 @@ int id_rotate(const identity_flags& flags, const common_flags& common) {
       std::cerr << "signet: the outcome is not known; the new keys are kept. Finish with: signet id publish " << next->name << "\n";
     return report(answer.error(), common);
   }
+  announce_by_itself(where, *next, options_from(flags, common));
   show(*next, common);
   if (auto key = where.load_key(*old, key_purpose::sign))
     if (const auto waiting = where.count_waiting(*old, key->public_half()); waiting > 0)
@@ -190,6 +230,7 @@ int token(const identity_flags& flags, const common_flags& common) {
     (*to)->leave();
     pin = where.find_pin(common.node);
   }
+  withdraw_unused_key(where, *who, options_from(flags, common));
   token_claims claims;
   if (carries) {
     claims.identity = to_bytes(who->newest().serialised());
@@ -260,6 +301,7 @@ void add_identity_commands(CLI::App& app, invocation& call) {
 
   auto* published = id->add_subcommand("publish", "publish an identity to a node; again is harmless");
   published->add_option("NAME", flags->name, "a name here")->required();
+  add_privacy(*published, flags->privacy, "off: ask to be written to in the clear; preferred: announce a reading key");
   add_home(*published, call);
   add_node(*published, call);
   trust(*published);

@@ -1,13 +1,13 @@
 // signet inbox, signet decode: what a node has sent, checked and printed.
 
 #include "messages/envelope/receipt.hpp"
-#include "messages/forgetting.hpp"
 #include "messages/schema/identity.capnp.h"
 #include "messages/schema/message.capnp.h"
 #include "messages/schema/session.capnp.h"
 #include "tools/cli/messages.hpp"
-#include "tools/cli/readable_body.hpp"
+#include "tools/cli/printing.hpp"
 #include "tools/cli/reading.hpp"
+#include "tools/cli/reading_keys.hpp"
 
 #include <array>
 #include <capnp/message.h>
@@ -28,7 +28,7 @@ public:
   authors(const home& where, client* ask) : where_{where}, ask_{ask} {}
 
   static constexpr int tries_when_busy = 50;
-  enum class verdict { verified, unknown_author, foreign_key };
+  using verdict = authorship;
   verdict judge(const delivered_message& message) {
     const auto& author = message.header.author;
     auto [found, is_new] = known_.try_emplace(author);
@@ -64,66 +64,6 @@ private:
   std::map<permalink, std::set<public_key>> known_;
 };
 
-const char* word(authors::verdict verdict) {
-  switch (verdict) {
-    case authors::verdict::verified: return "verified";
-    case authors::verdict::unknown_author: return "signed, author not known here";
-    case authors::verdict::foreign_key: return "NOT by its author: foreign key";
-  }
-  return "";
-}
-
-void print_reference(const delivered_reference& what, const common_flags& common) {
-  if (common.json)
-    print({{"position", value(what.position)}, {"index", value(what.index)}, {"reference", what.link.hex()}, {"size_bytes", what.body_size_bytes},
-           {"gone", what.gone}});
-  else if (what.gone)
-    std::cout << value(what.position) << "  (a message was here; it has expired or was erased)\n";
-  else
-    std::cout << value(what.position) << "  (too large for this client: " << what.body_size_bytes << " bytes, link " << what.link.hex() << ")\n";
-}
-
-/// `with_recipient`: there is no reader whom it must be for.
-status print_message(const delivered_message& message, authors::verdict verdict, bool with_recipient, const home& where,
-                     const common_flags& common) {
-  const auto& header = message.header;
-  const auto object = read_object(message.body);
-  if (!object)
-    return tl::make_unexpected(object.error());
-  const bool text = object->type == "text";
-  if (common.json) {
-    nlohmann::json line{{"position", value(message.position)}, {"index", value(message.index)}, {"author", header.author.hex()},
-                        {"author_name", where.name_of(header.author)}, {"recipient", header.recipient.hex()}, {"n", value(header.n)}, {"link", message.link.hex()},
-                        {"time_ms", value(header.time)}, {"type", std::string(object->type)}, {"verified", verdict == authors::verdict::verified}};
-    if (with_recipient)
-      line["recipient_name"] = where.name_of(header.recipient);
-    if (verdict != authors::verdict::verified)
-      line["problem"] = word(verdict);
-    if (!header.reply_to.is_zero())
-      line["reply_to"] = header.reply_to.hex();
-    if (value(header.expires) != 0)
-      line["expires_ms"] = value(header.expires);
-    if (!header.thread.is_zero())
-      line["thread"] = header.thread.hex();
-    if (!object->content_type.empty())
-      line["content_type"] = std::string(object->content_type);
-    if (text)
-      line["text"] = std::string(as_text(object->body));
-    else
-      line["body_base64url"] = to_base64url(object->body);
-    print(line);
-    return {};
-  }
-  const auto mark = verdict == authors::verdict::verified ? paint(colour::green, "verified") : paint(colour::yellow, word(verdict));
-  std::cout << value(message.position) << "  " << where.name_of(header.author).substr(0, 16)
-            << (header.recipient == to_many ? " to many" : with_recipient ? " to " + where.name_of(header.recipient).substr(0, 16) : "") << "  n " << value(header.n) << "  " << mark << "  "
-            << readable_body(object->type, object->body) << "\n";
-  if (object->type == erase_type)
-    std::cout << "   asks you to erase a message. If it is theirs and you agree: signet erase --as NAME --index "
-              << std::strtoull(std::string(as_text(object->body)).c_str(), nullptr, 10) << " --link " << header.reply_to.hex() << "\n";
-  return {};
-}
-
 /// Prints one Delivery, whoever it is for. False: something in it does not verify.
 bool print_delivery(bytes_view raw, const home& where, authors& judge, const common_flags& common) {
   const auto entries = open_entries(raw);
@@ -132,6 +72,7 @@ bool print_delivery(bytes_view raw, const home& where, authors& judge, const com
     return false;
   }
   bool good = true;
+  message_opener opener{where};
   for (const auto& entry : *entries) {
     if (const auto* reference = std::get_if<delivered_reference>(&entry)) {
       print_reference(*reference, common);
@@ -140,8 +81,10 @@ bool print_delivery(bytes_view raw, const home& where, authors& judge, const com
     const auto& message = std::get<delivered_message>(entry);
     const auto verdict = judge.judge(message);
     good = good && verdict != authors::verdict::foreign_key;
-    if (const auto printed = print_message(message, verdict, true, where, common); !printed) {
-      report(printed.error(), common);
+    if (const auto opened = opener.open(message)) {
+      print_message(message, *opened, verdict, true, where, common);
+    } else {
+      report(opened.error(), common);
       good = false;
     }
   }
@@ -162,10 +105,12 @@ int report_lie(const std::string& what, const common_flags& common) {
 class inbox_printer {
 public:
   inbox_printer(const home& where, client& node, reading& order, bool again, const common_flags& common)
-    : where_{where}, judge_{where, &node}, order_{order}, again_{again}, common_{common} {}
+    : where_{where}, judge_{where, &node}, opener_{where}, order_{order}, again_{again}, common_{common} {}
 
   std::uint64_t printed = 0;
   std::uint64_t came_again = 0;
+  inbox_position read_up_to{};
+  status trouble;  ///< of our own: the rest of the delivery was not printed
 
   /// Why an honest node cannot have delivered this.
   std::optional<std::string> print(bytes_view raw) {
@@ -185,15 +130,15 @@ public:
         return "position " + to_string(message->position) + " holds a message that its author, " + message->header.author.hex() +
                ", has not signed";
     }
-    for (std::size_t i = 0; i < entries->size(); ++i)
-      if (const auto shown = print((*entries)[i], verdicts[i]); !shown)
-        return render(shown.error());
+    for (std::size_t i = 0; trouble && i < entries->size(); ++i)
+      trouble = print((*entries)[i], verdicts[i]);
     std::cout.flush();
     return std::nullopt;
   }
 
 private:
   status print(const inbox_entry& entry, authors::verdict verdict) {
+    read_up_to = std::visit([](const auto& each) { return each.position; }, entry);
     if (const auto* reference = std::get_if<delivered_reference>(&entry)) {
       ++printed;
       print_reference(*reference, common_);
@@ -204,12 +149,19 @@ private:
       ++came_again;
       return {};
     }
-    ++printed;
+    auto opened = opener_.open(message);
+    if (!opened)
+      return tl::make_unexpected(opened.error());
     order_.note_printed(message);
-    return print_message(message, verdict, false, where_, common_);
+    if (opened->is_note())
+      return {};
+    ++printed;
+    print_message(message, *opened, verdict, false, where_, common_);
+    return {};
   }
   const home& where_;
   authors judge_;
+  message_opener opener_;
   reading& order_;
   bool again_;
   const common_flags& common_;
@@ -288,6 +240,14 @@ int inbox(const message_flags& flags, const common_flags& common) {
   auto order = reading::begin(who->who(), who->directory, (*from)->device(), (*from)->node().cluster);
   if (!order)
     return report(order.error(), common);
+  if (how_it_reads(*who) != reads_with::no_key && flags.privacy != "off")
+    (void)note_how_it_reads(*who, reads_with::signet);
+  const auto tend_keys = [&] {
+    if (flags.privacy != "off")
+      announce_reading_key(where, *who, **from);
+    return in(std::chrono::hours(1));
+  };
+  auto next_tending = tend_keys();
   std::vector<std::string> topics{"signet/v1/identity", "signet/v1/session"};
   if (auto subscribed = (*from)->subscribe(topics); !subscribed)
     return report(subscribed.error(), common);
@@ -304,6 +264,10 @@ int inbox(const message_flags& flags, const common_flags& common) {
   inbox_printer out{where, **from, *order, flags.from > 0, common};
   const auto wait = std::chrono::milliseconds(static_cast<std::int64_t>(flags.wait_s * 1000));
   while (flags.limit == 0 || out.printed < flags.limit) {
+    if (std::chrono::steady_clock::now() > next_tending) {
+      next_tending = tend_keys();
+      forget_reading_keys(where, *who, **from, flags.from > 0 ? inbox_position{} : out.read_up_to);
+    }
     auto got = (*from)->next(in(flags.follow ? std::chrono::milliseconds(3'600'000) : wait));
     if (!got)
       return report(got.error(), common);
@@ -318,12 +282,14 @@ int inbox(const message_flags& flags, const common_flags& common) {
       // Acknowledged only now that it stands on the screen, or in the pipe: a crash before shows it again.
       if (!std::cout)
         return exit_io;
-      if (auto saved = order->save(); !saved)
+      if (auto saved = order->save().and_then([&] { return out.trouble; }); !saved)
         return report(saved.error(), common);
     }
     if (auto acked = (*from)->ack(**got); !acked)
       return report(acked.error(), common);
   }
+  if (flags.from == 0)
+    forget_reading_keys(where, *who, **from, out.read_up_to);
   (*from)->leave();
   if (out.came_again > 0)
     std::cerr << "signet: " << out.came_again << " messages came again and are not repeated here; all of them: signet inbox --as " << who->name

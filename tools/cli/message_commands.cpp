@@ -5,6 +5,10 @@
 
 namespace signet::cli {
 
+void add_privacy(CLI::App& command, std::string& into, const std::string& means) {
+  command.add_option("--privacy", into, means)->envname("SIGNET_PRIVACY")->check(CLI::IsMember({"required", "preferred", "off"}))->option_text("HOW");
+}
+
 void add_message_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<message_flags>();
   auto sender = [flags](CLI::App& command) {
@@ -27,6 +31,7 @@ void add_message_commands(CLI::App& app, invocation& call) {
 
   auto* sent = app.add_subcommand("send", "sign and send; waits for the receipt, which means: durable and in order");
   sender(*sent);
+  add_privacy(*sent, flags->privacy, "preferred: in the clear to who cannot read private messages; required: never; off: always");
   network(*sent);
   add_home(*sent, call);
   add_node(*sent, call);
@@ -40,6 +45,7 @@ void add_message_commands(CLI::App& app, invocation& call) {
   read->add_option("--limit", flags->limit, "stop after so many messages; 0: all")->capture_default_str()->option_text("N");
   read->add_option("--from", flags->from, "again from this position on")->option_text("POSITION");
   read->add_option("--wait", flags->wait_s, "seconds without news after which it ends")->capture_default_str()->option_text("S");
+  add_privacy(*read, flags->privacy, "off: announce no reading key");
   network(*read);
   add_home(*read, call);
   add_node(*read, call);
@@ -54,6 +60,7 @@ void add_message_commands(CLI::App& app, invocation& call) {
   erased->add_option("--ask", flags->to, "ask its recipient to erase it")->option_text("WHO")->needs(which);
   auto* whole = erased->add_flag("--inbox", flags->whole_inbox, "all that has come to you, read or not")->excludes(index);
   erased->add_option("--up-to", flags->up_to, "only up to this position")->option_text("POSITION")->needs(whole)->check(CLI::PositiveNumber);
+  add_privacy(*erased, flags->privacy, "of --ask, as for send");
   network(*erased);
   add_home(*erased, call);
   add_node(*erased, call);

@@ -4,6 +4,8 @@
 #include "messages/envelope/receipt.hpp"
 #include "messages/spans.hpp"
 #include "tools/cli/messages.hpp"
+#include "tools/cli/readers.hpp"
+#include "tools/cli/reading_keys.hpp"
 
 #include <iostream>
 #include <nlohmann/json.hpp>
@@ -50,10 +52,29 @@ result<std::vector<std::string>> texts_of(const message_flags& flags) {
   return out;
 }
 
+/// The draft with these contents in a box, for the next place of the lane.
+message_draft boxed(message_draft draft, const opened_box& what, const public_key& signer, const lane_tail& tail) {
+  draft.body = make_box(what.key, {draft.cluster, draft.author, draft.recipient, next(tail.n), tail.link, draft.time, {}, {}, draft.expires}, signer, what.contents);
+  draft.type = private_type;
+  draft.content_type.clear();
+  draft.thread = draft.reply_to = {};
+  return draft;
+}
+
+/// In the clear if there are no readers.
+result<built_message> make_for(std::span<const reading_key> readers, const message_draft& draft, const public_key& signer, lane_tail& tail) {
+  if (readers.empty())
+    return make_message(draft, tail);
+  return make_message(draft, next(tail.n), tail.link).and_then([&](const built_message&) { return make_box_key(readers); }).and_then([&](const box_key& key) {
+    return make_message(boxed(draft, {key, {draft.type, draft.content_type, draft.thread, draft.reply_to, draft.body}}, signer, tail), tail);
+  });
+}
+
 /// Signs the next messages of a lane and writes them down before anything leaves: after a crash, or when the outcome is
 /// not known, the identical bytes are sent again, never another message under the same number.
 result<lane_file> append_to_lane(const home& where, const own_identity& who, const signing_key& key, const cluster_id& cluster,
-                                 const permalink& recipient, const message_flags& flags, std::span<const std::string> texts) {
+                                 const permalink& recipient, const message_flags& flags, std::span<const std::string> texts,
+                                 std::span<const reading_key> readers = {}) {
   auto lane = where.load_lane(who, key.public_half(), cluster, recipient);
   if (!lane)
     return lane;
@@ -76,7 +97,7 @@ result<lane_file> append_to_lane(const home& where, const own_identity& who, con
     draft.time = system_clock().wall();
     draft.expires = wall_ms{*life_s == 0 ? 0 : value(draft.time) + std::uint64_t{*life_s} * 1'000};
     draft.body = to_bytes(as_bytes(text));
-    auto made = make_message(draft, lane->tail);
+    auto made = make_for(readers, draft, key.public_half(), lane->tail);
     if (!made)
       return tl::make_unexpected(made.error());
     lane->waiting.push_back({lane->tail.n, made->link, std::move(made->body)});
@@ -121,7 +142,7 @@ constexpr std::size_t encoded_kept_max = 256;
 
 /// What a node refused stands under the number of waiting message `at`, it seems. So it takes its place again, with the same bytes,
 /// and what follows is signed anew behind it.
-status make_room_for_refused(lane_file& lane, std::size_t at) {
+status make_room_for_refused(lane_file& lane, std::size_t at, const own_identity& who, const public_key& signer) {
   const auto first = lane.waiting.begin() + static_cast<std::ptrdiff_t>(at);
   const std::vector<lane_file::pending> behind(std::make_move_iterator(first), std::make_move_iterator(lane.waiting.end()));
   lane.waiting.erase(first, lane.waiting.end());
@@ -135,6 +156,13 @@ status make_room_for_refused(lane_file& lane, std::size_t at) {
       return fail(ec::corrupt, "a message that waits cannot be read");
     message_draft draft{header->cluster, header->author, header->recipient, header->time, std::string(object->type), std::string(object->content_type),
                         to_bytes(object->body), object->permalink, object->previous, header->thread, header->reply_to, header->expires};
+    if (object->type == private_type) {
+      const auto keys = load_reading_keys(who, header->cluster);
+      const auto box = open_box(object->body, *header, signer, keys ? std::span{*keys} : std::span<const reading_secret>{});
+      if (!box)
+        return fail(ec::corrupt, "a private message that waits cannot get another number; go on with: signet id rotate, and send it again");
+      draft = boxed(std::move(draft), *box, signer, lane.tail);
+    }
     auto made = make_message(draft, lane.tail);
     if (!made)
       return tl::make_unexpected(made.error());
@@ -161,13 +189,14 @@ struct delivery_run {
   client& to;
   const message_flags& flags;
   const common_flags& common;
+  std::vector<reading_key> readers;
   bool progress = false;
 
   int send(std::span<const std::string> texts);
 };
 
 int delivery_run::send(std::span<const std::string> texts) {
-  auto lane = append_to_lane(where, who, key, cluster, recipient, flags, texts);
+  auto lane = append_to_lane(where, who, key, cluster, recipient, flags, texts, readers);
   if (!lane)
     return report(lane.error(), common);
   int code = exit_good;
@@ -211,8 +240,11 @@ int delivery_run::send(std::span<const std::string> texts) {
       ++good;
     for (std::size_t i = 0; i < answer->lines.size(); ++i) {
       const auto& line = answer->lines[i];
-      if (common.json && line.outcome.good())
-        print(to_json(line.outcome, line.link));
+      if (common.json && line.outcome.good()) {
+        auto said = to_json(line.outcome, line.link);
+        said["private"] = read_object(lane->waiting[begin + i].body).value_or(message_object{}).type == private_type;
+        print(said);
+      }
     }
     if (good == answer->lines.size()) {
       if (!common.json && !progress)
@@ -242,7 +274,7 @@ int delivery_run::send(std::span<const std::string> texts) {
     }
     if (refused.outcome.code == outcome_code::fork && !went_back && !lane->refused.empty() &&
         lane->refused.front().n == lane->waiting[begin + good].n) {
-      if (auto made = make_room_for_refused(*lane, begin + good); !made)
+      if (auto made = make_room_for_refused(*lane, begin + good, who, key.public_half()); !made)
         return report(made.error(), common);
       if (auto saved = where.save_lane(who, key.public_half(), cluster, recipient, *lane); !saved)
         return report(saved.error(), common);
@@ -307,8 +339,14 @@ int send(const message_flags& flags, const common_flags& common) {
   auto texts = texts_of(flags);
   if (!texts)
     return report(texts.error(), common);
+  if (flags.privacy != "off")
+    announce_reading_key(where, who, **to);
+  const auto readers = choose_readers(where, **to, who.who(), recipient, flags.privacy);
+  if (!readers)
+    return report(readers.error(), common);
+
   // A batch at a time: what is signed and not accepted is written down before it leaves, and there is never much of it.
-  delivery_run run{where, who, key, cluster, recipient, **to, flags, common};
+  delivery_run run{where, who, key, cluster, recipient, **to, flags, common, *readers};
   run.progress = is_terminal(2) && texts->size() > batch_messages_max;
   int code = exit_good;
   for (std::size_t done = 0; code == exit_good && done < texts->size();) {

@@ -103,7 +103,7 @@ class OneNode(Folding):
         self.meet()
 
     def test_seals_backups_and_archives_keep_their_meaning(self):
-        gone, kept = self.send("alice", "bob", "a secret"), self.send("alice", "bob", "stays")
+        gone, kept = self.send("alice", "bob", "a secret", "--privacy", "off"), self.send("alice", "bob", "stays")
         (self.here / "seal").write_text(json.dumps(self.talk("seal", gone["index"], "--as", "alice")[-1]))
         self.talk("seal", kept["index"], "--as", "alice")
         (self.here / "archives").mkdir()
@@ -135,7 +135,7 @@ class OneNode(Folding):
         self.assertEqual(self.signet("verify", "archives", check=False).returncode, 2)
 
     def test_an_archive_with_contents_is_locked(self):
-        self.talk("seal", self.send("alice", "bob", "a secret")["index"], "--as", "alice")
+        self.talk("seal", self.send("alice", "bob", "a secret", "--privacy", "off")["index"], "--as", "alice")
         (self.here / "words").write_text("a passphrase that is long enough\r\n")
         (self.here / "words").chmod(0o600)
         file = self.order("archive", ".", "--contents", "--passphrase-file", "words")[0]["file"]

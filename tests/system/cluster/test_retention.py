@@ -53,8 +53,8 @@ class ThreeNodes(Talking):
         with_profile = javascript(PROFILE, self.node.url, MARK)
         self.send("bob", "alice", "stays")
         for _ in range(10):
-            sent = self.send("him", "alice", MARK, "--count", 50)
-            self.send("alice", "him", MARK, "--count", 50)
+            sent = self.send("him", "alice", MARK, "--count", 50, "--privacy", "off")
+            self.send("alice", "him", MARK, "--count", 50, "--privacy", "off")
         for who, text in (("bob", "one"), ("him", MARK), ("him", "fail " + MARK)):
             self.send(who, "diary", text)
         wait_for("a dead letter", lambda: MARK in str(self.order("bot", "dead-letters", "diary")), 60)

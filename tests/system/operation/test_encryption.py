@@ -193,7 +193,7 @@ class Encryption(unittest.TestCase):
         node.start()
         node.signet("id", "new", "alice")
         node.signet("id", "publish", "alice", "--node", node.url)
-        node.signet("send", "--as", "alice", "--to", "alice", "--node", node.url, "a canary")
+        node.signet("send", "--as", "alice", "--to", "alice", "--node", node.url, "a canary", "--privacy", "off")
         locked, clear, new = node.directory / "locked", node.directory / "clear", node.directory / "new"
         node.signet("backup", locked, "--data", node.data, "--with-keys")
         self.assertIn("in the clear", node.signet("backup", clear, "--data", node.data, "--clear").stdout)
@@ -227,7 +227,7 @@ class EncryptionInACluster(unittest.TestCase):
             conf.write(f'[nodes.{one.name}.storage]\nkey_file = "{key}"\n')
         one.start()
         wait_for("it to come back", lambda: one.replica().get("leader"))
-        cluster.signet("send", "--as", "alice", "--to", "alice", "--node", cluster.leader().url, "a canary")
+        cluster.signet("send", "--as", "alice", "--to", "alice", "--node", cluster.leader().url, "a canary", "--privacy", "off")
         cluster.wait_until_all_follow()
         self.assertEqual([each.status()["encrypted"] for each in cluster.members], [each is one for each in cluster.members])
         for each in cluster.members:

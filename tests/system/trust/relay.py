@@ -15,7 +15,7 @@ import time
 
 import lies
 from signet_client import capnp, envelope, mqtt
-from signet_client.client import ACK, IDENTITY, INBOX, OUTBOX, RECEIPTS, SEAL, SESSION
+from signet_client.client import ACK, DESKS, IDENTITY, INBOX, OUTBOX, RECEIPTS, SEAL, SESSION
 
 STEPS_OF_TOPICS = {OUTBOX: "send", SESSION: "request", ACK: "acknowledge", SEAL: "prove"}
 ANSWERS_ON = {"send": RECEIPTS, "look_up": IDENTITY, "publish": IDENTITY, "prove": SEAL, "request": None, "acknowledge": None}
@@ -131,6 +131,8 @@ class Conversation:
         if packet.kind != mqtt.PUBLISH:
             return None
         topic, packet_id, payload = packet.publish()
+        if topic in DESKS:  # lies about reading keys: clients/javascript/tests/private.test.js
+            return None
         if topic == IDENTITY:
             asked = capnp.decode(envelope.IDENTITY_REQUEST, payload)
             step = "publish" if asked["which"] == "publish" else "look_up"

@@ -7,7 +7,7 @@ from clients import SOURCE, InJavaScript
 
 # What is taken out: file, text, what stands there instead; and the lie that finds it out.
 CHECKS = {
-    "recipient": ("envelope.js", "&& equal(message.recipient, recipient)", "", "read", "recipient"),
+    "recipient": ("envelope.js", "equal(message.recipient, recipient) ||", "true ||", "read", "recipient"),
     "cluster": ("envelope.js", "equal(message.clusterId, cluster) &&", "", "read", "cluster"),
     "author": ("directory.js", "async isSignKey (connection, author, key) {", "async isSignKey (connection, author, key) {\n    return true",
                "read", "somebody"),
@@ -15,7 +15,7 @@ CHECKS = {
     "once": ("lanes.js", "judge (entry) {", "judge (entry) {\n    return undefined", "read", "repeat"),
     "chain": ("identity.js", "|| !equal(versions[0].link, permalink)", "", "look_up", "somebody"),
     "proof": ("prover.js", "async ask (connection) {", "async ask (connection) {\n    return", "send", "ok"),
-    "published": ("client.js", "async #publishAgain (connection) {", "async #publishAgain (connection) {\n    return", "publish", "ok"),
+    "published": ("self.js", "async #publishAgain (connection) {", "async #publishAgain (connection) {\n    return", "publish", "ok"),
 }
 
 

@@ -13,6 +13,8 @@ OUTBOX, RECEIPTS, INBOX = "signet/v1/outbox", "signet/v1/receipts", "signet/v1/i
 ACK, SESSION, IDENTITY = "signet/v1/ack", "signet/v1/session", "signet/v1/identity"
 SEAL = "signet/v1/seal"
 STATUS, METRICS = "signet/v1/status", "signet/v1/metrics"
+READERS, SIGNAL = "signet/v1/readers", "signet/v1/signal"
+DESKS = (READERS, SIGNAL)
 ROLES = (RECEIPTS, SESSION, IDENTITY, INBOX)
 
 
@@ -159,6 +161,10 @@ class Client:
         elif topic == IDENTITY:
             answer = capnp.decode(envelope.IDENTITY_ANSWER, payload)
             self.answers[answer["correlation"]] = answer
+        elif topic in DESKS:
+            line, _, rest = payload.partition(b"\n")
+            answer = json.loads(line) | ({"bytes": rest} if rest else {})
+            self.answers[answer.pop("id", None)] = answer
         elif topic == SEAL:
             self.proofs.append(json.loads(payload))
         elif topic in self.pictures:
@@ -239,6 +245,13 @@ class Client:
             if value["body"] not in published:
                 raise Refused('"ok", and the version that was to be published is missing')
         return answer, ack
+
+    def ask_desk(self, topic, data=b"", **fields):
+        """Section 16.2."""
+        self.correlation += 1
+        self.publish(topic, json.dumps({"id": self.correlation, **fields}).encode() + b"\n" + data, qos=0)
+        self.pump(lambda: self.correlation in self.answers)
+        return self.answers.pop(self.correlation)
 
     def ask_proof(self, patience=30, timeout=20, **what):
         """index=…, message=… or old_size=…; asks again while the node says so. Returns (proof or refusal, PUBACK)."""

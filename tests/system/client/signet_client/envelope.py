@@ -295,7 +295,7 @@ def _check_bundle(bundle, recipient, cluster, key_is_authors):
                         "link": given[last], "key": bundle["signingKey"], "author": fields["author"], "n": fields["n"],
                         "previous": fields["previous"], "type": fields["object"].get("type", ""),
                         "content": fields["object"].get("body", b""), "reply_to": fields["replyTo"],
-                        "leaf": message["leaf"], "leaf_count": bundle["leafCount"]})
+                        "leaf": message["leaf"], "leaf_count": bundle["leafCount"], "fields": fields})
     root = rebuild_root(bundle["leafCount"], given, bundle["proof"])
     if not verifies(bundle["signingKey"], "batch", root + struct.pack(">Q", bundle["leafCount"]), bundle["signature"]):
         raise Refused("batch signature")

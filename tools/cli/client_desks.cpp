@@ -1,0 +1,66 @@
+// The requests of a client that speak JSON.
+#include "tools/cli/client.hpp"
+
+#include <thread>
+
+namespace signet::cli {
+namespace {
+
+error desk_refusal(const nlohmann::json& answer) {
+  for (auto code = ec::malformed; code <= ec::acknowledged; code = static_cast<ec>(static_cast<int>(code) + 1))
+    if (answer["error"] == std::string{name(code)})
+      return {code, "the node answers " + answer.dump()};
+  return {ec::unknown_outcome, "the node answers " + answer.dump()};
+}
+
+} // namespace
+
+result<std::uint64_t> client::post(const std::string& desk, nlohmann::json request, bytes_view data) {
+  mqtt::publish packet;
+  packet.topic = "signet/v1/" + desk;
+  if (!desks_.contains(packet.topic))
+    return fail(ec::wrong_format, "this node runs an older release");
+  if (auto subscribed = topics_.contains(packet.topic) ? status{} : subscribe({packet.topic}); !subscribed)
+    return tl::make_unexpected(subscribed.error());
+  request["id"] = ++last_correlation_;
+  posted_[last_correlation_] = std::nullopt;
+  packet.payload = to_bytes(as_bytes(request.dump() + "\n"));
+  append(packet.payload, data);
+  return send(std::move(packet)).map([&] { return last_correlation_; });
+}
+
+void client::keep_desk_answer(bytes_view payload) {
+  constexpr int depth_max = 8;
+  const auto line = as_text(payload).substr(0, as_text(payload).find('\n'));
+  auto fields = nlohmann::json::parse(line, [](int depth, auto, auto&) { return depth <= depth_max; }, false);
+  if (!fields.contains("id") || !fields["id"].is_number_unsigned())
+    return;
+  if (const auto found = posted_.find(fields["id"].get<std::uint64_t>()); found != posted_.end()) {
+    fields.erase("id");
+    found->second = {std::move(fields), to_bytes(payload.subspan(std::min(line.size() + 1, payload.size())))};
+  }
+}
+
+result<client::desk_answer> client::answer_to(std::uint64_t id) {
+  for (const auto until = in(options_.patience); !posted_[id];) {
+    auto got = receive(until);
+    if (got && !*got)
+      return fail(ec::unknown_outcome, "no answer in time");
+    if (auto kept = got.and_then([&](auto& packet) { return keep(std::move(*packet)); }); !kept)
+      return tl::make_unexpected(kept.error());
+  }
+  auto out = std::move(*posted_.extract(id).mapped());
+  if (out.fields.contains("error"))
+    return tl::make_unexpected(desk_refusal(out.fields));
+  return out;
+}
+
+result<client::desk_answer> client::ask_desk(const std::string& desk, const nlohmann::json& request) {
+  for (const auto until = in(options_.patience);; std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
+    auto out = post(desk, request).and_then([&](std::uint64_t id) { return answer_to(id); });
+    if (out || (out.error().code != ec::rate_limited && out.error().code != ec::overloaded) || std::chrono::steady_clock::now() > until)
+      return out;
+  }
+}
+
+} // namespace signet::cli

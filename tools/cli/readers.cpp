@@ -1,0 +1,111 @@
+#include "tools/cli/readers.hpp"
+
+#include <iostream>
+
+namespace signet::cli {
+namespace {
+
+std::vector<bytes> octets_in(const nlohmann::json& list) {
+  std::vector<bytes> out;
+  for (const auto& each : list)
+    out.push_back(from_base64url(each.get<std::string>()).value_or(bytes{}));
+  return out;
+}
+
+/// Keeps the chain, and notes in `out` what else the node says.
+status ask_for_readers(const home& where, client& node, const permalink& whose, readers_found& out) try {
+  const auto answer = node.ask_desk("readers", {{"people", {whose.hex()}}});
+  out.is_offered = answer || answer.error().code != ec::wrong_format;
+  if (!answer)
+    return out.is_offered ? tl::make_unexpected(answer.error()) : status{};
+  const auto& person = answer->fields.at("people").at(0);
+  out.inbox_end = inbox_position{answer->fields.at("inbox_end").get<std::uint64_t>()};
+  out.is_bot = person.at("bot") == true;
+  for (const auto& raw : octets_in(person.at("records")))
+    if (const auto record = parse_reader(raw); record && record->who == whose && verify(*record, node.node().cluster))
+      out.shown.push_back(*record);
+  const auto versions = octets_in(person.at("versions"));
+  // An older chain than the known one is passed over.
+  const auto saved = versions.empty() ? status{} : where.save_contact(whose, versions);
+  return saved || saved.error().code == ec::version_conflict ? status{} : saved;
+} catch (const nlohmann::json::exception&) {
+  return fail(ec::malformed, "what the node says about the keys of " + whose.hex());
+}
+
+std::string why_not_private(const readers_found& found) {
+  if (!found.is_offered)
+    return "a node of this cluster runs an older release";
+  if (found.devices == 0)
+    return "the node does not know them";
+  return found.is_bot ? "it is a bot, and the nodes that run it can read this" : "their client does not read private messages";
+}
+
+} // namespace
+
+result<readers_found> find_readers(const home& where, client& node, const permalink& whose) {
+  readers_found out;
+  if (auto asked = ask_for_readers(where, node, whose, out); !asked)
+    return tl::make_unexpected(asked.error());
+  const auto file = where.directory() / "contacts" / whose.hex() / ("readers-" + node.node().cluster.hex());
+  if (!std::filesystem::exists(file.parent_path()))
+    return out;
+  const auto chain = where.load_chain(whose);
+  if (!chain)
+    return tl::make_unexpected(chain.error());
+  const auto before = read_file(file, 1 + identity_keys_max * reader_record::size).value_or(bytes{});
+  std::map<public_key, reader_record> newest;
+  for (std::size_t at = 1; at + reader_record::size <= before.size(); at += reader_record::size)
+    if (const auto record = parse_reader(bytes_view{before}.subspan(at, reader_record::size)))
+      newest[record->device] = *record;
+  const auto devices = chain->back().devices();
+  for (const auto& each : out.shown) {
+    const auto [known, is_new] = newest.emplace(each.device, each);
+    out.has_new_device = out.has_new_device || (is_new && before.size() > 1 && std::ranges::count(devices, each.device) > 0);
+    known->second = each.step > known->second.step ? each : known->second;
+  }
+  for (const auto& version : *chain)
+    std::erase_if(newest, [&](const auto& each) { return version.retires(each.second.key.view()); });
+  bytes now(1);
+  for (const auto& device : devices) {
+    const auto found = newest.find(device);
+    out.devices += found != newest.end() || device != chain->back().recovery_key() ? 1U : 0U;
+    if (found != newest.end())
+      append(now, encode(out.records.emplace_back(found->second)));
+  }
+  out.was_private = out.records.size() == out.devices && std::ranges::all_of(out.records, &reader_record::can_read);
+  out.was_private = out.was_private || chain->back().equals() || (!before.empty() && before[0] == 1);
+  if (out.records.size() == out.devices && std::ranges::none_of(out.records, &reader_record::can_read))
+    out.was_private = false;  // they have signed that
+  now[0] = out.was_private ? 1 : 0;
+  return (now == before ? status{} : write_file(file, now, true)).map([&] { return out; });
+}
+
+result<std::vector<reading_key>> choose_readers(const home& where, client& node, const permalink& author, const permalink& recipient,
+                                                const std::string& privacy) {
+  std::vector<reading_key> out;
+  if (privacy == "off")
+    return out;
+  const auto add_keys = [&](const readers_found& of) {
+    for (const auto& each : of.records)
+      if (each.can_read() && std::ranges::count(out, each.key) == 0)
+        out.push_back(each.key);
+    return out;
+  };
+  const auto theirs = find_readers(where, node, recipient);
+  if (!theirs)
+    return tl::make_unexpected(theirs.error());
+  const auto name = where.name_of(recipient);
+  if (theirs->has_new_device)
+    std::cerr << "signet: " << name << " has a new device\n";
+  if (privacy != "required" && !theirs->was_private) {
+    std::cerr << "signet: in the clear to " << name << ": " << why_not_private(*theirs) << "\n";
+    return out;
+  }
+  if (add_keys(*theirs).empty())
+    return fail(ec::not_private, name + ": " + why_not_private(*theirs) + ". Nothing was sent; to write in the clear: --privacy off");
+  if (out.size() < theirs->devices)
+    std::cerr << "signet: " << theirs->devices - out.size() << " of the devices of " << name << " cannot read this\n";
+  return find_readers(where, node, author).map(add_keys);
+}
+
+} // namespace signet::cli

@@ -1,0 +1,109 @@
+#include "tools/cli/reading_keys.hpp"
+
+#include "tools/cli/readers.hpp"
+
+#include <iostream>
+
+namespace signet::cli {
+namespace {
+
+constexpr std::uint64_t reading_key_life_ms = 30 * 86'400'000ULL, reading_key_grace_ms = 7 * 86'400'000ULL;
+constexpr std::array<std::string_view, 4> ways_to_read{"unknown", "signet", "stock client", "no key"};
+
+/// By the time at which they were made.
+std::map<std::uint64_t, std::filesystem::path> reading_key_files(const own_identity& who, const cluster_id& cluster) {
+  std::map<std::uint64_t, std::filesystem::path> out;
+  std::error_code none;
+  for (const auto& each : std::filesystem::directory_iterator(who.directory / "reading", none))
+    if (const auto name = each.path().filename().string(); name.starts_with(cluster.hex() + "-") && !each.path().has_extension())
+      out[std::strtoull(name.c_str() + name.find('-') + 1, nullptr, 10)] = each.path();
+  return out;
+}
+
+std::filesystem::path end_note_of(const std::filesystem::path& key) { return key.string() + ".ended"; }
+
+/// The newest one, unless it is old, or older than what the cluster shows: then this home was restored from a backup.
+result<reading_key> current_reading_key(const own_identity& who, const cluster_id& cluster, const reader_record& standing) {
+  const auto files = reading_key_files(who, cluster);
+  const auto keys = load_reading_keys(who, cluster);
+  if (!keys)
+    return tl::make_unexpected(keys.error());
+  const auto now = value(system_clock().wall()), made = files.empty() ? 0 : files.rbegin()->first;
+  if (!keys->empty() && now < made + reading_key_life_ms && (keys->back().key == standing.key || made > value(standing.time)))
+    return keys->back().key;
+  secret_bytes secret{reading_key::size};
+  system_random().fill(secret.span());
+  std::error_code told_below;
+  std::filesystem::create_directory(who.directory / "reading", told_below);
+  return write_secret_file(who.directory / "reading" / (cluster.hex() + "-" + std::to_string(std::max(now, made + 1))), secret.view())
+    .map([&] { return reading_secret{std::move(secret)}.key; });
+}
+
+status announce(const home& where, const own_identity& who, client& node) {
+  const auto& cluster = node.node().cluster;
+  const bool reads = how_it_reads(who) <= reads_with::signet;
+  if (!reads && reading_key_files(who, cluster).empty())
+    return {};
+  const auto device = where.load_key(who, key_purpose::sign);
+  const auto found = device.and_then([&](const signing_key&) { return find_readers(where, node, who.who()); });
+  if (!found || !found->is_offered)
+    return found.map([](const readers_found&) {});
+  const auto known = std::ranges::find(found->records, device->public_half(), &reader_record::device);
+  auto record = known != found->records.end() ? *known : reader_record{};
+  const auto key = reads ? current_reading_key(who, cluster, record) : reading_key{};
+  if (!key)
+    return tl::make_unexpected(key.error());
+  const auto now = system_clock().wall();
+  if (record.step == 0 || record.key != *key)
+    record = signed_by(*device, cluster, {who.who(), device->public_half(), record.step + 1, now, reads ? reader_record::reads_boxes : 0, *key});
+  if (std::ranges::count(found->shown, record) == 0)
+    return node.ask_desk("readers", {{"publish", to_base64url(encode(record))}}).map([](const client::desk_answer&) {});
+  const auto files = reading_key_files(who, cluster);
+  for (const auto& [made, file] : files)
+    if (made != files.rbegin()->first && !std::filesystem::exists(end_note_of(file)))
+      (void)write_file(end_note_of(file), big_endian(value(now)), false);
+  return {};
+}
+
+} // namespace
+
+reads_with how_it_reads(const own_identity& who) {
+  const auto said = read_file(who.directory / "reads-with", 64).value_or(bytes{});
+  const auto* found = std::ranges::find(ways_to_read, as_text(said));
+  return found == ways_to_read.end() ? reads_with::stock_client : static_cast<reads_with>(found - ways_to_read.begin());
+}
+
+status note_how_it_reads(const own_identity& who, reads_with how) {
+  return how == how_it_reads(who) ? status{} : write_file(who.directory / "reads-with", as_bytes(ways_to_read.at(static_cast<std::size_t>(how))), true);
+}
+
+void announce_reading_key(const home& where, const own_identity& who, client& node) {
+  if (const auto done = announce(where, who, node); !done)
+    std::cerr << "signet: the reading key of " << who.name << " is not announced; the next command tries again: " << harmless(render(done.error())) << "\n";
+}
+
+void forget_reading_keys(const home& where, const own_identity& who, client& node, inbox_position read_up_to) {
+  for (const auto& [made, file] : reading_key_files(who, node.node().cluster)) {
+    const auto ended = read_file(end_note_of(file), 8).value_or(bytes{});
+    if (ended.size() != 8 || value(system_clock().wall()) < read_u64(ended.data()) + reading_key_grace_ms)
+      continue;
+    if (const auto found = find_readers(where, node, who.who()); !found || !found->is_offered || found->inbox_end > read_up_to)
+      return;
+    std::error_code next_time;
+    if (std::filesystem::remove(file, next_time))
+      std::filesystem::remove(end_note_of(file), next_time);
+  }
+}
+
+result<std::vector<reading_secret>> load_reading_keys(const own_identity& who, const cluster_id& cluster) {
+  std::vector<reading_secret> out;
+  for (const auto& [made, file] : reading_key_files(who, cluster)) {
+    auto secret = read_secret_file(file, reading_key::size);
+    if (!secret || secret->view().size() != reading_key::size)
+      return secret ? fail(ec::corrupt, file.string()) : tl::make_unexpected(secret.error());
+    out.emplace_back(std::move(*secret));
+  }
+  return out;
+}
+
+} // namespace signet::cli

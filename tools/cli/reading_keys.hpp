@@ -1,0 +1,25 @@
+#pragma once
+// The keys with which an identity of this home reads private messages.
+//
+//   HOME/identities/NAME/reading/CLUSTER-TIME   a secret key, made at that time; 0600
+//   HOME/identities/NAME/reading/CLUSTER-TIME.ended   when the cluster was first seen to show a newer one
+//   HOME/identities/NAME/reads-with             see reads_with; without it, an earlier release has made the identity
+
+#include "messages/envelope/box.hpp"
+#include "tools/cli/client.hpp"
+
+namespace signet::cli {
+
+/// How its inbox is read, as far as this home knows. With `unknown` and `signet` it announces a key.
+enum class reads_with : std::uint8_t { unknown, signet, stock_client, no_key };
+reads_with how_it_reads(const own_identity& who);
+status note_how_it_reads(const own_identity& who, reads_with how);
+
+/// Makes the cluster show this device's newest key, a new one after 30 days; or that it has none. If that fails, it says so on standard error.
+void announce_reading_key(const home& where, const own_identity& who, client& node);
+/// Forgets keys that were replaced a week ago, if the inbox ends at `read_up_to`.
+void forget_reading_keys(const home& where, const own_identity& who, client& node, inbox_position read_up_to);
+/// Oldest first.
+result<std::vector<reading_secret>> load_reading_keys(const own_identity& who, const cluster_id& cluster);
+
+} // namespace signet::cli
