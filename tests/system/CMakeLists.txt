@@ -58,6 +58,13 @@ signet_system_test(javascript_browser 180 COMMAND "${javascript_tests}" browser)
 set_tests_properties(system_javascript_browser PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(javascript system_javascript system_javascript_cluster system_javascript_browser PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
+# Private messages.
+signet_system_test(javascript_private 300 COMMAND "${javascript_tests}" system private)
+signet_python_test(private private 400)
+signet_python_test(private messenger 400)
+set_tests_properties(system_messenger PROPERTIES SKIP_RETURN_CODE 77)
+set_tests_properties(system_javascript_private system_private system_messenger PROPERTIES FIXTURES_REQUIRED javascript_packages)
+
 # A node that lies, and every client that ships: a slice of the table; test_lies.py --all is the whole.
 signet_python_test(trust lies 240)
 set_tests_properties(system_lies PROPERTIES FIXTURES_REQUIRED javascript_packages)

@@ -4,12 +4,12 @@ import { Signet } from 'signet-client'
 
 const [name, to] = process.argv.slice(2)
 const url = process.env.SIGNET_URL ?? 'ws://127.0.0.1:8083'
-const me = await Signet.open({ url, store: `${name}.store`, profile: name })
+const me = await Signet.open({ url, store: `${name}.store`, profile: name, privacy: 'required' })
 console.log(`I am ${me.permalink}`)
 
 me.on('message', ({ from, text }) => console.log(`${from.slice(0, 8)}: ${text}`))
 for await (const line of createInterface(process.stdin)) {
   await me.send(to ?? me.permalink, line)
-  console.log('(delivered)')
+  console.log('(sent)')
 }
 await me.close()

@@ -80,6 +80,10 @@ export class Answered {
     message.askAt = now + message.pauseMs
   }
 
+  isRefused (link) {
+    return this.#find((each) => each.outcome === 'refused' && each.link === link).length > 0
+  }
+
   firstAccepted (to) {
     return this.#find((each) => each.to === to && each.outcome === 'accepted')[0]
   }

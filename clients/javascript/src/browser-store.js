@@ -1,5 +1,6 @@
 // A store in IndexedDB. Whoever opened it last owns it: a page that is open in two tabs must not send different messages
-// under one number. Every write looks whether it is still the owner, in its own transaction.
+// under one number. Every write looks whether it is still the owner, in its own transaction. The owner holds a Web Lock of its
+// name, by which other tabs learn of its end.
 import { hex, random } from './crypto.js'
 import { SignetError } from './errors.js'
 
@@ -16,13 +17,29 @@ const finished = (transaction) => new Promise((resolve, reject) => {
 export function browserStore (name) {
   let owner
   let database
+  let release = () => {}
+  const { locks } = navigator  // only in secure contexts
+  const open = () => {
+    const opening = indexedDB.open(`signet ${name}`, 1)
+    opening.onupgradeneeded = () => opening.result.createObjectStore('values')
+    return settled(opening)
+  }
+  async function findOwner () {
+    const opened = await open()
+    return settled(opened.transaction('values').objectStore('values').get('owner')).finally(() => opened.close())
+  }
+  async function whenFree () {
+    for (let last, present; (present = await findOwner()) !== last; last = present) {
+      if (present === owner) throw new SignetError('taken_over', 'A copy of this store is open elsewhere')
+      await locks.request(`signet ${present}`, () => {})
+    }
+  }
   const begin = () => database.transaction('values', 'readwrite', { durability: 'strict' })
   return {
     async load () {
       owner = hex(random(16))
-      const opening = indexedDB.open(`signet ${name}`, 1)
-      opening.onupgradeneeded = () => opening.result.createObjectStore('values')
-      database = await settled(opening)
+      if (locks) release = await new Promise((resolve) => locks.request(`signet ${owner}`, () => new Promise((end) => resolve(() => end(null)))))
+      database = await open()
       const transaction = begin()
       const values = transaction.objectStore('values')
       values.put(owner, 'owner')
@@ -39,7 +56,11 @@ export function browserStore (name) {
       }
       await finished(transaction)
     },
+    isOwner: () => findOwner().then((present) => present === owner, () => false),
+    whenFree: locks && whenFree,
+
     async close () {
+      release()
       database.close()
     }
   }

@@ -1,12 +1,16 @@
 import { connect } from 'mqtt'
 import { decode, encode } from './capnp.js'
-import { equal, hex, random } from './crypto.js'
+import { equal, hex, join, random } from './crypto.js'
 import { SignetError } from './errors.js'
 import { answerChallenge, channels, makeHello, method, vouchedBy } from './login.js'
 import * as schema from './schema.js'
+import { readLine } from './values.js'
 
 /** Past this a connection counts as dead. What it had to answer is unknown, and asked again on the next one. */
 const answerMsMax = 20000
+/** The topics that speak JSON. */
+const desks = ['readers', 'signal']
+const busyMs = 200
 const goodbyeMsMax = 2000
 /** No node takes smaller packets: its message would be that everything is too large. */
 const packetBytesMin = 16384
@@ -42,6 +46,8 @@ export class Connection {
   #end
   #error = null
   #unanswered = new Set()
+  #questions = new Map()  // id → who takes the answer
+  #lastQuestion = 0
   ended = new Promise((resolve) => { this.#end = resolve })
 
   /**
@@ -61,9 +67,10 @@ export class Connection {
       reconnectPeriod: 0,
       resubscribe: false,
       connectTimeout: answerMsMax,
-      properties: { authenticationMethod: method, authenticationData: makeHello(this.#login), userProperties: { 'known-nodes': known.join() || 'none' } }
+      properties: { authenticationMethod: method, authenticationData: makeHello(this.#login), userProperties: { 'known-nodes': known.join() || 'none', offers: '?' } }
     })
     this.#client = client
+    client.stream['setNoDelay']?.(true)
     client.handleAuth = (packet, answer) => {
       try {
         if (packet.reasonCode === 0) return answer(null)  // a renewal has come to its end
@@ -110,7 +117,8 @@ export class Connection {
     this.vouched = vouchedBy([hex(this.nodeKey)], this.cluster, connack)
     this.packetBytesMax = connack.properties?.maximumPacketSize ?? packetBytesMin
     if (this.packetBytesMax < packetBytesMin) throw this.#over(new SignetError('untrue', 'The node says that it takes no messages of any size'))
-    await this.#subscribe('receipts', 'session', 'identity')
+    const offers = String(connack.properties?.userProperties?.offers).split(',')
+    await this.#subscribe('receipts', 'session', 'identity', ...desks.filter((name) => offers.includes(name)))
   }
 
   #explain (code, what, cause) {
@@ -133,9 +141,9 @@ export class Connection {
     return this.#error
   }
 
-  /** Ends the connection for this reason. */
+  /** Ends the connection for this reason. Returns the one that counts. */
   drop (error) {
-    this.#over(error)
+    return this.#over(error)
   }
 
   /** Says goodbye, if there is still somebody who listens. */
@@ -151,6 +159,10 @@ export class Connection {
   #take (name, payload) {
     if (this.isOver) return
     if (!this.#topics.has(name)) throw new SignetError('untrue', `The node sends what was not asked for (${name})`)
+    if (desks.includes(name)) {
+      const { fields, bytes } = readLine(payload)
+      return (this.#questions.get(fields.id) ?? this.#on[name])?.({ ...fields, bytes })
+    }
     if (name !== 'session') return this.#on[name]?.(payload)
     const notice = decode(schema.sessionNotice, payload)
     if (notice.which === 'closing') {
@@ -205,6 +217,25 @@ export class Connection {
   /** Publishes at QoS 1. Resolves with {code, reason} of the PUBACK. */
   publish (name, payload) {
     return this.#answered((done) => this.#client.publish(topic(name), payload, { qos: 1 }, done))
+  }
+
+  /**
+   * A request that speaks JSON (docs/protocol.md, 16.2). Resolves with the fields of the answer, and its `bytes`.
+   * @param {string} name @param {object} fields @param {Uint8Array[]} data @returns {Promise<any>}
+   */
+  async ask (name, fields, ...data) {
+    if (!this.#topics.has(name)) throw new SignetError('wrong_format', `The node does not offer the topic ${name}`)
+    for (;; await new Promise((resolve) => setTimeout(resolve, busyMs))) {
+      const id = ++this.#lastQuestion
+      let answer
+      await this.#answered((done) => {
+        this.#questions.set(id, (said) => done(null, void (answer = said)))
+        this.#client.publish(topic(name), /** @type {Buffer} */ (join(JSON.stringify({ id, ...fields }), '\n', ...data)), { qos: 0 })
+      }).finally(() => this.#questions.delete(id))
+      const { error } = /** @type {any} */ (answer)
+      if (error === undefined) return answer
+      if (error !== 'rate_limited' && error !== 'overloaded') throw new SignetError(String(error), `The node answers ${error}`, { answer })
+    }
   }
 
   /** A SessionRequest. */

@@ -1,5 +1,6 @@
 // docs/protocol.md, section 1: hashes and signatures under a label, with libsodium as the node has it.
 import sodium from 'libsodium-wrappers'
+import { attempt } from './values.js'
 
 /** Must have resolved before anything else of this file is called. */
 export const ready = () => sodium.ready
@@ -59,3 +60,18 @@ export function isValidKey (publicKey) {
     return false
   }
 }
+
+/** An X25519 key pair from 32 secret bytes. `unseal` gives undefined for what does not open. */
+export function readingPair (secret = random(32)) {
+  const publicKey = sodium.crypto_scalarmult_base(secret)
+  return { secret, publicKey, unseal: (/** @type {Uint8Array} */ sealed) => attempt(() => sodium.crypto_box_seal_open(sealed, publicKey, secret)) }
+}
+
+/** @type {(bytes: Uint8Array, publicKey: Uint8Array) => Uint8Array} */
+export const seal = (bytes, publicKey) => sodium.crypto_box_seal(bytes, publicKey)
+
+const nonceOf = (/** @type {number} */ count) => join(new Uint8Array(4), number(count, 8))
+/** ChaCha20-Poly1305. A key locks one content under each count. @type {(key: Uint8Array, bytes: Uint8Array, count?: number) => Uint8Array} */
+export const lock = (key, bytes, count = 0) => sodium.crypto_aead_chacha20poly1305_ietf_encrypt(bytes, null, null, nonceOf(count), key)
+/** @type {(key: Uint8Array, locked: Uint8Array, count?: number) => Uint8Array | undefined} */
+export const unlock = (key, locked, count = 0) => attempt(() => sodium.crypto_aead_chacha20poly1305_ietf_decrypt(null, locked, null, nonceOf(count), key))

@@ -7,11 +7,14 @@ import * as schema from './schema.js'
 /** Identities of others: asked for at the node, checked here, remembered so that nobody can show a shorter chain later. */
 export class Directory {
   #state
+  #tell
   #chains = new Map()  // permalink in hex → versions
   #asked = new Map()   // correlation → resolve
   #lastCorrelation = 0
 
-  constructor (state) {
+  /** @param {import('./state.js').State} state @param {(news: { who: string, device: string }) => void} tell of a new device of somebody known */
+  constructor (state, tell = () => {}) {
+    this.#tell = tell
     this.#state = state
   }
 
@@ -23,12 +26,15 @@ export class Directory {
   }
 
   /** An IdentityRequest. The answer leaves the node before its PUBACK does. */
-  async ask (connection, what) {
+  async ask (connection, what, tries = 0) {
     const correlation = ++this.#lastCorrelation
     const answered = new Promise((resolve) => this.#asked.set(correlation, resolve))
     try {
       const { reason } = await connection.publish('identity', encode(schema.identityRequest, { correlation, ...what }))
       const answer = await Promise.race([answered, { code: reason || 'rate_limited' }])
+      if (answer.code === 'rate_limited' && what.which === 'byPermalink' && tries < 20) {  // a large group has many authors
+        return await new Promise((resolve) => setTimeout(resolve, 100)).then(() => this.ask(connection, what, tries + 1))
+      }
       if (answer.code !== 'ok') throw new SignetError(answer.code, `The node answers ${answer.code}`)
       return answer
     } finally {
@@ -39,14 +45,14 @@ export class Directory {
   /** The checked versions of an identity, oldest first, as this node has them now. */
   async fetch (connection, permalink) {
     const { versions: chain } = await this.ask(connection, { which: 'byPermalink', byPermalink: permalink })
-    return this.#learn(permalink, chain)
+    return this.learn(permalink, chain)
   }
 
   /** Publishes the next version of an identity of ours. It has happened when the answer shows that version, not when it says "ok". */
   async publish (connection, permalink, version) {
     const { version: number, link } = checkVersion(version)
     const { versions: chain } = await this.ask(connection, { which: 'publish', publish: decode(schema.identityVersion, version) })
-    const versions = this.#learn(permalink, chain)
+    const versions = this.learn(permalink, chain)
     if (!versions[number - 1] || !equal(versions[number - 1].link, link)) {
       throw new SignetError('untrue', `The node says that version ${number} of this identity is published, and does not show it`)
     }
@@ -62,7 +68,12 @@ export class Directory {
     return standing !== undefined
   }
 
-  #learn (permalink, chain) {
+  /** The newest that was ever seen of an identity. @returns {{ versions: number, devices: string[], paper?: string, equals?: boolean, retired: string[] }} */
+  known (/** @type {string} */ who) {
+    return { versions: 0, devices: [], retired: [], ...this.#state.get(`chain/${who}`) }
+  }
+
+  learn (permalink, chain) {
     const name = hex(permalink)
     const versions = checkChain(permalink, chain)
     const saved = this.#state.get(`chain/${name}`) ?? 0
@@ -73,8 +84,11 @@ export class Directory {
     if (known.link && hex(versions[known.versions - 1].link) !== known.link) {
       throw new SignetError('withheld', `The node shows another version ${known.versions} of ${name} than the one that is known`)
     }
-    if (versions.length > known.versions || !known.link) {
-      this.#state.save({ [`chain/${name}`]: { versions: versions.length, link: hex(versions.at(-1).link) } }).catch(() => {})
+    if (versions.length > known.versions || !known.devices) {
+      const { link, devices, paper, equals } = versions.at(-1)
+      const retired = [...new Set(versions.flatMap((each) => each.retired))]
+      this.#state.set({ [`chain/${name}`]: { versions: versions.length, link: hex(link), devices, paper, equals, retired } })
+      for (const device of devices) if (known.versions > 0 && !versions[known.versions - 1].devices.includes(device)) this.#tell({ who: name, device })
     }
     this.#chains.set(name, versions)
     return versions

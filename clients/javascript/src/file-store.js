@@ -99,11 +99,11 @@ export function fileStore (path) {
         throw problem
       }
     },
-    async write (changes) {
+    async write (changes, { shred = false } = {}) {
       merge(values, changes)
       const line = JSON.stringify(changes) + '\n'
       bytes += line.length
-      if (bytes > bytesMax) return rewrite()
+      if (shred || bytes > bytesMax) return rewrite()
       await file.appendFile(line)
       await file.datasync()
     },

@@ -4,16 +4,19 @@ import { equal, hash, hex, isValidKey, number, verifies } from './crypto.js'
 import { isId } from './envelope.js'
 import { SignetError } from './errors.js'
 import * as schema from './schema.js'
+import { attempt, inParts } from './values.js'
 
 const refuse = (code, what) => { throw new SignetError(code, what) }
 
 /**
  * keys: [{purpose, pair}] in the order in which they shall stand. previous: the version before, as checkVersion gives it;
  * updateKey: the pair that signs the succession. Returns the serialised IdentityVersion and its link.
- * @param {{ keys: any[], profile?: Uint8Array, previous?: any, updateKey?: any }} version
+ * @param {{ keys: any[], profile?: Uint8Array, previous?: any, updateKey?: any, equals?: boolean, leaving?: boolean,
+ *   absent?: Uint8Array, recovery?: Uint8Array, retired?: Uint8Array }} version
  */
-export function makeVersion ({ keys, profile = new Uint8Array(0), previous, updateKey }) {
-  const body = encodeBody(schema.identityBody, {
+export function makeVersion ({ keys, profile = new Uint8Array(0), previous, updateKey, ...later }) {
+  const body = encodeBody(schema.laterIdentityBody, {
+    ...later,
     version: previous ? previous.version + 1 : 1,
     permalink: previous?.permalink,
     previous: previous?.link,
@@ -55,7 +58,26 @@ export function checkVersion (bytes) {
       !keys.every((key, i) => verifies(key.publicKey, 'possession', outer.possession[i], link, number(i, 4)))) {
     refuse('no_possession', 'A key of an identity does not prove its possession')
   }
-  return { ...body, permalink: isFirst ? link : body.permalink, keys, link, updateSignature: outer.updateSignature }
+  const { absent = [], recovery = new Uint8Array(0), retired = [] } = attempt(() => decodeBody(schema.laterIdentityBody, outer.body)) ?? {}
+  const signers = keys.filter((key) => key.purpose === 'sign').map((key) => hex(key.publicKey))
+  const devices = body.equals ? [...body.leaving ? signers.slice(0, -1) : signers, ...inParts(absent, 32).map(hex)] : signers
+  const later = { signers, devices, recovery, paper: body.equals ? hex(recovery.subarray(0, 32)) : '', retired: inParts(retired, 32).map(hex) }
+  return { ...body, ...later, permalink: isFirst ? link : body.permalink, keys, link, updateSignature: outer.updateSignature }
+}
+
+/** What holds besides for equal devices (2.5). */
+function checkEquals (previous, next) {
+  const stood = (device) => previous?.devices.includes(device)
+  const { keys, signers, devices, recovery } = next
+  if (next.equals && (keys[0].purpose !== 'update' || signers.length !== keys.length - 1 || next.nextUpdateKey.length > 0 ||
+      new Set(devices).size !== devices.length || devices.length > 15 || !devices.every((each) => stood(each) || signers.includes(each)) ||
+      (recovery.length > 0 && (recovery.length !== 80 || !devices.includes(next.paper))))) {
+    refuse('malformed', 'The keys of equal devices are not as they must be')
+  }
+  if (previous?.equals && (!next.equals || !equal(keys[0].publicKey, previous.keys[0].publicKey) || !signers.some(stood) ||
+      (previous.paper && !equal(recovery, previous.recovery) && !signers.includes(previous.paper)))) {
+    refuse('bad_signature', 'A version of an identity is not signed by a device that may')
+  }
 }
 
 /** May `next` follow `previous` (2.2)? */
@@ -80,5 +102,6 @@ export function checkChain (permalink, chain) {
     refuse('malformed', 'This is not the chain of the identity that was asked for')
   }
   for (let i = 1; i < versions.length; ++i) checkSuccession(versions[i - 1], versions[i])
+  versions.forEach((each, i) => checkEquals(versions[i - 1], each))
   return versions
 }

@@ -69,6 +69,11 @@ export class Inbox {
     return this.#state.get('inbox') ?? 0
   }
 
+  /** Position of the last message that the application has been given. */
+  get begun () {
+    return this.#begun ?? 0
+  }
+
   /** Reads on this connection from now on. */
   async attach (connection) {
     this.#connection = connection

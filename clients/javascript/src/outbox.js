@@ -1,7 +1,9 @@
 import { Answered } from './answered.js'
-import { base64, hash, hex, unbase64, unhex } from './crypto.js'
+import { makeBox, privateType } from './box.js'
+import { base64, hash, hex, join, unbase64, unhex } from './crypto.js'
 import { batchMessagesMax, bodyBytesMax, isTooLong, makeBatch, makeBody } from './envelope.js'
 import { SignetError } from './errors.js'
+import { dayMs } from './values.js'
 
 /** To a node of an older version a recipient may be unknown once, if it was published at another node a moment ago. */
 const secondTryMs = 500
@@ -9,6 +11,8 @@ const secondTryMs = 500
 const temporary = ['rate_limited', 'overloaded', 'disk_full', 'no_quorum', 'not_leader', 'unknown_outcome']
 /** However long a node asks us to wait: the next one may be another. */
 const delayMsMax = 30000
+
+const isSealedLongAgo = ({ sealed, outcome, group }, now) => !outcome && !group && now - sealed?.at > dayMs
 
 /**
  * Messages on their way, and the lanes on which they leave. Decides; the caller stores, publishes and reads the clock.
@@ -19,6 +23,8 @@ const delayMsMax = 30000
  *
  * An outcome is a node's word. So messages are kept beyond it until there is proof (answered.js). If it turns out to be untrue
  * they leave again, in the same order and hence with the same bytes: none is lost, and none counts twice.
+ *
+ * A message with `isOpen` has never left: whether it is private, and for which keys, is decided when its turn comes.
  */
 export class Outbox {
   #author
@@ -36,7 +42,7 @@ export class Outbox {
     this.#device = device
     for (const [id, stored] of saved.messages) {
       this.#lastId = Number(id)
-      this.#messages.set(id, { ...stored, id, notBefore: 0, isSecondTry: false })
+      this.#messages.set(id, { ...stored, id, notBefore: 0, isSecondTry: false, isOfEarlierRun: true })
     }
     for (const [recipient, { n, link }] of saved.lanes) this.#lanes.set(recipient, { n, link: unhex(link) })
     this.#answered = new Answered(saved.answered ?? [])
@@ -46,7 +52,7 @@ export class Outbox {
 
   /** Messages that have no outcome yet. */
   get size () {
-    return [...this.#messages.values()].filter(({ outcome }) => !outcome).length
+    return [...this.#messages.values()].filter(({ outcome, isQuiet }) => !outcome && !isQuiet).length
   }
 
   /** Messages with an outcome that has turned out to be untrue take their place in the order again. */
@@ -93,19 +99,49 @@ export class Outbox {
     return { id, changes: { [`out/${id}`]: message } }
   }
 
-  #makeBody (message, cluster, lane) {
-    return makeBody({
-      n: lane.n + 1,
-      previous: lane.link,
-      timeMs: message.time,
-      expiresMs: message.expires,
-      clusterId: cluster,
-      author: this.#author,
-      recipient: unhex(message.to),
-      object: { type: message.type, contentType: message.contentType, body: unbase64(message.body) },
-      thread: unhex(message.thread),
-      replyTo: unhex(message.replyTo)
-    })
+  /** The next messages about which something is to be decided. Keys that were chosen long ago may be forgotten by now. */
+  undecided (now) {
+    const all = [...this.#messages.values()]
+    const held = new Set(all.filter(({ notBefore }) => notBefore > now).map(({ to }) => to))
+    return all.filter((each) => (each.isOpen || isSealedLongAgo(each, now)) && !held.has(each.to)).slice(0, batchMessagesMax)
+  }
+
+  /** Returns what to store. */
+  decide (message, how) {
+    const { id, notBefore, isSecondTry, isOfEarlierRun, ...stored } = Object.assign(message, how, { isOpen: undefined })
+    return { [`out/${id}`]: stored }
+  }
+
+  /** Gives up a message that has never left. Returns what to store. */
+  drop ({ id }) {
+    this.#messages.delete(id)
+    return { [`out/${id}`]: null }
+  }
+
+  /**
+   * Compares a lane with its end at the node. `floor`: its end before we last took a node's word for it.
+   * Undefined: messages under way have to be answered first. With `from`, the lane has moved from there; `doubtful` may have been sent.
+   * @returns {{ from?: number, doubtful?: any[] } | undefined}
+   */
+  meet (to, tail, floor, now) {
+    const from = this.#lanes.get(to)?.n ?? 0
+    const messages = [...this.#messages.values()].filter((each) => each.to === to)
+    if (tail.n === from) for (const each of messages) each.isOpen ||= isSealedLongAgo(each, now)
+    if (tail.n === from || (tail.n < from && !(tail.n >= floor)) || this.#answered.isRefused(tail.link)) return {}
+    if (messages.some(({ isOpen }) => !isOpen)) return undefined
+    this.#lanes.set(to, { n: tail.n, link: unhex(tail.link) })
+    return { from, doubtful: tail.n > from ? messages.filter(({ isOfEarlierRun }) => isOfEarlierRun) : [] }
+  }
+
+  #makeBody (message, clusterId, lane) {
+    const { type, contentType, thread, replyTo, sealed, group } = message
+    const place = { n: lane.n + 1, previous: lane.link, timeMs: message.time, expiresMs: message.expires, clusterId, author: this.#author, recipient: unhex(message.to) }
+    const bytes = unbase64(message.body)
+    if (!sealed) return makeBody({ ...place, object: { type, contentType, body: bytes }, thread: unhex(thread), replyTo: unhex(replyTo) })
+    const key = { secret: unbase64(sealed.secret), head: unbase64(sealed.head) }
+    const box = makeBox(key, { ...place, signingKey: this.#device.publicKey }, { type, contentType, thread, replyTo, bytes })
+    const object = group ? { type: 'Say', body: join(JSON.stringify({ room: group, text: base64(box) })) } : { type: privateType, body: box }
+    return makeBody({ ...place, object })
   }
 
   /** The next batch: {root, bytes, messages: [{message, n, link}]}, or null if nothing may leave now. */
@@ -116,7 +152,7 @@ export class Outbox {
     const made = []
     let bytes = 1024
     for (const message of this.#messages.values()) {
-      if (held.has(message.to) || message.notBefore > now) {
+      if (held.has(message.to) || message.isOpen || message.notBefore > now) {
         held.add(message.to)  // later ones of the lane wait with it
         continue
       }
@@ -203,8 +239,8 @@ export class Outbox {
   /** Throws if the message could never be sent. */
   check (message) {
     const lane = { n: Number.MAX_SAFE_INTEGER - 1, link: hash('message') }
-    const { body } = this.#makeBody(message, new Uint8Array(16).fill(1), lane)
-    if (body.length > bodyBytesMax || [message.type, message.contentType].some(isTooLong)) {
+    const isLarge = message.body.length > bodyBytesMax && this.#makeBody(message, new Uint8Array(16).fill(1), lane).body.length > bodyBytesMax
+    if (isLarge || [message.type, message.contentType].some(isTooLong)) {
       throw new SignetError('too_large', `The message to ${message.to} is too large`)
     }
   }

@@ -66,7 +66,7 @@ export class Prover {
 
   async #judge (connection, message, answer) {
     if (answer?.seal) {
-      if (this.#holds(connection, message, answer.seal)) await this.#state.save(this.#outbox.prove(message))
+      if (this.#holds(connection, message, answer.seal)) await this.#state.save({ ...this.#outbox.prove(message), [`healed/${message.to}`]: null })
       return
     }
     if (answer?.error === 'folded') return  // no proof, and no lie: the seal of the next message of its lane will do

@@ -41,7 +41,13 @@ export const position = layout({ position: ['u64', 0] })
 const key = layout({ purpose: ['u16', 0], publicKey: ['data', 0] })
 export const purposes = ['update', 'sign', 'encrypt']
 export const identityBody = layout({
-  version: ['u32', 0], permalink: ['data', 0], previous: ['data', 1], keys: [[key], 2], nextUpdateKey: ['data', 3], profile: ['data', 4]
+  version: ['u32', 0], permalink: ['data', 0], previous: ['data', 1], keys: [[key], 2], nextUpdateKey: ['data', 3], profile: ['data', 4],
+  equals: ['bool', 4],
+  leaving: ['bool', 5]
+})
+/** The first release takes a version whatever stands in these. */
+export const laterIdentityBody = layout({
+  ...identityBody.fields, absent: ['data', 5], recovery: ['data', 6], retired: ['data', 7]
 })
 export const identityVersion = layout({ body: ['data', 0], possession: ['datas', 1], updateSignature: ['data', 2] })
 export const identityRequest = layout(

@@ -14,6 +14,7 @@ export class State {
   #writing = Promise.resolve()
   #failure = null
   #fail
+  #isClosed = false
   /** Resolves with the error of the first write that failed. */
   failed = new Promise((resolve) => { this.#fail = resolve })
 
@@ -39,10 +40,11 @@ export class State {
   /** changes: {key: value, or null to forget it}. All of them become durable, or none. */
   async save (changes) {
     if (this.#failure) throw this.#failure
+    if (this.#isClosed) throw new SignetError('closed', 'The store is closed')
     const texts = Object.entries(changes).map(([key, value]) => [key, value === null ? null : JSON.stringify(value)])
     for (const [key, text] of texts) text === null ? this.#values.delete(key) : this.#values.set(key, text)
     if (!this.#waiting) {
-      const group = { changes: {}, done: null }
+      const group = { changes: {}, done: null, shred: false }
       this.#waiting = group
       group.done = this.#writing.then(() => this.#write(group))
       this.#writing = group.done.catch(() => {})
@@ -51,11 +53,22 @@ export class State {
     await this.#waiting.done
   }
 
+  /** The same for who does not wait: the client stops when its store fails. All that is set before the next `await` is one write. */
+  set (changes) {
+    this.save(changes).catch(() => {})
+  }
+
+  /** Also takes earlier values out of the store's file, where it can. */
+  shred (changes) {
+    this.set(changes)
+    if (this.#waiting) this.#waiting.shred = true
+  }
+
   async #write (group) {
     this.#waiting = null
     try {
       if (this.#failure) throw this.#failure
-      if (Object.keys(group.changes).length > 0) await this.#store.write(group.changes)
+      if (Object.keys(group.changes).length > 0) await this.#store.write(group.changes, { shred: group.shred })
     } catch (cause) {
       this.#failure ??= cause instanceof SignetError
         ? cause
@@ -67,6 +80,7 @@ export class State {
 
   /** Waits for what is being written. */
   async close () {
+    this.#isClosed = true
     await this.#writing
     await this.#store.close()
   }

@@ -24,16 +24,16 @@ const { to, text } = document.forms[0].elements
 to.value = new URLSearchParams(location.search).get('to')
 text.value = 'hello from a page'
 document.forms[0].requestSubmit()
-await until(() => find('delivered, n = '))
-const n = find('delivered, n = ').match(/n = ([0-9]+)/)[1]
+await until(() => find('sent, n = '))
+const n = find('sent, n = ').match(/n = ([0-9]+)/)[1]
 await until(() => find('number ' + n))  // the answer before may come once more: a reload is as sudden as a crash
-await post({ me: me.textContent, lines: [find('delivered, n = '), find('number ' + n)] })
+await post({ me: me.textContent, lines: [find('sent, n = '), find('number ' + n)] })
 if (!sessionStorage.again) {
   sessionStorage.again = 'yes'
   location.reload()
 } else if (window === top) {
   document.body.appendChild(document.createElement('iframe')).src = location
-  await until(() => document.getElementById('state').textContent.startsWith('closed'))
+  await until(() => document.getElementById('state').textContent.includes('a second time'))
   await post({ state: document.getElementById('state').textContent })
 }
 `
@@ -87,7 +87,7 @@ test('the example page talks with a program, is the same person after a reload, 
     assert.equal(end, null, 'Chromium ended by itself')
   }
   const lines = (n) =>
-    [`me: hello from a page (delivered, n = ${n})`, `${friend.permalink.slice(0, 8)}: hello from a page, number ${n}`]
+    [`me: hello from a page (sent, n = ${n})`, `${friend.permalink.slice(0, 8)}: hello from a page, number ${n}`]
   const told = results.filter((result) => result.lines)
   assert.deepEqual(told.map((result) => result.lines), [lines(1), lines(2), lines(3)])
   assert.equal(new Set(told.map((result) => result.me)).size, 1)

@@ -5,6 +5,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Signet, memoryStore } from 'signet-client'
 
 const binary = process.env.SIGNET_BINARY
 if (!binary) throw new Error('SIGNET_BINARY must name the signet program under test')
@@ -60,6 +62,10 @@ export class Node {
     rmSync(this.directory, { recursive: true, force: true })
   }
 
+  deployRooms () {
+    this.signet(['bot', 'deploy', join(binary, '../bots/bot_room'), '--data', this.path('data')])
+  }
+
   /** Runs a signet command. Returns what it prints. */
   signet (args, input) {
     const done = spawnSync(binary, args, { env: this.#environment, input })
@@ -91,3 +97,28 @@ export const next = (client, event, condition = () => true) => new Promise((reso
   }
   client.on(event, listener)
 })
+
+/** Clients that are closed when the test ends. */
+export function peopleAt (t, node, defaults = {}) {
+  const open = []
+  t.after(() => Promise.all(open.map((client) => client.close())))
+  return async (options = {}) => {
+    const client = await Signet.open({ url: node.ws, store: memoryStore(), ...defaults, ...options })
+    open.push(client)
+    return client
+  }
+}
+
+/** Waits for it. The limit only makes a failure say where it was. */
+export async function until (condition) {
+  for (const end = performance.now() + 90000; !await condition(); await sleep(10)) {
+    if (performance.now() > end) throw new Error(`never: ${condition}`)
+  }
+}
+
+/** A copy of a memoryStore. */
+export async function backupOf (store) {
+  const copy = memoryStore()
+  await copy.write(await store.load())
+  return copy
+}

@@ -7,7 +7,7 @@ import { after, before, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { Signet, memoryStore } from 'signet-client'
-import { Node, collect, next } from './support.js'
+import { Node, collect, next, peopleAt } from './support.js'
 
 const numbers = (count, word = '') => Array.from({ length: count }, (_, i) => `${word}${i}`)
 const nobody = 'ab'.repeat(32)
@@ -16,16 +16,7 @@ let node
 before(async () => { node = await Node.start() })
 after(() => node.end())
 
-/** Clients that are closed when the test ends. */
-function people (t) {
-  const open = []
-  t.after(() => Promise.all(open.map((client) => client.close())))
-  return async (options = {}) => {
-    const client = await Signet.open({ url: node.ws, store: memoryStore(), ...options })
-    open.push(client)
-    return client
-  }
-}
+const people = (t) => peopleAt(t, node)
 
 test('two people meet for the first time and talk, one over WebSocket, one over TCP', async (t) => {
   const open = people(t)
@@ -203,7 +194,7 @@ test('the chat of the examples', async (t) => {
   let said = ''
   for await (const text of chat.stdout) {
     said += text
-    if (said.includes('you said') && said.includes('(delivered)')) chat.stdin.end()
+    if (said.includes('you said') && said.includes('(sent)')) chat.stdin.end()
   }
   assert.match(said, /^I am [0-9a-f]{64}\n/)
   assert.match(said, new RegExp(`^${friend.permalink.slice(0, 8)}: you said: hello$`, 'm'))
@@ -243,7 +234,8 @@ test('a store as the first release left it is read on: nothing is lost, and noth
     write: async (changes) => { for (const [key, text] of Object.entries(changes)) text === null ? delete values[key] : values[key] = text },
     close: async () => {}
   }
-  const me = await open({ store })
+  const me = await open({ store, privacy: 'off' })
+  friend.on('clear', () => {})
   const first = collect(me)
   for (const text of ['one', 'two']) await friend.send(me.permalink, text)
   await first.until(2)
@@ -275,7 +267,7 @@ test('another node key than the trusted one ends it before anything is signed', 
   await assert.rejects(open({ store, url: other.ws }), { code: 'other_cluster' })
 })
 
-test('a store is one device: open twice, or restored from a copy, it is refused by name', async (t) => {
+test('a store is one device: open twice it is refused by name, and a copy goes on in its place', async (t) => {
   const open = people(t)
   const store = node.path('one.store')
   const me = await open({ store })
@@ -286,7 +278,8 @@ test('a store is one device: open twice, or restored from a copy, it is refused 
   const closed = next(me, 'state', (state) => state === 'closed')
   const copy = await open({ store: `${store}.copy` })
   assert.equal((await closed)[1].code, 'taken_over')
-  await assert.rejects(copy.send(me.permalink, 'the copy says something else'), { code: 'fork' })
+  await copy.send(me.permalink, 'the copy says something else')
+  assert.deepEqual(await collect(copy).until(2), ['the original goes on', 'the copy says something else'])
 })
 
 test('without a node, open says so, and with timeoutMs: 0 it works offline', async (t) => {

@@ -1,6 +1,23 @@
 /** A client of Signet: signed messages with a durable inbox. README.md shows how it is used. */
 
+/** docs/privacy.md. required: never in the clear. preferred: in the clear to who has never been able to read private messages. off: always. */
+export type Privacy = 'required' | 'preferred' | 'off'
+
 export interface OpenOptions {
+  /** Keeps a history and contacts, which travel between devices; sends marks; takes part in groups. */
+  messenger?: boolean
+  /** 'required' for messengers, else 'preferred'. With 'off' others write to this device in the clear, too. */
+  privacy?: Privacy
+  /** What makeRecoveryKey() has returned: this store becomes a device of that identity. */
+  recoveryKey?: string
+  /** A message whose handler has thrown so often goes to `setAside`. 3 for messengers, else no limit. */
+  attempts?: number
+  /** Of a messenger. false: authors are not told what was delivered or read. */
+  marks?: boolean
+  /** Of a messenger: contacts who also say so see that this person is here. */
+  presence?: boolean
+  /** Name of the bot on which new groups live: 'room'. */
+  rooms?: string
   /** ws://, wss://, mqtt:// or mqtts:// of a node; several nodes of one cluster are tried in turn. Browsers: ws and wss. */
   url?: string | string[]
   /**
@@ -10,7 +27,7 @@ export interface OpenOptions {
   store: string | Store
   /** What addDevice() of another device has returned: this store becomes one more device of that identity. */
   identity?: string
-  /** What a new identity says of itself, for everybody to read. At most some 7000 bytes. */
+  /** What the identity says of itself, for everybody to read. At most some 7000 bytes. Another one than at the last open is published. */
   profile?: string | Uint8Array
   /**
    * Public keys of the nodes that are trusted, 64 hexadecimal digits each (`signet dev --json` prints it). Without it
@@ -28,6 +45,8 @@ export interface OpenOptions {
 }
 
 export interface SendOptions {
+  /** For this message, in place of that of open(). Groups are always private. */
+  privacy?: Privacy
   /** What the message is: 'text' for strings, 'data' for bytes, or a word of your own. At most 128 bytes. */
   type?: string
   /** Media type of the content. */
@@ -54,6 +73,12 @@ export interface Accepted {
   link: string
   /** Where it stands in the log of the cluster. */
   index: number
+  private: boolean
+  /** Devices of the recipient that cannot open it. */
+  unreadableOn: string[]
+  /** Then `to` is the bot that passes it on. */
+  group?: string
+  takeBack (): Promise<'erased' | 'asked'>
 }
 
 export interface Refused {
@@ -71,6 +96,22 @@ export interface Message {
   readonly from: string
   /** A bot has sent it to many at once. That this reader is among them is the node's word. */
   readonly toMany: boolean
+  readonly to: string
+  /** It came encrypted end to end. */
+  readonly private: boolean
+  /** Its author has removed that device since. That it was written before is the node's word. */
+  readonly fromRemovedDevice?: boolean
+  /** The id of its group, and its place in the order that all members see. */
+  readonly group?: string
+  readonly number?: number
+  /** In messengers: the other person, or the group. */
+  readonly chat?: string
+  readonly isRead?: boolean
+  /** Of a message of yours. */
+  readonly marks?: Mark[]
+  /** In messengers: tells its author and your other devices, once. */
+  markRead (): void
+  takeBack (): Promise<'erased' | 'asked'>
   readonly type: string
   readonly contentType: string
   readonly bytes: Uint8Array
@@ -89,8 +130,23 @@ export interface Message {
   readonly n: number
   /** Public key of the author's device. */
   readonly device: string
-  /** Sends an answer to the author, in the same thread. */
+  /** Sends an answer to the author or the group, in the same thread. */
   reply (content: string | Uint8Array, options?: SendOptions): Promise<Accepted>
+}
+
+export interface Mark {
+  from: string
+  device: string
+  kind: 'delivered' | 'read'
+}
+
+export interface Group {
+  /** What you send to. */
+  id: string
+  name: string
+  owner: string
+  members: string[]
+  isMember: boolean
 }
 
 export interface Identity {
@@ -110,6 +166,22 @@ export interface Place {
 }
 
 export interface Events {
+  /** A message goes in the clear. Without a listener that is printed, once for each recipient. */
+  clear: (what: { to: string, tag: string, reason: 'bot' | 'no_key' | 'older_cluster' }) => void
+  /** Somebody known, or you, has a new device or recovery key. */
+  device: (news: { who: string, device: string }) => void
+  /** This store was behind what it had sent, as after a restore, and goes on from there. */
+  healed: (lane: { to: string }) => void
+  signal: (signal: { from: string, device: string, type: string, text: string }) => void
+  /** This and the next six are for messengers. A message of yours, from any device, has entered the history. */
+  sent: (message: Message) => void
+  mark: (mark: Mark & { link: string, chat: string }) => void
+  deleted: (what: { link: string, chat: string, reason: 'taken_back' | 'expired' }) => void
+  contact: (contact: { permalink: string, name: string | null }) => void
+  presence: (contact: { permalink: string, isHere: boolean }) => void
+  group: (group: Group) => void
+  /** A new device has got the history. */
+  history: () => void
   /** In place of a message that has expired or was erased before it came here. */
   gone: (gone: Place & { position: number }) => void
   /** Acknowledged when all listeners have finished. One message at a time, in order; a listener that throws is called again. */
@@ -133,6 +205,11 @@ export class Signet {
   /** Number of messages that have no outcome yet. */
   readonly pending: number
   readonly isConnected: boolean
+  /** Public. What you assign is published as soon as there is a connection; setProfile() waits for that. */
+  profile: string
+  setProfile (profile: string | Uint8Array): Promise<void>
+  /** Messages that the handler has not managed, until done() is called. */
+  readonly setAside: { message: Message, done (): Promise<void> }[]
   on<E extends keyof Events> (event: E, listener: Events[E]): this
   off<E extends keyof Events> (event: E, listener: Events[E]): this
   /**
@@ -140,6 +217,24 @@ export class Signet {
    * refused. Until then it is in the store, and is sent again after any interruption.
    */
   send (to: string, content: string | Uint8Array, options?: SendOptions): Promise<Accepted>
+  /** Private, for who is there now; never stored. `to` may be a group of up to 32. */
+  signal (to: string, type: string, text?: string): Promise<void>
+  /** erased: nobody had acknowledged it. asked: a messenger deletes it by itself, another app gets what askToErase() sends. */
+  takeBack (sent: Place & { to: string, group?: string }): Promise<'erased' | 'asked'>
+
+  /** From here to leaveGroup: for messengers. Without a chat, all of them. */
+  history (chat?: string): Message[]
+  markRead (message: Pick<Place, 'link'>): void
+  readonly contacts: { permalink: string, name: string, isHere: boolean }[]
+  /** A name of your own, for all your devices; null takes it away. */
+  setContact (permalink: string, name: string | null): Promise<void>
+  readonly groups: Group[]
+  /** Up to 1,000 people. */
+  createGroup (name: string, members?: string[]): Promise<Group>
+  /** For its owner. */
+  changeGroup (id: string, change: { add?: string[], remove?: string[] }): Promise<void>
+  leaveGroup (id: string): Promise<void>
+
   /** Erases on all nodes a message to you, or one of yours that nobody has acknowledged (else `acknowledged`). */
   erase (message: Place): Promise<void>
   /** Sends its recipient a message of type `signet.erase`, whose `replyTo` names it. */
@@ -152,6 +247,10 @@ export class Signet {
   lookup (permalink: string): Promise<Identity>
   /** Makes an invitation, a secret for one more device: `Signet.open({ identity: invitation, … })` there. */
   addDevice (): Promise<string>
+  /** A text to write down. With `history`, all that comes is also sealed to it. `replace`: the one that stands. */
+  makeRecoveryKey (how?: { history?: boolean, replace?: string }): Promise<string>
+  /** A new reading key now; that happens every 30 days anyway. */
+  renewKey (): Promise<void>
   /** Logs a device out for good. */
   removeDevice (publicKey: string): Promise<void>
   /** What was not sent leaves at the next open. Inside a message listener do not await it: it waits for the listener. */
@@ -164,7 +263,7 @@ export type ErrorCode =
   | 'store_in_use' | 'store_damaged' | 'store_failed' | 'closed'
   | 'disconnected' | 'delayed' | 'not_found' | 'handler_failed' | 'not_delivered' | 'withheld' | 'bad_delivery' | 'untrue'
   | 'unknown_identity' | 'version_conflict' | 'key_collision' | 'no_possession' | 'not_canonical' | 'rate_limited' | 'overloaded'
-  | 'invalid_argument' | 'acknowledged'
+  | 'invalid_argument' | 'acknowledged' | 'not_private' | 'unreadable' | 'set_aside' | 'not_a_member' | 'no_rooms' | 'wrong_format'
 
 /** Every error of this library. The message says what happened and what to do. */
 export class SignetError extends Error {
@@ -175,14 +274,23 @@ export class SignetError extends Error {
   /** With the code `quota`: which one, and when it works again or is worth another try. */
   readonly quota?: 'messages_per_day' | 'bytes_per_day' | 'inbox_bytes'
   readonly retryAt?: Date
+  /** With `unreadable` and `not_private`: why. */
+  readonly reason?: string
+  /** With `handler_failed`: stops trying, and goes on with the next message. */
+  readonly setAside?: () => void
+  /** From makeRecoveryKey(): it may have been published, so keep it. */
+  readonly recoveryKey?: string
 }
 
 /** A place of your own for what a client remembers. */
 export interface Store {
   /** Everything that was written. From now on this client owns the store: nobody else may write to it. */
   load (): Promise<Record<string, string>>
-  /** null forgets a key. All changes become durable before it resolves, or none. Never called while it works. */
-  write (changes: Record<string, string | null>): Promise<void>
+  /** null forgets a key. All changes become durable before it resolves, or none. Never called while it works. `shred`: secrets are among what goes. */
+  write (changes: Record<string, string | null>, how?: { shred: boolean }): Promise<void>
+  /** For a store that others can take: whether it is still ours; and, after close(), when it may be loaded again. */
+  isOwner? (): Promise<boolean>
+  whenFree? (): Promise<void>
   close (): Promise<void>
 }
 

@@ -3,6 +3,9 @@
 The browser is the one that SIGNET_BROWSER names, else `chromium` on PATH.
 """
 import base64
+import contextlib
+import functools
+import http.server
 import json
 import os
 import select
@@ -10,11 +13,26 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import threading
 import time
 
 
 def find():
     return shutil.which(os.environ.get("SIGNET_BROWSER", "chromium"))
+
+
+@contextlib.contextmanager
+def serving(directory):
+    """Gives the URL at which its files are served."""
+    class Quiet(http.server.SimpleHTTPRequestHandler):
+        def log_message(self, *_):
+            pass
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(Quiet, directory=directory)) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()
 
 
 class Page:

@@ -1,0 +1,179 @@
+import { Connection } from './connection.js'
+import { hex, unbase64 } from './crypto.js'
+import { SignetError } from './errors.js'
+
+/** Reconnecting: full jitter below a bound that doubles from the first value to the second. */
+const backoffMs = [500, 60000]
+/** An attachment that lasted so long was a good one: the next attempt begins with a short wait again. */
+const steadyMs = 10000
+export const connectMsMax = 20000
+/** So often a tab that owns the store comes back when one that has lost it logs in behind it. */
+const comebacksMax = 3
+/** After these the client does not come back by itself: a person has to look. */
+const final = ['store_failed', 'invalid_argument', 'closed']
+/** So do these, from a node of ours: to come back would put out whoever has come instead. */
+const farewells = ['taken_over', 'revoked_key']
+/** These end it only if every node says so in turn: one that lies must not keep us from the others. */
+const refusals = ['login_refused', 'not_invited', 'banned', 'node_key', 'other_cluster', 'protocol_error']
+
+/** Keeps a device attached to one of its nodes. */
+export class Attachment {
+  #device
+  #latest = null  // the connection, or the attempt at one
+  /** The same while it is attached. @type {Connection | null} */
+  connection = null
+  #connectedAt = 0
+  #awaiting = new Set()  // {resolve, reject} of whoever waits for a connection
+  #pauses = new Set()
+  #lastError = null
+
+  /** @param {import('./device.js').Device} device */
+  constructor (device) {
+    this.#device = device
+  }
+
+  get isAwaited () {
+    return this.#awaiting.size > 0
+  }
+
+  /** One attempt after the other, each with a new proof, until the client is closed or a person has to look. */
+  async run () {
+    const { urls } = this.#device.options
+    let failures = 0
+    let refused = 0
+    let comebacks = 0
+    for (let attempt = 0; !this.#device.closed; ++attempt) {
+      const error = await this.#stay(urls[attempt % urls.length]).catch((problem) => problem)
+      if (this.connection && Date.now() - this.#connectedAt > steadyMs) failures = 0
+      this.connection = null
+      this.#device.inbox.detach()
+      if (this.#device.isClosing) return
+      refused = this.#isRefusal(error) ? refused + 1 : 0
+      // One refusal of a login may come from a node that has not heard of a new device yet.
+      const isRefused = refused >= Math.max(urls.length, error.code === 'login_refused' ? 2 : 1)
+      const isOwner = error.code === 'taken_over' && await this.#device.store.isOwner?.() && comebacks++ < comebacksMax
+      const isFarewell = farewells.includes(error.code) && !isOwner && this.#latest.nodeKey !== undefined
+      if (!(error instanceof SignetError) || final.includes(error.code) || isFarewell || isRefused) return this.#device.stop(error)
+      this.#lastError = error
+      this.#device.emit('state', 'connecting', error)
+      await this.pause(Math.random() * Math.min(backoffMs[0] * 2 ** failures++, backoffMs[1]))
+    }
+  }
+
+  /**
+   * Is this for a person? Who has proved no key can only keep us waiting; and once we were let in, so can everybody who is not
+   * our node.
+   */
+  #isRefusal ({ code }) {
+    const isOurs = this.#latest.nodeKey !== undefined
+    return refusals.includes(code) && (isOurs || (this.#connectedAt === 0 && (this.#latest.isProven || code === 'protocol_error')))
+  }
+
+  /** Attaches, and resolves with the reason when that is over. */
+  async #stay (url) {
+    const { self } = this.#device
+    const { unpublished, entry } = self.stored
+    const connection = new Connection()
+    this.#latest = connection
+    await connection.open(url, {
+      login: { ...self.login, channel: this.#device.options.channel },
+      known: this.#knownAt(url),
+      isTrusted: (nodeKey, cluster, isVouched) => this.#trust(url, hex(nodeKey), hex(cluster), isVouched),
+      invitation: this.#device.options.invited.word,
+      identity: unpublished && unbase64(unpublished),
+      mqttOptions: this.#device.options.mqttOptions,
+      on: {
+        ...this.#device.takers,
+        session: ({ which, stale }) => { if (which === 'stale' && stale) this.leave(connection) }
+      }
+    })
+    const nodes = { ...this.#device.state.get('trust')?.nodes, [url]: hex(connection.nodeKey) }
+    for (const key of connection.vouched) nodes[`vouched:${key}`] = key  // for their seals
+    this.#device.state.set({ trust: { cluster: hex(connection.cluster), nodes } })
+    await self.keep({ unpublished: undefined })
+    if (entry) {
+      await self.enter(connection).finally(() => connection.close(new SignetError('disconnected', 'This device logs in with its own key now')))
+      return this.#device.closed ?? this.#stay(url)
+    }
+    await this.#device.prepare(connection)
+    if (connection.isOver) return connection.ended
+    this.connection = connection
+    this.#connectedAt = Date.now()
+    for (const { resolve } of this.#awaiting) resolve(connection)
+    this.#device.emit('state', 'connected')
+    this.#device.begin(connection)
+    return connection.ended
+  }
+
+  /** The node keys that the application has named, else the one that we have met there, else that of the invitation. */
+  #knownAt (url) {
+    const { nodeKeys, invited } = this.#device.options
+    return nodeKeys.length > 0 ? nodeKeys : [this.#device.state.get('trust')?.nodes[url] ?? invited.nodeKey ?? []].flat()
+  }
+
+  /** Throws if this is no node that we know, and none that such a one vouches for. */
+  #trust (url, nodeKey, cluster, isVouched) {
+    const known = this.#device.state.get('trust')
+    const trusted = this.#knownAt(url)
+    if (trusted.length > 0 && !trusted.includes(nodeKey) && !isVouched) {
+      throw new SignetError('node_key', `The node at ${url} has the key ${nodeKey}, not ${trusted.join(' or ')}`)
+    }
+    if (known && known.cluster !== cluster) {
+      throw new SignetError('other_cluster', `The node at ${url} belongs to cluster ${cluster}, the store to ${known.cluster}`)
+    }
+  }
+
+  /** Another node may have a majority, if we know another one. */
+  leave (connection) {
+    if (this.#device.options.urls.length > 1) connection.drop(new SignetError('disconnected', 'The node has no majority'))
+  }
+
+  /** The connection, as soon as there is one. */
+  async attached (timeoutMs = connectMsMax) {
+    if (this.#device.closed) throw this.#device.closed
+    if (this.connection) return this.connection
+    let waiter
+    let late
+    const giveUp = () => {
+      const cause = this.#lastError
+      const what = `Nobody lets us in at ${this.#device.options.urls.join(', ')}: ${cause?.what ?? 'no answer yet'}`
+      waiter.reject(new SignetError('unreachable', what, { cause }))
+    }
+    try {
+      return await new Promise((resolve, reject) => {
+        waiter = { resolve, reject }
+        this.#awaiting.add(waiter)
+        late = setTimeout(giveUp, timeoutMs)
+      })
+    } finally {
+      clearTimeout(late)
+      this.#awaiting.delete(waiter)
+    }
+  }
+
+  /** Waits, but not when the network comes back or the client is closed. */
+  pause (ms) {
+    return new Promise((resolve) => {
+      const timer = setTimeout(() => end(), ms)
+      const end = () => {
+        clearTimeout(timer)
+        this.#pauses.delete(end)
+        globalThis.removeEventListener?.('online', end)
+        resolve()
+      }
+      this.#pauses.add(end)
+      globalThis.addEventListener?.('online', end)
+    })
+  }
+
+  endPauses () {
+    for (const end of this.#pauses) end()
+  }
+
+  /** @param {SignetError} error */
+  end (error) {
+    this.#latest?.drop(error)
+    this.connection = null
+    for (const { reject } of this.#awaiting) reject(error)
+  }
+}

@@ -1,0 +1,159 @@
+import { Attachment } from './attachment.js'
+import { unhex } from './crypto.js'
+import { Directory } from './directory.js'
+import { SignetError } from './errors.js'
+import { Inbox } from './inbox.js'
+import { Messenger } from './messenger/messenger.js'
+import { Readers } from './readers.js'
+import { ReadingKeys } from './reading-keys.js'
+import { Receiver } from './receiver.js'
+import { Self } from './self.js'
+import { Sender } from './sender.js'
+import { Signals } from './signals.js'
+import { State } from './state.js'
+
+/** @typedef {import('./connection.js').Connection} Connection */
+
+const closingMsMax = 5000
+const tendingMs = 3600000
+
+/** One opening of a store: its parts, which find each other here, and their beginning and end. */
+export class Device {
+  isClosing = false
+  /** Why it has ended. @type {SignetError | null} */
+  closed = null
+  #stopped = null
+  #onEnd
+  #timer
+  /** Where the inbox ended at what time: when it is read so far, keys that were old then can go. */
+  #goal = null
+  #readsOn = null
+
+  /**
+   * @param {import('./client.js').Signet} client @param {import('./events.js').Events} events @param {import('signet-client').Store} store
+   * @param {any} options @param {(error: SignetError, isHeard: boolean) => void} onEnd
+   */
+  constructor (client, events, store, options, onEnd) {
+    this.client = client
+    this.events = events
+    this.store = store
+    this.options = options
+    this.#onEnd = onEnd
+    this.self = new Self(this)
+    this.attachment = new Attachment(this)
+    this.readers = new Readers(this)
+    this.receiver = new Receiver(this)
+    this.signals = new Signals(this)
+  }
+
+  async load () {
+    this.state = await State.open(this.store)
+    this.state.failed.then((error) => this.stop(error))
+    await this.self.load()
+    this.directory = new Directory(this.state, (news) => this.emit('device', news))
+    this.keys = new ReadingKeys(this)
+    this.sender = new Sender(this)
+    this.messenger = this.options.messenger ? new Messenger(this) : undefined
+    this.inbox = new Inbox(this.state, unhex(this.self.permalink), this.directory, {
+      handle: (entry) => this.receiver.take(entry).then(() => this.#forget(entry.position)),
+      tellGone: (gone) => this.emit('gone', gone),
+      report: (error) => this.report(error),
+      isFirstDevice: this.self.isFirstDevice
+    })
+  }
+
+  /** Who takes what comes on each topic. */
+  takers = {
+    receipts: (payload) => this.sender.takeReceipt(payload),
+    seal: (payload) => this.sender.prover.take(payload),
+    identity: (payload) => this.directory.take(payload),
+    inbox: (payload) => this.inbox.take(payload),
+    signal: (signal) => this.signals.take(signal)
+  }
+
+  /** @param {string} event @param {unknown[]} values */
+  emit (event, ...values) {
+    this.events.emit(event, ...values)
+  }
+
+  /** @param {Error} error */
+  report (error) {
+    this.events.report(error)
+  }
+
+  /** For work that the next connection does again. @param {Connection} connection @param {Promise<unknown>} work */
+  onTheSide (connection, work) {
+    return work.catch((error) => { if (!connection.isOver && !this.closed) this.report(error) })
+  }
+
+  /** Before a connection counts, and every hour: who hears of us next finds a key. @param {Connection} connection */
+  async prepare (connection) {
+    clearTimeout(this.#timer)
+    await this.onTheSide(connection, this.keys.announce(connection))
+    await this.onTheSide(connection, this.self.settle(connection))
+    if (connection.isOver) return
+    this.#timer = setTimeout(() => this.prepare(connection), tendingMs)
+    this.#goal = this.readers.isOffered ? { position: this.readers.inboxEnd, time: Date.now() } : null
+    this.#forget(this.inbox.handled)
+  }
+
+  #forget (position) {
+    if (!this.#goal || position < this.#goal.position) return
+    const { time } = this.#goal
+    this.#goal = null
+    // Not before the position is stored, or a crash would bring back a message without its key.
+    setTimeout(() => {
+      if (this.closed) return
+      this.keys.forget(time)
+      this.messenger?.groups.keys.forget(time)
+    })
+  }
+
+  /** @param {Connection} connection */
+  begin (connection) {
+    this.read()
+    this.sender.begin()
+    this.messenger?.begin(connection)
+  }
+
+  read () {
+    const { connection } = this.attachment
+    this.receiver.wake()
+    if (!connection || connection === this.#readsOn || !(this.messenger || this.events.has('message'))) return
+    this.#readsOn = connection
+    this.inbox.attach(connection).catch((error) => connection.drop(error))
+  }
+
+  async close () {
+    const error = new SignetError('closed', 'The client was closed')
+    if (!this.closed) {
+      this.#interrupt()
+      await Promise.all([this.inbox.stop(closingMsMax), this.messenger?.contacts.sayGoodbye()])
+      await this.attachment.connection?.close(error)
+    }
+    await this.stop(error)
+  }
+
+  /** Whoever waits looks again. */
+  #interrupt () {
+    this.isClosing = true
+    this.attachment.endPauses()
+    this.receiver.wake()
+  }
+
+  /** Ends everything, once; the first reason counts. @param {SignetError} error */
+  stop (error, isHeard = error.code === 'closed' || this.attachment.isAwaited) {
+    this.#stopped ??= this.#end(error, isHeard)
+    return this.#stopped
+  }
+
+  async #end (error, isHeard) {
+    this.closed = error
+    this.#interrupt()
+    clearTimeout(this.#timer)
+    for (const part of [this.attachment, this.sender, this.messenger]) part?.end(error)
+    this.inbox?.halt()
+    await this.state?.close()
+    this.#onEnd(error, isHeard)
+  }
+}

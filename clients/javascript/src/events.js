@@ -1,0 +1,55 @@
+import { wrong } from './values.js'
+
+const names = ['message', 'gone', 'outcome', 'state', 'error', 'clear', 'device', 'healed', 'signal', 'sent', 'mark', 'deleted', 'contact', 'group', 'history', 'presence']
+const clearBecause = {
+  bot: 'it is a bot, and the nodes that run it can read them',
+  no_key: 'its client does not read private messages',
+  older_cluster: 'a node runs an older release'
+}
+
+/** The listeners of an application. They outlive the openings of its store. */
+export class Events {
+  /** @type {Record<string, Function[]>} */
+  listeners = Object.fromEntries(names.map((name) => [name, []]))
+  #warnedOf = new Set()
+
+  /** @param {string} event @param {Function} listener */
+  on (event, listener) {
+    if (!names.includes(event)) throw wrong(`There is no event ${event}; there are ${names.join(', ')}`)
+    this.listeners[event].push(listener)
+  }
+
+  /** @param {string} event @param {Function} listener */
+  off (event, listener) {
+    this.listeners[event] = this.listeners[event].filter((each) => each !== listener)
+  }
+
+  /** @param {string} event */
+  has (event) {
+    return this.listeners[event].length > 0
+  }
+
+  /** @param {string} event @param {unknown[]} values */
+  emit (event, ...values) {
+    for (const listener of this.listeners[event]) {
+      try {
+        listener(...values)
+      } catch (problem) {
+        console.error(`signet: the listener of ${event} threw`, problem)
+      }
+    }
+  }
+
+  /** Nothing goes wrong silently. */
+  report (error) {
+    if (this.listeners.error.length === 0) console.error(error)
+    this.emit('error', error)
+  }
+
+  /** @param {{ to: string, tag: string, reason: string }} what */
+  tellClear (what) {
+    if (this.has('clear')) return this.emit('clear', what)
+    if (!this.#warnedOf.has(what.to)) console.warn(`signet: messages to ${what.to} go in the clear: ${clearBecause[what.reason]}`)
+    this.#warnedOf.add(what.to)
+  }
+}

@@ -1,0 +1,113 @@
+import { readReader, readsBoxes, readsNotes } from './box.js'
+import { unbase64, unhex } from './crypto.js'
+import { SignetError } from './errors.js'
+import { dayMs, inTurn, isHexId } from './values.js'
+
+/** Of people, and of lanes, in one request. */
+const askedMax = 100
+
+/** With which keys people read (docs/protocol.md, 16.1). What was seen once counts, whatever a node says later. */
+export class Readers {
+  #device
+  #inTurn = inTurn()
+  /** Whether the cluster keeps reader records, and where our inbox ends: as of the last refresh. */
+  isOffered = false
+  inboxEnd = 0
+
+  /** @param {import('./device.js').Device} device */
+  constructor (device) {
+    this.#device = device
+  }
+
+  /** @param {string} who */
+  of (who) {
+    const { devices, paper, retired, equals, versions } = this.#device.directory.known(who)
+    const { records = {}, wasPrivate = false, isBot = false, shown = {}, at = 0, version = 0 } = this.#device.state.get(`readers/${who}`) ?? {}
+    const all = devices.filter((device) => device !== paper || records[device])
+    const able = all.filter((device) => records[device]?.reads & readsBoxes && !retired.includes(records[device].key))
+    const wantsClear = all.length > 0 && all.every((device) => records[device]?.reads === 0)
+    return {
+      records,
+      shown,
+      versions,
+      able,
+      isBot,
+      unable: all.filter((device) => !able.includes(device)),
+      /** @type {string[]} */
+      keys: able.map((device) => records[device].key),
+      isPrivate: !wantsClear && (wasPrivate || Boolean(equals) || (able.length > 0 && able.length === all.length)),
+      readsNotes: able.some((device) => records[device].reads & readsNotes),
+      // A node may have kept a change from us.
+      isFresh: version === versions && Math.abs(Date.now() - at) < dayMs
+    }
+  }
+
+  /**
+   * Brings what is known of these people up to date: one round trip, if nothing has changed. Returns where the node's lanes end.
+   * @param {import('./connection.js').Connection} connection @param {string[]} people @param {string[]} lanes
+   * @returns {Promise<Map<string, { n: number, link: string }>>}
+   */
+  refresh (connection, people, lanes = []) {
+    return this.#inTurn(async () => {
+      const tails = new Map()
+      const unasked = new Set(people)
+      const stale = () => [...unasked].filter((who) => !this.of(who).isFresh).slice(0, askedMax)
+      try {
+        do {
+          const asked = { since: this.#device.state.get('since') ?? 0, people: stale(), lanes: lanes.slice(tails.size, tails.size + askedMax) }
+          const answer = await connection.ask('readers', asked).catch((error) => {
+            if (error.code !== 'too_large' || !unasked.delete(asked.people[0])) throw error
+          })
+          if (answer) this.#take(connection, asked, answer, unasked, tails)
+        } while (tails.size < lanes.length || stale().length > 0)
+        this.isOffered = true
+      } catch (cause) {
+        if (cause.code === 'wrong_format') this.isOffered = false
+        else throw connection.drop(new SignetError('untrue', `What the node says of reading keys does not hold (${cause.code ?? cause.message})`, { cause }))
+      }
+      return tails
+    })
+  }
+
+  #take (connection, asked, { index, changed, people = [], lanes, inbox_end: end }, unasked, tails) {
+    const { state } = this.#device
+    if (![index, end].every(Number.isSafeInteger) || (people.length === 0) !== (asked.people.length === 0)) throw new Error('something is missing')
+    this.inboxEnd = end
+    for (const [who, known] of changed.length > 0 ? state.under('readers/') : []) {
+      if (changed === 'all' || changed.includes(who.slice(0, 8))) state.set({ [`readers/${who}`]: { ...known, at: 0 } })
+    }
+    if (changed.length > 0) state.set({ since: index })
+    people.forEach((person, i) => {
+      unasked.delete(asked.people[i])
+      if (person.versions.length > 0) this.#learn(connection.cluster, asked.people[i], person)
+    })
+    asked.lanes.forEach((to, i) => {
+      const { n, link } = lanes[i]
+      if (!(Number.isSafeInteger(n) && n >= 0 && isHexId(link))) throw new Error('no end of a lane')
+      tails.set(to, { n, link: n === 0 ? '' : link })
+    })
+  }
+
+  #learn (cluster, who, person) {
+    const { state, directory } = this.#device
+    try {
+      directory.learn(unhex(who), person.versions.map(unbase64))
+    } catch (error) {
+      return this.#device.report(error)  // one bad identity holds up nobody else
+    }
+    const { devices, versions: version } = directory.known(who)
+    const before = state.get(`readers/${who}`) ?? { records: {} }
+    const came = person.records.map((raw) => readReader(unbase64(raw), cluster, who)).filter(Boolean)
+    const newest = (device) => came.find((each) => each.device === device && each.step > (before.records[device]?.step ?? 0)) ?? before.records[device]
+    const known = {
+      ...before,
+      records: Object.fromEntries(devices.map((device) => [device, newest(device)])),
+      shown: Object.fromEntries(came.map(({ device, step }) => [device, step])),
+      isBot: person.bot === true,
+      version,
+      at: Date.now()
+    }
+    state.set({ [`readers/${who}`]: known })
+    state.set({ [`readers/${who}`]: { ...known, wasPrivate: this.of(who).isPrivate } })
+  }
+}

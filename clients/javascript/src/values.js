@@ -1,0 +1,44 @@
+// Small things that many files need.
+import { SignetError } from './errors.js'
+
+export const dayMs = 86400000
+const decoder = new TextDecoder()
+
+export const textOf = (/** @type {Uint8Array} */ bytes) => decoder.decode(bytes)
+export const numberOf = (/** @type {Uint8Array} */ bigEndian) => bigEndian.reduce((sum, byte) => sum * 256 + byte, 0)
+export const isHexId = (/** @type {unknown} */ value) => typeof value === 'string' && /^[0-9a-f]{64}$/.test(value)
+export const wrong = (/** @type {string} */ what) => new SignetError('invalid_argument', what)
+
+/** @param {string} value */
+export function permalinkOf (value) {
+  if (!isHexId(value)) throw wrong(`A permalink is 64 hexadecimal digits, not ${value}`)
+  return value
+}
+
+/** What it returns, or undefined if it throws. @type {<T>(work: () => T) => T | undefined} */
+export function attempt (work) {
+  try {
+    return work()
+  } catch {
+    return undefined
+  }
+}
+
+/** @type {<T extends { length: number, slice: (from: number, to: number) => any }>(all: T, size: number) => T[]} */
+export const inParts = (all, size) => Array.from({ length: Math.ceil(all.length / size) }, (_, i) => all.slice(i * size, (i + 1) * size))
+
+/** A JSON object, a line feed and bytes. No fields: it is none. @type {(payload: Uint8Array) => { fields: any, bytes: Uint8Array }} */
+export function readLine (payload) {
+  const end = payload.includes(10) ? payload.indexOf(10) : payload.length
+  return { fields: attempt(() => JSON.parse(textOf(payload.subarray(0, end)))) ?? {}, bytes: payload.subarray(end + 1) }
+}
+
+/** Runs what it is given one after the other. @type {() => <T>(work: () => Promise<T>) => Promise<T>} */
+export function inTurn () {
+  let last = Promise.resolve()
+  return (work) => {
+    const mine = last.then(work)
+    last = mine.then(() => {}, () => {})
+    return mine
+  }
+}
