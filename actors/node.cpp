@@ -13,6 +13,7 @@
 #include "actors/clock/node_clock.hpp"
 #include "actors/delivery/cursors.hpp"
 #include "actors/fanout/fanout.hpp"
+#include "actors/files/files.hpp"
 #include "actors/healing/healing.hpp"
 #include "actors/healing/store_watch.hpp"
 #include "actors/links/peering.hpp"
@@ -89,6 +90,7 @@ struct node::state {
     if (peers)
       peers->say(aside::signal, signal);
   });
+  std::shared_ptr<file_door> files = std::make_shared<file_door>(settings);
   caf_config config;
   std::optional<caf::actor_system> system;
   supervision::supervisor_actor root;
@@ -162,6 +164,9 @@ std::vector<supervision::child_spec> node::state::children() {
                                                     at.get<fanout_actor>("fan-out"), at.get<security_actor>("security"),
                                                     gate, clock.get(), sessions});
   }));
+  out.push_back(worker("files", "files", [this, disk](starting& at) {
+    return spawn_files(at.self().system(), {settings, *disk, *clock, peers.get(), at.get<replica_actor>("replica"), files, fail_stop});
+  }));
   // Bots fail for themselves, below a supervisor that never gives up: neither clients nor the node end because of one.
   out.push_back(bots_child("bots", [this, disk](starting& at) {
     bot_services shared;
@@ -171,6 +176,7 @@ std::vector<supervision::child_spec> node::state::children() {
     shared.keys = settings.keys();
     shared.trusted = &trusted;
     shared.clock = clock.get();
+    shared.files = files;
     shared.own_threads = true;
     shared.fail_stop = fail_stop;
     return shared;
@@ -218,6 +224,7 @@ caf::actor node::state::open_door(starting& at) {
   services->gate = gate;
   services->counts = sessions;
   services->beside_log = beside_log;
+  services->files = files;
   services->signals = signals;
   services->clock = clock.get();
   services->doubted_time = [this] { return clock->doubted(); };
@@ -275,6 +282,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
       return tl::make_unexpected(link_key.error());
     s->peers = std::make_unique<peering>(settings, s->cluster, replicating.process);
     s->peers->listen(aside::signal, [to = s->signals](const std::string&, bytes_view signal, const link_credit_ptr&) { to->pass_on(signal); });
+    s->files->listen_to(*s->peers);
     if (auto opened_port = s->peers->open(*link_key); !opened_port)
       return tl::make_unexpected(opened_port.error());
   } else if (s->store->picture().role != raft::role::leader) {
@@ -427,6 +435,7 @@ void node::stop() {
   s.door.close();
   if (s.peers)
     s.peers->stop();
+  s.files->lead_to({});
   s.system.reset();
   s.disk_watch.reset();
   s.store.reset();  // first: the links wait for a name that is being looked up, and the next node for this lock

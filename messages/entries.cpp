@@ -414,6 +414,17 @@ bytes reader_named_entry(const reader_record& what) {
   return build(256, [&](auto& entry) { entry.setReaderNamed(octets(encode(what))); });
 }
 
+bytes file_changed_entry(const file_change& what) {
+  return build(256, [&](auto& entry) {
+    auto out = entry.initFileChanged();
+    out.setWhat(static_cast<schema::FileChanged::What>(what.what));
+    out.setOwner(octets(what.file.owner.view()));
+    out.setRoot(octets(what.file.root.view()));
+    out.setSizeBytes(what.file.size_bytes);
+    out.setLifeS(what.life_s);
+  });
+}
+
 bytes forgetting_entry(const forgetting& what) {
   return build(256, [&](auto& entry) {
     const auto or_none = [](const auto& id) { return octets(id.is_zero() ? bytes_view{} : id.view()); };

@@ -3,6 +3,7 @@
 // the replica sets it when it appends (set_entry_time).
 
 #include "messages/actor_parts.hpp"
+#include "messages/envelope/file_tree.hpp"
 #include "messages/envelope/reader.hpp"
 #include "messages/envelope/voucher.hpp"
 #include "messages/events.hpp"
@@ -235,6 +236,7 @@ bytes roster_changed_entry(const roster_change& what);
 bytes node_vouched_entry(const node_vouched& what);
 bytes forgetting_entry(const forgetting& what);
 bytes reader_named_entry(const reader_record& what);
+bytes file_changed_entry(const file_change& what);
 bytes clock_set_entry();
 bytes member_ordered_entry(const member_ordered& what);
 

@@ -73,6 +73,7 @@ std::string_view name(entry_kind kind) {
     case entry_kind::roster_changed: return "roster_changed";
     case entry_kind::node_vouched: return "node_vouched";
     case entry_kind::reader_named: return "reader_named";
+    case entry_kind::file_changed: return "file_changed";
     case entry_kind::forgetting: return "forgetting";
     case entry_kind::unreadable: return "unreadable";
   }

@@ -170,6 +170,11 @@ node_vouched read_vouched(field_reader& fields, schema::NodeVouched::Reader in) 
           {fields.as<public_key>(in.getBy()), fields.as<public_key>(in.getKey()), wall_ms{in.getEndsMs()}, fields.as<signature>(in.getSignature())}};
 }
 
+file_change read_file_change(field_reader& fields, schema::FileChanged::Reader in) {
+  fields.good = in.getWhat() <= schema::FileChanged::What::DROPPED && in.getSizeBytes() <= size_when_private(file_bytes_max);
+  return {static_cast<file_change::kind>(in.getWhat()), {fields.as<permalink>(in.getOwner()), fields.as<digest>(in.getRoot()), in.getSizeBytes()}, in.getLifeS()};
+}
+
 forgetting read_forgetting(field_reader& fields, schema::Forgetting::Reader in) {
   fields.good = in.getWhat() <= schema::Forgetting::What::BEGINNING && in.getLives().size() <= life_fields.size();
   forgetting out{static_cast<forgetting::kind>(in.getWhat()), fields.text(in.getNode(), peer::node_name_bytes_max), fields.as_or_none<permalink>(in.getWho()),
@@ -345,6 +350,10 @@ result<entry_content> read_content(schema::LogEntry::Reader in) {
     case schema::LogEntry::READER_NAMED:
       out.kind = entry_kind::reader_named;
       out.what = fields.need(parse_reader(view_of(in.getReaderNamed())));
+      break;
+    case schema::LogEntry::FILE_CHANGED:
+      out.kind = entry_kind::file_changed;
+      out.what = read_file_change(fields, in.getFileChanged());
       break;
     case schema::LogEntry::CLOCK_SET:
       out.kind = entry_kind::clock_set;

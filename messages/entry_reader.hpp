@@ -53,7 +53,7 @@ struct entry_content {
                std::vector<session_closing>, batch_content, std::vector<cursor_moved>, std::vector<security_event>,
                program_content, bot_deployment, started_content, committed_content, bot_order_given, inbox_taking,
                sealing_key_claim, tree_head, watch_grant, level_content, clock_content, member_ordered, roster_change, node_vouched, forgetting,
-               reader_record>
+               reader_record, file_change>
     what;
   std::optional<remains> left;  ///< of a husk
 };

@@ -13,7 +13,8 @@ namespace signet {
 enum class entry_kind : std::uint8_t {
   founded, identity_published, session_opened, session_renewed, sessions_closed, batch_accepted, cursors_advanced,
   security_events, bot_deployed, bot_committed, bot_ordered, bot_started, inbox_taken, program_stored, sealing_key_named,
-  tree_head_signed, watch_granted, level_raised, clock_set, member_ordered, roster_changed, node_vouched, forgetting, reader_named,
+  tree_head_signed, watch_granted, level_raised, clock_set, member_ordered, roster_changed, node_vouched, forgetting,
+  reader_named, file_changed,
   unreadable,  ///< no LogEntry at all
 };
 std::string_view name(entry_kind kind);
@@ -46,6 +47,7 @@ struct entry_result {
   ///   roster_changed, and not_invited and banned of identities and sessions: see storage/views/roster.hpp
   ///   forgetting: see storage/forgetting/erasure.hpp
   ///   reader_named: see storage/views/readers.hpp
+  ///   file_changed: see storage/views/files.hpp
   ///   node_vouched       bad_signature
   ///   level_raised       version_conflict (a higher level stands)
   ec code = ec::malformed;

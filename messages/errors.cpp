@@ -39,6 +39,10 @@ row about(ec code) {
     case ec::banned: return {"banned", "this identity is banned here"};
     case ec::acknowledged: return {"acknowledged", "its recipient has it already"};
     case ec::not_private: return {"not_private", "this message cannot be private"};
+    case ec::wrong_hash: return {"wrong_hash", "a part of the file does not match its hash"};
+    case ec::unavailable: return {"unavailable", "no node that can be reached has this file"};
+    case ec::quota: return {"quota", "the file is larger than what is left of today's quota"};
+    case ec::behind: return {"behind", "this node has not caught up so far; ask again"};
     case ec::internal: return {"internal", "a defect of this program"};
   }
   return {"internal", "a defect of this program"};

@@ -53,6 +53,11 @@ enum class ec : std::uint8_t {
   banned,             ///< an identity that the operator has shut out
   acknowledged,       ///< too late to take it back
   not_private,        ///< of clients: the recipient cannot read private messages
+  // files and objects
+  wrong_hash,         ///< a block that is not the one which the file's tree names
+  unavailable,        ///< no node that can be reached has this part of the file
+  quota,              ///< more than is left of the bytes of this day
+  behind,             ///< this node has not applied so much of the log
 };
 
 /// A sentence for people; ends without a full stop so that context can follow.

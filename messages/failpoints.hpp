@@ -25,6 +25,8 @@
 //   cut_surveyed, folded_deleted           the others are about to be told; records go, in the open transaction
 //   arrival_copied, arrival_compared       a piece is durable; the last one is, and the digests are right
 //   swap_before_rename, swap_renamed       of each of the two files of a store; both have their names, unsynced
+// While a file arrives (storage/files):
+//   file_block_written, file_whole         unsynced; synced and named, and nobody has been told
 // While a store is compacted, encrypted or decrypted (storage/upkeep/rewriting.cpp, storage/setup/encryption.cpp):
 //   rewriting_begun, _copied, _compared    a new store stands beside the old one: empty, written, found to be the same
 //   data_key_made, seed_encrypted          encrypting; the old store still stands

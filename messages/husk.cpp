@@ -18,6 +18,8 @@ bytes place_in_lane(const message_view& message) {
   bare.author = header.author;
   bare.recipient = header.recipient;
   bare.expires = header.expires;
+  bare.file = header.file;
+  bare.version = header.version;
   bare.type.clear();
   return make_message(bare, header.n, header.previous).value().body;
 }

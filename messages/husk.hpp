@@ -4,7 +4,7 @@
 //   hash 32 ‖ entry bytes u32 ‖ batch bytes u32 ‖ count u16 ‖ count u16 ‖ messages ‖ items ‖ zeros up to a word
 //   message = leaf u16 ‖ size u32 ‖ link 32 ‖ by u64        item = place u16 ‖ by u64
 //
-//   of a message stay      cluster, author, recipient, n, previous link, end
+//   of a message stay      cluster, author, recipient, n, previous link, end, id of its file, place of its version
 //   of an identity version all but the profile; it counts as message 0
 //   of a turn of a bot     who, which, why, how it ended, names and times of timers, whether anything was remembered
 //   of mail and of a row   all but the content

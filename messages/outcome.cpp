@@ -15,6 +15,8 @@ std::string_view name(outcome_code code) {
     case outcome_code::too_large: return "too_large";
     case outcome_code::rate_limited: return "rate_limited";
     case outcome_code::bad_signature: return "bad_signature";
+    case outcome_code::file_missing: return "file_missing";
+    case outcome_code::object_fork: return "object_fork";
   }
   return "malformed";
 }

@@ -21,7 +21,10 @@ enum class outcome_code : std::uint8_t {
   too_large = 8,
   rate_limited = 9,
   bad_signature = 10,
+  file_missing = 11,     ///< it names a file that is not stored, or not its author's to pass on
+  object_fork = 12,      ///< its version does not follow the newest one of its object
 };
+inline constexpr auto outcome_code_max = outcome_code::object_fork;
 std::string_view name(outcome_code code);
 
 struct outcome {

@@ -158,6 +158,13 @@ void judge_readers(const json& status, problems& out) {
   }
 }
 
+void judge_files(const json& files, problems& out) {
+  if (const auto missing = files.value("missing", 0ULL); missing > 0)
+    out.notice(std::to_string(missing) + " files are missing on this node", "it fetches them from the others. If the number stays, see docs/files.md");
+  if (files.value("full", false) && files.value("count", 0ULL) > 0)
+    out.notice("the disk has no room for more files", "make room, or let old messages go: signet retention set");
+}
+
 void judge_retention(const json& status, problems& out) {
   const auto& retention = part_of(status, "retention");
   if (const auto late = retention.value("waits_for_clock_s", 0.0); late > other_clock_s_max)
@@ -252,6 +259,7 @@ json problems_of(const json& status) {
   judge_peers(status, out);
   judge_clock(status, out);
   judge_retention(status, out);
+  judge_files(part_of(status, "files"), out);
   if (part_of(status, "seals").value("lag_s", 0.0) > seal_lag_s_max)
     out.notice("new entries are not sealed",
                "look at the log of the node that leads; at seal_refused stop that node and run signet verify");

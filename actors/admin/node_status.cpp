@@ -82,7 +82,7 @@ std::string status_json(const running_node& at) {
   out["node_key"] = at.key.public_half().hex();
   out["encrypted"] = at.settings.encrypted_by != nullptr;
   out["process"] = process_picture();
-  for (const char* id : {"fan-out", "cursors", "senders", "sessions", "security"})
+  for (const char* id : {"fan-out", "cursors", "senders", "sessions", "security", "files"})
     if (auto handle = at.child(id))
       self->request(handle, status_patience, status_asked{})
         .receive([&](const std::string& text) { out[id] = nlohmann::json::parse(text, nullptr, false); },

@@ -20,7 +20,7 @@ constexpr std::size_t problems_max = 100;
 /// Objects whose members are named by words of this program. Any other is withheld as a whole: its names could name anybody.
 constexpr std::string_view shown_parts[] = {
   "", "/process", "/rows", "/security_events", "/seals", "/backup", "/connections", "/clock", "/clock/last_jump",
-  "/clock/others", "/store", "/retention", "/retention/lives_s",
+  "/clock/others", "/store", "/files", "/retention", "/retention/lives_s",
   "/fan-out", "/cursors", "/senders", "/senders/messages", "/senders/refused_batches", "/sessions", "/security",
   "/replica", "/replica/members", "/replica/commit_seconds", "/replica/sync_seconds", "/replica/turn_entries",
   "/cluster_members", "/links", "/links/peers", "/links/refused",

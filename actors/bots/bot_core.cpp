@@ -20,6 +20,8 @@ message_draft draft_of(const bots::outgoing& message, const cluster_id& cluster,
   draft.body = message.body;
   draft.thread = message.thread;
   draft.reply_to = message.reply_to;
+  draft.file = message.file;
+  draft.version = {message.version.object, message.version.number, message.version.link, message.version.previous};
   return draft;
 }
 
@@ -159,7 +161,7 @@ void bot_core::refused(const entry_result& answer) {
   if (phase_ == phase::working && answer.code != ec::taken_over && answer.code != ec::version_conflict) {
     // Apply names the first message that it refuses by the code; the others did not count for that reason alone.
     const auto bad = std::find_if(answer.outcomes.begin(), answer.outcomes.end(), [](const outcome& each) {
-      return each.code == outcome_code::not_for_here || each.code == outcome_code::too_large;
+      return each.code == outcome_code::not_for_here || each.code == outcome_code::too_large || each.code == outcome_code::object_fork;
     });
     auto leaf = static_cast<std::size_t>(bad - answer.outcomes.begin());
     if (bad != answer.outcomes.end())

@@ -15,6 +15,31 @@ constexpr std::uint64_t told_late_ms = 200;      ///< that a process was held, a
 /// How the error of a handler begins that has used up the memory of its process, which ends by itself then: bots/sdk/program/serve.cpp.
 constexpr std::string_view out_of_memory = "std::bad_alloc";
 
+bool reads_object(const bot_outside_call& call) { return call.name.starts_with(bots::object_url); }
+
+/// With what turns have written that are not in the log yet.
+std::string latest_object(bot_reads& reads, const conversation_queue& queue, std::string_view url) {
+  const auto which = permalink::parse(url.substr(bots::object_url.size())).value_or(permalink{});
+  const bots::outgoing* latest = nullptr;
+  for (const auto& turn : queue.ended())
+    for (const auto& message : turn.messages)
+      latest = message.version.number != 0 && message.version.object == which ? &message : latest;
+  return latest != nullptr ? bots::object_answer(latest->version, latest->type, latest->body) : reads.object(which);
+}
+
+/// Whether it writes an object that has changed since it was read. Then it is given the new one.
+bool renew_objects(bot_reads& reads, const conversation_queue& queue, bots::turn_result& result) {
+  bool changed = false;
+  for (auto& call : result.outside) {
+    const auto writes = [&](const bots::outgoing& each) { return each.version.number != 0 && call.name.ends_with(each.version.object.hex()); };
+    if (call.name.starts_with(bots::object_url) && std::ranges::any_of(result.messages, writes)) {
+      const auto before = std::exchange(call.answer, latest_object(reads, queue, call.name));
+      changed = changed || before != call.answer;
+    }
+  }
+  return changed;
+}
+
 } // namespace
 
 void bot_hosts::begin_turns() {
@@ -72,6 +97,7 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, conversati
   turn.now = scene_.now.wall;
   scene_.random.fill(turn.seed.raw);
   turn.outside = turn.cause.letter != 0 && what.ahead.attempts == 0 ? scene_.reads.outside_of(turn.cause.letter) : what.ahead.outside;
+  std::erase_if(turn.outside, reads_object);  // each attempt reads anew
   if (turn.cause.mail.answers && turn.cause.letter == 0 && !what.party.calling)  // too late, or never asked for
     return queue_.end_turn(std::move(turn), {});
   run(host, {std::move(turn)}, what);
@@ -133,8 +159,16 @@ void bot_hosts::on(bot_turn_ended&& event) {
 
 void bot_hosts::conclude(std::uint64_t host, turn_so_far what, bots::turn_result result) {
   auto& where = *queue_.find(what.turn.user);
+  const bool asks_object = !result.error && result.http && result.http->request.url.starts_with(bots::object_url);
+  if (asks_object)
+    result.outside.push_back({result.http->request.url, latest_object(scene_.reads, queue_, result.http->request.url)});
+  const bool has_new_objects = asks_object || (!result.error && renew_objects(scene_.reads, queue_, result));
+  if (has_new_objects && !outside_fits(result))
+    result.error = "the objects that it reads hold more than " + std::to_string(bot_outside_bytes_max) + " bytes";
   if (!result.error || outside_fits(result))
     what.turn.outside = outside_of(result);
+  if (!result.error && has_new_objects)
+    return run(host, std::move(what), where);
   if (!result.error && result.read) {
     result.error = read_rows(scene_, queue_, *result.read, what);
     if (!result.error)
@@ -163,15 +197,17 @@ void bot_hosts::on(bot_fetched&& event) {
     return;
   where->running = 0;
   auto& [what, asked] = fetched.mapped();
+  const bool is_of_files = asked.http->request.url.starts_with(bots::file_url);
   if (event.how == bot_fetched::kind::answered) {
-    asked.outside.push_back({asked.http->name, std::move(event.text)});
+    if (!asked.http->name.empty() || !is_of_files)
+      asked.outside.push_back({asked.http->name, std::move(event.text)});
     if (outside_fits(asked)) {
       what.turn.outside = outside_of(asked);
       return queue_.run_again(std::move(what));
     }
     event.text = "its outside calls hold more than " + std::to_string(bot_outside_bytes_max) + " bytes";
   }
-  asked.rule.outage = event.how == bot_fetched::kind::away ? asked.http->name : "";
+  asked.rule.outage = event.how != bot_fetched::kind::away ? "" : is_of_files ? "files" : asked.http->name;
   queue_.fail_turn(std::move(what), event.text, {}, asked.rule);
   scene_.counts.last_cause = "a request failed";
 }

@@ -23,6 +23,8 @@ struct bot_standing {
   permalink id{};
 };
 
+inline bots::version_mark mark_of(const object_place& of) { return {of.object, of.number, of.own, of.previous}; }
+
 /// Who stands behind a conversation, and for whom it waits.
 struct bot_party {
   std::string actor;                   ///< KIND/KEY; empty: a user
@@ -78,6 +80,8 @@ public:
   virtual std::vector<std::pair<permalink, bool>> mail_arrivals(mail_place& seen, std::size_t max) = 0;
   virtual void rows(const permalink& user, const std::string& from, const std::function<bool(bot_row_change)>& visit) = 0;
 
+  /// As bots::object_answer.
+  virtual std::string object(const permalink& which) = 0;
   /// Where the lane of the bot's sign key to this recipient stands.
   virtual lane_tail lane(const permalink& recipient) = 0;
 };

@@ -1,6 +1,7 @@
 #include "actors/bots/bot_runner.hpp"
 
 #include "actors/bots/sandbox.hpp"
+#include "actors/files/lender.hpp"
 #include "actors/supervision/guard.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/lmdb/damage.hpp"
@@ -200,10 +201,12 @@ void bot_state::carry_out(const start_bot_host& order) {
   };
   if (!release)
     return refuse("its release is not in the log");
+  lent_in_ = services_.files ? make_lending_directory(services_.files->lent_in, name_).value_or("").string() : "";
   if (release->program.is_zero()) {
     const auto program = services_.trusted->find(name_);
     if (program == services_.trusted->end())
       return refuse("it is to run within the node, and this one has no such program; name it in node.trusted_bots on every node");
+    hosts_within_.insert(order.host);
     hosts_[order.host] = start_trusted_host(program->second, listener(order.host));
     return;
   }
@@ -218,11 +221,14 @@ void bot_state::carry_out(const start_bot_host& order) {
     program_ = release->program;
   }
   spdlog::info("bot_host_started bot={} release={} program={}", name_, to_string(order.release), release->program.hex());
-  host_program program{name_, bots::read_manifest(release->manifest), program_file_, services_.launcher, {}, order.suspects};
+  host_program program{name_, bots::read_manifest(release->manifest), program_file_, services_.launcher, {}, order.suspects, lent_in_};
   hosts_[order.host] = start_process_host(std::move(program), listener(order.host));
 }
 
-void bot_state::carry_out(const stop_bot_host& order) { hosts_.erase(order.host); }
+void bot_state::carry_out(const stop_bot_host& order) {
+  hosts_.erase(order.host);
+  hosts_within_.erase(order.host);
+}
 
 void bot_state::carry_out(const run_bot_turn& order) {
   const auto host = hosts_.find(order.host);
@@ -230,14 +236,19 @@ void bot_state::carry_out(const run_bot_turn& order) {
     return;
   auto request = stored_->request_for(order);
   request.config = settings_.values;
+  if (!lent_in_.empty() && request.contract >= bots::contract_of_actors)
+    request.config.emplace(bots::files_setting, hosts_within_.contains(order.host) ? lent_in_ : sandbox_files_path);
   host->second->run(std::move(request), std::chrono::milliseconds{order.cpu_ms_max});
 }
 
 void bot_state::carry_out(const fetch_for_bot& order) {
+  const auto tell = [self = caf::actor_cast<bot_actor>(self_)](bot_fetched done) {
+    caf::anon_send(self, bot_host_event{std::make_shared<bot_event>(std::move(done))});
+  };
+  if (!lent_in_.empty() && order.wanted.request.url.starts_with(bots::file_url))
+    return services_.files->post([wish = file_lender::wish{who_, name_, order, tell}](file_keeper&, file_lender& lender) { lender.serve(wish); });
   if (!fetcher_)
-    fetcher_ = std::make_unique<http_fetcher>(name_, [self = caf::actor_cast<bot_actor>(self_)](bot_fetched done) {
-      caf::anon_send(self, bot_host_event{std::make_shared<bot_event>(std::move(done))});
-    });
+    fetcher_ = std::make_unique<http_fetcher>(name_, tell);
   fetcher_->fetch(order, settings_.grants);
 }
 

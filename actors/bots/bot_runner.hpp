@@ -60,6 +60,7 @@ struct bot_services {
   fanout_actor fanout;
   key_folder keys;
   std::string launcher = "/proc/self/exe";  ///< a signet binary, for hosts in a process of their own
+  std::shared_ptr<class file_door> files{};  ///< null: bots get none
   const trusted_bots* trusted = nullptr;
   clock_source* clock = &system_clock();
   random_source* random = &system_random();
@@ -129,6 +130,8 @@ private:
   digest program_{};  // what program_file_ holds; processes start often when a bot is bad
   std::shared_ptr<const descriptor> program_file_;
   std::map<std::uint64_t, std::unique_ptr<bot_host>> hosts_;  // last: their threads call us
+  std::string lent_in_;      // the directory of its files; empty: it has none
+  std::set<std::uint64_t> hosts_within_;  // of the node, which see that by its own name
 };
 
 bot_actor::behavior_type bot_runner(bot_actor::stateful_pointer<bot_state> self, bot_services services, std::string bot_name);

@@ -141,11 +141,12 @@ private:
     return whole && !came.content.empty() && !storage::is_erased(txn, came.head.about);
   }
 
-  /// A turn of which anything is gone could not be run again to the same end.
+  /// A turn of which anything is gone could not be run again to the same end. Nor is a replay lent files.
   bool is_whole(const found_turn& found, const past_turn& read) const {
     const auto* came = std::get_if<bots::message_arrived>(&read.request.cause);
     const bool seal_gone = found.turn.cause.what == bot_cause::kind::sealed && found.turn.cause.seal.index <= front_;  // it has another tree head now
-    return !found.gone && !seal_gone && !memory_gone_ && !(came && came->type == gone_type) && read.result.messages.size() == found.turn.messages &&
+    return !found.gone && !seal_gone && !memory_gone_ && !(came && (came->type == gone_type || came->type == file_type)) &&
+           read.result.messages.size() == found.turn.messages &&
            !timers_gone_.contains({found.turn.cause.timer, found.turn.cause.due});
   }
 
@@ -189,6 +190,8 @@ private:
       const auto object = read_object(message.body);
       bots::outgoing one;
       one.to = message.header.recipient;
+      one.file = message.header.file;
+      one.version = mark_of(message.header.version);
       one.thread = message.header.thread;
       one.reply_to = message.header.reply_to;
       if (object) {

@@ -43,6 +43,7 @@ struct host_program {
   std::string launcher;               ///< path of a signet binary: see sandbox.hpp
   std::vector<std::string> arguments{};
   bool braked = false;                ///< cpu_brake holds it while it has turns at work
+  std::string files{};                ///< see sandbox_rules
 };
 /// Never fails here: what goes wrong comes as `ended`.
 std::unique_ptr<bot_host> start_process_host(host_program program, host_listener listener);

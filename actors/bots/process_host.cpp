@@ -166,7 +166,7 @@ private:
     ::posix_spawnattr_setsigdefault(&how, &all);
     ::posix_spawnattr_setpgroup(&how, 0);
     ::posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
-    auto words = sandbox_arguments({program_.name, program_.manifest.memory_mib, program_.manifest.network, program_.arguments});
+    auto words = sandbox_arguments({program_.name, program_.manifest.memory_mib, program_.manifest.network, program_.arguments, program_.files});
     words.insert(words.begin(), program_.launcher);
     std::vector<char*> arguments;
     for (auto& word : words)

@@ -86,7 +86,9 @@ void do_without_landlock() {
 }
 
 /// What libraries and interpreters need to read. Everything else in the file system is closed, for writing all of it.
-void close_files() {
+void close_files(const std::string& lent) {
+  if (!lent.empty() && ::dup2(::open(lent.c_str(), O_PATH | O_DIRECTORY), sandbox_files_fd) < 0)
+    give_up(lent, errno);
   landlock_ruleset_attr all{};
   all.handled_access_fs = (LANDLOCK_ACCESS_FS_MAKE_SYM << 1) - 1;  // the first thirteen: the first version of Landlock
   const auto rules = static_cast<int>(::syscall(SYS_landlock_create_ruleset, &all, sizeof all, 0));
@@ -114,6 +116,7 @@ void close_files() {
 #ifdef __SANITIZE_ADDRESS__  // its variables, and where the stack is that an exception leaves
   allow("/proc", read);
 #endif
+  allow(lent.c_str(), LANDLOCK_ACCESS_FS_READ_FILE);
   allow("/dev/null", LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_WRITE_FILE);
   if (::syscall(SYS_landlock_restrict_self, rules, 0) != 0)
     give_up("Landlock", errno);
@@ -205,7 +208,7 @@ void close_system_calls(bool network) {
 
 std::vector<std::string> sandbox_arguments(const sandbox_rules& rules) {
   std::vector<std::string> out{sandbox_word, rules.bot, std::to_string(rules.memory_mib),
-                               rules.network ? "network" : "no-network", std::to_string(::getpid())};
+                               (rules.network ? "network:" : "no-network:") + rules.files, std::to_string(::getpid())};
   out.insert(out.end(), rules.arguments.begin(), rules.arguments.end());
   return out;
 }
@@ -242,7 +245,8 @@ int enter_sandbox(int argc, char** argv) {
     give_up("it is started by the node only", EINVAL);
   const std::string bot = argv[2];
   const auto memory_mib = std::strtoull(argv[3], nullptr, 10);
-  const bool network = std::string_view{argv[4]} == "network";
+  const std::string grants = argv[4], files = grants.substr(std::min(grants.find(':'), grants.size() - 1) + 1);
+  const bool network = grants.starts_with("network");
   if (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0)
     give_up("prctl", errno);
   if (std::to_string(::getppid()) != argv[5])
@@ -260,7 +264,7 @@ int enter_sandbox(int argc, char** argv) {
   limit(RLIMIT_CORE, 0);
   limit(RLIMIT_NOFILE, 64);
   limit(RLIMIT_FSIZE, 0);
-  close_files();
+  close_files(files);
   leave_root(bot);
   if (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0)  // changing the user has taken it away
     give_up("prctl", errno);

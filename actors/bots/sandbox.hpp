@@ -28,6 +28,7 @@ struct sandbox_rules {
   std::uint32_t memory_mib = 256;  ///< address space
   bool network = false;
   std::vector<std::string> arguments;  ///< of the program
+  std::string files{};                 ///< a directory whose files it may read, as sandbox_files_path
 };
 
 /// A program as a file in memory that nobody can change any more; any number of processes may run it. None: errno says why.
@@ -39,6 +40,9 @@ std::string name_files_now();
 inline constexpr int sandbox_program_fd = 3;
 /// If something is open on this one, the launcher closes it when it becomes the program, or ends.
 inline constexpr int sandbox_started_fd = 4;
+/// By its descriptor, since the bot's user may not pass through the directories above.
+inline constexpr int sandbox_files_fd = 5;
+inline constexpr const char* sandbox_files_path = "/proc/self/fd/5";
 /// The arguments for the launcher, `signet`.
 std::vector<std::string> sandbox_arguments(const sandbox_rules& rules);
 inline constexpr const char* sandbox_word = "bot-sandbox";

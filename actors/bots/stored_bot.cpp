@@ -8,6 +8,7 @@
 #include "storage/seals/seal_json.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/views/actors.hpp"
+#include "storage/views/cargo.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/runs.hpp"
@@ -175,10 +176,23 @@ bots::message_arrived stored_bot::message(const storage::read_txn& txn, inbox_po
     out.type = object->type;
     out.content_type = object->content_type;
     out.body = to_bytes(object->body);
+    out.file = message.header.file;
+    out.version = mark_of(message.header.version);
     if (delivery_builder proof{delivery_bytes_max}; with_signature && proof.add(position, out.index, from, leaf))
       out.signed_by_author = to_base64url(proof.finish());
   }
   return out;
+}
+
+std::string stored_bot::object(const permalink& which) {
+  const auto txn = store_.read();
+  const auto found = storage::find_version_for(txn, which, who_);
+  if (!found)
+    return {};
+  const auto loaded = storage::load_batch(txn, found->message.index);
+  const auto message = loaded.batch.message(found->message.ordinal);
+  const auto carried = read_object(message.body).value_or(message_object{});
+  return bots::object_answer(mark_of(message.header.version), carried.type, carried.body);
 }
 
 /// The same whenever it is made: a turn that is run again is given what it was given.

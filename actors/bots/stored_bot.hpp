@@ -35,6 +35,7 @@ public:
   bool knows_actors() override;
   std::vector<mail_place> mailbox(const permalink& user, const mail_place& after, std::size_t max) override;
   std::vector<std::pair<permalink, bool>> mail_arrivals(mail_place& seen, std::size_t max) override;
+  std::string object(const permalink& which) override;
   void rows(const permalink& user, const std::string& from, const std::function<bool(bot_row_change)>& visit) override;
   lane_tail lane(const permalink& recipient) override;
 

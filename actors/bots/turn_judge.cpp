@@ -18,6 +18,8 @@ bool is_text(std::string_view text, std::size_t size_bytes_max) { return is_clea
 std::optional<std::string> judge_message(const bots::outgoing& message) {
   if (message.to.is_zero())
     return "it sent a message to nobody";
+  if (message.version.number != 0 && (message.version.object.is_zero() || message.version.link.is_zero()))
+    return "it sent a version that names no object, or has no link";
   if (!is_text(message.type, type_bytes_max) || !is_text(message.content_type, type_bytes_max))
     return "it sent a message whose type is no text of at most " + std::to_string(type_bytes_max) + " bytes";
   if (message.body.size() > body_bytes_max - 2 * type_bytes_max - message_overhead_bytes)
@@ -83,7 +85,7 @@ std::vector<bot_outside_call> outside_of(const bots::turn_result& result) {
 std::size_t size_of(const bot_turn& turn, const std::vector<bots::outgoing>& messages) {
   auto out = size_of(turn);
   for (const auto& each : messages)
-    out += message_overhead_bytes + each.type.size() + each.content_type.size() + each.body.size();
+    out += message_overhead_bytes + each.type.size() + each.content_type.size() + each.body.size() + (each.version.number != 0 ? 128 : 0);
   return out;
 }
 

@@ -42,6 +42,8 @@ struct listen_at {
 struct bridge_settings {
   std::vector<listen_at> listeners;
   std::vector<address_range> proxies;  ///< see proxied.hpp
+  /// Asked first about each request on a port of WebSockets; null: not one of its own.
+  std::function<http_parts(bytes_view request)> downloads;
   unsigned threads = 1;
   door_limits limits;
 

@@ -20,6 +20,9 @@ namespace {
 constexpr std::size_t packet_overhead_bytes = 200;
 /// A stranger's bytes are read in small portions; most of what may follow its CONNECT stays in the kernel.
 constexpr std::size_t early_read_bytes_max = 2 * 1024;
+/// A browser shows nothing of a frame before all of it has come.
+constexpr std::size_t pulsing_frame_bytes = 8 * 1024;
+constexpr std::chrono::seconds pulse_period{3};
 constexpr auto no_packet = ~std::uint64_t{0};
 
 std::string now_as_http_date() {
@@ -344,6 +347,8 @@ void connection::upgrade(std::span<std::uint8_t> data) {
   if (const auto list = all_->is_proxy(from_) ? websocket::forwarded_for(request) : ""; !list.empty())
     if (!pass_on(proxied::read_forwarded_for(list, *all_->proxies.load())))
       return;
+  if (end && serve_download(bytes_view{request}.first(*end)))
+    return;
   const auto date = now_as_http_date();
   const auto answer = end && *end <= websocket::request_bytes_max
                         ? websocket::judge_request(bytes_view{request}.first(*end), at_->origins, date, is_from_this_machine())
@@ -423,6 +428,8 @@ bool connection::decode_some() {
       at = decoder_.consumed();
       if (batch.packets.empty())
         batch.packets.reserve(1 + std::min<std::size_t>(decoder_.buffered() / size, 512));
+      if (const auto* hello = std::get_if<mqtt::connect>(packet))
+        pulses_ = hello->props.find_user(pulse_property).has_value();
       batch.packets.push_back(std::move(*packet));
       batch.credit += size + packet_overhead_bytes;
       in_credit_.fetch_add(size + packet_overhead_bytes);
@@ -586,9 +593,10 @@ void connection::close() {
 /// Takes what is to be written next; false: nothing.
 bool connection::next_chunk() {
   writing_control_ = !control_.empty();
-  written_ = 0;
+  written_ = frame_end_ = 0;
   if (writing_control_) {
     writing_ = std::exchange(control_, {});
+    frame_end_ = writing_.size();
     return true;
   }
   bytes{}.swap(writing_);
@@ -599,17 +607,27 @@ bool connection::next_chunk() {
     return false;
   }
   writing_.swap(out_);
+  frame_end_ = frame_room();
+  return next_frame();
+}
+
+/// Its head takes the place of bytes that have left.
+bool connection::next_frame() {
+  if (frame_end_ >= writing_.size())
+    return false;
+  written_ = frame_begin_ = frame_end_;
+  frame_end_ = websocket_ && pulses_ ? std::min(writing_.size(), frame_begin_ + pulsing_frame_bytes) : writing_.size();
   if (websocket_)
-    written_ = frame_room()
-               - websocket::write_frame_head(writing_.data() + frame_room(), writing_.size() - frame_room());
+    written_ -= websocket::write_frame_head(&writing_[frame_begin_], frame_end_ - frame_begin_);
   return true;
 }
 
 void connection::flush() {
   if (phase_ == phase::gone || phase_ == phase::lingering || phase_ == phase::opening || waiting_write_)
     return;
-  while (written_ < writing_.size() || next_chunk()) {
-    const auto step = stream_->write(bytes_view{writing_}.subspan(written_));
+  while (written_ < frame_end_ || next_frame() || next_chunk()) {
+    ask_for_part();
+    const auto step = stream_->write(bytes_view{writing_}.first(frame_end_).subspan(written_));
     if (step.what == stream::event::want_write)
       return wait_writable();
     if (step.what == stream::event::want_read) {
@@ -622,11 +640,11 @@ void connection::flush() {
     const auto before = written_;
     written_ += step.count;
     if (!writing_control_) {
-      const auto payload = [&](std::size_t at) { return at > frame_room() ? at - frame_room() : 0; };
+      const auto payload = [&](std::size_t at) { return std::max(at, frame_begin_); };
       queued_.fetch_sub(payload(written_) - payload(before));
     }
   }
-  if (phase_ != phase::flushing)
+  if (phase_ != phase::flushing || (websocket_ && websocket_->part_asked))
     return;
   if (websocket_ && !std::exchange(websocket_->close_sent, true)) {
     control_ = websocket::close_frame(websocket::close_code::normal);
@@ -729,6 +747,14 @@ bool connection::is_quiet() const {
          && !(websocket_ && websocket_->frames.started());
 }
 
+/// A client cannot ping in the middle of a packet, so while that grows we do it in its name.
+void connection::pulse(steady_point now) {
+  if (!pulses_ || !attached_ || now < pulsed_at_ + pulse_period || std::exchange(pulsed_bytes_, decoder_.buffered()) == decoder_.buffered())
+    return;
+  pulsed_at_ = now;
+  caf::anon_send(session_, packets_arrived{{mqtt::pingreq{}}, 0});
+}
+
 void connection::check_deadlines(steady_point now, std::chrono::milliseconds since_last) {
   auto& counters = all_->counters;
   if (phase_ == phase::gone)
@@ -751,10 +777,11 @@ void connection::check_deadlines(steady_point now, std::chrono::milliseconds sin
   }
   if (started_from_ != decoder_.consumed()) {
     started_from_ = decoder_.consumed();
-    started_at_ = now;
+    started_at_ = pulsed_at_ = now;
   } else if (!waiting_read_) {
     started_at_ += since_last;  // we are the ones who hold back
   } else {
+    pulse(now);
     const auto rate = std::max<std::size_t>(1, all_->settings.started_bytes_per_s_min);
     const auto allowed = all_->settings.started_grace + std::chrono::milliseconds{decoder_.buffered() * 1'000 / rate};
     if (now - started_at_ > allowed)

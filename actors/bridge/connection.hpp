@@ -86,6 +86,8 @@ private:
     bytes request;  // until the upgrade
     websocket::frame_reader frames;
     bool close_sent = false;
+    http_parts download;  // in place of a WebSocket
+    bool part_asked = false, parts_ended = false;
   };
 
   bool is_websocket() const { return at_->kind == channel_kind::ws || at_->kind == channel_kind::wss; }
@@ -116,8 +118,14 @@ private:
   // writing
   void flush();
   bool next_chunk();
+  bool next_frame();
+  void pulse(steady_point now);
   void add_control(bytes_view frame);
 
+  // connection_http.cpp
+  bool serve_download(bytes_view request);
+  void ask_for_part();
+  void take_part(bytes part, bool is_last);
   // ending
   void begin_close();
   void end(std::string why);
@@ -157,6 +165,10 @@ private:
   std::uint64_t started_from_ = 0;  // its place in the stream; all ones: none
   bytes writing_;                   // what the writer is at
   std::size_t written_ = 0;
+  std::size_t frame_begin_ = 0, frame_end_ = 0;  // the payload in writing_ that is being written
+  steady_point pulsed_at_{};
+  std::size_t pulsed_bytes_ = 0;    // of the packet under way, then
+  bool pulses_ = false;             // see pulse_property
   bool writing_control_ = false;
   bytes control_;                   // frames of the WebSocket itself, before writing_ or behind it, never inside
   phase phase_ = phase::opening;

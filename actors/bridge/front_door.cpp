@@ -1,5 +1,6 @@
 #include "actors/bridge/front_door.hpp"
 
+#include "actors/files/download.hpp"
 #include "actors/session/admission.hpp"
 #include "actors/supervision/guard.hpp"
 
@@ -99,6 +100,7 @@ caf::actor front_door::open(caf::actor_system& system, const node_settings& sett
 
 void front_door::take(const node_settings& settings, session_services services) {
   how_ = bridge_settings_from(settings);
+  how_.downloads = [door = services.files](bytes_view request) { return answer_download(door, request); };
   services.settings = session_settings_from(settings);
   services.gate->set_limits(admission_settings_from(settings));
   services_ = std::make_shared<const session_services>(std::move(services));

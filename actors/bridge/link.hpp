@@ -5,6 +5,7 @@
 #include "messages/ids.hpp"
 #include "messages/mqtt/packets.hpp"
 
+#include <functional>
 #include <memory>
 
 namespace signet {
@@ -53,6 +54,13 @@ public:
   virtual bool ends_here() const { return loopback(); }
 };
 using client_link_ptr = std::shared_ptr<client_link>;
+
+/// An answer of HTTP, head and body, a part for each call. Any thread may give it.
+using http_part = std::function<void(bytes part, bool is_last)>;
+using http_parts = std::function<void(const http_part&)>;
+
+/// A user property of CONNECT: this client judges its link by signs of life, and wants to be sent only as much as the link carries.
+inline constexpr std::string_view pulse_property = "pulse";
 
 /// BRIDGE → SESSION: packets in order of arrival, one message a read. `credit` goes back through client_link::done.
 struct packets_arrived {

@@ -101,6 +101,13 @@ std::optional<std::size_t> find_request_end(bytes_view input) {
   return at == std::string_view::npos ? std::nullopt : std::optional{at + 4};
 }
 
+std::optional<plain_request> read_plain_request(bytes_view request) {
+  const auto asked = parse_request(request);
+  if (!asked || (asked->method() != http::verb::get && asked->method() != http::verb::head))
+    return std::nullopt;
+  return plain_request{asked->method() == http::verb::head, std::string{asked->target()}, std::string{(*asked)[http::field::range]}};
+}
+
 std::string forwarded_for(bytes_view request) {
   std::string out;
   if (const auto asked = parse_request(request))

@@ -36,6 +36,12 @@ std::optional<std::size_t> find_request_end(bytes_view input);
 /// machine, only under an address or localhost. `date` is for the Date header.
 answer judge_request(bytes_view request, const std::vector<std::string>& origins, const std::string& date,
                      bool from_this_machine = false);
+/// GET or HEAD.
+struct plain_request {
+  bool is_head = false;
+  std::string target, range;
+};
+std::optional<plain_request> read_plain_request(bytes_view request);
 /// All its X-Forwarded-For headers as one list; empty: it has none.
 std::string forwarded_for(bytes_view request);
 

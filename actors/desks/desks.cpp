@@ -1,5 +1,7 @@
 #include "actors/desks/desks.hpp"
 
+#include "actors/desks/file_desk.hpp"
+#include "actors/desks/object_desk.hpp"
 #include "actors/desks/reader_desk.hpp"
 #include "actors/supervision/guard.hpp"
 #include "storage/views/level.hpp"
@@ -24,15 +26,21 @@ session_desks::session_desks(caf::event_based_actor* session, const session_serv
 session_desks::~session_desks() { services_.signals->get_up(seat_); }
 
 void session_desks::ask(out::ask_desk what) {
-  question asked{key_.identity, key_.device, what.answer_bytes_max, [role = what.role, to = session_->address()](bytes payload) {
-                   caf::anon_send(caf::actor_cast<caf::actor>(to), desk_said{role, std::move(payload)});
+  question asked{key_.identity, key_.device, what.answer_bytes_max, [role = what.role, to = session_->address()](bytes payload, bytes when_full) {
+                   caf::anon_send(caf::actor_cast<caf::actor>(to), desk_said{role, std::move(payload), true, std::move(when_full)});
                  }};
   asked.read(std::move(what.payload));
   if (storage::find_level(services_.disk->read()) == level_first)
     return asked.answer(ec::wrong_format);
+  if (!what.has_credit && what.role != topic_role::signal)
+    return asked.answer(ec::overloaded);
+  if (what.role == topic_role::file)
+    return services_.files->post([asked, door = services_.files](file_keeper& keeper, file_lender&) { asked.attend([&] { attend_to_file(keeper, *door, asked); }); });
   asked.attend([&] {
     if (what.role == topic_role::signal)
       send_signal(asked);
+    else if (what.role == topic_role::object)
+      ask_object(asked);
     else if (asked.has("publish"))
       name_reader(asked);
     else
@@ -50,6 +58,11 @@ bool session_desks::may(token_bucket& rate, const question& asked, std::size_t c
 void session_desks::ask_readers(const question& asked) {
   if (may(lookups_, asked, 1 + 4 * asked.people("people").size() + asked.people("lanes").size()))
     asked.answer(show_readers(services_.disk->read(), asked));
+}
+
+void session_desks::ask_object(const question& asked) {
+  if (may(lookups_, asked, 2))
+    attend_to_object(services_.disk->read(), asked);
 }
 
 void session_desks::name_reader(const question& asked) {

@@ -21,6 +21,7 @@ public:
 
 private:
   void ask_readers(const question& asked);
+  void ask_object(const question& asked);
   void name_reader(const question& asked);
   void send_signal(const question& asked);
   bool may(token_bucket& rate, const question& asked, std::size_t count = 1);

@@ -25,10 +25,14 @@ void question::answer(json what, bytes_view behind) const {
   append(out, behind);
   if (out.size() > answer_bytes_max)
     out = line(what = {{"error", name(ec::too_large)}});
-  tell(std::move(out));
+  constexpr std::size_t short_bytes_max = 1'024;
+  auto when_full = out.size() > short_bytes_max ? line(what = {{"error", name(ec::overloaded)}}) : bytes{};
+  tell(std::move(out), std::move(when_full));
 }
 
 void question::answer(ec code) const { answer(code == ec::ok ? json::object() : json{{"error", name(code)}}); }
+
+void question::refuse(const error& why) const { why.context.empty() ? answer(why.code) : answer({{"error", name(why.code)}, {"detail", why.context}}); }
 
 void question::attend(const std::function<void()>& work) const {
   if (!fields.is_object())

@@ -16,7 +16,8 @@ struct question {
   permalink who;
   public_key device;
   std::size_t answer_bytes_max = 0;
-  std::function<void(bytes)> tell;
+  /// See desk_said.
+  std::function<void(bytes answer, bytes when_full)> tell;
   json fields{};  ///< not an object: it could not be read
   shared_bytes payload{};
   bytes_view data{};  ///< in `payload`, behind the object
@@ -25,6 +26,7 @@ struct question {
   void answer(json what = json::object(), bytes_view behind = {}) const;
   /// ok is an empty answer.
   void answer(ec code) const;
+  void refuse(const error& why) const;
   /// Runs `work`, which answers unless it meets a wrong field.
   void attend(const std::function<void()>& work) const;
 

@@ -17,7 +17,7 @@
 namespace signet {
 
 /// What nodes say to each other beside the log, from level 2 on. The first byte of such a frame; one for the replica begins with 0.
-enum class aside : std::uint8_t { signal = 1 };
+enum class aside : std::uint8_t { signal = 1, files };
 
 class peering {
 public:

@@ -6,6 +6,10 @@ namespace {
 /// Lanes of one author with messages of which nobody knows whether they stand. Above it the oldest knowledge goes.
 constexpr std::size_t in_doubt_max = 4'096;
 
+bool is_of_cargo(const outcome& actual, const outcome& predicted) {
+  return predicted.good() && (actual.code >= outcome_code::file_missing || actual.code == outcome_code::malformed);
+}
+
 } // namespace
 
 /// One lane within one batch.
@@ -118,7 +122,8 @@ bool lane_gate::came_too_early(std::uint64_t ticket, std::span<const outcome> ac
   const auto found = batches_.find(ticket);
   if (found == batches_.end() || found->second.predicted.size() != actual.size())
     return false;
-  for (std::size_t i = 0; i < actual.size(); ++i)
+  // What only apply judges leaves gaps behind it, and would do so each time.
+  for (std::size_t i = 0; i < actual.size() && !is_of_cargo(actual[i], found->second.predicted[i]); ++i)
     if (actual[i].code == outcome_code::gap && found->second.predicted[i].good())
       return true;
   return false;

@@ -21,7 +21,7 @@ inline constexpr std::string_view sent_before = "an earlier sending of these mes
 
 /// What became of messages and batches on this node, for metrics: by outcome, and refused as a whole by error. Any thread.
 struct sender_counts {
-  std::array<std::atomic<std::uint64_t>, static_cast<std::size_t>(outcome_code::bad_signature) + 1> messages{};
+  std::array<std::atomic<std::uint64_t>, static_cast<std::size_t>(outcome_code_max) + 1> messages{};
   std::array<std::atomic<std::uint64_t>, static_cast<std::size_t>(ec::acknowledged) + 1> refused_batches{};
 };
 

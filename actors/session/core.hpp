@@ -19,6 +19,7 @@
 //                             checking ── proof holds ──▶ opening ── committed ──▶ attaching ── granted ──▶ attached
 //   any ── refused, lost, expired, taken over ──▶ closed
 
+#include "actors/delivery/ration.hpp"
 #include "actors/delivery/window.hpp"
 #include "actors/session/inbound.hpp"
 #include "actors/session/life.hpp"
@@ -164,6 +165,7 @@ private:
   subscriptions subscribed_;
   inbound_window inbound_;
   delivery_window delivery_;
+  delivery_ration ration_;
   std::uint64_t delivered_ = 0;
   std::size_t payload_bytes_max_ = 0;        // of a delivery, on this connection
   std::size_t resend_bytes_max_ = 0;         // of those that are sent again: as they were packed first
@@ -171,7 +173,8 @@ private:
   bool inbox_asked_ = false, inbox_mine_ = false, resumed_ = false, explicit_acks_ = false;
   bool stale_ = false;                       // this node is without a majority
   bool output_paused_ = false;
-  steady_ms paused_since_{};
+  steady_ms paused_since_{};                 // or since the link last took something
+  std::size_t paused_with_ = 0;
   std::size_t credit_held_ = 0;
   std::size_t at_desks_ = 0;                 // requests without an answer
   token_bucket lookups_, identities_, proofs_;

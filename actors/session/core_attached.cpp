@@ -67,7 +67,7 @@ void session_core::take(mqtt::publish& packet) {
   const auto slot = inbound_.open(packet.id);
   if (is_for_desks(*role)) {
     ++at_desks_;
-    put(out::ask_desk{*role, std::move(packet.payload), payload_bytes_max_});
+    put(out::ask_desk{*role, std::move(packet.payload), payload_bytes_max_, at_desks_ <= settings_.receive_maximum});
     inbound_.complete(slot, reason_code::success);
     return pump_inbound();
   }
@@ -87,6 +87,8 @@ void session_core::on(desk_said& what) {
   if (phase_ != phase::attached || !standing())
     return;
   at_desks_ -= what.answers ? 1 : 0;
+  if (queued_ >= settings_.output_pause_bytes && !what.when_full.empty())
+    what.payload = std::move(what.when_full);
   if (what.answers || queued_ < signals_queued_bytes_max)
     publish_if_subscribed(what.role, std::move(what.payload));
   pump_inbound();
@@ -269,6 +271,7 @@ void session_core::answer_proof(std::uint64_t slot, const std::optional<proof_re
 // ---- acknowledgements, subscriptions --------------------------------------------------------------------------------
 
 void session_core::take(mqtt::puback& packet) {
+  ration_.acknowledged(packet.id, now_.steady);
   moved(delivery_.acknowledged(packet.id, explicit_acks_));
   pump_delivery();
 }

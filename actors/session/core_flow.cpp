@@ -52,11 +52,14 @@ void session_core::pump_delivery() {
       return;
     if (!end)
       end = around_.reads.inbox_end(key_.identity);
-    if (delivery_.next() > *end || !standing() || !deliver(delivery_.next(), *end, payload_bytes_max_, nullptr))
+    if (delivery_.next() > *end || !standing() || ration_.room() == 0)
+      return;
+    const bool is_rationed = facts_.asks_pulse && ration_.room() < payload_bytes_max_;
+    if (!deliver(delivery_.next(), is_rationed ? around_.reads.last_within(key_.identity, delivery_.next(), ration_.room()) : *end, payload_bytes_max_, nullptr))
       return;
   }
   // The link has enough to write. Who takes nothing of it for too long is not waiting but stuck.
-  if (!std::exchange(output_paused_, true))
+  if (const auto before = std::exchange(paused_with_, queued_); !std::exchange(output_paused_, true) || queued_ < before)
     paused_since_ = now_.steady;
   if (now_.steady >= paused_since_ + settings_.output_stalled_ms) {
     report(security_kind::slow_consumer, "stalled");
@@ -79,6 +82,8 @@ bool session_core::deliver(inbox_position first, inbox_position last, std::size_
   } else if (subscribed_.of(topic_role::inbox) == mqtt::qos::at_least_once) {
     packet.quality = mqtt::qos::at_least_once;
     packet.id = delivery_.sent(pulled->last);
+    if (facts_.asks_pulse)
+      ration_.sent(packet.id, packet.payload.size(), now_.steady);
   } else {
     delivery_.sent_unacknowledged(pulled->last);
   }

@@ -55,6 +55,7 @@ tl::expected<connect_facts, connect_refusal> read_connect(const mqtt::connect& a
     static_cast<std::uint16_t>(std::min<std::uint32_t>(std::max<std::uint32_t>(receive, 1), settings.receive_maximum));
   const std::size_t packet = asked.props.find_number(property_id::maximum_packet_size).value_or(0xFFFFFFFF);
   out.packet_bytes_max = std::min(packet, settings.outbound_packet_bytes);
+  out.asks_pulse = asked.props.find_user(pulse_property).has_value();
   out.asks_offers = asked.props.find_user(offers_property).has_value();
   out.problem_information = asked.props.find_number(property_id::request_problem_information).value_or(1) != 0;
   return out;

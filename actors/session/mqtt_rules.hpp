@@ -21,7 +21,7 @@ struct connect_facts {
   bool expiry_lowered = false;
   std::uint16_t receive_maximum = 1;   ///< publishes in flight to the client
   std::size_t packet_bytes_max = 0;    ///< to the client
-  bool asks_offers = false;
+  bool asks_offers = false, asks_pulse = false;
   bool problem_information = true;     ///< reason strings and user properties may go beside any packet
 
   bool v5() const { return version == mqtt::protocol_version::v5; }

@@ -49,6 +49,8 @@ public:
   /// Packs from `first` on, up to `last` or as much as fits. Nothing: there is nothing from `first` on.
   virtual std::optional<pulled> pull(const permalink& identity, inbox_position first, inbox_position last,
                                      std::size_t payload_bytes_max) = 0;
+  /// The last position from `first` on within about so many bytes: `first` at least.
+  virtual inbox_position last_within(const permalink& identity, inbox_position /* first */, std::size_t) { return inbox_end(identity); }
   virtual std::optional<identity_chain> chain_of(const permalink& who) = 0;
   virtual std::optional<permalink> owner_of(const signet::link& version) = 0;
   /// Until when this identity may read status and metrics; 0: it may not.
@@ -144,7 +146,7 @@ struct renew_session { session_renewal renewal; };       ///< propose; answer: r
 struct publish_identity { std::uint64_t slot = 0; bytes version; bool own = false; };  ///< propose; answer: identity_answered
 struct erase { std::uint64_t slot = 0; forgetting wish; };  ///< propose; answer: erasure_answered
 struct find_proof { std::uint64_t slot = 0; proof_request asked; };  ///< of the prover; answer: proof_answered
-struct ask_desk { topic_role role{}; bytes payload; std::size_t answer_bytes_max = 0; };  ///< answer: desk_said
+struct ask_desk { topic_role role{}; bytes payload; std::size_t answer_bytes_max = 0; bool has_credit = true; };  ///< answer: desk_said
 struct ask_picture {};                                   ///< of the reporter; answer: picture_came
 struct submit { std::uint64_t slot = 0; std::uint32_t attempt = 0; submit_batch batch; };
 struct attach {

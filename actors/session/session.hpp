@@ -3,6 +3,7 @@
 // connection: it ends after link_lost, or after it has closed the link itself.
 
 #include "actors/desks/signal_board.hpp"
+#include "actors/files/files.hpp"
 #include "actors/session/counts.hpp"
 #include "actors/session/messages.hpp"
 #include "actors/session/settings.hpp"
@@ -41,6 +42,7 @@ struct session_services {
   std::shared_ptr<session_counts> counts = std::make_shared<session_counts>();
   std::shared_ptr<unwritten> beside_log = std::make_shared<unwritten>();
   std::shared_ptr<signal_board> signals = std::make_shared<signal_board>();
+  std::shared_ptr<file_door> files = std::make_shared<file_door>();
   clock_source* clock = &system_clock();
   std::function<wall_ms()> doubted_time{};  ///< see session_reads; thread-safe
   random_source* random = &system_random();

@@ -6,7 +6,7 @@ namespace {
 constexpr std::string_view topic_prefix = "signet/v1/";
 constexpr auto topics = std::to_array<std::string_view>(
   {"signet/v1/outbox", "signet/v1/ack", "signet/v1/session", "signet/v1/identity", "signet/v1/seal", "signet/v1/readers", "signet/v1/signal",
-   "signet/v1/receipts", "signet/v1/inbox", "signet/v1/status", "signet/v1/metrics"});
+   "signet/v1/file", "signet/v1/object", "signet/v1/receipts", "signet/v1/inbox", "signet/v1/status", "signet/v1/metrics"});
 
 } // namespace
 

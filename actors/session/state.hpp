@@ -14,7 +14,7 @@
 namespace signet {
 
 /// The topics, all of them: signet/v1/ and these words.
-enum class topic_role : std::uint8_t { outbox, ack, session, identity, seal, readers, signal, receipts, inbox, status, metrics, foreign };
+enum class topic_role : std::uint8_t { outbox, ack, session, identity, seal, readers, signal, file, object, receipts, inbox, status, metrics, foreign };
 topic_role role_of(std::string_view topic);
 std::string_view topic_of(topic_role role);
 /// What a client may publish to, and what it may subscribe to.
@@ -24,7 +24,7 @@ constexpr bool may_subscribe(topic_role role) {
 }
 /// Answered outside of the session core: actors/desks.
 constexpr bool is_for_desks(topic_role role) { return role > topic_role::seal && may_publish(role); }
-inline constexpr std::string_view offers_property = "offers", desks_offered = "readers,signal";
+inline constexpr std::string_view offers_property = "offers", desks_offered = "readers,signal,file,object";
 /// Only with a grant; for all others these topics are as foreign as any that does not exist.
 constexpr bool is_for_watchers(topic_role role) { return role == topic_role::status || role == topic_role::metrics; }
 
@@ -80,6 +80,7 @@ struct desk_said {
   topic_role role{};
   bytes payload;
   bool answers = true;  ///< else nobody has asked for it, and it may be dropped
+  bytes when_full{};    ///< in place of a long answer for which the link has no room
 };
 
 /// Why a connection is closed by this side: the words of SessionNotice.closing.

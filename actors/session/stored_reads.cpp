@@ -38,6 +38,11 @@ std::optional<pulled> stored_reads::pull(const permalink& identity, inbox_positi
   return found ? std::optional{pulled{std::move(found->payload), found->last}} : std::nullopt;
 }
 
+inbox_position stored_reads::last_within(const permalink& identity, inbox_position first, std::size_t size_bytes) {
+  const auto slices = storage::read_inbox(txn(), identity, first, batch_messages_max, size_bytes);
+  return slices.empty() ? first : inbox_position{value(slices.back().first) + slices.back().leaves.size() - 1};
+}
+
 std::optional<identity_chain> stored_reads::chain_of(const permalink& who) {
   auto chain = storage::read_identity_chain(txn(), who);
   if (chain.versions.empty() || !chain.complete)

@@ -23,6 +23,7 @@ public:
   inbox_position inbox_end(const permalink& identity) override;
   std::optional<pulled> pull(const permalink& identity, inbox_position first, inbox_position last,
                              std::size_t payload_bytes_max) override;
+  inbox_position last_within(const permalink& identity, inbox_position first, std::size_t size_bytes) override;
   std::optional<identity_chain> chain_of(const permalink& who) override;
   std::optional<permalink> owner_of(const signet::link& version) override;
   wall_ms watches_until(const permalink& who) override;

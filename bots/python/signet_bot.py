@@ -153,8 +153,17 @@ class Context:
         except UnicodeDecodeError:
             self.refuse("What you have sent is no text.")
 
-    def object(self):
-        """The message as JSON; what is none is refused."""
+    def object(self, permalink=None):
+        """The message as JSON; what is none is refused.
+
+        With a permalink: the latest version of that object which the bot has, {"object", "number", "link", "type", "text"}. Number 0: none.
+        """
+        if permalink:
+            raw = self._kept(url := "signet:object/" + permalink)
+            if raw is None:
+                self._ask_node(http={"name": url, "key": "", "url": url})
+            kind, _, body = raw[36:].partition(b"\0")
+            return {"object": permalink, "number": int.from_bytes(raw[:4], "big"), "link": raw[4:36].hex(), "type": kind.decode(), "text": _as_text(body)}
         try:
             return json.loads(self.body)
         except ValueError:
@@ -232,6 +241,48 @@ class Context:
         head, _, body = _read_bytes(made, "answer").partition(b"\n\n")
         status, *lines = head.decode("latin-1").split("\n")
         return Response(int(status), body, dict(line.split(":", 1) for line in lines))
+
+    def _kept(self, name):
+        self._asked.add(name)
+        return next((_read_bytes(made, "answer") for made in self._outside if made["name"] == name), None)
+
+    def send_version(self, to, after, text, **more):
+        """The version behind that one. Several people may get the same."""
+        link = hashlib.blake2b(repr((self.request["seed"], after["object"], after["link"], text)).encode(), digest_size=32).hexdigest()
+        version = {"object": after["object"], "number": after["number"] + 1, "link": link, "previous": after["link"]}
+        self.send(to, text, version=version, **more)
+        return version
+
+    def _lent(self, name):
+        if "signet:files" not in self._now.get("config", {}):
+            raise Error("there are no files here: all nodes must run a release that has them")
+        return os.path.join(self.config("signet:files"), name)
+
+    def file_name(self):
+        """What its author calls the file of this message. Text, never a path. A message without one is refused."""
+        card = self.object() if "file" in (self.message or {}) else None
+        self.validate(isinstance(card, dict) and isinstance(card.get("name"), str) and "key" not in card, "Send a file, and not a private one.")
+        return card["name"]
+
+    def file(self):
+        """A path at which it can be read; open it at once."""
+        self.file_name()
+        if not os.path.exists(path := self._lent(self.message["file"])):
+            self._ask_node(http={"name": "", "key": "", "url": "signet:file/" + self.message["file"]})
+        return path
+
+    def reply_file(self, name, content, media_type="application/octet-stream"):
+        """Text or bytes, to the user. The node stores it first."""
+        content = content.encode() if isinstance(content, str) else content
+        digest = hashlib.blake2b(content, digest_size=32).hexdigest()
+        if (stored := self._kept(url := "signet:file/" + digest)) is None:
+            at = os.path.getsize(path) if os.path.exists(path := self._lent(digest + ".made")) else 0
+            end = at + 320 * 1024  # with base64 or escapes it fits one line
+            how = {"name": url, "method": "POST"} if end >= len(content) else {"name": "", "method": "PUT"}
+            self._ask_node(http={**how, "key": "", "url": url, "headers": {"at": str(at)}, **_write_bytes(content[at:end], "text")})
+        card = {**json.loads(stored), "name": name}
+        file = card.pop("file")
+        self.send(self.user, json.dumps(card), type="signet.file", content_type=media_type, file=file)
 
     def _ask_node(self, **what):
         self._lacking = self._lacking or what

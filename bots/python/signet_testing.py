@@ -14,7 +14,11 @@ import dataclasses
 import hashlib
 import itertools
 import json
+import pathlib
 import random
+import shutil
+import tempfile
+import weakref
 from typing import Any, Callable
 
 import signet_bot
@@ -66,6 +70,16 @@ class Person:
         """A text, or with a `type` any JSON value."""
         self._world._deliver(self._bot, self.id, {"type": type, "text": what if type == "text" else json.dumps(what)})
 
+    def sends_file(self, name: str, content: bytes) -> None:
+        file = hashlib.sha256(content).hexdigest()
+        self._world._file(file).write_bytes(content)
+        self._world._deliver(self._bot, self.id, {"type": "signet.file", "file": file, "text": json.dumps({"name": name, "size": len(content)})})
+
+    def got_file(self) -> tuple[str, bytes]:
+        """Name and content."""
+        card = self.got(type="signet.file")
+        return card["name"], self._world._file(card["root"] + ".made").read_bytes()
+
     def got(self, expected: Any = None, type: str = "text") -> Any:
         """The next message, which must be of this type, and `expected` if that is given."""
         self._world.settle()
@@ -88,6 +102,9 @@ class World:
     def __init__(self, *bots: signet_bot.Bot, seed: int = 0) -> None:
         """With a seed, conversations are served in any order, and nodes die between a handler and the log."""
         self.now_ms = 1_704_099_600_000  #: a Monday in 2024, nine in the morning
+        self._files = tempfile.mkdtemp(prefix="signet-world-")
+        weakref.finalize(self, shutil.rmtree, self._files)
+        self._objects: dict[str, bytes] = {}
         self.config: dict[str, str] = {}
         #: for c.http, by name: is given the request, and gives a signet_bot.Response or raises OSError
         self.services: dict[str, Callable[[Json], Any]] = {}
@@ -159,7 +176,7 @@ class World:
         who = {"user": where.name[5:]} if where.name.startswith("user/") else {"user": _id_of(where.name), "actor": where.name}
         request = {"id": 0, "contract": 2, "bot": _id_of(where.bot), "number": where.turns + 1, "attempt": failed["attempt"] + 1,
                    "now_ms": self.now_ms, "seed": self._draw.randbytes(32).hex(), "state": where.state, "outside": failed["outside"],
-                   "config": self.config, "ranges": [], **who, **cause}
+                   "config": {**self.config, "signet:files": self._files}, "ranges": [], **who, **cause}
         result = self._run(where, request)
         if self._seed and self._draw.random() < 0.1:
             return
@@ -192,7 +209,10 @@ class World:
                 keys = sorted(key for key in where.rows if read["from"] <= key < read["before"])[:read["max"]]
                 before = keys[-1] + "\1" if len(keys) == read["max"] else read["before"]
                 request["ranges"].append({"from": read["from"], "before": before, "rows": [where.rows[key] for key in keys]})
-            elif asked := result.get("http"):
+            elif (asked := result.get("http")) and asked["url"].startswith("signet:"):
+                answer = self._answer_itself(asked)
+                request["outside"] += [{"name": asked["name"], **signet_bot._write_bytes(answer, "answer")}] if asked["name"] else []
+            elif asked:
                 if asked["name"] not in self.services:
                     raise AssertionError(f"a world makes no requests: set services[{asked['name']!r}]")
                 try:
@@ -205,6 +225,18 @@ class World:
                 request["outside"].append({"name": asked["name"], **signet_bot._write_bytes(head.encode() + body, "answer")})
             else:
                 return result
+
+    def _file(self, name: str) -> pathlib.Path:
+        return pathlib.Path(self._files, name)
+
+    def _answer_itself(self, asked: Json) -> bytes:
+        kind, _, name = asked["url"].partition("/")
+        if kind == "signet:object":
+            return self._objects.get(name, b"")
+        with self._file(name + ".made").open("ab") as made:
+            made.write(signet_bot._read_bytes(asked, "text"))
+        size = self._file(name).write_bytes(self._file(name + ".made").read_bytes())
+        return json.dumps({"file": name, "root": name, "size": size}).encode()
 
     def _judge(self, where: _Conversation, result: Json) -> str | None:
         answered = []
@@ -237,6 +269,9 @@ class World:
             self._at(mail.get("bot") or where.bot, mail["actor"]).waiting.append({"mail": came})
         for message in result.get("send", ()):
             to = message.pop("to", user)
+            if version := message.get("version"):
+                head = version["number"].to_bytes(4, "big") + bytes.fromhex(version["link"]) + message.get("type", "text").encode()
+                self._objects[version["object"]] = head + b"\0" + signet_bot._read_bytes(message, "text")
             if "audience" in message:
                 for who in set(message.pop("audience")):
                     self._inboxes[who, where.bot].append(message)

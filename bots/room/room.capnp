@@ -15,7 +15,8 @@ struct Remove  { room @0 :Text; number @1 :UInt64; }  # from the history; for th
 struct Admit { room @0 :Text; add @1 :List(Text); remove @2 :List(Text); }  # at most 200 people at a time
 
 # What every member gets, in the order of `number`. `signed` is the Say as its author has signed it (docs/actors.md).
-struct Said { room @0 :Text; number @1 :UInt64; author @2 :Text; signed @3 :Text; text @4 :Text; }
+# If the Say names a file, so does the Said: members may read it.
+struct Said { room @0 :Text; number @1 :UInt64; author @2 :Text; signed @3 :Text; text @4 :Text; file @5 :Text; }
 
 # What a room remembers.
 struct Member { since @0 :UInt64; }  # gets what is said behind this number

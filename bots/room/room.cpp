@@ -30,7 +30,9 @@ void send_on(context& c) {
     for (const auto& [who, member] : members)
       if (member.getSince() < number)
         people.push_back(who.person());
-    c.send_to_many(people, *row);
+    const auto file = signet::digest::parse(row->getFile().cStr()).value_or(signet::digest{});
+    if (!people.empty())
+      c.send({signet::to_many, "Said", "application/json", signet::bots::parcel{*row}.body, {}, {}, people, file});
     reached = members.size() == page ? members.back().first.text() : "";
   }
   state.setReached(reached);
@@ -70,6 +72,8 @@ SIGNET_BOT(room) {
     c.tell("room", say.getRoom(), c.make<Said>([&](Said::Builder said) {
       said.setSigned(c.message().signed_by_author);
       said.setText(say.getText());
+      if (!c.message().file.is_zero())
+        said.setFile(c.message().file.hex());
     }));
   });
 
@@ -110,6 +114,8 @@ SIGNET_BOT(room) {
     said.setNumber(state.getSaid());
     said.setAuthor(c.user().hex());
     said.setSigned(came.getSigned());
+    if (came.hasFile())
+      said.setFile(came.getFile());
     if (!owner_of(c))
       said.setText(came.getText());
     send_on(c);

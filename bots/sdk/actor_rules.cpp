@@ -119,6 +119,13 @@ std::optional<std::string> range_reader::finish(std::vector<row_range>& into) {
   return std::nullopt;
 }
 
+std::string object_answer(const version_mark& version, std::string_view type, bytes_view body) {
+  bytes head;
+  append_u32(head, version.number);
+  append(head, version.link.view());
+  return std::string{as_text(head)}.append(type).append(1, '\0').append(as_text(body));
+}
+
 std::string to_answer(const http_response& response) {
   auto out = std::to_string(response.status) + "\n";
   for (const auto& [name, text] : response.headers)

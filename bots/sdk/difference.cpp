@@ -52,6 +52,8 @@ found differ(const std::string& where, const outgoing& before, const outgoing& a
     return out;
   if (before.audience != again.audience)
     return where + " goes to other people";
+  if (before.file != again.file || before.version != again.version)
+    return where + " carries another file or version";
   if (auto out = differ(where + ": its type", before.type, again.type))
     return out;
   if (auto out = differ(where + ": its content type", before.content_type, again.content_type))

@@ -100,6 +100,7 @@ conversation& node::talk(bot_at_work& bot, const permalink& user) {
 
 link node::send(const permalink& from, const permalink& to, bots::outgoing message, std::uint32_t depth) {
   const auto name = draw_id<link>();
+  cargo.note(message);
   for (const auto& who : message.audience)
     inboxes_[{who, from}].push_back({name, message.thread, message.reply_to, message.type, message.content_type, message.body});
   auto* bot = find_bot(to);
@@ -117,6 +118,8 @@ link node::send(const permalink& from, const permalink& to, bots::outgoing messa
                              std::move(message.type),
                              std::move(message.content_type),
                              std::move(message.body)};
+  came.file = message.file;
+  came.version = message.version;
   auto& where = talk(*bot, from);
   where.messages.push_back({now_ms_, last_order_, std::move(came), 0, depth});
   list(where);
@@ -221,6 +224,7 @@ bots::turn_request node::request_for(const conversation& where, const waiting& c
   out.contract = bots::contract_of_actors;
   out.actor = where.actor;
   out.config = find_bot(where.bot)->config;
+  out.config.emplace(bots::files_setting, cargo.directory());
   return out;
 }
 

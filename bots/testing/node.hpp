@@ -10,6 +10,7 @@
 //  7. Who has called handles nothing but the answer or the deadline.
 
 #include "fate.hpp"
+#include "shelf.hpp"
 #include "signet/testing.hpp"
 
 #include <deque>
@@ -102,6 +103,7 @@ public:
     std::function<bots::http_response(const bots::http_request&)> server{};
   };
   std::map<std::string, effect, std::less<>> effects;
+  shelf cargo;
 
   // For failures.
   std::string name_of(const permalink& who) const;

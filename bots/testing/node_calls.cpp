@@ -19,8 +19,11 @@ bots::turn_result node::call(const bot_at_work& bot, bots::turn_request& request
       result.error = range.finish(request.rows);
     }
     try {
+      const bool is_own = result.http && result.http->request.url.starts_with("signet:");
       if (result.http)
-        result.outside.push_back({result.http->name, call_server(*result.http, may_fail)});
+        result.outside.push_back({result.http->name, is_own ? cargo.answer(result.http->request) : call_server(*result.http, may_fail)});
+      if (is_own && result.http->name.empty())
+        result.outside.pop_back();
     } catch (const bots::error& why) {
       result.error = why.what();
       result.rule.outage = result.http->name;

@@ -12,6 +12,16 @@ bytes_view view_of_text(capnp::Text::Reader text) {
   return {reinterpret_cast<const std::uint8_t*>(text.begin()), text.size()};
 }
 
+/// Zero unless an id stands there. It refuses nothing: the first release takes a message whatever stands in these fields.
+template <class Id>
+Id later_id(schema::Object::Reader object, unsigned pointer) {
+  const auto pointers = capnp::AnyStruct::Reader{object}.getPointerSection();
+  if (pointer >= pointers.size() || !pointers[pointer].isList() || pointers[pointer].getAs<capnp::AnyList>().getElementSize() != capnp::ElementSize::BYTE)
+    return {};
+  return Id::from(view_of(pointers[pointer].getAs<capnp::Data>())).value_or(Id{});
+}
+constexpr unsigned link_pointer = 5, file_pointer = 6;
+
 result<message_header> header_of(schema::MessageBody::Reader body) {
   message_header out;
   const auto cluster = required_id<cluster_id>(body.getClusterId());
@@ -31,7 +41,7 @@ result<message_header> header_of(schema::MessageBody::Reader body) {
     return fail(ec::malformed, "thread or reply link");
   out.time = wall_ms{body.getTimeMs()};
   out.expires = wall_ms{body.getExpiresMs()};
-  // Nodes do not use the object, but what they store is well-formed for everybody.
+  // What nodes store is well-formed for everybody.
   const auto object = body.getObject();
   permalink object_permalink;
   link object_previous;
@@ -41,6 +51,9 @@ result<message_header> header_of(schema::MessageBody::Reader body) {
       !is_clean_text(view_of_text(object.getContentType()), type_bytes_max))
     return fail(ec::malformed, "object type");
   static_cast<void>(object.getBody());
+  out.file = later_id<digest>(object, file_pointer);
+  if (object.getVersion() != 0)
+    out.version = {object_permalink, object.getVersion(), later_id<link>(object, link_pointer), object_previous};
   return out;
 }
 
@@ -265,8 +278,12 @@ result<built_message> make_message(const message_draft& draft, lane_number n, co
   auto object = body.initObject();
   if (!draft.type.empty())
     object.setType(text(draft.type));
-  set_link(draft.object_permalink, [&](auto data) { object.setPermalink(data); });
-  set_link(draft.object_previous, [&](auto data) { object.setPrevious(data); });
+  const auto version = draft.version.number != 0 ? draft.version : object_place{draft.object_permalink, 0, {}, draft.object_previous};
+  object.setVersion(version.number);
+  set_link(version.own, [&](auto data) { object.setLink(data); });
+  set_link(draft.file, [&](auto data) { object.setFile(data); });
+  set_link(version.object, [&](auto data) { object.setPermalink(data); });
+  set_link(version.previous, [&](auto data) { object.setPrevious(data); });
   if (!draft.content_type.empty())
     object.setContentType(text(draft.content_type));
   if (!draft.body.empty())

@@ -26,6 +26,14 @@ inline constexpr std::size_t body_bytes_max = 196608;
 /// Of object type and content type.
 inline constexpr std::size_t type_bytes_max = 128;
 
+/// Which version of an object a message carries. All zero: none of which nodes keep the order.
+struct object_place {
+  permalink object;
+  std::uint32_t number = 0;
+  link own, previous;
+  bool operator==(const object_place&) const = default;
+};
+
 /// What a message says about itself. All zero where a field is empty.
 struct message_header {
   cluster_id cluster;
@@ -37,6 +45,8 @@ struct message_header {
   signet::link thread;
   signet::link reply_to;
   wall_ms expires{};
+  digest file{};
+  object_place version{};
 };
 
 /// What is known of a message whose contents are gone.
@@ -181,6 +191,8 @@ struct message_draft {
   signet::link thread;
   signet::link reply_to;
   wall_ms expires{};
+  digest file{};
+  object_place version{};  ///< with a number: in place of object_permalink and object_previous
 };
 
 struct built_message {

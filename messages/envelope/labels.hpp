@@ -41,6 +41,8 @@ enum class label : std::uint8_t {
   reader,        ///< signature of a device over cluster id · its reader record
   private_key,   ///< hash: the key of a box, see box.hpp
   private_check, ///< hash: what binds a box to its key and place
+  file,          ///< hash: id of a file, over owner · root · size
+  block,         ///< hash: one block of a file, see file_tree.hpp
 };
 
 struct label_row {
@@ -82,6 +84,8 @@ inline constexpr std::array label_table{
   label_row{label::reader, "signet/v1/reader\0"sv},
   label_row{label::private_key, "signet/v1/private-key\0"sv},
   label_row{label::private_check, "signet/v1/private-check\0"sv},
+  label_row{label::file, "signet/v1/file\0"sv},
+  label_row{label::block, "signet/v1/block\0"sv},
 };
 
 /// In the order of the enum; each prefix well-formed; no label the beginning of another, even without the 0x00.

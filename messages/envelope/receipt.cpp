@@ -51,7 +51,7 @@ result<receipt> open_receipt(bytes_view raw) {
     out.lines.reserve(lines.size());
     for (const auto line : lines) {
       const auto code = static_cast<std::uint16_t>(line.getCode());
-      if (code > static_cast<std::uint16_t>(outcome_code::bad_signature))
+      if (code > static_cast<std::uint16_t>(outcome_code_max))
         return fail(ec::malformed, "outcome code " + std::to_string(code));
       receipt::line entry;
       entry.outcome = {static_cast<outcome_code>(code), log_index{line.getIndex()}, lane_number{line.getExpected()}};

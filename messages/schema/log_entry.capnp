@@ -33,6 +33,7 @@ struct LogEntry {
     nodeVouched @22 :NodeVouched;
     forgetting @23 :Forgetting;
     readerNamed @24 :Data;             # A reader record, as it arrived.
+    fileChanged @25 :FileChanged;
   }
 }
 
@@ -348,4 +349,14 @@ struct Forgetting {
   markRows @9 :Data;
   markContents @10 :Data;
   enum What { rules @0; message @1; inbox @2; person @3; step @4; cut @5; beginning @6; }
+}
+
+struct FileChanged {
+  # The bytes of a file lie beside the log. See storage/views/files.hpp.
+  what @0 :What;
+  owner @1 :Identity.Permalink;
+  root @2 :Data;
+  sizeBytes @3 :UInt64;
+  lifeS @4 :UInt32;      # announced, stored: so long it waits for a message that names it.
+  enum What { announced @0; stored @1; dropped @2; }
 }

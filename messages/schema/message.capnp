@@ -11,12 +11,15 @@ const maxBodyBytes :UInt32 = 196608;
 # Of one MessageBody, so that a delivery of one always fits the default outbound packet of 256 KiB.
 
 struct Object {
-  # What a message carries. Nodes do not look inside.
+  # What a message carries. Nodes do not look into its body.
   type @0 :Text;                      # Reverse DNS or the developer's own words, at most 128 bytes; "text" is UTF-8 text.
   permalink @1 :Identity.Permalink;   # Of a versioned object; else empty.
   previous @2 :Identity.Link;         # Version before; else empty.
   contentType @3 :Text;               # Media type of `body`, at most 128 bytes; may be empty.
   body @4 :Data;
+  version @5 :UInt32;                 # 1, 2, 3…: nodes keep the order of this object's versions. 0: they do not.
+  link @6 :Identity.Link;             # Names this version: `previous` of the next. Drawn by its author.
+  file @7 :Data;                      # 32 bytes: the id of a file that lives as long as this message. Else empty.
 }
 
 struct MessageBody {
@@ -52,6 +55,8 @@ enum OutcomeCode {
   tooLarge @8;
   rateLimited @9;
   badSignature @10;
+  fileMissing @11;
+  objectFork @12;
 }
 
 struct Outcome {

@@ -71,6 +71,7 @@ need find_need(husking& work, const lives_row& standing, const past_record& reco
     case security_events:
     case tree_head_signed:
     case reader_named:
+    case file_changed:
     case node_vouched: return need::none;
     case identity_published:
     case session_opened: return has_published(txn, record) ? need::lasting : need::none;

@@ -3,6 +3,7 @@
 #include "messages/hooks.hpp"
 #include "storage/folding/folded.hpp"
 #include "storage/log/times.hpp"
+#include "storage/views/cargo.hpp"
 
 namespace signet::storage {
 namespace {
@@ -134,6 +135,7 @@ void husking::finish() {
     const aligned_bytes whole{record.payload};
     const auto by = SIGNET_BUG("REMAINS_DIFFER") ? log_index{at.txn.count(table::log::ref)} : at.index;
     const auto husk = make_husk(whole.view(), record_hash(index, record), by, parts);
+    drop_cargo(at.txn, index, parts.leaves);
     if (husk) {
       record.payload = *husk;
       put<table::log>(at.txn, {index}, record);

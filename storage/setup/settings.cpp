@@ -80,6 +80,8 @@ std::vector<binding> bind(node_settings& s, std::string& data) {
     {"storage.map_bytes", &s.storage.map_bytes, 64 << 20, 16LL << 40},
     {"storage.free_bytes_min", &s.storage.free_bytes_min, 0, 1LL << 40},
     {"storage.free_percent_min", &s.storage.free_percent_min, 0, 50},
+    {"storage.file_bytes_max", &s.storage.file_bytes_max, 0, std::int64_t{2} << 30},
+    {"storage.unnamed_file_s", &s.storage.unnamed_file_s, 1, std::int64_t{30} * 86'400},
     {"storage.heal_every_s", &s.storage.heal_every_s, 0, 365 * day_s},
     {"storage.look_through_every_s", &s.storage.look_through_every_s, 0, 365 * day_s},
     {"storage.key_file", &s.storage.key_file},

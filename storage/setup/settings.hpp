@@ -58,6 +58,8 @@ struct storage_settings {
   std::int64_t map_bytes = 64LL << 30;
   std::int64_t free_bytes_min = 256LL << 20;
   std::int64_t free_percent_min = 5;
+  std::int64_t file_bytes_max = 100 << 20;
+  std::int64_t unnamed_file_s = 86'400;
   std::int64_t heal_every_s = 3'600;    ///< how often a damaged store may be replaced from the other nodes; 0: never
   std::int64_t look_through_every_s = 86'400;  ///< how often all of it is read, to find damage; 0: never
   std::string key_file;                 ///< what opens the data key; empty: nothing is encrypted

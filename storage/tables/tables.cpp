@@ -181,6 +181,7 @@ std::span<const table_ref> all_tables() {
     table::inbox_edges::ref,  table::earlier::ref,      table::doomed::ref,         table::actors::ref,
     table::mail::ref,         table::mailboxes::ref,    table::actor_rows::ref,     table::rows_about::ref,
     table::bot_settings::ref, table::holders::ref,      table::readers::ref,        table::reader_changes::ref,
+    table::files::ref,        table::objects::ref,      table::carriers::ref,       table::cargo::ref,
   };
   static_assert([] {
     for (std::size_t i = 0; i < std::size(all); ++i)

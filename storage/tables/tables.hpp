@@ -17,6 +17,7 @@
 
 #include "storage/tables/actor_tables.hpp"
 #include "storage/tables/bot_rows.hpp"
+#include "storage/tables/file_tables.hpp"
 #include "storage/tables/folding_tables.hpp"
 #include "storage/tables/forgetting_rows.hpp"
 #include "storage/tables/reader_tables.hpp"

@@ -7,6 +7,7 @@
 #include "storage/lmdb/data_file.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/replica/rows.hpp"
+#include "storage/upkeep/file_upkeep.hpp"
 #include "storage/views/read.hpp"
 
 #include <algorithm>
@@ -75,6 +76,7 @@ public:
       return tl::make_unexpected(out.error());
     return write_beginning(*out)
       .and_then([&] { return write_log(*out); })
+      .and_then([&] { return options_.with_files ? write_files(*out) : status{}; })
       .and_then([&] { return options_.keys != nullptr ? out->add(backup_part_kind::keys, options_.keys->view()) : status{}; })
       .and_then([&] { return out->finish(manifest_); })
       .map([&] { return manifest_; });
@@ -135,6 +137,12 @@ private:
     if (found != manifest_.beginning)
       throw storage_failure(ec::corrupt, "the rows with which the log begins do not have the digest that it names");
     return reach_the_end();
+  }
+
+  status write_files(backup_writer& out) {
+    file_store files{options_.data, options_.encrypted_by};
+    return pack_files(store_, files, manifest_.index, [&](bytes_view part) { return add(out, backup_part_kind::files, part, manifest_.index); })
+      .map([&](std::uint64_t missing) { manifest_.files_missing = missing; });
   }
 
   status write_log(backup_writer& out) {

@@ -29,6 +29,7 @@ struct backup_options {
   const secret_bytes* keys = nullptr;         ///< part `keys`, for a locked backup alone; null: none
   backup_progress progress = {};
   std::shared_ptr<const data_key> encrypted_by = nullptr;  ///< of the store
+  bool with_files = true;
 };
 /// Errors: not_found (no store, or one that has never run), corrupt (names the record; signet verify says more), and of backup_writer.
 /// Beside a running node it rests as long as it works, and the beginning of the log waits for it.
@@ -38,7 +39,7 @@ result<backup_manifest> take_backup(const backup_options& options);
 result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options& options);
 
 struct restore_options {
-  std::filesystem::path data;   ///< exists; holds nothing but a folder `keys`, or what a restore has left that broke off
+  std::filesystem::path data;   ///< exists; holds nothing but folders `keys` and `files`, or what a restore has left that broke off
   std::string node;             ///< whose store it shall be; empty: that of the only member
   std::vector<known_head> heads;  ///< that must stand in the log
   std::uint64_t map_bytes = 0;  ///< beside what the backup needs; 0: ample

@@ -31,7 +31,7 @@ constexpr std::uint32_t manifest_bytes_max = 1U << 30;
 
 // ---- the manifest ----------------------------------------------------------------------------------------------------
 
-constexpr std::array<std::string_view, 4> part_names{"log", "keys", "rows", "tree"};
+constexpr std::array<std::string_view, 5> part_names{"log", "keys", "rows", "tree", "files"};
 constexpr std::string_view name(backup_part_kind kind) { return part_names.at(static_cast<std::size_t>(kind)); }
 
 std::string about_part(std::size_t number) { return "backup part " + std::to_string(number); }
@@ -70,6 +70,7 @@ backup_manifest manifest_of(const ordered_json& from) {
   }
   if (from.contains("lock"))
     out.lock = text(from, "lock");
+  out.files_missing = from.contains("files_missing") ? number(from, "files_missing") : 0;
   out.encrypted_store = from.contains("encrypted_store");
   for (const auto& each : list(from, "parts")) {
     const auto kind = std::ranges::find(part_names, text(each, "kind"));
@@ -123,6 +124,8 @@ std::string to_text(const backup_manifest& what) {
            {"parts", ordered_json::array()}};
   if (what.beginning != beginning_mark{})
     out.update({{"beginning", value(what.beginning.index)}, {"beginning_rows", what.beginning.rows.hex()}, {"beginning_contents", what.beginning.contents.hex()}});
+  if (what.files_missing > 0)
+    out["files_missing"] = what.files_missing;
   if (what.encrypted_store)
     out["encrypted_store"] = true;
   if (!what.lock.empty())

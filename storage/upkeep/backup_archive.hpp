@@ -11,6 +11,7 @@
 //   log      = records { size u32 ‖ value }: the values of table log (storage/log/event_log.hpp), from behind the beginning on, over all parts
 //   rows     = of the beginning (storage/beginning/pieces.hpp), before the log
 //   tree     = only in files of `signet archive`, which hold nothing else: archive.hpp
+//   files    = behind the log: file_upkeep.hpp
 //   keys     = secrets of the node (storage/setup/kept_keys.hpp); only in a locked archive
 //   manifest = JSON, see backup_manifest. `tail -c 2000 FILE | strings` shows its end
 // The manifest stands last because it names the hashes of what is in front of it: an archive that broke off has none.
@@ -29,7 +30,7 @@
 
 namespace signet::storage {
 
-enum class backup_part_kind : std::uint8_t { log, keys, rows, tree };
+enum class backup_part_kind : std::uint8_t { log, keys, rows, tree, files };
 struct backup_part {
   backup_part_kind kind = backup_part_kind::log;
   std::uint64_t size_bytes = 0;
@@ -53,6 +54,7 @@ struct backup_manifest {
   raft::configuration members;  ///< likewise
   beginning_mark beginning;     ///< of the log; none in an archive
   bool encrypted_store = false; ///< whether the node's own disk was encrypted
+  std::uint64_t files_missing = 0;  ///< that it should hold, and its node did not have
   std::string lock;             ///< of the key of the parts; empty: they are in the clear
   std::vector<backup_part> parts;
   bool operator==(const backup_manifest&) const = default;

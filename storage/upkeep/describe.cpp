@@ -269,6 +269,11 @@ struct describer {
   void operator()(const reader_record& what) const {
     out.update({{"who", what.who.hex()}, {"device_key", what.device.hex()}, {"step", what.step}, {"reads", what.reads}, {"key", what.key.hex()}});
   }
+  void operator()(const file_change& what) const {
+    constexpr std::array words{"announced", "stored", "dropped"};
+    out.update({{"what", words.at(static_cast<std::size_t>(what.what))}, {"file", what.file.id().hex()}, {"owner", what.file.owner.hex()},
+                {"file_bytes", what.file.size_bytes}});
+  }
   void operator()(const watch_grant& what) const {
     out["watcher"] = what.watcher.hex();
     out["ends_ms"] = value(what.ends) == 0 ? json(nullptr) : json(value(what.ends));

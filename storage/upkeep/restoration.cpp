@@ -30,7 +30,7 @@ fs::path restoring_in(const fs::path& data) { return data / "restoring"; }
 status check_empty(const fs::path& data) {
   std::error_code failed;
   for (fs::directory_iterator each{data, failed}, end; !failed && each != end; each.increment(failed))
-    if (each->path().filename() != "keys" && each->path() != restoring_in(data))
+    if (each->path().filename() != "keys" && each->path().filename() != "files" && each->path() != restoring_in(data))
       return fail(ec::already_exists, data.string() + " is not empty: it holds " + each->path().filename().string() +
                                         ". Name another directory; nothing is restored over what stands");
   return failed ? fail(ec::io, "read " + data.string() + ": " + failed.message()) : status{};
@@ -97,7 +97,7 @@ result<std::uint64_t> restoration::rebuild(std::shared_ptr<const data_key> encry
   constexpr std::uint64_t store_bytes_a_byte_max = 16;  // views and half-empty pages beside the log
   auto map_bytes = options_.map_bytes != 0 ? options_.map_bytes : ample_map_bytes(options_.data);
   for (const auto& part : from_->manifest().parts)
-    map_bytes += store_bytes_a_byte_max * part.size_bytes;
+    map_bytes += part.kind == backup_part_kind::files ? 0 : store_bytes_a_byte_max * part.size_bytes;
   auto into = environment::open({.directory = restoring_in(options_.data), .map_bytes = map_bytes, .encrypted_by = std::move(encrypted_by)},
                                 all_tables());
   if (!into)
@@ -154,7 +154,7 @@ result<std::uint64_t> restoration::replay(environment& into) {
   }};
   for (std::size_t part = 0; part < manifest.parts.size(); ++part) {
     const auto kind = manifest.parts[part].kind;
-    if (kind == backup_part_kind::keys)
+    if (kind == backup_part_kind::keys || kind == backup_part_kind::files)
       continue;
     const auto content = from_->read(part);
     if (!content)

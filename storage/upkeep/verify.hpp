@@ -41,6 +41,7 @@ struct verify_finding {
   /// husk       a record lacks contents that no entry has let go, or holds some that one has
   /// state_hash the rolling hash is another than the log gives
   /// local      a row of this node alone (format, term and vote) is missing or makes no sense
+  /// file       the bytes of a file are missing or damaged
   /// head       a known head stands no more
   /// checkpoint a tree head that somebody kept is not one of this log
   std::string kind;
@@ -56,6 +57,7 @@ struct verify_report {
   std::uint64_t records = 0;                  ///< in the log
   std::uint64_t signatures = 0;               ///< verified
   std::uint64_t rows = 0;                     ///< compared with what the log gives
+  std::uint64_t files = 0;                    ///< read by verify_files
   log_index head{};                           ///< of the last log record
   digest head_hash;
   term head_term{};                           ///< of two logs of a cluster the one with the higher holds more, then the longer one

@@ -7,6 +7,7 @@
 #include "storage/log/times.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/views/batch_plan.hpp"
+#include "storage/views/files.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/member_orders.hpp"
 #include "storage/views/readers.hpp"
@@ -130,6 +131,7 @@ void take_entry(applying& at, const node_vouched& what, entry_result& out) {
 }
 
 void take_entry(applying& at, const reader_record& what, entry_result& out) { out.code = take_reader(at.txn, at.index, what); }
+void take_entry(applying& at, const file_change& what, entry_result& out) { out.code = change_file(at.txn, at.index, at.now, what); }
 void take_entry(applying& at, const member_ordered& what, entry_result& out) { out.code = take_member_order(at.txn, at.index, what); }
 void take_entry(applying& at, const level_content& what, entry_result& out) {
   out.code = raise_level(at.txn, what.level);

@@ -20,6 +20,8 @@ static ec code_of(outcome_code code) {
     case outcome_code::too_large: return ec::too_large;
     case outcome_code::rate_limited: return ec::rate_limited;
     case outcome_code::bad_signature: return ec::bad_signature;
+    case outcome_code::file_missing: return ec::not_found;
+    case outcome_code::object_fork: return ec::already_exists;
     case outcome_code::malformed: return ec::malformed;
   }
   return ec::malformed;

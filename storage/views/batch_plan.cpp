@@ -38,6 +38,7 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
   earlier_.reset();
   forks_.clear();
   ends_.clear();
+  cargo_.clear();
   out.outcomes.assign(batch.size(), outcome{});
   const auto cluster = find_cluster(at.txn);
   const auto signer = find_key(at.txn, batch.signer());
@@ -87,13 +88,16 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
     if (may && !plan.barred && (may->is_banned() || !may->used_up().empty() || (is_new && may->is_full(plan.recipient))))
       plan.barred = outcome_code::rate_limited;
     const auto n = message.header.n;
-    verdict = plan.judge.judge({n, message.header.previous, message.link}, at.index, plan.barred,
+    const bool is_next = counts_ && !plan.barred && !plan.judge.stopped() && n == next(plan.judge.tail_n());
+    const auto why_not = is_next ? cargo_.judge(at.txn, message.header, out.kind == entry_kind::bot_committed) : plan.barred;
+    verdict = plan.judge.judge({n, message.header.previous, message.link}, at.index, why_not,
                                [&](lane_number earlier_n) { return find_standing(at, batch, plan, earlier_n); });
     if (verdict.code == outcome_code::accepted) {
       if (value(plan.first) == 0)
         plan.first = n;
       plan.leaves.add(static_cast<std::uint16_t>(leaf));
-      plan.size_bytes += batch.size_of(leaf);
+      const auto file_bytes = counts_ ? cargo_.take(at.txn, leaf, message.header) : 0;
+      plan.size_bytes = static_cast<std::uint32_t>(std::min<std::uint64_t>(file_bytes + plan.size_bytes + batch.size_of(leaf), UINT32_MAX));
       if (value(message.header.expires) != 0 && at.level > level_first)
         ends_.insert(message.header.expires);
       if (may)
@@ -114,6 +118,7 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
 
 /// Only what is accepted. `author`: whose signing key it is.
 void batch_plan::write_messages(applying& at, const stored_batch& batch, std::size_t batch_bytes, const permalink& author) {
+  cargo_.write(at.txn, at.index);
   for (const auto end : ends_)
     put<table::dues>(at.txn, {end, at.index, due_kind::expiry}, {});
   traffic sent{0, at.entry.left ? at.entry.left->batch_bytes : batch_bytes};

@@ -2,6 +2,7 @@
 // BATCH PLAN: what one batch does to lanes and inboxes. All of it is judged before any of it is written.
 
 #include "storage/views/applying.hpp"
+#include "storage/views/cargo.hpp"
 
 #include <algorithm>
 
@@ -64,6 +65,7 @@ private:
   standing_message find_standing(applying& at, const stored_batch& batch, const lane_plan& plan, lane_number n);
 
   lane_plans plans_;
+  cargo_plan cargo_;
   std::vector<fork_found> forks_;
   std::set<wall_ms> ends_;  ///< that authors have given to what is accepted
   /// The batch of an earlier entry, kept while one entry is judged: re-sent messages mostly stand together.

@@ -12,7 +12,7 @@
 //   1       the first release (df0bb4f)
 //   2                                      levels; vitals between members; clock_set; member_ordered; roster_changed and quotas; node_vouched;
 //                                          forgetting and husks; folded runs; a state hash without contents; a beginning that moves;
-//                                          mail, rows and last words in turns; settings of bots; reader records; equal devices
+//                                          mail, rows and last words in turns; settings of bots; reader records; equal devices; files; objects
 //
 // A store whose log is at level n has format n + 1 (tables.hpp), so an older program refuses it, and its backups, by name.
 

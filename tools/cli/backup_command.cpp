@@ -6,6 +6,7 @@
 #include "storage/setup/founding.hpp"
 #include "storage/setup/kept_keys.hpp"
 #include "storage/upkeep/backup.hpp"
+#include "storage/upkeep/file_upkeep.hpp"
 #include "storage/upkeep/old_backups.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
@@ -24,7 +25,7 @@ namespace fs = std::filesystem;
 
 struct backup_flags {
   std::string data = "signet-data", file, node, passphrase_file;
-  bool with_keys = false, new_keys = false, clear = false;
+  bool with_keys = false, new_keys = false, clear = false, without_files = false;
   std::vector<std::string> heads;
 };
 
@@ -55,7 +56,8 @@ std::string head_text(const storage::backup_manifest& what) {
 nlohmann::json manifest_json(const storage::backup_manifest& what) {
   return {{"cluster", what.cluster.hex()}, {"node", what.node},       {"time_ms", value(what.time)},
           {"index", value(what.index)},    {"head", what.head.hex()}, {"term", value(what.term)},
-          {"keys", what.holds_keys()},     {"locked", !what.lock.empty()}};
+          {"keys", what.holds_keys()},     {"locked", !what.lock.empty()},
+          {"file_bytes", what.size_bytes(storage::backup_part_kind::files)}, {"files_missing", what.files_missing}};
 }
 
 /// What a backup is locked with; nothing: it is in the clear. That of an encrypted node, which `own` opens, is so only if somebody says so.
@@ -89,6 +91,7 @@ int backup(const backup_flags& flags, const common_flags& common) {
   ::setpriority(PRIO_PROCESS, 0, 10);  // the node's threads go first
   storage::backup_options how;
   how.data = flags.data;
+  how.with_files = !flags.without_files;
   how.file = place_of(flags.file);
   how.progress = progress_on_terminal("read", common);
   auto unlocked = unlock_data(how.data, common);
@@ -106,6 +109,8 @@ int backup(const backup_flags& flags, const common_flags& common) {
   const auto done = storage::take_backup(how);
   if (!done)
     return report(done.error(), common);
+  if (done->files_missing > 0)
+    std::cerr << "signet: this node lacks " << done->files_missing << " files, and so does the backup; take one on another node, or later\n";
   // A node that runs writes it into its log, from which every node knows how old the newest backup is.
   const auto noted = ask_admin(how.data / "admin.sock", "/backup", manifest_json(*done).dump());
   if (!noted && noted.error().code != ec::not_found)
@@ -217,7 +222,8 @@ int restore(const backup_flags& flags, const common_flags& common) {
   const auto link_key = settle_keys({fs::path(flags.data) / "keys", *data_key}, *keys);
   if (!link_key)
     return report(link_key.error(), common);
-  if (auto published = work->publish(); !published)
+  storage::file_store files{flags.data, *data_key};
+  if (auto published = storage::unpack_files(*from, files).and_then([&] { return work->publish(); }); !published)
     return report(published.error(), common);
 
   const auto data = fs::absolute(flags.data).string();
@@ -247,6 +253,7 @@ void add_backup_commands(CLI::App& app, invocation& call) {
   auto* taken = app.add_subcommand("backup", "copy the log of a node, which may run, into one file that can be checked and restored");
   taken->add_option("TO", flags->file, "a file that does not exist, or a directory")->required();
   taken->add_option("--data", flags->data, "the node's data directory")->capture_default_str()->option_text("DIR");
+  taken->add_flag("--without-files", flags->without_files, "leave out the files that messages name");
   taken->add_flag("--with-keys", flags->with_keys, "with the node's secret keys; then it is always locked");
   taken->add_option("--passphrase-file", flags->passphrase_file, "lock all of it with the first line of this file, or with a key file; - asks")
     ->option_text("FILE");
@@ -258,7 +265,7 @@ void add_backup_commands(CLI::App& app, invocation& call) {
 
   auto* restored = app.add_subcommand("restore", "make a data directory from a backup, which is checked before the store gets its name");
   restored->add_option("BACKUP", flags->file, "a file made by signet backup")->required();
-  restored->add_option("--data", flags->data, "an empty directory, or one that holds only keys/")->required()->option_text("DIR");
+  restored->add_option("--data", flags->data, "an empty directory, or one that holds only keys/ and files/")->required()->option_text("DIR");
   restored->add_option("--name", flags->node, "whose store it shall be, when all nodes of a cluster are lost")->option_text("NODE");
   restored->add_option("--head", flags->heads, "a head that must stand in it: INDEX:HASH; repeatable")->option_text("HEAD");
   restored->add_option("--passphrase-file", flags->passphrase_file, "what the backup was locked with, if not with --key-file; - asks")

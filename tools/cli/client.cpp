@@ -55,12 +55,13 @@ status client::send(const mqtt::packet& what) {
   if (!raw)
     return tl::make_unexpected(raw.error());
   last_sent_ = std::chrono::steady_clock::now();
-  return transport_->write(*raw, in(options_.patience));
+  return transport_->write(*raw, in(options_.patience + std::chrono::milliseconds(raw->size())));  // a kB a second will do
 }
 
 status client::keep_alive() {
   if (std::chrono::steady_clock::now() - last_sent_ < std::chrono::seconds(keep_alive_s / 2))
     return {};
+  has_pinged_ = true;
   return send(mqtt::pingreq{});
 }
 
@@ -68,8 +69,11 @@ result<std::optional<mqtt::packet>> client::receive(deadline until) {
   for (;;) {
     auto out = decoder_.next();
     if (auto* packet = std::get_if<mqtt::packet>(&out)) {
-      if (std::holds_alternative<mqtt::pingresp>(*packet))
+      if (std::holds_alternative<mqtt::pingresp>(*packet)) {
+        if (!std::exchange(has_pinged_, false))  // a packet of ours is still arriving there
+          until = std::max(until, moving_until_ = in(options_.patience));
         continue;
+      }
       if (auto* bye = std::get_if<mqtt::disconnect>(packet)) {
         auto reason = bye->props.find_text(mqtt::property_id::reason_string);
         return fail(bye->code == mqtt::reason_code::session_taken_over ? ec::taken_over : reason == name(ec::banned) ? ec::banned : ec::session_expired,
@@ -80,6 +84,8 @@ result<std::optional<mqtt::packet>> client::receive(deadline until) {
     if (auto* problem = std::get_if<mqtt::decode_error>(&out))
       return fail(ec::malformed, "the node sent what is not MQTT: " + std::string(problem->what));
     const auto now = std::chrono::steady_clock::now();
+    if (decoder_.buffered() > 0)  // what counts is that a packet grows
+      until = std::max(until, moving_until_);
     if (now >= until)
       return std::optional<mqtt::packet>{};
     if (auto alive = keep_alive(); !alive)
@@ -87,6 +93,8 @@ result<std::optional<mqtt::packet>> client::receive(deadline until) {
     auto got = transport_->read(std::min(until, now + std::chrono::seconds(keep_alive_s / 4)));
     if (!got)
       return tl::make_unexpected(got.error());
+    if (decoder_.buffered() > 0 && !got->empty())
+      moving_until_ = in(options_.patience);
     decoder_.append(*got);
   }
 }
@@ -94,7 +102,7 @@ result<std::optional<mqtt::packet>> client::receive(deadline until) {
 result<mqtt::packet> client::await(const std::function<bool(const mqtt::packet&)>& wanted, const char* what) {
   const auto until = in(options_.patience);
   for (;;) {
-    auto got = receive(until);
+    auto got = receive(std::max(until, moving_until_));
     if (!got)
       return tl::make_unexpected(got.error());
     if (!*got)
@@ -162,7 +170,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     .add(mqtt::property_id::authentication_data, encode(transcript.hello));
   const auto known = where.find_pin(options.url);
   hello.props.add_user(std::string(known_nodes_property), known ? known->node_key.hex() : "none");
-  hello.props.add_user("offers", "?");
+  hello.props.add_user("offers", "?").add_user("pulse", "1");
   if (auto sent = me.send(hello); !sent)
     return tl::make_unexpected(sent.error());
   auto is_login = [](const mqtt::packet& got) {
@@ -224,8 +232,9 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   auto* said = std::get_if<mqtt::connack>(&*second);
   if (!said || said->code != mqtt::reason_code::success)
     return said ? refused(*said) : fail(ec::malformed, "an AUTH where a CONNACK belongs");
+  me.packet_bytes_max_ = said->props.find_number(mqtt::property_id::maximum_packet_size).value_or(batch_bytes_max);
   me.session_present_ = said->session_present;
-  for (const std::string desk : {"readers"})
+  for (const std::string desk : {"readers", "file"})
     if (said->props.find_user("offers").value_or("").find(desk) != std::string_view::npos)
       me.desks_.insert("signet/v1/" + desk);
   if (auto pinned = known ? status{} : where.pin(options.url, me.node_); !pinned)

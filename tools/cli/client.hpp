@@ -46,6 +46,8 @@ public:
   /// The next publish from the node; nothing until the deadline. Acknowledge it with ack().
   result<std::optional<mqtt::publish>> next(deadline until);
   status ack(const mqtt::publish& what);
+  /// For who does something else for long.
+  status keep_alive();
   /// DISCONNECT and close.
   void leave();
 
@@ -71,6 +73,7 @@ public:
 
   const pinned_node& node() const { return node_; }
   const public_key& device() const { return device_; }
+  std::size_t packet_bytes_max() const { return packet_bytes_max_; }  ///< that the node takes
   const std::string& client_id() const { return options_.client_id; }
   bool session_present() const { return session_present_; }
 
@@ -85,7 +88,6 @@ private:
   /// Puts a publish where next() or ask() finds it.
   status keep(mqtt::packet what);
   void keep_desk_answer(bytes_view payload);
-  status keep_alive();
   result<identity_answer> ask(bytes request, std::uint64_t correlation);
 
   client_options options_;
@@ -99,9 +101,11 @@ private:
   std::set<std::string> topics_;       // subscribed to
   pinned_node node_;
   public_key device_;
+  std::size_t packet_bytes_max_ = 0;
   mqtt::packet_id last_id_ = 0;
   std::uint64_t last_correlation_ = 0;
-  bool session_present_ = false;
+  bool session_present_ = false, has_pinged_ = false;
+  deadline moving_until_{};            // a long packet has made progress: no answer is late before
   std::chrono::steady_clock::time_point last_sent_{};
 };
 

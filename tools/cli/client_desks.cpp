@@ -7,9 +7,9 @@ namespace signet::cli {
 namespace {
 
 error desk_refusal(const nlohmann::json& answer) {
-  for (auto code = ec::malformed; code <= ec::acknowledged; code = static_cast<ec>(static_cast<int>(code) + 1))
+  for (auto code = ec::malformed; code <= ec::behind; code = static_cast<ec>(static_cast<int>(code) + 1))
     if (answer["error"] == std::string{name(code)})
-      return {code, "the node answers " + answer.dump()};
+      return {code, answer.contains("detail") && answer["detail"].is_string() ? answer["detail"].get<std::string>() : ""};
   return {ec::unknown_outcome, "the node answers " + answer.dump()};
 }
 
@@ -43,7 +43,7 @@ void client::keep_desk_answer(bytes_view payload) {
 
 result<client::desk_answer> client::answer_to(std::uint64_t id) {
   for (const auto until = in(options_.patience); !posted_[id];) {
-    auto got = receive(until);
+    auto got = receive(std::max(until, moving_until_));
     if (got && !*got)
       return fail(ec::unknown_outcome, "no answer in time");
     if (auto kept = got.and_then([&](auto& packet) { return keep(std::move(*packet)); }); !kept)

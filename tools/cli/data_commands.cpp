@@ -7,6 +7,7 @@
 #include "storage/seals/seal_json.hpp"
 #include "storage/tables/tables.hpp"
 #include "storage/upkeep/describe.hpp"
+#include "storage/upkeep/file_upkeep.hpp"
 #include "storage/upkeep/verify.hpp"
 #include "tools/cli/archives.hpp"
 #include "tools/cli/commands.hpp"
@@ -24,7 +25,7 @@ namespace {
 
 struct data_flags {
   std::string data = "signet-data";
-  bool tree = false, contents = false, ready = false;
+  bool tree = false, contents = false, without_files = false, ready = false;
   std::uint64_t from = 1, limit = 0;
   std::vector<std::string> heads, checkpoints;
 };
@@ -100,8 +101,12 @@ int verify(const data_flags& flags, const common_flags& common) {
     std::cerr << "\r" << std::string(60, ' ') << "\r";
   if (!done)
     return report(done.error(), common);
+  if (auto read = flags.without_files || done->level != storage::verify_level::clean ? status{} : storage::verify_files(flags.data, how, *done); !read)
+    return report(read.error(), common);
   if (common.json) {
-    print(storage::to_json(*done));
+    auto out = storage::to_json(*done);
+    out["files"] = done->files;
+    print(out);
     return static_cast<int>(done->level);
   }
   for (const auto& each : done->findings)
@@ -113,9 +118,15 @@ int verify(const data_flags& flags, const common_flags& common) {
             << value(done->head) << ":" << done->head_hash.hex() << " in term " << value(done->head_term) << "\n";
   if (value(done->beginning) != 0)
     std::cout << "computed again from the beginning at " << value(done->beginning) << "\n";
+  if (done->files > 0)
+    std::cout << done->files << " files\n";
   switch (done->level) {
     case storage::verify_level::clean: std::cout << paint(colour::green, "verify OK") << "\n"; break;
-    case storage::verify_level::repairable: std::cout << "REPAIRABLE: the log is whole; its views are damaged\n"; break;
+    case storage::verify_level::repairable:
+      std::cout << "REPAIRABLE: the log is whole; "
+                << (done->files > 0 ? "files are not. Delete them from files/, and a member of a cluster fetches them again; a node alone needs a backup\n"
+                                    : "its views are damaged\n");
+      break;
     case storage::verify_level::needs_resync: std::cout << "DAMAGED: put this directory aside; restore it from a backup or from peers\n"; break;
     case storage::verify_level::tampering: std::cout << "EVIDENCE OF TAMPERING: keep this directory as it is, and find out who wrote to it\n"; break;
   }
@@ -186,6 +197,7 @@ void add_data_commands(CLI::App& app, invocation& call) {
 
   auto* verified = app.add_subcommand("verify", "recompute everything from the log: chain, signatures, views; the node must be stopped");
   verified->add_option("DATA", flags->data, "the data directory; or an archive, or a directory of them")->capture_default_str();
+  verified->add_flag("--without-files", flags->without_files, "do not read the files that messages name");
   verified->add_option("--head", flags->heads, "a head that must still stand: INDEX:HASH; repeatable")->option_text("HEAD");
   verified->add_option("--checkpoint", flags->checkpoints, "a tree head or a seal that somebody kept; repeatable")->option_text("FILE");
   add_key_file(*verified, call);

@@ -4,6 +4,7 @@
 #include "messages/schema/identity.capnp.h"
 #include "messages/schema/message.capnp.h"
 #include "messages/schema/session.capnp.h"
+#include "tools/cli/file_transfer.hpp"
 #include "tools/cli/messages.hpp"
 #include "tools/cli/printing.hpp"
 #include "tools/cli/reading.hpp"
@@ -110,6 +111,8 @@ public:
   std::uint64_t printed = 0;
   std::uint64_t came_again = 0;
   inbox_position read_up_to{};
+  std::function<result<std::filesystem::path>(const file_card&)> save;
+  bool has_missed_files = false;
   status trouble;  ///< of our own: the rest of the delivery was not printed
 
   /// Why an honest node cannot have delivered this.
@@ -152,6 +155,14 @@ private:
     auto opened = opener_.open(message);
     if (!opened)
       return tl::make_unexpected(opened.error());
+    if (const auto card = save ? opened->card() : std::nullopt) {
+      // What may work next time stops us here. What will not must not hold up the inbox.
+      constexpr std::array for_good{ec::not_found, ec::unavailable, ec::bad_signature};
+      const auto& saved = opened->saved.emplace(save(*card));
+      if (!saved && std::ranges::count(for_good, saved.error().code) == 0)
+        return tl::make_unexpected(saved.error());
+      has_missed_files = has_missed_files || !saved;
+    }
     order_.note_printed(message);
     if (opened->is_note())
       return {};
@@ -262,6 +273,12 @@ int inbox(const message_flags& flags, const common_flags& common) {
   if (auto subscribed = (*from)->subscribe({"signet/v1/inbox"}); !subscribed)
     return report(subscribed.error(), common);
   inbox_printer out{where, **from, *order, flags.from > 0, common};
+  file_transfer files{where, *who, options_from(flags, common), [&] { (void)(*from)->keep_alive(); }};
+  if (!flags.save.empty()) {
+    if (std::error_code why; !std::filesystem::create_directories(flags.save, why) && why)
+      return report({ec::configuration, "--save " + flags.save + ": " + why.message()}, common);
+    out.save = [&](const file_card& card) { return files.download(card, flags.save); };
+  }
   const auto wait = std::chrono::milliseconds(static_cast<std::int64_t>(flags.wait_s * 1000));
   while (flags.limit == 0 || out.printed < flags.limit) {
     if (std::chrono::steady_clock::now() > next_tending) {
@@ -294,7 +311,7 @@ int inbox(const message_flags& flags, const common_flags& common) {
   if (out.came_again > 0)
     std::cerr << "signet: " << out.came_again << " messages came again and are not repeated here; all of them: signet inbox --as " << who->name
               << " --from 1\n";
-  return exit_good;
+  return out.has_missed_files ? exit_refused : exit_good;
 }
 
 int decode(const message_flags& flags, const common_flags& common) {

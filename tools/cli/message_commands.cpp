@@ -31,6 +31,7 @@ void add_message_commands(CLI::App& app, invocation& call) {
 
   auto* sent = app.add_subcommand("send", "sign and send; waits for the receipt, which means: durable and in order");
   sender(*sent);
+  sent->add_option("--file", flags->file, "a photo, a document…; TEXT goes with it")->option_text("FILE")->excludes("--lines", "--type");
   add_privacy(*sent, flags->privacy, "preferred: in the clear to who cannot read private messages; required: never; off: always");
   network(*sent);
   add_home(*sent, call);
@@ -45,6 +46,7 @@ void add_message_commands(CLI::App& app, invocation& call) {
   read->add_option("--limit", flags->limit, "stop after so many messages; 0: all")->capture_default_str()->option_text("N");
   read->add_option("--from", flags->from, "again from this position on")->option_text("POSITION");
   read->add_option("--wait", flags->wait_s, "seconds without news after which it ends")->capture_default_str()->option_text("S");
+  read->add_option("--save", flags->save, "fetch the files that messages name into this directory")->option_text("DIR");
   add_privacy(*read, flags->privacy, "off: announce no reading key");
   network(*read);
   add_home(*read, call);

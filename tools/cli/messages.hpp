@@ -12,6 +12,8 @@ namespace signet::cli {
 struct message_flags {
   std::string as, to, text, type = "text", content_type, client_id, reply_to, expires = "forever";
   std::vector<std::string> recipients;
+  std::string file, save;
+  digest file_id;  ///< once it is stored
   std::string ca, privacy = "preferred";
   bool insecure = false, follow = false, lines = false, hex = false, no_wait = false, whole_inbox = false;
   std::uint32_t count = 1, limit = 0;

@@ -18,6 +18,26 @@ const char* word(authorship verdict) {
   return "";
 }
 
+std::string shown_of(const opened_message& opened, inbox_position position) {
+  const auto card = opened.card();
+  if (!opened.unreadable.empty())
+    return "(cannot be read: " + std::string{opened.unreadable} + ")";
+  if (!card)
+    return readable_body(opened.contents.type, opened.contents.body);
+  const auto& saved = opened.saved;
+  const auto fate = !saved ? "fetch it with --save DIR --from " + to_string(position) : *saved ? "saved as " + (*saved)->string() : "not saved: " + render(saved->error());
+  return "(file " + safe_file_name(card->name) + ", " + std::to_string(card->size_bytes) + " bytes; " + harmless(fate) + ") " + readable_body("text", as_bytes(card->text));
+}
+
+nlohmann::json file_json(const file_card& card, const opened_message& opened) {
+  nlohmann::json out{{"id", card.stored().id().hex()}, {"name", card.name}, {"size_bytes", card.size_bytes}, {"text", card.text}};
+  if (opened.saved && *opened.saved)
+    out["saved"] = (*opened.saved)->string();
+  else if (opened.saved)
+    out["problem"] = name(opened.saved->error().code);
+  return out;
+}
+
 } // namespace
 
 status message_opener::load_keys(const message_header& of) {
@@ -83,7 +103,11 @@ void print_message(const delivered_message& message, const opened_message& opene
       line["thread"] = object.thread.hex();
     if (!object.content_type.empty())
       line["content_type"] = object.content_type;
-    if (text)
+    if (header.version.number != 0)
+      line["version"] = {{"object", header.version.object.hex()}, {"number", header.version.number}, {"link", header.version.own.hex()}};
+    if (const auto card = opened.card())  // not its body, which holds its key
+      line["file"] = file_json(*card, opened);
+    else if (text)
       line["text"] = std::string(as_text(object.body));
     else
       line["body_base64url"] = to_base64url(object.body);
@@ -94,7 +118,7 @@ void print_message(const delivered_message& message, const opened_message& opene
   std::cout << value(message.position) << "  " << where.name_of(header.author).substr(0, 16)
             << (header.recipient == to_many ? " to many" : with_recipient ? " to " + where.name_of(header.recipient).substr(0, 16) : "") << "  n " << value(header.n)
             << (opened.is_private ? "  private, " : "  ") << mark << "  "
-            << (opened.unreadable.empty() ? readable_body(object.type, object.body) : "(cannot be read: " + std::string{opened.unreadable} + ")") << "\n";
+            << shown_of(opened, message.position) << "\n";
   if (object.type == erase_type)
     std::cout << "   asks you to erase a message. If it is theirs and you agree: signet erase --as NAME --index "
               << std::strtoull(std::string(as_text(object.body)).c_str(), nullptr, 10) << " --link " << object.reply_to.hex() << "\n";

@@ -3,6 +3,7 @@
 
 #include "messages/envelope/box.hpp"
 #include "messages/envelope/delivery.hpp"
+#include "tools/cli/file_card.hpp"
 #include "tools/cli/home.hpp"
 #include "tools/cli/output.hpp"
 
@@ -14,6 +15,8 @@ struct opened_message {
   box_contents contents;
   bool is_private = false;
   std::string_view unreadable{};  ///< why; then the contents are the box
+  std::optional<result<std::filesystem::path>> saved{};  ///< its file, if that was wanted
+  std::optional<file_card> card() const { return contents.type == file_type ? read_file_card(contents.body) : std::nullopt; }
   /// Meant for a messenger, not for its user.
   bool is_note() const { return is_private && contents.type == note_type; }
 };

@@ -3,6 +3,7 @@
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/receipt.hpp"
 #include "messages/spans.hpp"
+#include "tools/cli/file_transfer.hpp"
 #include "tools/cli/messages.hpp"
 #include "tools/cli/readers.hpp"
 #include "tools/cli/reading_keys.hpp"
@@ -83,6 +84,7 @@ result<lane_file> append_to_lane(const home& where, const own_identity& who, con
   draft.author = who.who();
   draft.recipient = recipient;
   draft.type = flags.type;
+  draft.file = flags.file_id;
   draft.content_type = flags.content_type;
   if (!flags.reply_to.empty()) {
     auto reply_to = link::parse(flags.reply_to);
@@ -131,6 +133,7 @@ std::string advice(const outcome& said, const std::string& reason) {
              "been restored from a backup and has lost what you wrote from there on. Go on with new keys: signet id rotate";
     case outcome_code::not_for_here: return "the node does not know the recipient; they publish themselves with: signet id publish";
     case outcome_code::revoked_key: return "this key was replaced by a newer version of the identity";
+    case outcome_code::file_missing: return "its file has gone meanwhile; send it again";
     default: return "";
   }
 }
@@ -155,7 +158,7 @@ status make_room_for_refused(lane_file& lane, std::size_t at, const own_identity
     if (!header || !object)
       return fail(ec::corrupt, "a message that waits cannot be read");
     message_draft draft{header->cluster, header->author, header->recipient, header->time, std::string(object->type), std::string(object->content_type),
-                        to_bytes(object->body), object->permalink, object->previous, header->thread, header->reply_to, header->expires};
+                        to_bytes(object->body), object->permalink, object->previous, header->thread, header->reply_to, header->expires, header->file};
     if (object->type == private_type) {
       const auto keys = load_reading_keys(who, header->cluster);
       const auto box = open_box(object->body, *header, signer, keys ? std::span{*keys} : std::span<const reading_secret>{});
@@ -319,9 +322,36 @@ result<correspondence> find_correspondence(const home& where, const message_flag
   return correspondence{std::move(*who), *recipient, std::move(*key)};
 }
 
+/// Gives the flags of the message that names it.
+result<message_flags> upload_for(const home& where, const correspondence& between, message_flags flags, const common_flags& common) {
+  const auto readers = client::connect(where, between.who, options_from(flags, common)).and_then([&](const std::unique_ptr<client>& node) {
+    return choose_readers(where, *node, between.who.who(), between.recipient, flags.privacy);
+  });
+  const auto texts = readers.and_then([&](const auto&) { return texts_of(flags); });
+  return texts.and_then([&](const auto&) { return file_transfer{where, between.who, options_from(flags, common)}.upload(flags.file, !readers->empty()); })
+    .map([&](file_card card) {
+      card.text = texts->front();
+      flags.text = to_json_text(card);
+      flags.type = file_type;
+      flags.content_type = flags.content_type.empty() ? media_type_of(card.name) : flags.content_type;
+      flags.privacy = readers->empty() ? "off" : "required";  // its key never goes in the clear
+      flags.file.clear();
+      flags.file_id = card.stored().id();
+      return flags;
+    });
+}
+
+int send_file(const message_flags& flags, const common_flags& common) {
+  const auto where = home::find(common.home);
+  const auto message = find_correspondence(where, flags).and_then([&](const correspondence& between) { return upload_for(where, between, flags, common); });
+  return message ? send(*message, common) : report(message.error(), common);
+}
+
 } // namespace
 
 int send(const message_flags& flags, const common_flags& common) {
+  if (!flags.file.empty())
+    return send_file(flags, common);
   const auto where = home::find(common.home);
   auto between = find_correspondence(where, flags);
   if (!between)

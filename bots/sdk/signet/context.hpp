@@ -286,6 +286,23 @@ public:
   /// No answer, and 429, 502, 503 and 504, are an outage; every other status is an answer.
   http_response http(std::string_view name, const http_request& request);
 
+  // ---- files and objects: docs/files.md
+  /// A path at which the file of this message can be read; open it at once. A message without one is refused.
+  std::string file();
+  /// What its author calls it. Text, never a path.
+  std::string file_name();
+  /// To the user. The node stores it first.
+  void reply_file(std::string_view name, std::string_view content, std::string_view media_type = "application/octet-stream");
+
+  struct object_version {
+    version_mark version;  ///< number 0: the bot has none
+    std::string type{}, text{};
+  };
+  /// The latest version that this bot has written or was sent.
+  object_version object(const permalink& which);
+  /// The version behind that one. Several people may get the same.
+  version_mark send_version(const permalink& to, const version_mark& after, const parcel& what);
+
   struct parts;
   explicit context(parts& of) : parts_{of} {}
 

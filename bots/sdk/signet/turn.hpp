@@ -49,6 +49,19 @@ inline constexpr std::uint32_t contract_of_actors = 2;
 /// BOT/KIND/KEY, with an empty BOT for the same one.
 inline constexpr std::string_view call_timer = "signet:call";
 
+/// Requests that the node answers itself, and the setting that names the directory of files: docs/files.md.
+inline constexpr std::string_view file_url = "signet:file/", object_url = "signet:object/", files_setting = "signet:files";
+
+/// Which version of an object a message carries. Number 0: none.
+struct version_mark {
+  permalink object{};
+  std::uint32_t number = 0;
+  signet::link link{}, previous{};
+  bool operator==(const version_mark&) const = default;
+};
+/// What a request for an object is answered with: number u32 ‖ link 32 ‖ type ‖ 0x00 ‖ body. Empty: there is none.
+std::string object_answer(const version_mark& version, std::string_view type, bytes_view body);
+
 /// What a bot remembers of one user. The node never looks inside; `json` only says how it travels in JSON lines.
 struct state_value {
   bool json = false;  ///< data is JSON text; else any bytes
@@ -68,6 +81,8 @@ struct message_arrived {
   std::string content_type;
   bytes body;
   std::string signed_by_author{};  ///< if the program says signatures(): a Delivery of it in base64url, which anybody can check
+  digest file{};                   ///< that it names
+  version_mark version{};
   bool operator==(const message_arrived&) const = default;
 };
 /// A timer of this conversation is due.
@@ -190,6 +205,8 @@ struct outgoing {
   signet::link thread;
   signet::link reply_to;
   std::vector<permalink> audience{};  ///< rising; then `to` is to_many
+  digest file{};                      ///< that came to the bot, or that it has made
+  version_mark version{};
   bool operator==(const outgoing&) const = default;
 };
 /// Sets the timer of that name of this conversation, in place of one that stands; without `due` takes it away.

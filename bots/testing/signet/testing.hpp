@@ -70,6 +70,7 @@ public:
     sends(value, bots::type_of<T>());
   }
   void sends(std::string_view type, std::string_view body, std::string_view content_type = {});
+  void sends_file(std::string_view name, std::string_view content);
   /// Told to bots that have on_online or on_offline, and with which the person has spoken before. Devices are counted.
   void connects();
   void disconnects();
@@ -83,6 +84,8 @@ public:
   }
   void got(std::string_view text);
   std::string got_text();
+  /// Its content.
+  std::string got_file();
   received got_message();
   void got_nothing();
 

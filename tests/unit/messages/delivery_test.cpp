@@ -243,7 +243,7 @@ BOOST_AUTO_TEST_CASE(a_receipt_out_of_form_is_refused) {
   BOOST_TEST(changed([](auto) {}) == ec::ok);
   BOOST_TEST(changed([](auto root) { root.setRoot(data_of(bytes(31, 1))); }) == ec::malformed);
   BOOST_TEST(changed([](auto root) { root.getOutcomes()[0].setLink(data_of(bytes(33, 1))); }) == ec::malformed);
-  BOOST_TEST(changed([](auto root) { root.getOutcomes()[0].setCode(static_cast<schema::OutcomeCode>(11)); }) ==
+  BOOST_TEST(changed([](auto root) { root.getOutcomes()[0].setCode(static_cast<schema::OutcomeCode>(13)); }) ==
              ec::malformed);
   BOOST_TEST(changed([](auto root) { root.setProblem("\xff"); }) == ec::malformed);
   const auto raw = make_receipt({filled<digest>(1), {{}}, "x", 1});

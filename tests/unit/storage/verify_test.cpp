@@ -131,7 +131,14 @@ struct sample {
     world.apply(reader_named_entry(signed_by(alice.sign, world.cluster, {alice.id(), alice.device(), 1, {}, 1, {}})));
     auto draft = world.draft(guest, bot.id());
     draft.expires = wall_ms{UINT64_MAX};
-    world.apply(batch_entry(must(make_batch(guest.sign, std::array{draft}, guest.tails)).serialised));
+    const file_name file{guest.id(), random_id<digest>(world.random), 5};
+    for (const auto what : {file_change::kind::announced, file_change::kind::stored})
+      world.apply(file_changed_entry({what, file, 60}));
+    auto laden = world.draft(guest, guest.id());
+    laden.file = file.id();
+    laden.version = {guest.id(), 1, random_id<signet::link>(world.random), {}};
+    for (const auto& each : {draft, laden})
+      world.apply(batch_entry(must(make_batch(guest.sign, std::array{each}, guest.tails)).serialised));
     auto turn = testing::turn_of(guest.id(), 1, testing::message_at(read_inbox_head(world.txn(), bot.id())));
     turn.state = bot_memory{false, bytes(8, 1)};
     turn.mail = {{bot.id(), "day/1", {}, bytes(8, 1)}};

@@ -1,0 +1,123 @@
+#include "actors/files/files.hpp"
+
+#include "actors/files/lender.hpp"
+#include "actors/files/sweep.hpp"
+#include "actors/links/peering.hpp"
+#include "actors/supervision/guard.hpp"
+#include "storage/lmdb/damage.hpp"
+
+#include <caf/all.hpp>
+#include <nlohmann/json.hpp>
+
+namespace signet {
+struct file_job {
+  file_door::job work;
+};
+} // namespace signet
+
+CAF_BEGIN_TYPE_ID_BLOCK(signet_files, first_custom_type_id + 900)
+CAF_ADD_TYPE_ID(signet_files, (signet::file_job))
+CAF_END_TYPE_ID_BLOCK(signet_files)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::file_job)
+
+namespace signet {
+namespace {
+
+constexpr std::chrono::milliseconds busy_tick{50}, idle_tick{1'000}, file_entry_patience{5'000};
+
+file_rules file_rules_from(const node_settings& settings) {
+  const auto& said = settings.storage;
+  return {settings.name, static_cast<std::uint64_t>(said.file_bytes_max), static_cast<std::uint64_t>(said.free_bytes_min),
+          static_cast<unsigned>(said.free_percent_min), static_cast<std::uint32_t>(said.unnamed_file_s)};
+}
+
+class files_state {
+public:
+  static inline const char* name = "files";
+  explicit files_state(caf::event_based_actor* self) : self_{self} {}
+
+  caf::behavior start(const file_services& services) {
+    supervision::guard(self_);
+    fail_stop_ = services.fail_stop;
+    keeper_ports ports{services.disk, services.clock, {}, {}};
+    if (auto* peers = services.peers)
+      ports.say = [peers](bytes_view frame, const std::string& node) { peers->say(aside::files, frame, node); };
+    ports.propose = [this, replica = services.replica](bytes entry, bool from_reserve, const std::function<void(ec)>& then) {
+      self_->request(replica, file_entry_patience, propose_entry{share(std::move(entry)), from_reserve, true})
+        .then([this, then](const entry_result& applied) { guarded([&] { then(applied.code); }); },
+              [this, then](const caf::error& why) { guarded([&] { then(from_caf(why).code); }); });
+    };
+    files_.emplace(services.settings.data, services.settings.encrypted_by);
+    keeper_.emplace(*files_, file_rules_from(services.settings), std::move(ports));
+    sweep_.emplace(*files_, *keeper_);
+    lender_.emplace(*keeper_, *services.door);
+    self_->send(self_, tick_atom_v);
+    return {[this](const file_job& job) { guarded([&] { job.work(*keeper_, *lender_); }); },
+            [this](tick_atom) {
+              self_->delayed_send(self_, idle_tick, tick_atom_v);
+              guarded([&] {
+                sweep_->step();
+                lender_->take_back();
+              });
+            },
+            [this](turn_atom) {
+              is_armed_ = false;
+              guarded([&] {
+                keeper_->tick();
+                sweep_->step();
+              });
+            },
+            [this](status_asked) {
+              const auto& found = sweep_->found();
+              return nlohmann::json{{"count", found.files}, {"size_bytes", found.size_bytes}, {"missing", found.missing}, {"full", !keeper_->has_room(0)}}.dump();
+            }};
+  }
+
+private:
+  void guarded(const std::function<void()>& work) {
+    try {
+      work();
+    } catch (const storage::storage_failure& why) {
+      storage::note_damage(why);
+      fail_stop_(why.what());
+    }
+    if ((!keeper_->is_idle() || sweep_->is_under_way()) && !std::exchange(is_armed_, true))
+      self_->delayed_send(self_, busy_tick, turn_atom_v);
+  }
+
+  caf::event_based_actor* self_;
+  std::function<void(const std::string&)> fail_stop_;
+  std::optional<storage::file_store> files_;
+  std::optional<file_keeper> keeper_;
+  std::optional<file_sweep> sweep_;
+  std::optional<file_lender> lender_;
+  bool is_armed_ = false;
+};
+
+} // namespace
+
+file_door::file_door(const node_settings& settings) : lent_in{lending_place(settings.data, settings.encrypted_by != nullptr)} {}
+
+void file_door::listen_to(peering& peers) const {
+  peers.listen(aside::files, [this](const std::string& node, bytes_view frame, const link_credit_ptr& credit) {
+    post([node, frame = to_bytes(frame), credit](file_keeper& keeper, file_lender&) { keeper.hear(node, frame); });
+  });
+}
+
+void file_door::post(job what) const {
+  const std::lock_guard lock{mutex_};
+  caf::anon_send(caf::actor_cast<caf::actor>(actor_), file_job{std::move(what)});
+}
+
+void file_door::lead_to(caf::actor_addr actor) {
+  const std::lock_guard lock{mutex_};
+  actor_ = std::move(actor);
+}
+
+caf::actor spawn_files(caf::actor_system& system, const file_services& services) {
+  auto out = system.spawn<caf::detached>([](caf::stateful_actor<files_state>* self, const file_services& with) { return self->state.start(with); }, services);
+  services.door->lead_to(out.address());
+  return out;
+}
+
+} // namespace signet

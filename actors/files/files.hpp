@@ -1,0 +1,50 @@
+#pragma once
+// FILES: the actor in which the keeper works, on a thread of its own. Whatever it does with the disk holds up no message.
+
+#include "actors/files/keeper.hpp"
+#include "messages/actors.hpp"
+
+#include <caf/actor_addr.hpp>
+#include <mutex>
+
+namespace signet {
+
+class file_lender;
+class peering;
+struct node_settings;
+
+/// How everybody reaches it, whichever actor it is now. Thread-safe.
+class file_door {
+public:
+  file_door() = default;
+  explicit file_door(const node_settings& settings);
+
+  /// Lost if the actor fails first; sessions and bots are started anew with it.
+  using job = std::function<void(file_keeper&, file_lender&)>;
+  void post(job what) const;
+  void lead_to(caf::actor_addr actor);
+  void listen_to(peering& peers) const;
+
+  /// Tickets for HTTP hold at this process only.
+  const data_key ticket_key = data_key::generate(system_random());
+  /// See lender.hpp.
+  const std::filesystem::path lent_in{};
+
+private:
+  mutable std::mutex mutex_;
+  caf::actor_addr actor_;
+};
+
+struct file_services {
+  const node_settings& settings;
+  const storage::environment& disk;
+  const clock_source& clock;
+  peering* peers;  ///< null: this node stands alone
+  replica_actor replica;
+  std::shared_ptr<file_door> door;
+  std::function<void(const std::string&)> fail_stop;
+};
+/// It also answers status_asked.
+caf::actor spawn_files(caf::actor_system& system, const file_services& services);
+
+} // namespace signet

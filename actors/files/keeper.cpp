@@ -1,0 +1,274 @@
+#include "actors/files/keeper.hpp"
+
+#include "storage/replica/disk_reserve.hpp"
+#include "storage/replica/rows.hpp"
+#include "storage/views/files.hpp"
+
+#include <spdlog/spdlog.h>
+
+namespace signet {
+namespace {
+
+constexpr std::size_t transfers_max = 512, fetched_at_once = 32, keeper_head_bytes = 1 + digest::size + 4;
+constexpr std::uint64_t answer_within_ms = 5'000, repeat_after_ms = 500, lost_after_ms = 2'000, close_after_ms = 60'000;
+constexpr std::uint64_t margin_bytes_min = 16 << 20;
+
+bool is_wrong_block(const status& added) { return !added && (added.error().code == ec::wrong_hash || added.error().code == ec::malformed); }
+
+} // namespace
+
+file_keeper::transfer& file_keeper::open(const storage::file_row& row) {
+  const auto id = row.name.id();
+  if (!transfers_.contains(id)) {
+    if (transfers_.size() >= transfers_max)
+      forget(digest{std::ranges::min_element(transfers_, {}, [](const auto& each) { return each.second.used; })->first});
+    auto& file = transfers_.emplace(id, transfer{{files_, row}, id, row.since}).first->second.file;
+    (void)file.add(file.held(), {});  // a crash may have come between its last block and its name
+  }
+  auto& out = transfers_.at(id);
+  if (std::exchange(out.since, row.since) != row.since)  // it has gone, and was announced anew
+    out.theirs.clear();
+  if (out.file.is_whole() && !files_.has(id))
+    out.file.distrust();
+  out.used = now();
+  return out;
+}
+
+void file_keeper::forget(const digest& id) {
+  if (auto gone = transfers_.extract(id))
+    for (const auto& [until, look] : gone.mapped().waiting)
+      look(gone.mapped(), true);
+}
+
+bool file_keeper::has_room(std::uint64_t size_bytes) const {
+  std::error_code failed;
+  auto disk = std::filesystem::space(files_.directory(), failed);
+  if (failed)
+    disk = std::filesystem::space(files_.directory().parent_path(), failed);
+  const auto reserve = storage::disk_reserve_bytes(disk.capacity, rules_.reserve_bytes, rules_.reserve_percent);
+  return disk.available >= reserve + std::max(reserve / 4, margin_bytes_min) + size_bytes;
+}
+
+bool file_keeper::is_majority(const std::function<bool(const std::string&)>& counts) const {
+  int lead = 0;
+  for (const auto all = storage::find_members(ports_.disk.read()).value_or(storage::placed_configuration{}); const auto& each : all.members)
+    if (each.role == raft::member_role::voter)
+      lead += counts(all.members.size() == 1 ? rules_.node : each.address) ? 1 : -1;
+  return lead > 0;
+}
+
+status file_keeper::add(transfer& to, std::uint32_t first, bytes_view blocks) {
+  if (!has_room(blocks.size()))
+    return fail(ec::disk_full);
+  auto added = to.file.add(first, blocks);
+  if (!added && !is_wrong_block(added) && added.error().code != ec::disk_full) {
+    spdlog::warn("file_not_written file={} reason=\"{}\"", to.id.hex(), render(added.error()));
+    to.file.distrust();
+  }
+  return added;
+}
+
+result<bytes> file_keeper::read(transfer& from, std::uint32_t first, std::uint32_t count) {
+  auto out = from.file.read(first, count);
+  if (!out) {
+    spdlog::warn("file_damaged file={} reason=\"{}\" next=\"it is fetched again if another node has it\"", from.id.hex(), render(out.error()));
+    from.file.distrust();
+    tell(from, word::who);
+  }
+  return out;
+}
+
+// ---- clients ----------------------------------------------------------------------------------------------------------
+
+void file_keeper::begin(const file_name& name, const answer<upload_standing>& then) {
+  const auto row = storage::find_file(ports_.disk.read(), name.id());
+  if (!row) {
+    const file_change wish{file_change::kind::announced, name, rules_.unnamed_s};
+    if (name.size_bytes > size_when_private(rules_.file_bytes_max))
+      return then(fail(ec::too_large, "a file has at most " + std::to_string(rules_.file_bytes_max) + " bytes here; the operator can raise storage.file_bytes_max"));
+    if (const auto may = has_room(name.size_bytes) ? storage::judge_file_change(ports_.disk.read(), ports_.clock.wall(), wish) : ec::disk_full; may != ec::ok)
+      return then(fail(may));
+    return ports_.propose(file_changed_entry(wish), false, [this, name, then](ec code) { code == ec::ok ? begin(name, then) : then(fail(code)); });
+  }
+  auto& upload = open(*row);
+  upload.is_uploaded_here = true;
+  wait(upload, [this, then](transfer& it, bool is_late) {
+    const bool stored = storage::find_file(ports_.disk.read(), it.id).value_or(storage::file_row{}).stored;
+    if (it.file.is_whole() && !stored && !is_late)
+      return false;
+    if (is_late && !stored && !is_majority([&](const std::string& node) { return !it.full.contains(node); }))
+      then(fail(ec::disk_full, "on too many nodes"));
+    else
+      then(upload_standing{it.file.held(), stored});
+    return true;
+  });
+}
+
+result<std::uint32_t> file_keeper::put(const permalink& owner, const digest& id, std::uint32_t first, bytes_view blocks) {
+  const auto row = storage::find_file(ports_.disk.read(), id);
+  if (!row || row->name.owner != owner)
+    return fail(ec::not_found);
+  auto& upload = open(*row);
+  upload.is_uploaded_here = true;
+  if (value(row->until) != 0 && value(row->until) < value(ports_.clock.wall()) + std::uint64_t{rules_.unnamed_s} * 500 && !upload.file.is_whole())
+    propose(upload, file_change::kind::announced);  // half of its time is over, and it still moves
+  const auto added = first <= upload.file.held() ? add(upload, first, blocks) : status{};
+  tell(upload, word::have);
+  settle(upload);
+  return added.map([&] { return upload.file.held(); });
+}
+
+void file_keeper::get(const storage::file_row& row, std::uint32_t first, std::uint32_t count, const answer<bytes>& then) {
+  auto& download = open(row);
+  wait(download, [this, first, count, then, had = download.file.held()](transfer& it, bool is_late) {
+    auto blocks = first + count <= it.file.held() ? read(it, first, count) : fail(ec::unavailable);
+    if (!blocks && !is_late && ports_.say)
+      return false;
+    then(blocks ? std::move(blocks) : fail(it.file.held() > had ? ec::overloaded : ec::unavailable));
+    return true;
+  });
+}
+
+void file_keeper::wait(transfer& at, std::function<bool(transfer&, bool)> look) {
+  if (look(at, false))
+    return;
+  if (at.waiting.empty())
+    tell(at, word::who);
+  at.waiting.emplace_back(now() + answer_within_ms, std::move(look));
+  settle(at);
+}
+
+void file_keeper::propose(transfer& of, file_change::kind what) {
+  if (std::exchange(of.is_proposed, true))
+    return;
+  ports_.propose(file_changed_entry({what, of.file.name(), rules_.unnamed_s}), false, [this, id = of.id](ec code) {
+    const auto found = transfers_.find(id);
+    if (found == transfers_.end())
+      return;
+    found->second.is_proposed = false;
+    if (code == ec::ok)
+      settle(found->second);
+  });
+}
+
+void file_keeper::settle(transfer& what) {
+  const auto row = what.is_uploaded_here && what.file.is_whole() ? storage::find_file(ports_.disk.read(), what.id) : std::nullopt;
+  const auto has_all = [&](const std::string& node) { return node == rules_.node || what.theirs[node] == what.file.name().blocks(); };
+  if (row && !row->stored && row->since == what.since && is_majority(has_all))
+    propose(what, file_change::kind::stored);
+  for (auto& each : std::exchange(what.waiting, {}))
+    if (!each.second(what, each.first <= now()))
+      what.waiting.push_back(std::move(each));
+}
+
+// ---- other nodes ------------------------------------------------------------------------------------------------------
+
+void file_keeper::say(word what, const digest& id, std::uint32_t block, bytes_view rest, const std::string& node) const {
+  if (!ports_.say)
+    return;
+  bytes frame(1, static_cast<std::uint8_t>(what));
+  append(frame, id.view());
+  append_u32(frame, block);
+  append(frame, rest);
+  ports_.say(frame, node);
+}
+
+void file_keeper::tell(transfer& of, word what, const std::string& node) {
+  of.said = what == word::who ? now() : of.said;
+  say(what, of.id, of.file.is_whole() ? of.file.held() : std::min(of.file.held(), of.file.name().blocks() - 1), {}, node);
+}
+
+void file_keeper::hear(const std::string& node, bytes_view frame) {
+  const auto row = frame.size() < keeper_head_bytes ? std::nullopt : storage::find_file(ports_.disk.read(), *digest::from(frame.subspan(1, digest::size)));
+  const auto block = row ? read_u32(&frame[keeper_head_bytes - 4]) : 0;
+  if (!row || block > row->name.blocks())
+    return;  // not applied here yet: it will be said again
+  const auto rest = frame.subspan(keeper_head_bytes);
+  const word what{frame[0]};
+  auto& it = open(*row);
+  if (what == word::who || what == word::have) {
+    it.theirs[node] = block;
+    it.full.erase(node);
+    if (what == word::who)
+      tell(it, word::have, node);
+    pull(it);
+  } else if (what == word::full) {
+    it.full.insert(node);
+  } else if (what == word::get && rest.size() == 4) {
+    const auto count = std::min(read_u32(rest.data()), piece_blocks_max);
+    const auto blocks = block + count <= it.file.held() ? read(it, block, count) : fail(ec::unavailable);
+    blocks ? say(word::blocks, it.id, block, *blocks, node) : tell(it, word::have, node);
+  } else if (what == word::blocks && node == it.source && !it.asked.empty() && it.asked.front().first == block) {
+    paces_.at(node).answered(rest.size(), value(now()) - value(it.asked.front().at));
+    it.asked.pop_front();
+    if (block > it.file.held() || !add(it, block, rest)) {
+      it.asked.clear();
+      it.theirs.erase(node);
+    }
+    if (it.file.is_whole())
+      tell(it, word::have);
+    pull_all();
+  }
+  settle(it);
+}
+
+void file_keeper::pull(transfer& what) {
+  const auto best = std::ranges::max_element(what.theirs, {}, [](const auto& each) { return each.second; });
+  if (best == what.theirs.end() || best->second <= what.file.held())
+    return;
+  const auto& name = what.file.name();
+  if (!has_room(name.offset_of(name.blocks()) - name.offset_of(what.file.held()))) {
+    what.theirs.clear();
+    return say(word::full, what.id, 0, {}, {});
+  }
+  if (what.asked.empty())
+    what.source = best->first;
+  std::uint32_t under_way = 0;
+  for (const auto& [id, each] : transfers_)
+    for (const auto& one : each.asked)
+      under_way += each.source == what.source ? one.count : 0;
+  const auto& link = paces_.try_emplace(what.source, 8 * piece_blocks_max, 10).first->second;
+  auto first = std::max(what.file.held(), what.asked.empty() ? 0 : what.asked.back().first + what.asked.back().count);
+  for (const auto end = what.theirs[what.source]; first < end && link.room(under_way) > 0;) {
+    const auto count = std::min(link.room(under_way), end - first);
+    say(word::get, what.id, first, big_endian(count), what.source);
+    what.asked.push_back({first, count, now()});
+    first += count;
+    under_way += count;
+    pulled_last_ = what.id;
+  }
+}
+
+/// In turns, so that a photo does not wait for a film.
+void file_keeper::pull_all() {
+  const auto next = transfers_.upper_bound(pulled_last_);
+  const auto one = [&](auto& each) { pull(each.second); };
+  std::for_each(next, transfers_.end(), one);
+  std::for_each(transfers_.begin(), next, one);
+}
+
+bool file_keeper::fetch(const storage::file_row& row) {
+  const auto is_busy = [&](const auto& each) { return !each.second.file.is_whole() && now() < each.second.said + lost_after_ms; };
+  if (ports_.say && static_cast<std::size_t>(std::ranges::count_if(transfers_, is_busy)) >= fetched_at_once)
+    return false;
+  tell(open(row), word::who);
+  return true;
+}
+
+void file_keeper::tick() {
+  for (auto& [id, each] : transfers_) {
+    const bool is_lost = !each.asked.empty() && each.asked.front().at + lost_after_ms <= now();
+    if (is_lost) {
+      each.asked.clear();
+      each.theirs.erase(each.source);
+    }
+    if (is_lost || (!each.waiting.empty() && each.said + (each.file.is_whole() ? 0 : repeat_after_ms) <= now()))
+      tell(each, word::who);
+    if (!each.waiting.empty())
+      settle(each);
+  }
+  pull_all();
+  std::erase_if(transfers_, [&](const auto& each) { return each.second.waiting.empty() && each.second.used + close_after_ms <= now(); });
+}
+
+} // namespace signet

@@ -1,0 +1,112 @@
+#pragma once
+// FILE KEEPER: takes blocks from clients and from other nodes, and gives them out. One thread; plain C++.
+//
+// Nobody pushes. A node says how much it has of a file, and whoever has less asks for more. So an upload is copied while it runs, and the same
+// exchange mends a node that was away or has lost its files. Whoever knows that a majority of the voters has synced all of it proposes `stored`.
+//
+//   between nodes   kind u8 ‖ id 32 ‖ block u32 ‖ rest
+//     who, have     the sender has so many blocks; all of them only once they are synced. `who` wants the same back
+//     full          it has no room for the file
+//     get           rest: how many blocks, u32
+//     blocks        rest: those blocks
+
+#include "messages/events.hpp"
+#include "messages/pace.hpp"
+#include "storage/files/file_store.hpp"
+#include "storage/lmdb/environment.hpp"
+
+#include <deque>
+#include <map>
+#include <set>
+
+namespace signet {
+
+struct file_rules {
+  std::string node;
+  std::uint64_t file_bytes_max = 0, reserve_bytes = 0;
+  unsigned reserve_percent = 0;
+  std::uint32_t unnamed_s = 0;
+};
+
+struct keeper_ports {
+  const storage::environment& disk;
+  const clock_source& clock;
+  /// To all if no node is named.
+  std::function<void(bytes_view frame, const std::string& node)> say;
+  /// Answered later, on the keeper's thread.
+  std::function<void(bytes entry, bool from_reserve, std::function<void(ec)>)> propose;
+};
+
+struct upload_standing {
+  std::uint32_t held = 0;
+  bool stored = false;
+};
+
+/// Answers may come within the call. Throws storage_failure.
+class file_keeper {
+public:
+  template <class T>
+  using answer = std::function<void(result<T>)>;
+
+  file_keeper(storage::file_store& files, file_rules rules, keeper_ports ports) : files_{files}, rules_{std::move(rules)}, ports_{std::move(ports)} {}
+
+  /// Announces it if need be. Once all blocks are here, it waits some seconds for `stored`. too_large, quota, disk_full, and of proposals.
+  void begin(const file_name& name, const answer<upload_standing>& then);
+  /// Gives the blocks that are held now. not_found, and as stored_file::add.
+  result<std::uint32_t> put(const permalink& owner, const digest& id, std::uint32_t first, bytes_view blocks);
+  /// unavailable; overloaded: they are on their way here.
+  void get(const storage::file_row& row, std::uint32_t first, std::uint32_t count, const answer<bytes>& then);
+  void hear(const std::string& node, bytes_view frame);
+  void tick();
+
+  /// From other nodes, when there is time. False: enough are being fetched.
+  bool fetch(const storage::file_row& row);
+  void forget(const digest& id);
+  /// Files stop before the reserve of the disk does, so that messages still have room.
+  bool has_room(std::uint64_t size_bytes) const;
+  bool is_idle() const { return transfers_.empty(); }
+  const file_rules& rules() const { return rules_; }
+  const keeper_ports& ports() const { return ports_; }
+
+private:
+  enum class word : std::uint8_t { who, have, full, get, blocks };
+  struct request {
+    std::uint32_t first = 0, count = 0;
+    steady_ms at{};
+  };
+  struct transfer {
+    storage::stored_file file;
+    digest id;
+    log_index since{};
+    steady_ms used{}, said{};
+    std::map<std::string, std::uint32_t> theirs{};
+    std::set<std::string> full{};
+    std::string source{};
+    std::deque<request> asked{};  ///< of `source`
+    bool is_uploaded_here = false, is_proposed = false;
+    /// Each is called with whether its time is up, and says whether it has answered.
+    std::vector<std::pair<steady_ms, std::function<bool(transfer&, bool)>>> waiting{};
+  };
+
+  transfer& open(const storage::file_row& row);
+  status add(transfer& to, std::uint32_t first, bytes_view blocks);
+  result<bytes> read(transfer& from, std::uint32_t first, std::uint32_t count);
+  void say(word what, const digest& id, std::uint32_t block, bytes_view rest, const std::string& node) const;
+  void tell(transfer& of, word what, const std::string& node = {});
+  void pull(transfer& what);
+  void pull_all();
+  void settle(transfer& what);
+  void propose(transfer& of, file_change::kind what);
+  void wait(transfer& at, std::function<bool(transfer&, bool)> look);
+  bool is_majority(const std::function<bool(const std::string&)>& counts) const;
+  steady_ms now() const { return ports_.clock.steady(); }
+
+  storage::file_store& files_;
+  file_rules rules_;
+  keeper_ports ports_;
+  std::map<digest, transfer> transfers_;
+  std::map<std::string, pace> paces_;
+  digest pulled_last_;
+};
+
+} // namespace signet

@@ -1,0 +1,47 @@
+#pragma once
+// LENDER: files as bots see them. Each bot may read one directory. There the node puts, for some minutes, the plain bytes of files that the bot
+// asks for, and gathers those that it makes. The requests stand in docs/files.md. On the keeper's thread.
+
+#include "actors/bots/bot_ports.hpp"
+#include "actors/files/files.hpp"
+
+namespace signet {
+
+/// In the data directory; of a node that encrypts, in memory, so that no plain byte reaches its disk.
+std::filesystem::path lending_place(const std::filesystem::path& data, bool is_encrypted);
+/// Makes the directory of one bot. Any thread.
+result<std::filesystem::path> make_lending_directory(const std::filesystem::path& place, const std::string& bot);
+
+class file_lender {
+public:
+  /// Both take back all that is lent.
+  file_lender(file_keeper& keeper, const file_door& door);
+  ~file_lender();
+  file_lender(const file_lender&) = delete;
+
+  struct wish {
+    permalink bot;
+    std::string bot_name;
+    fetch_for_bot order;
+    std::function<void(bot_fetched)> tell;
+  };
+  void serve(const wish& asked);
+  /// What has been there for too long.
+  void take_back();
+
+private:
+  /// A piece at a time, each a job of its own.
+  struct work;
+  using work_ptr = std::shared_ptr<work>;
+  void lend(const work_ptr& what);
+  void store(const work_ptr& what);
+  status gather(work& what);
+  void go_on(void (file_lender::*step)(const work_ptr&), const work_ptr& what) const;
+
+  file_keeper& keeper_;
+  const file_door& door_;
+  std::filesystem::path place_;
+  std::map<std::filesystem::path, steady_ms> lent_;
+};
+
+} // namespace signet

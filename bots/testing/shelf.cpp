@@ -1,0 +1,52 @@
+#include "shelf.hpp"
+
+#include <fstream>
+#include <nlohmann/json.hpp>
+#include <random>
+#include <sodium.h>
+
+namespace signet::testing {
+
+shelf::shelf() : directory_{std::filesystem::temp_directory_path() / ("signet-world-" + std::to_string(std::random_device{}()))} {}
+
+shelf::~shelf() {
+  std::error_code ignored;
+  std::filesystem::remove_all(directory_, ignored);
+}
+
+void shelf::append_to(const std::string& name, std::string_view content) const {
+  std::filesystem::create_directory(directory_);
+  std::ofstream{directory_ / name, std::ios::binary | std::ios::app} << content;
+}
+
+bots::outgoing shelf::put(std::string_view name, std::string_view content) {
+  bots::outgoing out;
+  crypto_generichash(out.file.raw.data(), digest::size, as_bytes(content).data(), content.size(), nullptr, 0);
+  if (!std::filesystem::exists(directory_ / out.file.hex()))
+    append_to(out.file.hex(), content);
+  out.type = "signet.file";
+  out.body = to_bytes(as_bytes(nlohmann::json{{"name", name}, {"root", out.file.hex()}, {"size", content.size()}}.dump()));
+  return out;
+}
+
+std::string shelf::content_of(bytes_view card) const {
+  std::ifstream file{directory_ / nlohmann::json::parse(card).at("root").get<std::string>(), std::ios::binary};
+  return {std::istreambuf_iterator<char>{file}, {}};
+}
+
+void shelf::note(const bots::outgoing& message) {
+  if (message.version.number != 0)
+    objects_[message.version.object.hex()] = bots::object_answer(message.version, message.type, message.body);
+}
+
+std::string shelf::answer(const bots::http_request& request) {
+  const auto name = request.url.substr(request.url.find('/') + 1);
+  if (request.url.starts_with(bots::object_url))
+    return objects_[name];
+  append_to(name + ".made", request.body);
+  std::error_code is_there;
+  std::filesystem::create_hard_link(directory_ / (name + ".made"), directory_ / name, is_there);
+  return nlohmann::json{{"file", name}, {"root", name}, {"size", std::filesystem::file_size(directory_ / name)}}.dump();
+}
+
+} // namespace signet::testing

@@ -1,0 +1,33 @@
+#pragma once
+// The files and objects of a world. All of its bots see all of them.
+
+#include "signet/turn.hpp"
+
+#include <filesystem>
+
+namespace signet::testing {
+
+class shelf {
+public:
+  shelf();
+  ~shelf();
+  shelf(const shelf&) = delete;
+
+  /// It is made with the first file.
+  const std::filesystem::path& directory() const { return directory_; }
+  /// A message that names it.
+  bots::outgoing put(std::string_view name, std::string_view content);
+  /// Of the file whose message has this body.
+  std::string content_of(bytes_view card) const;
+  void note(const bots::outgoing& message);
+  /// To a request that a node answers itself.
+  std::string answer(const bots::http_request& request);
+
+private:
+  void append_to(const std::string& name, std::string_view content) const;
+
+  std::filesystem::path directory_;
+  bots::text_map objects_;
+};
+
+} // namespace signet::testing

@@ -1,0 +1,77 @@
+#include "messages/envelope/file_tree.hpp"
+
+namespace signet {
+namespace {
+
+bool is_listed(bytes_view hashes, std::size_t place, bytes_view block) {
+  return std::ranges::equal(hashes.subspan(place * digest::size, digest::size), hash(label::block, block).view());
+}
+
+} // namespace
+
+std::uint64_t file_name::offset_of(std::uint32_t block) const {
+  if (block == 0)
+    return 0;
+  const std::uint64_t earlier = std::uint64_t{page_of(block)} * page_chunks;
+  const auto hashes = std::min<std::uint64_t>(chunks(), is_chunk(block) ? earlier + page_chunks : earlier);
+  return (pages() + hashes) * digest::size + std::min(size_bytes, (is_chunk(block) ? chunk_of(block) : earlier) * chunk_bytes);
+}
+
+std::optional<std::uint32_t> block_checker::lacks(std::uint32_t block) const {
+  if (block > 0 && top_.empty())
+    return 0;
+  const auto page = 1 + page_of(block) * (page_chunks + 1);
+  return is_chunk(block) && page != page_block_ ? std::optional{page} : std::nullopt;
+}
+
+status block_checker::check(std::uint32_t first, bytes_view blocks, const std::function<void(std::uint32_t, bytes_view)>& good) {
+  for (auto at = first; !blocks.empty() || (at < of_.blocks() && of_.size_of(at) == 0); ++at) {
+    if (at >= of_.blocks() || blocks.size() < of_.size_of(at) || lacks(at))
+      return fail(ec::malformed, "block " + std::to_string(at) + " does not fit the size of its file");
+    const auto block = blocks.first(of_.size_of(at));
+    if (!(at == 0 ? is_listed(of_.root.view(), 0, block) : is_chunk(at) ? is_listed(page_, chunk_of(at) % page_chunks, block) : is_listed(top_, page_of(at), block)))
+      return fail(ec::wrong_hash, "block " + std::to_string(at));
+    if (!is_chunk(at)) {
+      (at == 0 ? top_ : page_) = to_bytes(block);
+      page_block_ = at;
+    }
+    if (good)
+      good(at, block);
+    blocks = blocks.subspan(block.size());
+  }
+  return {};
+}
+
+result<file_tree> file_tree::make(const permalink& owner, std::uint64_t size_bytes, chunk_source chunks) {
+  file_tree out;
+  out.name_ = {owner, {}, size_bytes};
+  out.chunks_ = std::move(chunks);
+  out.pages_.resize(out.name_.pages());
+  for (std::uint32_t at = 0; at < out.name_.chunks(); ++at) {
+    const auto chunk = out.chunks_(at);
+    if (!chunk)
+      return tl::make_unexpected(chunk.error());
+    append(out.pages_[at / page_chunks], hash(label::block, *chunk).view());
+  }
+  for (const auto& page : out.pages_)
+    append(out.top_, hash(label::block, page).view());
+  out.name_.root = hash(label::block, out.top_);
+  return out;
+}
+
+result<bytes> file_tree::read(std::uint32_t first, std::uint32_t count) const {
+  bytes out;
+  out.reserve(std::size_t{count} * chunk_bytes);
+  for (auto at = first; at < std::min(first + count, name_.blocks()); ++at) {
+    auto block = at == 0 ? top_ : is_chunk(at) ? chunks_(chunk_of(at)) : pages_[page_of(at)];
+    if (!block)
+      return block;
+    // Another content under the same key and nonce must not leave.
+    if (is_chunk(at) && !is_listed(pages_[page_of(at)], chunk_of(at) % page_chunks, *block))
+      return fail(ec::wrong_hash, "the file has changed while it was sent; send it again");
+    append(out, *block);
+  }
+  return out;
+}
+
+} // namespace signet

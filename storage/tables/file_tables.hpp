@@ -1,0 +1,89 @@
+#pragma once
+// Files and objects, and the messages that carry them; from level 2 on.
+
+#include "messages/envelope/file_tree.hpp"
+#include "storage/tables/rows.hpp"
+
+namespace signet::storage {
+
+/// owner 32 ‖ root 32 ‖ size u64 ‖ since u64 ‖ stored u8 ‖ until u64
+struct file_row {
+  file_name name;
+  log_index since{};    ///< the entry that has announced it
+  bool stored = false;  ///< synced on a majority
+  wall_ms until{};      ///< it waits for a message that names it; 0: one does
+  bool operator==(const file_row&) const = default;
+  void encode(bytes& out) const;
+  static std::optional<file_row> decode(bytes_view raw);
+};
+
+/// id of the file, or permalink of the object 32 ‖ version u32, 0 for a file ‖ index u64 ‖ leaf u32
+struct carrier_key {
+  digest what;
+  std::uint32_t version = 0;
+  event_key message{};
+  bool operator==(const carrier_key&) const = default;
+  void encode(key_bytes& out) const;
+  static std::optional<carrier_key> decode(bytes_view raw);
+};
+
+/// author 32 ‖ recipient 32
+struct carrier_row {
+  permalink author, recipient;
+  bool operator==(const carrier_row&) const = default;
+  void encode(bytes& out) const;
+  static std::optional<carrier_row> decode(bytes_view raw);
+};
+
+/// file 32 ‖ object 32 ‖ version u32
+struct cargo_row {
+  digest file, object;
+  std::uint32_t version = 0;
+  bool operator==(const cargo_row&) const = default;
+  void encode(bytes& out) const;
+  static std::optional<cargo_row> decode(bytes_view raw);
+};
+
+/// version u32 ‖ link 32 ‖ previous 32 ‖ author 32
+struct object_row {
+  std::uint32_t version = 0;
+  link own, previous;
+  permalink author;
+  bool operator==(const object_row&) const = default;
+  void encode(bytes& out) const;
+  static std::optional<object_row> decode(bytes_view raw);
+};
+
+namespace table {
+
+/// By id. Written by fileChanged; erased with the last message that names it.
+struct files {
+  static constexpr table_ref ref{65, "files"};
+  using key = id_key<digest>;
+  using value = file_row;
+};
+
+/// Permalink → the newest version. Erased with the last message that carries any.
+struct objects {
+  static constexpr table_ref ref{66, "objects"};
+  using key = id_key<digest>;
+  using value = object_row;
+};
+
+/// The messages that name a file or carry a version, while their contents stand.
+struct carriers {
+  static constexpr table_ref ref{67, "carriers"};
+  using key = carrier_key;
+  using value = carrier_row;
+};
+
+/// Index ‖ leaf → where that message stands in `carriers`.
+struct cargo {
+  static constexpr table_ref ref{68, "cargo"};
+  using key = event_key;
+  using value = cargo_row;
+};
+
+} // namespace table
+
+} // namespace signet::storage

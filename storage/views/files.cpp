@@ -1,0 +1,48 @@
+#include "storage/views/files.hpp"
+
+#include "storage/forgetting/erasure.hpp"
+#include "storage/views/cargo.hpp"
+#include "storage/views/quota.hpp"
+
+namespace signet::storage {
+
+std::optional<file_row> find_file(const read_txn& txn, const digest& id) { return get<table::files>(txn, {id}); }
+
+std::optional<file_row> find_file_for(const read_txn& txn, const digest& id, const permalink& who) {
+  const auto row = find_file(txn, id);
+  return row && row->stored && (row->name.owner == who || find_carrier(txn, {id}, who)) ? row : std::nullopt;
+}
+
+ec judge_file_change(const read_txn& txn, wall_ms now, const file_change& what) {
+  const auto& owner = what.file.owner;
+  const auto row = find_file(txn, what.file.id());
+  if (what.what == file_change::kind::dropped)
+    return !row || (value(row->until) != 0 && (row->until <= now || is_erased(txn, owner))) ? ec::ok : ec::already_exists;
+  if (row || what.what == file_change::kind::stored)
+    return row ? ec::ok : ec::not_found;
+  allowance may{txn, owner, now};
+  may.spend(what.file.size_bytes);  // something must be left for the message that names it
+  return may.is_banned() ? ec::banned : may.used_up().empty() || find_bot(txn, owner) ? ec::ok : ec::quota;
+}
+
+ec change_file(write_txn& txn, log_index index, wall_ms now, const file_change& what) {
+  constexpr std::uint64_t counted_bytes_min = 4'096;  // what the smallest takes on a disk
+  if (const auto may = judge_file_change(txn, now, what); may != ec::ok)
+    return may;
+  const auto id = what.file.id();
+  if (what.what == file_change::kind::dropped) {
+    erase<table::files>(txn, {id});
+    return ec::ok;
+  }
+  const auto before = find_file(txn, id);
+  if (!before)
+    count_sent(txn, what.file.owner, now, {0, std::max(what.file.size_bytes, counted_bytes_min)});
+  auto row = before.value_or(file_row{what.file, index});
+  row.stored = row.stored || what.what == file_change::kind::stored;
+  if (!before || value(row.until) != 0)
+    row.until = wall_ms{value(now) + 1 + std::uint64_t{what.life_s} * 1'000};
+  put<table::files>(txn, {id}, row);
+  return ec::ok;
+}
+
+} // namespace signet::storage

@@ -1,0 +1,87 @@
+#include "tools/cli/file_card.hpp"
+
+#include "messages/json_fields.hpp"
+
+#include <sodium.h>
+
+namespace signet::cli {
+namespace {
+
+std::array<std::uint8_t, 12> nonce_of_chunk(std::uint32_t chunk) {
+  std::array<std::uint8_t, 12> out{};
+  std::ranges::copy(big_endian(chunk), out.end() - 4);
+  return out;
+}
+
+} // namespace
+
+bytes file_card::lock(std::uint32_t chunk, bytes plain) const {
+  if (key.is_zero())
+    return plain;
+  bytes out(plain.size() + chunk_bytes - private_chunk_bytes);
+  crypto_aead_chacha20poly1305_ietf_encrypt(out.data(), nullptr, plain.data(), plain.size(), nullptr, 0, nullptr, nonce_of_chunk(chunk).data(), key.raw.data());
+  return out;
+}
+
+result<bytes> file_card::unlock(std::uint32_t chunk, bytes_view locked) const {
+  auto out = to_bytes(locked);
+  unsigned long long size = out.size();
+  if (!key.is_zero() &&
+      crypto_aead_chacha20poly1305_ietf_decrypt(out.data(), &size, nullptr, out.data(), out.size(), nullptr, 0, nonce_of_chunk(chunk).data(), key.raw.data()) != 0)
+    return fail(ec::bad_signature, "the file does not open with the key that its author has sent");
+  out.resize(size);
+  return out;
+}
+
+std::string to_json_text(const file_card& card) {
+  json_fields::json out{{"name", card.name}, {"size", card.size_bytes}, {"owner", card.owner.hex()}, {"root", card.root.hex()}};
+  if (!card.key.is_zero())
+    out["key"] = card.key.hex();
+  if (!card.text.empty())
+    out["text"] = card.text;
+  return out.dump(-1, ' ', false, json_fields::json::error_handler_t::replace);
+}
+
+std::optional<file_card> read_file_card(bytes_view body) try {
+  const auto fields = json_fields::json::parse(body, [](int depth, auto, auto&) { return depth < 2; }, false);
+  file_card out;
+  json_fields::read(fields, "owner", out.owner);
+  json_fields::read(fields, "root", out.root);
+  if (fields.contains("key"))
+    json_fields::read(fields, "key", out.key);
+  out.size_bytes = json_fields::number(fields, "size", file_bytes_max);
+  out.name = json_fields::text(fields, "name");
+  out.text = fields.contains("text") ? json_fields::text(fields, "text") : "";
+  return out;
+} catch (const json_fields::wrong_field&) {
+  return std::nullopt;
+}
+
+std::string safe_file_name(std::string_view said) {
+  constexpr std::size_t name_bytes_max = 200;
+  said.remove_prefix(said.size() - std::min(said.size(), name_bytes_max));  // its end says what it is
+  while (!said.empty() && (said.front() & 0xC0) == 0x80)
+    said.remove_prefix(1);
+  std::string out;
+  while (!said.empty()) {
+    const auto is_among = [&](std::string_view first, std::string_view last) { return said.substr(0, first.size()) >= first && said.substr(0, first.size()) <= last; };
+    const std::size_t odd = is_among("\xE2\x80\xA8", "\xE2\x80\xAE") || is_among("\xE2\x81\xA6", "\xE2\x81\xA9") ? 3 : is_among("\xC2\x80", "\xC2\x9F") ? 2 : 0;
+    const char c = said.front();
+    const bool is_bad = odd > 0 || static_cast<unsigned char>(c) < ' ' || std::string_view{"/\\:*?\"<>|\x7F"}.find(c) != std::string_view::npos;
+    out += is_bad || (out.empty() && (c == '.' || c == '-' || c == '~')) ? '_' : c;
+    said.remove_prefix(std::clamp<std::size_t>(odd, 1, said.size()));
+  }
+  return out.empty() ? "file" : out;
+}
+
+std::string media_type_of(std::string_view name) {
+  static constexpr auto known = std::to_array<std::pair<std::string_view, std::string_view>>(
+    {{".jpg", "image/jpeg"}, {".jpeg", "image/jpeg"}, {".png", "image/png"}, {".gif", "image/gif"}, {".webp", "image/webp"}, {".heic", "image/heic"},
+     {".pdf", "application/pdf"}, {".zip", "application/zip"}, {".txt", "text/plain"}, {".csv", "text/csv"}, {".mp3", "audio/mpeg"}, {".mp4", "video/mp4"}});
+  std::string lower;
+  std::ranges::transform(name, std::back_inserter(lower), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  const auto* found = std::ranges::find_if(known, [&](const auto& each) { return lower.ends_with(each.first); });
+  return std::string{found == known.end() ? "application/octet-stream" : found->second};
+}
+
+} // namespace signet::cli
