@@ -30,6 +30,21 @@ export class Attachment {
   /** @param {import('./device.js').Device} device */
   constructor (device) {
     this.#device = device
+    globalThis.document?.addEventListener('visibilitychange', this.#look)
+  }
+
+  #look = () => {
+    this.#latest?.watch?.look()
+    if (this.inFront && !this.connection) this.endPauses()
+  }
+
+  get inFront () {
+    return this.#device.options.inFront ?? !globalThis.document?.hidden
+  }
+
+  set inFront (value) {
+    this.#device.options.inFront = value
+    this.#look()
   }
 
   get isAwaited () {
@@ -79,6 +94,7 @@ export class Attachment {
       login: { ...self.login, channel: this.#device.options.channel },
       known: this.#knownAt(url),
       isTrusted: (nodeKey, cluster, isVouched) => this.#trust(url, hex(nodeKey), hex(cluster), isVouched),
+      isInFront: () => this.inFront,
       invitation: this.#device.options.invited.word,
       identity: unpublished && unbase64(unpublished),
       mqttOptions: this.#device.options.mqttOptions,
@@ -172,6 +188,7 @@ export class Attachment {
 
   /** @param {SignetError} error */
   end (error) {
+    globalThis.document?.removeEventListener('visibilitychange', this.#look)
     this.#latest?.drop(error)
     this.connection = null
     for (const { reject } of this.#awaiting) reject(error)

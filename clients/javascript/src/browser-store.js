@@ -19,14 +19,20 @@ export function browserStore (name) {
   let database
   let release = () => {}
   const { locks } = navigator  // only in secure contexts
-  const open = () => {
-    const opening = indexedDB.open(`signet ${name}`, 1)
+  const open = (kind = 'signet') => {
+    const opening = indexedDB.open(`${kind} ${name}`, 1)
     opening.onupgradeneeded = () => opening.result.createObjectStore('values')
     return settled(opening)
   }
   async function findOwner () {
     const opened = await open()
     return settled(opened.transaction('values').objectStore('values').get('owner')).finally(() => opened.close())
+  }
+  async function withFiles (ask) {
+    const opened = await open('signet-files')
+    const transaction = opened.transaction('values', 'readwrite')
+    const [result] = await Promise.all([settled(ask(transaction.objectStore('values'))), finished(transaction)]).finally(() => opened.close())
+    return result
   }
   async function whenFree () {
     for (let last, present; (present = await findOwner()) !== last; last = present) {
@@ -56,6 +62,9 @@ export function browserStore (name) {
       }
       await finished(transaction)
     },
+    keepFile: (id, file) => withFiles((files) => files.put(file, id)),
+    findFile: (id) => withFiles((files) => files.get(id)),
+    dropFile: (id) => withFiles((files) => files.delete(id)),
     isOwner: () => findOwner().then((present) => present === owner, () => false),
     whenFree: locks && whenFree,
 

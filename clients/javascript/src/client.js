@@ -3,8 +3,11 @@ import { hex, ready, unhex } from './crypto.js'
 import { Device } from './device.js'
 import { SignetError } from './errors.js'
 import { Events } from './events.js'
+import { ReceivedFile } from './files/received.js'
+import { Tree, fileType } from './files/tree.js'
 import { readInvitation } from './login.js'
 import { checkPrivacy, draftOf } from './message.js'
+import { findVersion, nextVersion } from './objects.js'
 import { isHexId, permalinkOf, textOf, wrong } from './values.js'
 
 /** @param {import('signet-client').Place} message */
@@ -39,7 +42,8 @@ export class Signet {
     attempts ??= messenger ? 3 : Infinity
     await ready()
     const me = new Signet()
-    await me.#load(typeof store === 'string' ? Signet.namedStore(store) : store, { ...others, urls, nodeKeys, invited, messenger, privacy, attempts })
+    const options = { ...others, urls, nodeKeys, invited, messenger, privacy, attempts, present: () => me.#device }
+    await me.#load(typeof store === 'string' ? Signet.namedStore(store) : store, options)
     const device = me.#device
     try {
       if (timeoutMs > 0) await device.attachment.attached(timeoutMs)
@@ -111,8 +115,10 @@ export class Signet {
 
   get permalink () { return this.#device.self.permalink }
   get device () { return this.#device.self.key }
-  get pending () { return this.#device.sender.pending + (this.#device.messenger?.groups.pending ?? 0) }
+  get pending () { return this.#device.sender.pending + this.#device.uploads.pending + (this.#device.messenger?.groups.pending ?? 0) }
   get isConnected () { return this.#device.attachment.connection !== null }
+  get inFront () { return this.#device.attachment.inFront }
+  set inFront (value) { this.#device.attachment.inFront = value }
   get setAside () { return this.#device.receiver.setAside }
 
   // ---- identity -----------------------------------------------------------------------------------------------------
@@ -149,10 +155,28 @@ export class Signet {
   // ---- messages -----------------------------------------------------------------------------------------------------
 
   async send (to, content, options = {}) {
-    const { sender } = this.#open
-    if (!isGroup(to)) return sender.send(draftOf(to, content, options))
-    const { groups } = this.#messenger
-    return groups.post({ ...draftOf(groups.joined(to).bot, content, options), group: to })
+    const device = this.#open
+    const group = isGroup(to) ? to : undefined
+    if (group && options.version) throw wrong('Versions go to people and bots, not to groups')
+    const draft = (body, more) => ({ ...draftOf(group ? this.#messenger.groups.joined(to).bot : to, body, { ...options, ...more }), group })
+    const ofFile = { type: fileType, contentType: options.contentType ?? content?.type }
+    if (content instanceof ReceivedFile) {
+      const card = { ...ReceivedFile.cardOf(content), name: options.name ?? content.name, text: options.text }
+      return device.send({ ...draft(JSON.stringify(card), { ...ofFile, ...card.key && { privacy: 'required' } }), file: new Tree(card).id })
+    }
+    return Number.isInteger(content?.size) && content.slice ? device.uploads.send(draft('', ofFile), content, options) : device.send(draft(content))
+  }
+
+  nextVersion (before = undefined) { return nextVersion(before) }
+  latest (permalink, { index = 0 } = {}) { return findVersion(this.#device, permalink, { index }) }
+
+  async version (permalink, number, { index = 0 } = {}) {
+    const found = await findVersion(this.#device, permalink, { upTo: number, index })
+    return found?.version.number === number ? found : undefined
+  }
+
+  async * versions (permalink, { index = 0 } = {}) {
+    for (let found, upTo; (found = await findVersion(this.#device, permalink, { upTo, index })); upTo = found.version.number - 1) yield found
   }
 
   async signal (to, type, text = '') {

@@ -2,14 +2,16 @@ import { connect } from 'mqtt'
 import { decode, encode } from './capnp.js'
 import { equal, hex, join, random } from './crypto.js'
 import { SignetError } from './errors.js'
+import { Pace } from './files/pace.js'
 import { answerChallenge, channels, makeHello, method, vouchedBy } from './login.js'
 import * as schema from './schema.js'
 import { readLine } from './values.js'
+import { Watch, silenceMsMax } from './watch.js'
 
-/** Past this a connection counts as dead. What it had to answer is unknown, and asked again on the next one. */
-const answerMsMax = 20000
 /** The topics that speak JSON. */
-const desks = ['readers', 'signal']
+const desks = ['readers', 'signal', 'file', 'object']
+/** All that an application in the background sends. */
+const keepAliveS = 240
 const busyMs = 200
 const goodbyeMsMax = 2000
 /** No node takes smaller packets: its message would be that everything is too large. */
@@ -39,6 +41,12 @@ export class Connection {
   packetBytesMax
   /** Has whoever answers proved the key that he names? Else his reasons are nobody's. */
   isProven = false
+  url
+  /** Of files. What comes down must leave the node room for deliveries. */
+  up = new Pace(64)
+  down = new Pace(24)
+  /** @type {Watch} */
+  watch
   #client
   #login
   #on
@@ -54,11 +62,13 @@ export class Connection {
    * Attaches. login: {permalink, device, clientId, channel}; known: node keys, in hex; isTrusted(nodeKey, cluster, isVouched) throws if
    * not; identity: first version, to hand in, with the word of an invitation. Rejects with a SignetError.
    */
-  async open (url, { login, known = [], isTrusted, identity, invitation, mqttOptions, on }) {
+  async open (url, { login, known = [], isTrusted, identity, invitation, mqttOptions, on, isInFront = () => false }) {
+    this.url = url
     this.#on = on
     const channel = channels[login.channel ?? new URL(url).protocol.slice(0, -1)]
     if (!channel) throw new SignetError('invalid_argument', `${url} begins with none of ws, wss, mqtt, mqtts`)
     this.#login = { ...login, nonce: random(32), channel }
+    const userProperties = { 'known-nodes': known.join() || 'none', offers: '?', pulse: '1' }
     const client = connect(url, {
       ...mqttOptions,
       protocolVersion: 5,
@@ -66,8 +76,9 @@ export class Connection {
       clean: true,
       reconnectPeriod: 0,
       resubscribe: false,
-      connectTimeout: answerMsMax,
-      properties: { authenticationMethod: method, authenticationData: makeHello(this.#login), userProperties: { 'known-nodes': known.join() || 'none', offers: '?' } }
+      connectTimeout: silenceMsMax,
+      keepalive: mqttOptions?.keepalive ?? keepAliveS,
+      properties: { authenticationMethod: method, authenticationData: makeHello(this.#login), userProperties }
     })
     this.#client = client
     client.stream['setNoDelay']?.(true)
@@ -117,6 +128,16 @@ export class Connection {
     this.vouched = vouchedBy([hex(this.nodeKey)], this.cluster, connack)
     this.packetBytesMax = connack.properties?.maximumPacketSize ?? packetBytesMin
     if (this.packetBytesMax < packetBytesMin) throw this.#over(new SignetError('untrue', 'The node says that it takes no messages of any size'))
+    const onDead = () => this.#over(new SignetError('disconnected', 'The node does not answer'))
+    this.watch = new Watch({ isInFront, ping: () => client.sendPing(), onDead })
+    client.on('packetsend', () => this.watch.spoke())
+    let rescheduledAt = 0
+    client.stream.on('data', () => {
+      this.watch.heard()
+      if (performance.now() - rescheduledAt < 1000) return
+      rescheduledAt = performance.now()
+      client.reschedulePing(true)  // its own watch knows only whole packets
+    })
     const offers = String(connack.properties?.userProperties?.offers).split(',')
     await this.#subscribe('receipts', 'session', 'identity', ...desks.filter((name) => offers.includes(name)))
   }
@@ -135,6 +156,7 @@ export class Connection {
       ? error
       : new SignetError('untrue', `The node sends what cannot be read (${error.message})`, { cause: error })
     this.#end(this.#error)
+    this.watch?.end()
     this.#client?.end(true)
     for (const fail of this.#unanswered) fail(this.#error)
     this.#unanswered.clear()
@@ -188,18 +210,14 @@ export class Connection {
   #answered (start) {
     return new Promise((resolve, reject) => {
       if (this.#error) return reject(this.#error)
-      const late = setTimeout(() => this.#over(new SignetError('disconnected', 'The node did not answer in time')), answerMsMax)
-      const settle = (how, value) => {
-        clearTimeout(late)
-        how(value)
-      }
-      const fail = (error) => settle(reject, error)
-      this.#unanswered.add(fail)
+      this.#unanswered.add(reject)
+      this.watch.count(this.#unanswered.size, false)
       start((problem, packet) => {
         // An error without a packet is no answer of the node: MQTT.js gives up what was under way.
         if (problem && !packet) return this.#over(new SignetError('disconnected', `The connection was closed (${problem.message})`))
-        if (!this.#unanswered.delete(fail)) return
-        settle(resolve, { code: problem?.code ?? 0, reason: packet?.properties?.reasonString ?? '' })
+        if (!this.#unanswered.delete(reject)) return
+        this.watch.count(this.#unanswered.size, true)
+        resolve({ code: problem?.code ?? 0, reason: packet?.properties?.reasonString ?? '' })
       })
     })
   }

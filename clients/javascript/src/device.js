@@ -2,6 +2,7 @@ import { Attachment } from './attachment.js'
 import { unhex } from './crypto.js'
 import { Directory } from './directory.js'
 import { SignetError } from './errors.js'
+import { Uploads } from './files/uploads.js'
 import { Inbox } from './inbox.js'
 import { Messenger } from './messenger/messenger.js'
 import { Readers } from './readers.js'
@@ -44,6 +45,7 @@ export class Device {
     this.readers = new Readers(this)
     this.receiver = new Receiver(this)
     this.signals = new Signals(this)
+    this.uploads = new Uploads(this)
   }
 
   async load () {
@@ -52,6 +54,7 @@ export class Device {
     await this.self.load()
     this.directory = new Directory(this.state, (news) => this.emit('device', news))
     this.keys = new ReadingKeys(this)
+    this.uploads.load()
     this.sender = new Sender(this)
     this.messenger = this.options.messenger ? new Messenger(this) : undefined
     this.inbox = new Inbox(this.state, unhex(this.self.permalink), this.directory, {
@@ -81,6 +84,11 @@ export class Device {
     this.events.report(error)
   }
 
+  /** @param {import('./message.js').Draft} draft */
+  send (draft) {
+    return draft.group ? this.messenger.groups.post(draft) : this.sender.send(draft)
+  }
+
   /** For work that the next connection does again. @param {Connection} connection @param {Promise<unknown>} work */
   onTheSide (connection, work) {
     return work.catch((error) => { if (!connection.isOver && !this.closed) this.report(error) })
@@ -95,6 +103,7 @@ export class Device {
     this.#timer = setTimeout(() => this.prepare(connection), tendingMs)
     this.#goal = this.readers.isOffered ? { position: this.readers.inboxEnd, time: Date.now() } : null
     this.#forget(this.inbox.handled)
+    this.uploads.forgetKeys()
   }
 
   #forget (position) {
@@ -113,6 +122,7 @@ export class Device {
   begin (connection) {
     this.read()
     this.sender.begin()
+    this.uploads.resume()
     this.messenger?.begin(connection)
   }
 

@@ -3,6 +3,7 @@ import { decode, decodeBody, encode, encodeBody, isCanonical } from './capnp.js'
 import { equal, hash, number, verifies } from './crypto.js'
 import { SignetError } from './errors.js'
 import * as schema from './schema.js'
+import { attempt } from './values.js'
 
 export const bodyBytesMax = 196608
 export const batchMessagesMax = 1024
@@ -18,7 +19,7 @@ export const isTooLong = (type) => utf8.encode(type).length > 128
 
 /** A MessageBody: {body, link}. */
 export function makeBody (fields) {
-  const body = encodeBody(schema.messageBody, fields)
+  const body = encodeBody(schema.laterMessageBody, fields)
   return { body, link: hash('message', body) }
 }
 
@@ -26,7 +27,7 @@ export function makeBody (fields) {
 export function readBody (body) {
   if (body.length > bodyBytesMax) refuse('too_large', 'A message body is above its limit')
   if (!isCanonical(body)) refuse('not_canonical', 'A message body is not canonical')
-  const message = decodeBody(schema.messageBody, body)
+  const message = attempt(() => decodeBody(schema.laterMessageBody, body)) ?? decodeBody(schema.messageBody, body)
   const { object } = message
   if (!isId(message.clusterId, 16) || !isId(message.author) || !isId(message.recipient) ||
       ![message.previous, message.thread, message.replyTo, object.permalink, object.previous].every(isIdOrEmpty)) {

@@ -2,7 +2,7 @@
 const advice = {
   // Of one message: it was not accepted, and will not be sent again.
   not_for_here: 'The recipient is not published at this cluster: check the permalink, or let the recipient log in once.',
-  too_large: 'Make it smaller: a message holds about 196,000 bytes, a type 128.',
+  too_large: 'A message holds about 196,000 bytes, a type 128. Send more as a file, up to the storage.file_bytes_max of the node.',
   malformed: 'The bytes do not follow the protocol: please report a defect.',
   bad_signature: 'The signature does not hold: please report a defect.',
   revoked_key: 'This device was removed from its identity: invite it again from another device.',
@@ -10,6 +10,10 @@ const advice = {
   not_authorized: 'This identity may not do that here.',
   fork: 'This store was restored or copied. Later messages go through; send this one again if it has not arrived. Never run two copies.',
   not_private: "If the nodes may read it, send it with { privacy: 'off' }. Else the recipient has to use a newer client.",
+  file_missing: 'Its file has gone meanwhile: send it again.',
+  file_changed: 'Send it again. If it is the same, it goes on where it was.',
+  aborted: 'No message was sent. What was uploaded goes by itself.',
+  object_fork: 'Somebody else has written this version, or the last one was not sent to you. Read me.latest(), and write the one behind it.',
   not_a_member: 'Its owner can add you. me.groups names those that you are in.',
   no_rooms: 'Groups need it. Its operator deploys it: signet bot deploy /usr/lib/signet/bot_room',
   wrong_format: 'That works when all nodes run this release: ask the operator.',
@@ -30,9 +34,9 @@ const advice = {
   // The client goes on by itself.
   disconnected: 'Nothing to do: the client comes back by itself, and nothing is lost.',
   delayed: 'Nothing to do: the node takes nothing in at the moment; the client tries again.',
-  quota: 'The messages wait, and leave by themselves when it works again. The operator can raise it.',
+  quota: 'Messages wait, and leave by themselves when it works again; a file must be sent again then. The operator can raise it.',
   acknowledged: 'Its recipient has it already. You can ask them to erase it: askToErase().',
-  not_found: 'Of erase(): no message of yours stands there. Else this node has not caught up with what you have read at another one. The client asks again.',
+  not_found: 'Of erase(): no message of yours stands there. Of a file: it has gone with its message. Else this node has not caught up with what you have read at another one. The client asks again.',
   handler_failed: 'The handler is called again with the same message, and later ones wait. To go on, call setAside() of this error, or open with `attempts`.',
   set_aside: 'Later messages go on. This one is kept in me.setAside.',
   unreadable: 'Later messages go on. Ask its author to send it again.',
@@ -41,6 +45,9 @@ const advice = {
   untrue: 'Nothing was believed, and the client asks again. Tell the operator; without TLS anybody on the way can do this.',
   bad_delivery: 'What the node delivered does not verify. Nothing of it was passed on; the client asks again.',
   // Of a question.
+  unavailable: 'No node that can be reached has this file: try again later, and tell the operator.',
+  wrong_hash: 'Nothing of that block was passed on. Tell the operator, or name another node.',
+  behind: 'This node does not catch up: ask another one.',
   unknown_identity: 'No such identity is published here.',
   version_conflict: 'The identity was changed by another device at the same time: try again.',
   key_collision: 'That key belongs to another identity.',

@@ -4,6 +4,7 @@ import * as fs from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SignetError } from './errors.js'
+import { findFile } from './files/on-disk.js'
 
 const growthBytesMin = 16 * 1024 * 1024
 
@@ -107,6 +108,9 @@ export function fileStore (path) {
       await file.appendFile(line)
       await file.datasync()
     },
+    keepFile: async (_, file) => file.place,
+    findFile,
+
     async close () {
       await file.close()
       await fs.rm(`${path}.lock`, { force: true })

@@ -1,12 +1,14 @@
 // Messages as the application gives and sees them.
 import { base64, hex, join, unbase64 } from './crypto.js'
 import { isToMany } from './envelope.js'
+import { ReceivedFile, readCard } from './files/received.js'
+import { fileType } from './files/tree.js'
 import { isHexId, textOf, wrong } from './values.js'
 
 /**
  * What waits in the outbox; the body in base64.
  * @typedef {{ to: string, type: string, contentType: string, body: string, thread: string, replyTo: string, time: number, tag: string,
- *   expires?: number, privacy?: string, group?: string, sealed?: object, isQuiet?: boolean }} Draft
+ *   expires?: number, privacy?: string, group?: string, sealed?: object, isQuiet?: boolean, file?: string, version?: import('signet-client').Version }} Draft
  *
  * The fields of a Message, with the time as a number.
  * @typedef {Record<string, any>} Facts
@@ -18,17 +20,22 @@ export function checkPrivacy (privacy) {
 }
 
 /** @type {(to: string, content: unknown, options?: import('signet-client').SendOptions) => Draft} */
-export function draftOf (to, content, { type, contentType = '', thread = '', replyTo = '', tag = '', expires, privacy } = {}) {
+export function draftOf (to, content, { type, contentType = '', thread = '', replyTo = '', tag = '', expires, privacy, version } = {}) {
   if (!isHexId(to)) throw wrong(`The recipient is a permalink of 64 hexadecimal digits, not ${to}`)
   if (![thread, replyTo].every((link) => link === '' || isHexId(link))) throw wrong('thread and replyTo are links of messages')
   const end = expires === undefined ? undefined : Math.round(Number(expires))
   if (end !== undefined && !(Number.isSafeInteger(end) && end > Date.now())) throw wrong('expires is a Date, or ms since 1970, in the future')
   const isText = typeof content === 'string'
-  if (!isText && !(content instanceof Uint8Array)) throw wrong('The content is a string or a Uint8Array')
+  if (!isText && !(content instanceof Uint8Array)) throw wrong('The content is a string, a Uint8Array or a file')
   type ??= isText ? 'text' : 'data'
   checkPrivacy(privacy)
-  return { to, type, contentType, body: base64(join(content)), thread, replyTo, time: Date.now(), expires: end, tag, privacy }
+  if (version && !([version.permalink, version.link, version.previous || version.link].every(isHexId) && version.number > 0 && version.number === version.number >>> 0)) {
+    throw wrong('A version is what me.nextVersion() gives')
+  }
+  return { to, type, contentType, body: base64(join(content)), thread, replyTo, time: Date.now(), expires: end, tag, privacy, version: version && { ...version, previous: version.previous ?? '' } }
 }
+
+const versionOf = ({ permalink, version, link = new Uint8Array(0), previous }) => ({ permalink: hex(permalink), number: version, link: hex(link), previous: hex(previous) })
 
 /** Of a checked entry of the inbox. @returns {Facts} */
 export const factsOf = (/** @type {any} */ entry) => ({
@@ -47,6 +54,7 @@ export const factsOf = (/** @type {any} */ entry) => ({
   position: entry.position,
   index: entry.index,
   n: entry.n,
+  version: entry.object.version > 0 ? versionOf(entry.object) : undefined,
   device: hex(entry.signingKey)
 })
 
@@ -58,16 +66,19 @@ export const fromStored = (stored) => ({ ...stored, bytes: unbase64(stored.bytes
 export class Message {
   #client
   #facts
+  #card
 
-  /** @param {import('./client.js').Signet} client @param {Facts} facts */
-  constructor (client, facts) {
+  /** @param {import('./device.js').Device} device @param {Facts} facts */
+  constructor ({ client, options }, facts) {
     this.#client = client
     this.#facts = facts
     Object.assign(this, facts, { time: new Date(facts.time) })
+    this.#card = facts.type === fileType ? readCard(facts.bytes) : undefined
+    this.file = this.#card && new ReceivedFile(this.#card, facts.contentType, () => options.present().attachment)
   }
 
   get text () {
-    return textOf(this.#facts.bytes)
+    return this.#card?.text ?? textOf(this.#facts.bytes)
   }
 
   /** @param {any} content @param {import('signet-client').SendOptions} options */

@@ -6,3 +6,4 @@ Signet.namedStore = fileStore
 export { Signet }
 export { SignetError } from './errors.js'
 export { memoryStore } from './state.js'
+export { fileAt } from './files/on-disk.js'

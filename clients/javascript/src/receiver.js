@@ -63,8 +63,8 @@ export class Receiver {
 
   /** Resolves when all listeners are done with it, or it is set aside; rejects when the client ends before. @param {import('./message.js').Facts} facts */
   async hand (facts) {
-    const { events, state, attachment, options, client } = this.#device
-    const message = new Message(client, facts)
+    const { events, state, attachment, options } = this.#device
+    const message = new Message(this.#device, facts)
     let isGivenUp = false
     const setAside = () => {
       isGivenUp = true
@@ -96,8 +96,8 @@ export class Receiver {
 
   /** @returns {{ message: any, done: () => Promise<void> }[]} */
   get setAside () {
-    const { state, client } = this.#device
+    const { state } = this.#device
     return state.under('aside/').sort(([, a], [, b]) => a.position - b.position)
-      .map(([link, stored]) => ({ message: new Message(client, fromStored(stored)), done: () => state.save({ [`aside/${link}`]: null }) }))
+      .map(([link, stored]) => ({ message: new Message(this.#device, fromStored(stored)), done: () => state.save({ [`aside/${link}`]: null }) }))
   }
 }

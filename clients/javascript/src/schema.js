@@ -2,8 +2,10 @@
 import { layout } from './capnp.js'
 
 const object = layout({
-  type: ['text', 0], permalink: ['data', 1], previous: ['data', 2], contentType: ['text', 3], body: ['data', 4]
+  type: ['text', 0], permalink: ['data', 1], previous: ['data', 2], contentType: ['text', 3], body: ['data', 4], version: ['u32', 0]
 })
+/** The first release takes a message whatever stands in these. */
+const laterObject = layout({ ...object.fields, link: ['data', 5], file: ['data', 6] })
 export const messageBody = layout({
   n: ['u64', 0],
   timeMs: ['u64', 8],
@@ -16,13 +18,14 @@ export const messageBody = layout({
   thread: ['data', 5],
   replyTo: ['data', 6]
 })
+export const laterMessageBody = layout({ ...messageBody.fields, object: [laterObject, 4] })
 export const batch = layout({ signingKey: ['data', 0], signature: ['data', 1], bodies: ['datas', 2] })
 
 const outcome = layout({ code: ['u16', 0], index: ['u64', 8], expected: ['u64', 16], link: ['data', 0] })
 export const receipt = layout({ retryAfterMs: ['u32', 0], root: ['data', 0], outcomes: [[outcome], 1], problem: ['text', 2], quota: ['text', 3] })
 /** The names of OutcomeCode, written as the errors of the protocol are. */
 export const outcomeCodes = ['malformed', 'accepted', 'duplicate', 'fork', 'gap', 'not_for_here', 'revoked_key',
-  'wrong_key_purpose', 'too_large', 'rate_limited', 'bad_signature']
+  'wrong_key_purpose', 'too_large', 'rate_limited', 'bad_signature', 'file_missing', 'object_fork']
 
 const delivered = layout({ position: ['u64', 0], leaf: ['u32', 8], body: ['data', 0] })
 const bundle = layout({

@@ -7,6 +7,9 @@ import { Outbox } from './outbox.js'
 import { Prover } from './prover.js'
 
 const publishHeaderBytes = 32
+/** A batch is as large as the link carries in this time, going by the last one: so little is sent in vain when it breaks. */
+const batchMs = 2000
+const batchBytesMin = 8192
 /** Somebody who has joined at another node a moment ago may not be here yet, or not with a key. */
 const secondLookMs = 500
 
@@ -21,6 +24,8 @@ export class Sender {
   #receipt = null
   #isSending = false
   #isWanted = false  // again, while it was sending
+  #whenIdle = new Set()
+  #batchBytes = batchBytesMin
   #wake = null
   #waiters = new Map()  // id of a message → {resolve, reject} of its send()
   #met = new Set()      // lanes that were compared with the node's, on this connection
@@ -57,9 +62,31 @@ export class Sender {
     return this.send({ ...draftOf(to, join(JSON.stringify(fields), '\n', bytes ?? ''), { type: noteType, privacy: 'required' }), isQuiet: true, ...more })
   }
 
+  /** For a file, which is encrypted before its message is made. Throws what its message would be refused with. */
+  async wouldBePrivate (/** @type {import('./connection.js').Connection} */ connection, /** @type {import('./message.js').Draft} */ draft) {
+    const { readers, options, attachment } = this.#device
+    const { to, tag, group, privacy = options.privacy } = draft
+    if (group || privacy === 'off') return Boolean(group)
+    const isStranger = readers.of(to).versions === 0
+    await readers.refresh(connection, [to])
+    if (isStranger && !readers.of(to).isPrivate) await attachment.pause(secondLookMs).then(() => readers.refresh(connection, [to]))
+    return Boolean(this.#choose({ to, tag, privacy }, readers.of(to), { keys: [] }).sealed)
+  }
+
+  /** Resolves when no message is under way, or after this time. @param {number} ms */
+  async whenIdle (ms) {
+    if (!this.#isSending) return
+    const pause = this.#device.attachment.pause(ms)
+    await new Promise((resolve) => {
+      this.#whenIdle.add(resolve)
+      pause.then(resolve)
+    })
+  }
+
   /** On a new connection. */
   begin () {
     this.#met.clear()
+    this.#batchBytes = batchBytesMin
     this.flush()
   }
 
@@ -76,7 +103,7 @@ export class Sender {
     for (;;) {
       const undecided = this.#outbox.undecided(Date.now())
       if (undecided.length > 0) await this.#decide(connection, undecided)
-      const batch = this.#outbox.next(connection.cluster, connection.packetBytesMax, Date.now())
+      const batch = this.#outbox.next(connection.cluster, Math.min(this.#batchBytes, connection.packetBytesMax), Date.now())
       if (batch || !this.#outbox.undecided(Date.now()).some((each) => !undecided.includes(each))) return batch
     }
   }
@@ -166,6 +193,8 @@ export class Sender {
       if (error !== this.#device.closed && !connection.isOver) await this.#device.stop(error)
     }
     this.#isSending = false
+    for (const resolve of this.#whenIdle) resolve()
+    this.#whenIdle.clear()
     const wakeAt = this.#outbox.wakeAt(began)
     if (wakeAt && !this.#device.closed) this.#wake = setTimeout(() => this.flush(), Math.max(0, wakeAt - Date.now()))
     if (this.#isWanted || connection !== this.#device.attachment.connection) this.flush()
@@ -178,7 +207,9 @@ export class Sender {
     if (batch.bytes.length + publishHeaderBytes > connection.packetBytesMax) return without('too_large')
     this.#sent = batch
     this.#receipt = null
+    const began = performance.now()
     const { reason } = await connection.publish('outbox', batch.bytes)
+    this.#batchBytes = Math.max(batchBytesMin, batch.bytes.length * Math.min(batchMs / (performance.now() - began), 16))
     return this.#receipt ?? without(reason.startsWith('quota ') ? 'rate_limited' : reason || 'unknown_outcome')
   }
 
@@ -189,12 +220,12 @@ export class Sender {
   }
 
   #finish (message, error, outcome) {
-    const { to, tag, group, sealed, unreadableOn = [], isQuiet } = message
+    const { to, tag, group, sealed, unreadableOn = [], isQuiet, version } = message
     const { events } = this.#device
     const waiter = this.#waiters.get(message.id)
     this.#waiters.delete(message.id)
     if (error) this.#met.delete(to)
-    const facts = error ? { to, tag, status: 'refused', error } : { to, tag, ...outcome, private: Boolean(sealed), unreadableOn, ...group && { group } }
+    const facts = error ? { to, tag, status: 'refused', error } : { to, tag, ...outcome, private: Boolean(sealed), unreadableOn, ...group && { group }, ...version && { version } }
     if (!error) Object.defineProperty(facts, 'takeBack', { value: () => this.#device.client.takeBack(facts) })
     if (error && !waiter && !isQuiet && !events.has('outcome')) events.report(error)
     error ? waiter?.reject(error) : waiter?.resolve(facts)

@@ -4,6 +4,7 @@ import { createServer } from 'node:net'
 import test from 'node:test'
 import { Connection } from '../src/connection.js'
 import { random, ready } from '../src/crypto.js'
+import { Watch } from '../src/watch.js'
 
 test('a refused subscription is no success', async (t) => {
   await ready()
@@ -19,4 +20,24 @@ test('a refused subscription is no success', async (t) => {
   })
   const login = { permalink: random(32), device: { publicKey: random(32) }, clientId: 'c' }
   await assert.rejects(connection.open(`mqtt://127.0.0.1:${server.address().port}`, { login, on: {} }), /refuses a subscription \(0x87\)/)
+})
+
+test('a network that dies at any moment is noticed within 30 s', (t) => {
+  let now
+  let timer
+  t.mock.method(performance, 'now', () => now)
+  t.mock.method(globalThis, 'setTimeout', (work, ms) => (timer = { work, at: now + ms }))
+  for (let diesAt = 0; diesAt < 40000; diesAt += 777) {
+    now = 0
+    let isDead = false
+    let isPinged = false
+    const watch = new Watch({ isInFront: () => true, ping: () => { isPinged = true }, onDead: () => { isDead = true } })
+    for (watch.look(); !isDead; now += 100) {
+      if (isPinged && now < diesAt) watch.heard()
+      isPinged = false
+      if (now === 27000 && now > diesAt) watch.count(1, false)
+      if (timer.at <= now) timer.work()
+    }
+    assert.ok(now > diesAt && now < diesAt + 30000, `${diesAt}: ${now}`)
+  }
 })

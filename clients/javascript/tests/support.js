@@ -1,11 +1,12 @@
 // Real nodes for tests: `signet dev` on free ports, in a directory of its own. SIGNET_BINARY names the program.
-import { spawn, spawnSync } from 'node:child_process'
+import { execFile, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { promisify } from 'node:util'
 import { Signet, memoryStore } from 'signet-client'
 
 const binary = process.env.SIGNET_BINARY
@@ -64,6 +65,11 @@ export class Node {
 
   deployRooms () {
     this.signet(['bot', 'deploy', join(binary, '../bots/bot_room'), '--data', this.path('data')])
+  }
+
+  /** Runs a signet command without holding up this process. */
+  async run (args) {
+    return (await promisify(execFile)(binary, args, { env: this.#environment })).stdout
   }
 
   /** Runs a signet command. Returns what it prints. */

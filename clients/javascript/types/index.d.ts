@@ -44,7 +44,51 @@ export interface OpenOptions {
   timeoutMs?: number
 }
 
+/** A Blob or a File, or what fileAt() gives. */
+export interface FileSource {
+  readonly size: number
+  readonly name?: string
+  readonly type?: string
+  slice (from: number, to: number): { arrayBuffer (): Promise<ArrayBuffer> }
+}
+
+/** In Node.js: a file by its path. Its upload goes on by itself after a restart. */
+export function fileAt (path: string, options?: { type?: string }): Promise<FileSource>
+
+/** Sending it passes it on, without an upload. */
+export interface ReceivedFile {
+  /** What its author calls it: text, never a path. */
+  readonly name: string
+  readonly size: number
+  readonly type: string
+  readonly private: boolean
+  /** Checked chunk by chunk. It goes on over any interruption. */
+  stream (range?: { start?: number, end?: number }): ReadableStream<Uint8Array>
+  /** All of it, in memory. A type that could run in a page is replaced. */
+  blob (): Promise<Blob>
+  /** For an img or a video. Of a private file a blob: URL, which you revoke. Else one at the node, for 10 minutes, whose bytes are the node's word. */
+  url (): Promise<string>
+}
+
+export type Content = string | Uint8Array | FileSource | ReceivedFile
+
+/** One version of an object. */
+export interface Version {
+  permalink: string
+  number: number
+  link: string
+  previous: string
+}
+
 export interface SendOptions {
+  /** What nextVersion() gives. The same one may go to several people. */
+  version?: Version
+  /** This and the next three are for files. */
+  name?: string
+  /** Goes with it, as `message.text`. */
+  text?: string
+  onProgress?: (progress: { sent: number, size: number }) => void
+  signal?: AbortSignal
   /** For this message, in place of that of open(). Groups are always private. */
   privacy?: Privacy
   /** What the message is: 'text' for strings, 'data' for bytes, or a word of your own. At most 128 bytes. */
@@ -78,6 +122,7 @@ export interface Accepted {
   unreadableOn: string[]
   /** Then `to` is the bot that passes it on. */
   group?: string
+  version?: Version
   takeBack (): Promise<'erased' | 'asked'>
 }
 
@@ -97,6 +142,10 @@ export interface Message {
   /** A bot has sent it to many at once. That this reader is among them is the node's word. */
   readonly toMany: boolean
   readonly to: string
+  readonly file?: ReceivedFile
+  readonly version?: Version
+  /** From latest(): the newest version there is, which may be erased or for others. */
+  readonly newest?: Omit<Version, 'previous'>
   /** It came encrypted end to end. */
   readonly private: boolean
   /** Its author has removed that device since. That it was written before is the node's word. */
@@ -131,7 +180,7 @@ export interface Message {
   /** Public key of the author's device. */
   readonly device: string
   /** Sends an answer to the author or the group, in the same thread. */
-  reply (content: string | Uint8Array, options?: SendOptions): Promise<Accepted>
+  reply (content: Content, options?: SendOptions): Promise<Accepted>
 }
 
 export interface Mark {
@@ -205,6 +254,8 @@ export class Signet {
   /** Number of messages that have no outcome yet. */
   readonly pending: number
   readonly isConnected: boolean
+  /** In front a dead network is noticed within 30 s; else the client keeps quiet. Pages follow their visibility, unless you set it. */
+  inFront: boolean
   /** Public. What you assign is published as soon as there is a connection; setProfile() waits for that. */
   profile: string
   setProfile (profile: string | Uint8Array): Promise<void>
@@ -216,7 +267,14 @@ export class Signet {
    * Resolves when the message is in the recipient's inbox, durably and on a majority of the cluster. Rejects when it was
    * refused. Until then it is in the store, and is sent again after any interruption.
    */
-  send (to: string, content: string | Uint8Array, options?: SendOptions): Promise<Accepted>
+  send (to: string, content: Content, options?: SendOptions): Promise<Accepted>
+  /** The one behind it; without any, the first of a new object. */
+  nextVersion (before?: Omit<Version, 'previous'>): Version
+  /** The latest version from you or to you. `index`: of a write that the answer must know. */
+  latest (permalink: string, options?: { index?: number }): Promise<Message | undefined>
+  version (permalink: string, number: number, options?: { index?: number }): Promise<Message | undefined>
+  /** Newest first. */
+  versions (permalink: string, options?: { index?: number }): AsyncIterable<Message>
   /** Private, for who is there now; never stored. `to` may be a group of up to 32. */
   signal (to: string, type: string, text?: string): Promise<void>
   /** erased: nobody had acknowledged it. asked: a messenger deletes it by itself, another app gets what askToErase() sends. */
@@ -264,6 +322,7 @@ export type ErrorCode =
   | 'disconnected' | 'delayed' | 'not_found' | 'handler_failed' | 'not_delivered' | 'withheld' | 'bad_delivery' | 'untrue'
   | 'unknown_identity' | 'version_conflict' | 'key_collision' | 'no_possession' | 'not_canonical' | 'rate_limited' | 'overloaded'
   | 'invalid_argument' | 'acknowledged' | 'not_private' | 'unreadable' | 'set_aside' | 'not_a_member' | 'no_rooms' | 'wrong_format'
+  | 'file_missing' | 'file_changed' | 'aborted' | 'unavailable' | 'wrong_hash' | 'object_fork' | 'behind'
 
 /** Every error of this library. The message says what happened and what to do. */
 export class SignetError extends Error {
@@ -291,6 +350,10 @@ export interface Store {
   /** For a store that others can take: whether it is still ours; and, after close(), when it may be loaded again. */
   isOwner? (): Promise<boolean>
   whenFree? (): Promise<void>
+  /** So that an upload goes on after a restart: gives a text by which the file is found again, if it can be. */
+  keepFile? (id: string, file: FileSource): Promise<string | undefined>
+  findFile? (place: string): Promise<FileSource | undefined>
+  dropFile? (place: string): Promise<void>
   close (): Promise<void>
 }
 

@@ -48,7 +48,7 @@ export class History {
   /** In the order of the cluster. @param {string} [chat] @returns {any[]} */
   of (chat) {
     return this.#device.state.under('history/').map(([, stored]) => stored).filter((each) => (chat ?? each.chat) === each.chat && !(each.expires <= Date.now()))
-      .sort((a, b) => a.index - b.index || (a.number ?? a.n) - (b.number ?? b.n)).map((each) => new Message(this.#device.client, fromStored(each)))
+      .sort((a, b) => a.index - b.index || (a.number ?? a.n) - (b.number ?? b.n)).map((each) => new Message(this.#device, fromStored(each)))
   }
 
   /** @param {string} from @param {string} link */

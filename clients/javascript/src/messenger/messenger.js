@@ -54,10 +54,10 @@ export class Messenger {
   }
 
   /** A message of ours stands. Posts come back from their room. @param {import('../message.js').Draft} draft @param {any} outcome */
-  accepted ({ to, type, contentType, body, thread, replyTo, time, expires, sealed, group, isQuiet }, { link, index, n }) {
+  accepted ({ to, type, contentType, body, thread, replyTo, time, expires, version, sealed, group, isQuiet }, { link, index, n }) {
     const { permalink, key } = this.#device.self
     if (isQuiet || group || to === permalink) return
-    const message = { to, type, contentType, thread, replyTo, time, expires, link, index, n, private: Boolean(sealed) }
+    const message = { to, type, contentType, thread, replyTo, time, expires, version, link, index, n, private: Boolean(sealed) }
     this.#keepOwn({ ...message, bytes: unbase64(body), from: permalink, device: key })
     try {
       this.tellOwn({ what: 'sent', message }, unbase64(body), { expires })
@@ -69,7 +69,7 @@ export class Messenger {
   #keepOwn (facts) {
     const isNew = !this.history.find(facts.link)
     const kept = this.history.add({ ...facts, isRead: true })
-    if (kept && isNew) this.#device.emit('sent', new Message(this.#device.client, kept))
+    if (kept && isNew) this.#device.emit('sent', new Message(this.#device, kept))
   }
 
   /** @param {Facts} sent */
@@ -100,9 +100,9 @@ export class Messenger {
     const isOwn = from === this.#device.self.permalink
     // A node can make up for a removed device that it wrote in time. So that one changes nothing, and what it says is marked.
     if (note.what === 'sent' && isOwn && isHexId(note.message?.link)) {
-      const { to, type, contentType, thread, replyTo, time, expires, n } = note.message
+      const { to, type, contentType, thread, replyTo, time, expires, version, n } = note.message
       const place = { link: note.message.link, index: note.message.index, private: note.message.private, copy: { index, link } }
-      this.#keepOwn({ to, type, contentType, thread, replyTo, time, expires, n, ...place, bytes, from, device, fromRemovedDevice })
+      this.#keepOwn({ to, type, contentType, thread, replyTo, time, expires, version, n, ...place, bytes, from, device, fromRemovedDevice })
     }
     await this.groups.takeNote(note, bytes, facts)
     if (fromRemovedDevice) return

@@ -1,0 +1,25 @@
+// Files by their path, in Node.js.
+import * as fs from 'node:fs/promises'
+import { basename, resolve } from 'node:path'
+import { wrong } from '../values.js'
+
+/** What send() takes for a file. Unlike a Blob it is found again after a restart. @param {string} path */
+export async function fileAt (path, { type = 'application/octet-stream' } = {}) {
+  const about = await fs.stat(path)
+  if (!about.isFile()) throw wrong(`${path} is no file that can be read twice`)
+  const whole = resolve(path)
+  async function read (from, to) {
+    const file = await fs.open(whole)
+    const { buffer, bytesRead } = await file.read(new Uint8Array(to - from), 0, to - from, from).finally(() => file.close())
+    if (bytesRead < to - from) throw new Error('it is shorter than it was')
+    return buffer.buffer
+  }
+  const slice = (/** @type {number} */ from, /** @type {number} */ to) => ({ arrayBuffer: () => read(from, to) })
+  return { name: basename(path), size: about.size, type, slice, place: `${about.mtimeMs} ${whole}` }
+}
+
+/** Unless it has changed. @param {string} place */
+export async function findFile (place) {
+  const file = await fileAt(place.slice(place.indexOf(' ') + 1))
+  return file.place === place ? file : undefined
+}
