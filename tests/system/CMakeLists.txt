@@ -65,6 +65,16 @@ signet_python_test(private messenger 400)
 set_tests_properties(system_messenger PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(system_javascript_private system_private system_messenger PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
+# Files, objects and thin links.
+signet_python_test(files files 300)
+signet_python_test(files transfers 400)
+if(SIGNET_TEST_HOOKS)
+  signet_python_test(files file_faults 300)
+endif()
+signet_system_test(javascript_files 300 COMMAND "${javascript_tests}" system files)
+signet_system_test(javascript_thin 400 COMMAND "${javascript_tests}" system thin)
+set_tests_properties(system_javascript_files system_javascript_thin PROPERTIES FIXTURES_REQUIRED javascript_packages)
+
 # A node that lies, and every client that ships: a slice of the table; test_lies.py --all is the whole.
 signet_python_test(trust lies 240)
 set_tests_properties(system_lies PROPERTIES FIXTURES_REQUIRED javascript_packages)
@@ -118,4 +128,4 @@ signet_system_test(cluster_demo 300 COMMAND "${PROJECT_SOURCE_DIR}/tools/cluster
 set_tests_properties(system_cluster_demo PROPERTIES RESOURCE_LOCK ports_of_tools_cluster)
 
 # The longest ones begin first, so that none of them is left alone at the end.
-set_tests_properties(javascript_packages system_limits PROPERTIES COST 120)
+set_tests_properties(javascript_packages system_limits system_javascript_thin PROPERTIES COST 120)

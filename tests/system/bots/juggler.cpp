@@ -2,6 +2,7 @@
 // benchmarks, and juggler.py says it in Python.
 #include "juggler.capnp.h"
 
+#include <fstream>
 #include <signet/bot.hpp>
 
 namespace {
@@ -38,6 +39,10 @@ std::string act(context& c, const std::string& verb, const std::string& word, co
     verb == "fill" ? notes.put(std::stoi(word) + i).setText(std::string(1'000, 'x')) : c.tell("box", std::stoi(word) + i, "count 1");
   for (const auto& [key, note] : notes.after(rest, verb == "list" ? std::stoul(word) : 0))
     out += key.text() + "=" + note.getText().cStr() + " ";
+  if (verb == "append") {
+    const auto latest = c.object(signet::permalink::parse(word).value());
+    c.send_version(c.user(), latest.version, latest.text + rest);
+  }
   if (verb == "refuse")
     c.refuse(word);
   if (verb == "fail" && c.config("mended", "").empty())
@@ -76,6 +81,13 @@ SIGNET_BOT(juggler) {
   attempts(2);
   retry_for(2h);
   on_text(obey);
+  on_message([](context& c) {
+    if (c.message().file.is_zero())
+      return;
+    std::ifstream file{c.file(), std::ios::binary};
+    const std::string content{std::istreambuf_iterator<char>{file}, {}};
+    c.reply_file("reversed " + c.file_name(), std::string{content.rbegin(), content.rend()});
+  });
   on_dead_letter([](context& c) { c.reply("sorry"); });
   actor_kind("box").on_text(obey);
   actor_kind("box").open_to("pyjuggler");

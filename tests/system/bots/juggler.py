@@ -23,6 +23,9 @@ async def obey(c):
         notes.erase(word)
     elif verb == "list":
         c.reply("".join(f"{key}={note} " for key, note in notes.after(rest, int(word))) + ".")
+    elif verb == "append":
+        latest = c.object(word)
+        c.send_version(c.user, latest, latest["text"] + rest)
     elif verb == "refuse":
         c.refuse(word)
     elif verb == "fail" and not c.config("mended", ""):
@@ -30,6 +33,12 @@ async def obey(c):
     elif verb == "http":
         answer = c.http("service", word, "POST" if rest else "GET", {"Authorization": c.config("token", "none")}, rest)
         c.reply(f"{answer.status} {answer.body.decode()}")
+
+
+@bot.on("signet.file")
+def reverse(c):
+    with open(c.file(), "rb") as file:
+        c.reply_file("reversed " + c.file_name(), file.read()[::-1])
 
 
 if __name__ == "__main__":

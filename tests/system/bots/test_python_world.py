@@ -43,6 +43,14 @@ class PythonWorld(unittest.TestCase):
         with self.assertRaisesRegex(AssertionError, "could not be done.*box/a calls box/a"):
             alice.got("1")
 
+    def test_files_and_objects(self):
+        alice = World(bot).user("alice")
+        alice.sends_file("scan", b"a\xff" * 200_000)
+        self.assertTrue(alice.got_file() == ("reversed scan", b"\xffa" * 200_000))
+        for text in ("x", "xx"):
+            alice.sends(f"append {'a' * 64} x")
+            alice.got(text)
+
     def test_keys_sort_as_their_parts_do(self):
         rising = [("", 1), ("a", -2**63), ("a", -1), ("a", 0), ("a", 9), ("a", 10), ("a b", 0)]
         self.assertEqual(list(map(signet_bot.decode_key, sorted(map(signet_bot.encode_key, rising)))), rising)

@@ -90,6 +90,11 @@ class Around(unittest.TestCase):
         (here / "main.conf").write_text(f"daemon off; pid {here}/pid; events {{}} "
                                         f"http {{ access_log off; {scratch} server {{ listen 127.0.0.1:{web}; include {location}; }} }}")
         self.serve(web, "/usr/sbin/nginx", "-e", "stderr", "-c", here / "main.conf")
+        self.assertEqual(javascript("""
+            const me = await Signet.open({ url: given[0], store: memoryStore(), privacy: 'off' })
+            await me.send(me.permalink, new Blob(['a file']))
+            me.on('message', async ({ file }) => { console.log(await (await fetch(await file.url())).text()); process.exit() })""",
+                                    f"ws://127.0.0.1:{web}/mqtt"), "a file")
         node.signet("member", "admission", "closed", "--data", node.data)
         self.assertEqual(javascript("""
             const wsOptions = { localAddress: '127.0.0.8', headers: { 'X-Forwarded-For': '192.0.2.99' } }

@@ -24,6 +24,18 @@ TABS = """(async () => {
   return tabs[0].permalink === tabs[1].permalink
 })()"""
 
+UPLOAD = """(async () => {
+  const { Signet } = await import('signet-client')
+  const open = () => Signet.open({ url: '%s', store: 'uploads', privacy: 'off' })
+  const first = await open()
+  const photo = await new OffscreenCanvas(321, 99).getContext('2d').canvas.convertToBlob()
+  await first.send(first.permalink, photo, { onProgress: () => first.close() }).catch(() => first.close())
+  const { file } = await open().then((me) => new Promise((resolve) => me.on('message', resolve)))
+  const image = Object.assign(new Image(), { src: await file.url() })
+  await image.decode()
+  return `${image.naturalWidth} ${image.src}`
+})()"""
+
 
 class Person(browser.Page):
     def fill(self, form, **fields):
@@ -71,6 +83,10 @@ class Messenger(unittest.TestCase):
         bob.click("#chats button", "Alice (1)")
         bob.sees("<b>Only</b> for you")
         alice.sees("read")
+        alice.save_picture(photo := self.node.directory / "photo.png")
+        field = alice.ask("Runtime.evaluate", expression="document.getElementById('file')")["result"]["objectId"]
+        alice.ask("DOM.setFileInputFiles", objectId=field, files=[str(photo)])
+        bob.wait("document.querySelector('#messages img')?.naturalWidth === 900", 60)
 
         for name in ("Bob", "Carol"):
             alice.click("#choice label", name)
@@ -108,6 +124,10 @@ class Messenger(unittest.TestCase):
         bob.sees("offline", "#me", really=False)
         bob.fill("write", text="The first tab again")
         laptop.sees("The first tab again")
+
+    def test_an_upload_outlives_its_page_and_the_picture_is_shown_by_its_address(self):
+        page = self.person(profile="Alice")
+        self.assertRegex(page.run(UPLOAD % self.node.ws), r"^321 http://127.0.0.1:\d+/files/")
 
     def test_of_two_that_open_a_store_together_one_lives_and_then_the_other(self):
         page = self.person(profile="Alice")

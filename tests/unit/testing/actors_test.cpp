@@ -129,6 +129,17 @@ BOOST_AUTO_TEST_CASE(strangers_unknown_kinds_and_rings_are_named) {
   BOOST_TEST(has(letters.at(2).error, "box/b calls box/a calls box/b"));
 }
 
+BOOST_AUTO_TEST_CASE(files_and_objects) {
+  world w{juggler_program()};
+  auto& alice = w.user("alice");
+  alice.sends_file("scan", std::string(400'000, '\xff') + "a");
+  BOOST_TEST((alice.got_file() == "a" + std::string(400'000, '\xff')));
+  for (const auto* text : {"x", "xx"}) {
+    alice.sends("append " + std::string(64, 'a') + " x");
+    BOOST_TEST(alice.got_text() == text);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(keys_sort_as_their_parts_do) {
   const std::vector<bots::typed_key> rising{{"", 1}, {"a", INT64_MIN}, {"a", -1}, {"a", 0}, {"a", 9}, {"a", 10}, {"a", UINT64_MAX}, {"a b", 0}, {"ä", 0}};
   BOOST_TEST(std::ranges::is_sorted(rising, {}, &bots::typed_key::encoded));

@@ -13,7 +13,8 @@ from .capnp import Layout
 
 # --- layouts, from messages/schema/*.capnp ------------------------------------------------------------------------
 
-OBJECT = Layout(0, {}, {"type": "text", "permalink": "data", "previous": "data", "contentType": "text", "body": "data"})
+OBJECT = Layout(1, {"version": (0, "I")},
+                {"type": "text", "permalink": "data", "previous": "data", "contentType": "text", "body": "data", "link": "data", "file": "data"})
 MESSAGE = Layout(3, {"n": (0, "Q"), "timeMs": (8, "Q"), "expiresMs": (16, "Q")},
                  {"clusterId": "data", "author": "data", "recipient": "data", "previous": "data", "object": OBJECT,
                   "thread": "data", "replyTo": "data"})
@@ -47,7 +48,7 @@ REQUEST = Layout(2, {"explicitAcks": (2, "?"), "deliverFrom": (8, "Q")}, {"renew
                  union=(0, ["renew", "explicitAcks", "deliverFrom", "where"]))
 
 OUTCOMES = ["malformed", "accepted", "duplicate", "fork", "gap", "notForHere", "revokedKey", "wrongKeyPurpose",
-            "tooLarge", "rateLimited", "badSignature"]
+            "tooLarge", "rateLimited", "badSignature", "fileMissing", "objectFork"]
 PURPOSES = ["update", "sign", "encrypt"]
 
 
@@ -171,12 +172,12 @@ def check_chain(permalink, versions):
 
 # --- 3: messages and batches --------------------------------------------------------------------------------------
 
-def make_body(cluster, author, recipient, n, previous, content, kind="text", time_ms=None, thread=b"", reply_to=b""):
-    """Returns (canonical body, link)."""
+def make_body(cluster, author, recipient, n, previous, content, kind="text", time_ms=None, thread=b"", reply_to=b"", cargo=None):
+    """Returns (canonical body, link). cargo: more fields of its object."""
     body = capnp.encode_body(MESSAGE, {
         "clusterId": cluster, "author": author, "recipient": recipient, "n": n, "previous": previous,
         "timeMs": int(time.time() * 1000) if time_ms is None else time_ms,
-        "object": {"type": kind, "body": content}, "thread": thread, "replyTo": reply_to})
+        "object": {"type": kind, "body": content, **(cargo or {})}, "thread": thread, "replyTo": reply_to})
     return body, H("message", body)
 
 

@@ -1,0 +1,32 @@
+"""What the tests of files share."""
+import random
+
+from cluster import Cluster, wait_for
+from talking import Talking  # before the client: it says where that lies
+from signet_client.client import DESKS, ROLES
+from signet_client.files import File
+
+
+def on_disk(node):
+    return sorted(each.name for each in node.data.glob("files/*"))
+
+
+class Filing(Talking):
+    def three_nodes(self, **storage):
+        self.cluster = self.enterContext(Cluster("abc", {"storage": storage}))
+        self.signet, self.node = self.cluster.signet, self.cluster.leader()
+        wait_for("level 2", lambda: all(each.replica().get("level") == 2 for each in self.cluster.members))
+        return self.node, *self.cluster.followers()
+
+    def person(self, at=None, again=None):
+        client = self.attach(at or self.node, again and again.identity, ROLES + DESKS)
+        client.who = client.identity.permalink
+        return client
+
+    def file_of(self, client, size=50_000):
+        return File(client.who, random.Random(size).randbytes(size))
+
+    def sent_file(self, author, to, size=50_000):
+        file = self.file_of(author, size).upload(author)
+        self.assertEqual(file.send(author, to.who), "accepted")
+        return file
