@@ -32,6 +32,7 @@ export class Outbox {
   #messages = new Map()  // id → message, in the order of the ids
   #answered
   #lanes = new Map()     // recipient in hex → {n, link} of the last message taken
+  #wentBack = new Set()  // recipients, since the last batch was made
   #lastId = 0
   #heldUntil = 0
   #delayMs = secondTryMs
@@ -87,6 +88,7 @@ export class Outbox {
   #goBack (to, n) {
     const messages = this.#answered.takeBack(to, n)
     if (!this.#sendAgain(messages)) return undefined
+    this.#wentBack.add(to)
     const link = messages[0].previous
     this.#lanes.set(to, { n: n - 1, link: unhex(link) })
     return { [`lane/${to}`]: { n: n - 1, link } }
@@ -148,6 +150,7 @@ export class Outbox {
   /** The next batch: {root, bytes, messages: [{message, n, link}]}, or null if nothing may leave now. */
   next (cluster, bytesMax, now) {
     if (this.#heldUntil > now) return null
+    this.#wentBack.clear()
     const tails = new Map()
     const held = new Set()
     const made = []
@@ -202,6 +205,7 @@ export class Outbox {
     }
     batch.messages.forEach((sent, i) => {
       const { message, n, link } = sent
+      if (this.#wentBack.has(message.to)) return  // it leaves again, or those before it would get numbers behind it
       const { code, index, expected } = receipt.outcomes[i] ?? { code: receipt.problem }
       if (code === 'accepted' || code === 'duplicate') {
         this.#lanes.set(message.to, { n, link })

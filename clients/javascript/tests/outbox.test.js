@@ -174,3 +174,16 @@ test('a message is kept until there is proof, and then forgotten with those befo
   outbox.disprove(other)
   assert.deepEqual(says(outbox.next(1000)), ['c carol:1'])
 })
+
+test('a lane that goes back while a batch is under way gives every message its old number', () => {
+  const outbox = make()
+  outbox.add(bob, 'a')
+  outbox.judge(outbox.next(), ['accepted'])
+  outbox.add(bob, 'b')
+  outbox.add(carol, 'c')
+  const underWay = outbox.next()
+  outbox.disprove({ to: bob })
+  assert.deepEqual(outbox.judge(underWay, ['accepted', 'accepted']), ['c: accepted'])
+  const again = outbox.next()
+  assert.deepEqual([says(again), outbox.judge(again, ['duplicate', 'duplicate'])], [['a bob:1', 'b bob:2'], ['b: duplicate']])
+})
