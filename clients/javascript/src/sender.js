@@ -113,7 +113,8 @@ export class Sender {
     const people = [...new Set(messages.filter(({ privacy, group }) => privacy !== 'off' && !group).map(({ to }) => to))]
     const lanes = [...new Set(messages.map(({ to }) => to))].filter((to) => !this.#met.has(to))
     const strangers = new Set(people.filter((who) => readers.of(who).versions === 0))
-    const tails = people.length + lanes.length > 0 ? await readers.refresh(connection, [self.permalink, ...people], lanes) : new Map()
+    const mustAsk = people.length + lanes.length > 0 || (!readers.isOffered && messages.some(({ version }) => version))
+    const tails = mustAsk ? await readers.refresh(connection, [self.permalink, ...people], lanes) : new Map()
     for (const to of lanes) this.#meet(to, tails.get(to))
     const known = new Map([self.permalink, ...people].map((who) => [who, readers.of(who)]))
     for (const message of messages.filter(({ to, isOpen }) => isOpen && this.#met.has(to))) {
@@ -123,6 +124,7 @@ export class Sender {
         continue
       }
       try {
+        if (message.version && !readers.isOffered) throw new SignetError('wrong_format', 'This cluster does not keep the order of versions')
         const how = message.group || message.privacy === 'off' ? {} : this.#choose(message, theirs, known.get(self.permalink))
         this.#outbox.check({ ...message, ...how })
         state.set(this.#outbox.decide(message, how))

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs'
 import { after, before, test } from 'node:test'
-import { fileAt } from 'signet-client'
+import { SignetError, fileAt } from 'signet-client'
 import { Connection } from '../src/connection.js'
 import { Node, next, peopleAt, until } from './support.js'
 
@@ -108,6 +108,15 @@ test('what is too large, changes or is called off sends no message; a changed bl
     return { ...await ask.apply(this, question), ...question[1].first === 2 && { bytes: Buffer.from('wrong') } }
   })
   await assert.rejects(file.blob(), { code: 'wrong_hash' })
+})
+
+test('a version is not sent to a cluster that would take it for a plain message', async (t) => {
+  const me = await peopleAt(t, node)()
+  const older = t.mock.method(Connection.prototype, 'ask', () => Promise.reject(new SignetError('wrong_format', 'An older release')))
+  const send = () => me.send(me.permalink, 'one', { version: me.nextVersion(), privacy: 'off' })
+  await assert.rejects(send(), { code: 'wrong_format' })
+  older.mock.restore()
+  assert.equal((await send()).n, 1)
 })
 
 test('versions keep their order, are for who has written or got them, and go with their messages', async (t) => {
