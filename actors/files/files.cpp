@@ -50,6 +50,8 @@ public:
     files_.emplace(services.settings.data, services.settings.encrypted_by);
     keeper_.emplace(*files_, file_rules_from(services.settings), std::move(ports));
     sweep_.emplace(*files_, *keeper_);
+    if (std::error_code none; services.settings.encrypted_by)  // what a crash has left before it was encrypted
+      std::filesystem::remove_all(lending_place(services.settings.data, false), none);
     lender_.emplace(*keeper_, *services.door);
     self_->send(self_, tick_atom_v);
     return {[this](const file_job& job) { guarded([&] { job.work(*keeper_, *lender_); }); },

@@ -4,19 +4,12 @@
 #include "signet/witness.hpp"
 
 #include <filesystem>
-#include <sodium.h>
 
 namespace signet::bots {
 namespace {
 
 /// With base64 or escapes it fits one line.
 constexpr std::size_t made_part_bytes = std::size_t{320} * 1024;
-
-digest plain_hash(std::string_view content) {
-  digest out;
-  crypto_generichash(out.raw.data(), digest::size, as_bytes(content).data(), content.size(), nullptr, 0);
-  return out;
-}
 
 std::filesystem::path lent_path(const context::parts& parts, const std::string& name) {
   const auto found = parts.course.now.config.find(files_setting);

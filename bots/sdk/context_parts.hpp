@@ -135,4 +135,7 @@ std::string repetition_key(const turn_request& request, std::string_view name);
 /// One line for the operator: a sentence, or the type of an exception whose text may quote a message.
 std::string describe_failure(const std::exception_ptr& failure);
 
+/// BLAKE2b-256, without a label.
+digest plain_hash(std::string_view content);
+
 } // namespace signet::bots

@@ -63,4 +63,10 @@ std::string repetition_key(const turn_request& request, std::string_view name) {
   return to_hex(key);
 }
 
+digest plain_hash(std::string_view content) {
+  digest out;
+  crypto_generichash(out.raw.data(), digest::size, as_bytes(content).data(), content.size(), nullptr, 0);
+  return out;
+}
+
 } // namespace signet::bots

@@ -3,7 +3,6 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 #include <random>
-#include <sodium.h>
 
 namespace signet::testing {
 
@@ -21,7 +20,7 @@ void shelf::append_to(const std::string& name, std::string_view content) const {
 
 bots::outgoing shelf::put(std::string_view name, std::string_view content) {
   bots::outgoing out;
-  crypto_generichash(out.file.raw.data(), digest::size, as_bytes(content).data(), content.size(), nullptr, 0);
+  std::ranges::copy(std::to_string(std::hash<std::string_view>{}(content)), out.file.raw.begin());
   if (!std::filesystem::exists(directory_ / out.file.hex()))
     append_to(out.file.hex(), content);
   out.type = "signet.file";

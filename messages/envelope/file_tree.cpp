@@ -1,5 +1,8 @@
 #include "messages/envelope/file_tree.hpp"
 
+#include <future>
+#include <sodium.h>
+
 namespace signet {
 namespace {
 
@@ -42,17 +45,30 @@ status block_checker::check(std::uint32_t first, bytes_view blocks, const std::f
   return {};
 }
 
+void crypt_blocks(const file_name& of, const digest& key, std::uint32_t first, std::span<std::uint8_t> blocks) {
+  for (auto at = first; !blocks.empty(); blocks = blocks.subspan(of.size_of(at++)))
+    crypto_stream_chacha20_xor(blocks.data(), blocks.data(), of.size_of(at), big_endian(std::uint64_t{at}).data(), key.raw.data());
+}
+
 result<file_tree> file_tree::make(const permalink& owner, std::uint64_t size_bytes, chunk_source chunks) {
   file_tree out;
   out.name_ = {owner, {}, size_bytes};
   out.chunks_ = std::move(chunks);
   out.pages_.resize(out.name_.pages());
-  for (std::uint32_t at = 0; at < out.name_.chunks(); ++at) {
-    const auto chunk = out.chunks_(at);
-    if (!chunk)
-      return tl::make_unexpected(chunk.error());
-    append(out.pages_[at / page_chunks], hash(label::block, *chunk).view());
-  }
+  const auto hash_chunks = [&out](std::uint32_t first, std::uint32_t end) -> status {
+    for (auto at = first; at < end; ++at) {
+      const auto chunk = out.chunks_(at);
+      if (!chunk)
+        return tl::make_unexpected(chunk.error());
+      append(out.pages_[at / page_chunks], hash(label::block, *chunk).view());
+    }
+    return {};
+  };
+  const auto middle = out.name_.pages() / 2 * page_chunks;
+  auto front = std::async(middle > 0 ? std::launch::async : std::launch::deferred, hash_chunks, 0, middle);
+  const auto back = hash_chunks(middle, out.name_.chunks());
+  if (const auto both = front.get().and_then([&] { return back; }); !both)
+    return tl::make_unexpected(both.error());
   for (const auto& page : out.pages_)
     append(out.top_, hash(label::block, page).view());
   out.name_.root = hash(label::block, out.top_);

@@ -44,6 +44,9 @@ constexpr std::uint32_t page_of(std::uint32_t block) { return (block - 1) / (pag
 constexpr std::uint32_t chunk_of(std::uint32_t block) { return block - 2 - page_of(block); }
 constexpr std::uint32_t block_of(std::uint32_t chunk) { return 2 + chunk + chunk / page_chunks; }
 
+/// Encrypts or decrypts whole blocks for a disk. Their hashes vouch for them.
+void crypt_blocks(const file_name& of, const digest& key, std::uint32_t first, std::span<std::uint8_t> blocks);
+
 /// Remembers the top and the last page that it has seen.
 class block_checker {
 public:
@@ -63,7 +66,7 @@ private:
 class file_tree {
 public:
   using chunk_source = std::function<result<bytes>(std::uint32_t chunk)>;
-  /// Reads all of it once.
+  /// Reads all of it once, on two threads.
   static result<file_tree> make(const permalink& owner, std::uint64_t size_bytes, chunk_source chunks);
   const file_name& name() const { return name_; }
   /// wrong_hash: it has changed since.

@@ -4,7 +4,6 @@
 #include "messages/sync_directory.hpp"
 
 #include <fcntl.h>
-#include <sodium.h>
 #include <sys/stat.h>
 
 namespace signet::storage {
@@ -77,11 +76,6 @@ result<descriptor> stored_file::open(bool to_write) {
   });
 }
 
-void stored_file::crypt(std::uint32_t first, std::span<std::uint8_t> blocks) const {
-  for (auto at = first; !blocks.empty(); blocks = blocks.subspan(name().size_of(at++)))
-    crypto_stream_chacha20_xor(blocks.data(), blocks.data(), name().size_of(at), big_endian(std::uint64_t{at}).data(), key_.raw.data());
-}
-
 status stored_file::prepare_for(std::uint32_t block) {
   while (const auto above = checker_.lacks(block))
     if (const auto seen = read(*above, 1); !seen)
@@ -95,7 +89,7 @@ result<bytes> stored_file::read(std::uint32_t first, std::uint32_t count) {
     .and_then([&] { return open(false); })
     .and_then([&](const descriptor& file) { return read_exactly(file, file_head_bytes + from, end - from); })
     .and_then([&](bytes blocks) {
-      crypt(first, blocks);
+      crypt_blocks(name(), key_, first, blocks);
       return checker_.check(first, blocks).map([&] { return std::move(blocks); });
     });
 }
@@ -115,7 +109,7 @@ status stored_file::add(std::uint32_t first, bytes_view blocks) {
   if (!file)
     return tl::make_unexpected(file.error());
   auto good = to_bytes(blocks.first(name().offset_of(end) - from));
-  crypt(held_, good);
+  crypt_blocks(name(), key_, held_, good);
   if (auto written = write_exactly(*file, file_head_bytes + from, good); !written)
     return written;
   held_ = end;

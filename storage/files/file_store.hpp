@@ -52,7 +52,6 @@ public:
 
 private:
   result<descriptor> open(bool to_write);
-  void crypt(std::uint32_t first, std::span<std::uint8_t> blocks) const;
   status prepare_for(std::uint32_t block);
   void count_held();
 

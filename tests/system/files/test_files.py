@@ -134,7 +134,9 @@ class OneNode(Filing):
         everything = b"".join(each.read_bytes() for each in self.node.data.rglob("*") if each.is_file())
         self.assertFalse(seed in everything or file.content[:32] in everything)
         self.node.settings["storage.key_file"] = self.node.directory / "disk.key"
-        self.assertEqual(file.fetch(self.person(self.node.start(), bob)), "whole")
+        (self.node.data / "lent").mkdir(exist_ok=True)
+        (left := self.node.data / "lent/left").write_bytes(file.content)
+        self.assertEqual((file.fetch(self.person(self.node.start(), bob)), left.exists()), ("whole", False))
 
     def test_the_program_says_what_is_wrong_with_a_file(self):
         self.start(file_bytes_max=100_000)
