@@ -51,7 +51,7 @@ class ThreeNodes(Talking):
         for each in self.cluster.members:  # whichever seals, its key is known
             self.signet("id", "publish", "alice", "--node", each.url)
         with_profile = javascript(PROFILE, self.node.url, MARK)
-        self.send("bob", "alice", "stays")
+        self.send("bob", "alice", "stays", "--privacy", "off")
         for _ in range(10):
             sent = self.send("him", "alice", MARK, "--count", 50, "--privacy", "off")
             self.send("alice", "him", MARK, "--count", 50, "--privacy", "off")
