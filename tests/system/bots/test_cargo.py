@@ -25,7 +25,7 @@ class Cargo(Juggling):
             for says in people:
                 says(f"append {bot.hex()} x", answers=0)
             self.assertEqual(sorted(says()[0] for says in people), ["abc" + "x" * count for count in range(1, 9)])
-            self.assertIn("0 differ", self.shown("replay", "--bot", name, "--user", people[0].who))
+            self.assertRegex(self.shown("replay", "--bot", name, "--user", people[0].who), "1 turns?, 0 differ")
 
     def test_on_three_nodes(self):
         cluster = self.enterContext(Cluster("abc"))
