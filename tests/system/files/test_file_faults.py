@@ -89,7 +89,7 @@ class ThreeNodes(Filing):
         file = self.sent_file(alice, alice, 9_000_000)
         away.start()
         wait_for("its copy", lambda: on_disk(away) == [file.id])
-        shutil.rmtree(one.data / "files")
+        (one.data / "files").rename(self.cluster.directory / "lost")
         with open(leader.data / "files" / file.id, "r+b") as stored:
             os.pwrite(stored.fileno(), b"a bad disk", 5_000_000)
         for at in (one, leader):

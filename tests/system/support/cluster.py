@@ -16,17 +16,19 @@ import time
 
 from node import binary
 
+ports_given = set()
+
 
 def free_ports(count):
-    """Ports that were free a moment ago, all different."""
-    held = [socket.socket() for _ in range(count)]
-    try:
-        for each in held:
-            each.bind(("127.0.0.1", 0))
-        return [each.getsockname()[1] for each in held]
-    finally:
-        for each in held:
-            each.close()
+    """Ports that were free a moment ago, none of them twice: an earlier one may not be in use yet."""
+    found = []
+    while len(found) < count:
+        with socket.socket() as probe:
+            probe.bind(("127.0.0.1", 0))
+            if (port := probe.getsockname()[1]) not in ports_given:
+                ports_given.add(port)
+                found.append(port)
+    return found
 
 
 class AdminConnection(http.client.HTTPConnection):
