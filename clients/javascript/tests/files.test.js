@@ -66,6 +66,12 @@ test('a file is stored once for all who get it, and goes with the last message',
   await until(() => stored().length === before)
 })
 
+test('the key of a private file is not passed on in the clear', async (t) => {
+  const me = await peopleAt(t, node)()
+  const { file } = await pass(me, me, new Blob(['secret']))
+  await assert.rejects(me.send(node.ready.bots.echo, file), { code: 'not_private' })
+})
+
 test('a group gets a file by one upload', async (t) => {
   const open = peopleAt(t, node, { messenger: true })
   const [owner, member] = [await open(), await open()]
