@@ -131,9 +131,6 @@ def check_acknowledged(history, log, report):
             for m in line["messages"]:
                 invoked[m["link"]] = min(line["t"], invoked.get(m["link"], line["t"]))
                 sent[m["key"], m["recipient"], m["n"]].add(m["link"])
-    # Another message under a number that is folded is called a duplicate, and is not stored.
-    outdone = {link for m in log.messages if m["index"] in log.folded
-               for link in sent.get((m["key"], m["recipient"], m["n"]), ()) if not where.get(link)}
     receipts = {}
     for line in history:
         if line["kind"] == "receipt":
@@ -149,8 +146,6 @@ def check_acknowledged(history, log, report):
             receipts[line["root"]] = line
             for m, outcome in zip(messages, line["outcomes"]):
                 link, code, index = m["link"], outcome["code"], outcome["index"]
-                if code == "duplicate" and index == 0 and link in outdone:
-                    continue
                 outcomes[link].add(code)
                 if code not in GOOD:
                     continue
@@ -167,7 +162,7 @@ def check_acknowledged(history, log, report):
             receipt = receipts.get(line["root"])
             # A PUBACK without its receipt is a promise all the same.
             for m in batches.get(line["root"], ()):
-                if not where.get(m["link"]) and m["link"] not in outdone:
+                if not where.get(m["link"]):
                     report.breach("C1", "lost", f"PUBACK 0x00, but message {m['link'][:16]} is not in the log")
             if receipt and any(o["code"] not in GOOD for o in receipt["outcomes"]):
                 report.breach("C1", "lost", f"PUBACK 0x00 for batch {line['root'][:16]} that was not accepted whole")
@@ -212,7 +207,7 @@ def check_acknowledged(history, log, report):
                 if (m["author"], m["recipient"]) not in log.forks:
                     report.breach("C6", "doubled", f"a fork of author {m['author'][:16]} left no security event")
             others = [x for x in sent[m["key"], m["recipient"], m["n"]] if x != m["link"] and x in acked]
-            if others and outcome["code"] not in ("fork", "gap") and (m["link"] not in outdone or outcomes[m["link"]] & GOOD):
+            if others and outcome["code"] not in ("fork", "gap"):
                 if min(acked[x][0] for x in others) < invoked[m["link"]]:
                     report.breach("C6", "doubled", f"a used number, another message: answered {outcome['code']}")
     report.counts["acknowledged"] = len(acked)

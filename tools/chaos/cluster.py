@@ -14,7 +14,7 @@ import sandbox
 from links import Links
 
 FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
-NAMES = "abcdefghij"
+NAMES = "abcdefghijklmnopqrstuvwxyz"
 CODES = {"invariant": 70, "io": 71, "fenced": 72, "configuration": 73}
 
 
@@ -320,6 +320,8 @@ class Cluster:
             node.exited([-signal.SIGKILL])
         self.nodes.remove(node)
         node.host.close()
+        if self.disk_mib:
+            subprocess.run(["umount", "-l", node.disk], check=True)
         shutil.rmtree(node.directory)
         self.write_configuration()
 

@@ -389,31 +389,34 @@ def clock_step(run, draw):
 
 # --- disks -----------------------------------------------------------------------------------------------------------
 
+def fill_disk(node, leave):
+    """Fills the disk of a node with the file `filler` until `leave` bytes are free. Returns how many are."""
+    filler = node.disk / "filler"
+    with open(filler, "wb") as out:
+        space = os.statvfs(node.disk)
+        want = max(0, space.f_bavail * space.f_frsize - leave)
+        try:
+            os.posix_fallocate(out.fileno(), 0, want)
+        except OSError:
+            pass
+        # The node may write meanwhile: fill what is left in small pieces.
+        while os.statvfs(node.disk).f_bavail * space.f_frsize > leave:
+            try:
+                out.seek(0, os.SEEK_END)
+                out.write(bytes(65536 if leave else 4096))
+                out.flush()
+            except OSError:
+                break
+    space = os.statvfs(node.disk)
+    return space.f_bavail * space.f_frsize
+
+
 @fault("disk")
 def full_disk(run, draw):
     """A file fills the disk of one node, or of all, to the last byte or to below the node's reserve."""
     nodes = list(run.cluster.nodes) if draw.random() < 0.3 else [draw.choice(run.cluster.nodes)]
     leave = draw.choice((0, 8 << 20))
-    free = []
-    for node in nodes:
-        filler = node.disk / "filler"
-        with open(filler, "wb") as out:
-            space = os.statvfs(node.disk)
-            want = max(0, space.f_bavail * space.f_frsize - leave)
-            try:
-                os.posix_fallocate(out.fileno(), 0, want)
-            except OSError:
-                pass
-            # The node may write meanwhile: fill what is left in small pieces.
-            while os.statvfs(node.disk).f_bavail * space.f_frsize > leave:
-                try:
-                    out.seek(0, os.SEEK_END)
-                    out.write(bytes(65536 if leave else 4096))
-                    out.flush()
-                except OSError:
-                    break
-        space = os.statvfs(node.disk)
-        free.append(space.f_bavail * space.f_frsize)
+    free = [fill_disk(node, leave) for node in nodes]
     run.cluster.expected = {node.name: [71] for node in nodes}
     yield draw.uniform(1, 4)
     low = sum((node.replica().get("disk_low", True)) for node in nodes if node.running())

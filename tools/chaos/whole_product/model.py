@@ -1,0 +1,153 @@
+"""What the product has promised so far. The model does no I/O and shares no code with Signet.
+
+Every message carries a unique token. For each reader, a message is in one of three states:
+
+    required    it was acknowledged, and nothing may have deleted it
+    deleted     it must become unreadable, and must stay so once that has been observed
+    optional    its outcome is unknown, a rule may have deleted it, or a restore has rolled it back
+"""
+import dataclasses
+import math
+import re
+import threading
+import time
+import typing
+
+TOKEN = re.compile(r"tk\d{6}x")
+ROOM = "room"
+
+
+class Finding(Exception):
+    """A broken promise. `code` names the kind, and is what expected failures are matched against."""
+
+    def __init__(self, code: str, text: str) -> None:
+        super().__init__(f"{code}: {text}")
+        self.code = code
+
+
+@dataclasses.dataclass
+class Message:
+    token: str
+    workload: str
+    author: str
+    readers: list[str]
+    channel: str                # messages of one author in one channel keep their order
+    began: float
+    acknowledged: float = math.inf
+    expires: float = math.inf
+    place: dict[str, typing.Any] = dataclasses.field(default_factory=dict)  # log index and link
+    file: bytes | None = None
+    file_id: str | None = None
+    rolled_back: bool = False
+    optional: set[str] = dataclasses.field(default_factory=set)
+    deleted: dict[str, str] = dataclasses.field(default_factory=dict)       # reader -> reason
+    seen_gone: set[str] = dataclasses.field(default_factory=set)
+    delivered: set[str] = dataclasses.field(default_factory=set)
+
+    def is_required(self, reader: str) -> bool:
+        may_be_gone = reader in self.optional or reader in self.deleted or self.expires < math.inf and time.time() > self.expires - 1
+        return reader in self.readers and self.acknowledged < math.inf and not self.rolled_back and not may_be_gone
+
+    def is_deleted_everywhere(self) -> bool:
+        return set(self.readers) <= set(self.deleted)
+
+    def __str__(self) -> str:
+        return f"{self.token} ({self.workload}, from {self.author})"
+
+
+class Model:
+    def __init__(self) -> None:
+        self.messages: dict[str, Message] = {}
+        self.deletes_read = False
+        self.deletes_unread = False
+        self._newest: dict[tuple[str, str, str], Message] = {}
+        self._lock = threading.Lock()
+
+    def all(self) -> list[Message]:
+        with self._lock:
+            return list(self.messages.values())
+
+    def begin(self, workload: str, author: str, readers: list[str], channel: str = "direct") -> Message:
+        with self._lock:
+            message = Message(f"tk{len(self.messages):06}x", workload, author, readers, channel, time.time())
+            self.messages[message.token] = message
+        if self.deletes_unread:
+            message.optional.update(readers)
+        return message
+
+    def deliver(self, reader: str, token: str) -> None:
+        """A reader was given a message as a new one."""
+        message = self.messages[token]
+        if reader not in message.readers and message.channel != ROOM:
+            raise Finding("misdelivered", f"{reader} was given {message}")
+        if reader in message.seen_gone:
+            raise Finding("deleted-returns", f"{reader} was given {message} after {message.deleted[reader]}")
+        if not message.rolled_back:
+            if reader in message.delivered:
+                raise Finding("delivered-twice", f"{reader} was given {message} twice")
+            newest = self._newest.get((reader, message.author, message.channel))
+            if newest and not newest.rolled_back and message.acknowledged < newest.began:
+                raise Finding("out-of-order", f"{reader} was given {message} after {newest}")
+            self._newest[reader, message.author, message.channel] = message
+        message.delivered.add(reader)
+
+    def delete(self, message: Message, reason: str, readers: list[str] | None = None) -> None:
+        for reader in readers or message.readers:
+            if message.deleted.get(reader, "retention") == "retention":
+                message.deleted[reader] = reason
+
+    def erase_person(self, name: str) -> None:
+        for message in self.all():
+            if message.author == name:
+                self.delete(message, "erasure")
+            elif name in message.readers:
+                self.delete(message, "erasure", [name])
+
+    def apply_rules(self) -> None:
+        """Marks what expiry and the rule for read messages delete."""
+        for message in self.all():
+            if message.expires < time.time():
+                self.delete(message, "expiry")
+            elif self.deletes_read:
+                message.optional |= message.delivered
+                if message.delivered >= set(message.readers) and not message.rolled_back:
+                    self.delete(message, "retention")
+
+    def restore(self, backup_began: float, knows_erasures: bool) -> None:
+        """The cluster is back at a backup. Rules and read positions are rolled back with it; expiry is not."""
+        for message in self.all():
+            message.rolled_back |= message.acknowledged > backup_began
+            for reader, reason in list(message.deleted.items()):
+                # An author may send a rolled-back message again, and then it is a new message in the emptied inbox.
+                is_undone = reason == "retention" or reason == "emptying" and message.rolled_back or reason != "expiry" and not knows_erasures
+                if is_undone:
+                    del message.deleted[reader]
+                    message.optional.add(reader)
+                if is_undone or message.rolled_back:
+                    message.seen_gone.discard(reader)
+
+    def judge_inbox(self, reader: str, node: str, tokens: list[str], copies: list[str]) -> None:
+        """Compares a whole inbox, as one node serves it. `copies`: tokens in answers with the history of a room."""
+        for message in self.all():
+            count = tokens.count(message.token)
+            if message.is_required(reader) and count == 0:
+                raise Finding("lost", f"{message} is not in the inbox of {reader} at node {node}")
+            if count > 1:
+                raise Finding("stored-twice", f"{message} is in the inbox of {reader} {count} times")
+            reason = message.deleted.get(reader)
+            if reason and (count or message.token in copies and reason not in ("retention", "emptying")):
+                code = "deleted-returns" if reader in message.seen_gone else f"outlives-{reason}"
+                raise Finding(f"{code}/{message.workload}", f"node {node} serves {message} to {reader} after {reason}")
+
+    def note_gone(self, reader: str) -> None:
+        """No node serves what is deleted to this reader any more."""
+        for message in self.all():
+            if reader in message.deleted and message.acknowledged < math.inf and not message.rolled_back:
+                message.seen_gone.add(reader)
+
+    def waiting_bytes(self, reader: str) -> tuple[int, int]:
+        """Bounds for the bytes that count against the inbox quota of a reader."""
+        envelope_max = 2_000
+        waiting = [each for each in self.all() if reader in each.readers and each.channel != ROOM and (reader not in each.delivered or each.rolled_back)]
+        return (sum(len(each.file or b"") for each in waiting if each.is_required(reader)),
+                sum(len(each.file or b"") * 11 // 10 + envelope_max for each in waiting if reader not in each.deleted))

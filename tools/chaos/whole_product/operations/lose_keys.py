@@ -1,0 +1,19 @@
+"""A node loses its own keys, so that it cannot read its files, and is recovered."""
+import random
+import shutil
+
+from ..world import World
+from .recover_node import is_possible
+
+__all__ = ["is_possible", "run"]
+
+
+def run(world: World, draw: random.Random) -> None:
+    node = draw.choice(world.cluster.nodes)
+    node.kill()
+    for key in (node.data / "keys").iterdir():
+        if key.name != "cluster.seed":  # which the operator copies from another node
+            key.unlink()
+    world.recover(node)
+    for aside in node.data.glob("set-aside-*"):
+        shutil.rmtree(aside)

@@ -1,0 +1,5 @@
+"""One file for each workload.
+
+step(world, draw)   does one thing, tells the model, and returns whether it was acknowledged. It runs beside every operation.
+check(world)        is optional. It runs in a quiet cluster and raises a Finding.
+"""

@@ -1,0 +1,8 @@
+"""Texts that are encrypted end to end."""
+import random
+
+from ..world import World
+
+
+def step(world: World, draw: random.Random) -> bool:
+    return world.send_direct("private", draw, privacy="required")

@@ -1,0 +1,216 @@
+"""One cluster with its people, and the steps that workloads and operations share."""
+import collections.abc
+import math
+import pathlib
+import random
+import shutil
+import subprocess
+import time
+import typing
+
+from cluster import CODES, Cluster, Node, binary
+
+from .model import ROOM, TOKEN, Finding, Message, Model
+from .people import App, CommandLine, Json, Person, json_lines
+
+T = typing.TypeVar("T")
+P = typing.TypeVar("P", bound=Person)
+PATIENCE_S = 60
+SETTINGS = {"storage": {"free_bytes_min": 16 << 20, "map_bytes": 4 << 30, "heal_every_s": 1, "look_through_every_s": 4}}
+
+
+class World:
+    def __init__(self, seed: int, nodes: int, newer: str | None) -> None:
+        """`newer`: the program to upgrade to; until then SIGNET_BINARY is an older release."""
+        self.draw = random.Random(seed)
+        self.newer = newer
+        self.model = Model()
+        self.findings: list[Finding] = []
+        self.memory: dict[str, typing.Any] = {}  # of workloads and operations, by their names
+        self.cluster = Cluster(nodes, SETTINGS, disk_mib=400, echo=False)
+        self.may_exit = False                    # the present fault explains the exit codes 71 and 72
+        self.bots: dict[str, str] = {}
+        self.guests = 0
+        self.people: dict[str, Person] = {}
+        self.alice, self.bob, self.sleeper = (self.add(CommandLine(self, name)) for name in ("alice", "bob", "sleeper"))
+        self.jane, self.joe = (self.add(App(self, name)) for name in ("jane", "joe"))
+        self.guest = self.new_guest()
+
+    def add(self, person: P) -> P:
+        self.people[person.name] = person
+        return person
+
+    def new_guest(self) -> CommandLine:
+        """A guest writes and reads until the operator erases them."""
+        self.guests += 1
+        return self.add(CommandLine(self, f"guest{self.guests}"))
+
+    def open(self) -> None:
+        self.settle()
+        room = next(pathlib.Path(binary()).parent.rglob("bot_room"))
+        self.bots[ROOM] = self.command("bot", "deploy", room)["identity"]
+        self.deploy_tally()
+        for person in self.people.values():
+            self.welcome(person)
+
+    def welcome(self, person: Person) -> None:
+        self.until(f"{person.name} attaches", person.attach)
+        if isinstance(person, CommandLine):
+            talk = person.talk
+            self.until(f"{person.name} announces a key", lambda: talk("inbox", "--wait", 0).returncode == 0)
+        if person is not self.sleeper:
+            self.ask_bot(person, ROOM, '{"room":"r"}', "Joined", type="Join")
+
+    def deploy_tally(self) -> None:
+        program = self.cluster.directory / "tally.py"
+        program.write_text(pathlib.Path(__file__).with_name("tally.py").read_text().replace("VERSION", str(time.time_ns())))
+        self.bots["tally"] = self.command("bot", "deploy", program)["identity"]
+
+    def close(self, failed: bool) -> None:
+        for person in self.people.values():
+            person.close()
+        if failed:  # their disks are about to be unmounted
+            for node in self.cluster.nodes:
+                shutil.copytree(node.data, node.directory / "kept", ignore=shutil.ignore_patterns("*.sock"), dirs_exist_ok=True)
+        self.cluster.close(failed)
+
+    # --- waiting and reporting
+
+    @staticmethod
+    def now() -> float:
+        return time.time()
+
+    def note(self, text: str) -> None:
+        with open(self.cluster.directory / "notes", "a") as out:
+            print(f"{time.strftime('%T')} {text}", file=out)
+
+    def guarded(self, work: collections.abc.Callable[..., object], *arguments: object) -> None:
+        """For other threads: a finding ends the round, and not only the thread."""
+        try:
+            work(*arguments)
+        except Finding as finding:
+            self.findings.append(finding)
+
+    def until(self, what: str, attempt: collections.abc.Callable[[], T | None], seconds: float = PATIENCE_S) -> T:
+        deadline = time.monotonic() + seconds
+        while not (answer := attempt()):
+            if self.findings:
+                raise self.findings[0]
+            if time.monotonic() > deadline:
+                raise Finding("no-progress", f"waited in vain until {what}")
+            time.sleep(0.1)
+        return answer
+
+    def eventually(self, check: collections.abc.Callable[[], object], seconds: float = 25) -> None:
+        """Repeats a check until it raises no finding. Content that has come back is never waited out."""
+        deadline = time.monotonic() + seconds
+        while True:
+            try:
+                check()
+                return
+            except Finding as finding:
+                if time.monotonic() > deadline or self.findings or finding.code.startswith("deleted-returns"):
+                    raise
+            self.tend_nodes()
+            time.sleep(0.3)
+
+    # --- the operator
+
+    def any_node(self) -> Node:
+        return random.choice(self.cluster.running() or self.cluster.nodes)
+
+    def node_keys(self) -> list[str]:
+        return [node.node_key for node in self.cluster.nodes]
+
+    def try_command(self, *words: object, node: Node | None = None) -> subprocess.CompletedProcess[str]:
+        node = node or self.any_node()
+        try:
+            done = node.signet(*words, "--data", node.data, "--json", check=False, timeout=3 * PATIENCE_S)
+        except subprocess.TimeoutExpired as late:
+            raise Finding("no-progress", f"signet {' '.join(map(str, words))} does not end at node {node.name}") from late
+        self.note(f"at {node.name}: {' '.join(map(str, words))} exits with {done.returncode} {done.stderr.strip()}")
+        return done
+
+    def command(self, *words: object, node: Node | None = None) -> Json:
+        """Repeats a command until it succeeds, and returns its last line."""
+        def attempt() -> list[Json] | None:
+            done = self.try_command(*words, node=node)
+            return json_lines(done.stdout) or [{}] if done.returncode == 0 else None
+        return self.until(f"signet {' '.join(map(str, words))} succeeds", attempt)[-1]
+
+    def recover(self, node: Node) -> None:
+        node.link_key = json_lines(node.signet("recover", "--config", node.conf, "--name", node.name, "--json").stdout)[-1]["link_key"]
+        self.cluster.write_configuration()
+        node.start()
+
+    def tend_nodes(self) -> None:
+        """Does what docs/operations.md says for each exit code that the present fault explains."""
+        for node in self.cluster.nodes:
+            if node.process is None or node.running():
+                continue
+            code = node.exited([])
+            if not self.may_exit or code not in (CODES["io"], CODES["fenced"]):
+                raise Finding("node-exits", f"node {node.name} has ended with {code}")
+            self.recover(node) if code == CODES["fenced"] else node.start()
+
+    def settle(self) -> None:
+        """Waits until every node is a ready voter and has applied what was committed."""
+        def is_settled() -> bool:
+            self.tend_nodes()
+            nodes = self.cluster.nodes
+            committed = max(node.replica().get("committed_index", 0) for node in nodes)
+            for node, said in ((node, node.ask() or {}) for node in nodes):
+                voters = [each["node"] for each in said.get("replica", {}).get("members", []) if each["voter"]]
+                if not said.get("ready") or sorted(voters) != [each.name for each in nodes] or said["replica"]["applied_index"] < committed:
+                    return False
+                node.node_key = said["node_key"]
+            return True
+        self.until("all nodes are ready voters", is_settled, 2 * PATIENCE_S)
+
+    def set_rules(self, **spans: str) -> None:
+        self.command("retention", "set", "--yes", *(word for name, span in spans.items() for word in (f"--{name}", span)))
+
+    # --- people
+
+    def any_author(self, draw: random.Random) -> Person:
+        return draw.choice((self.alice, self.guest, self.jane))
+
+    def any_reader(self, draw: random.Random) -> Person:
+        return draw.choice((self.bob, self.joe, self.sleeper))
+
+    def send(self, message: Message, to: str, text: str, **how: typing.Any) -> bool:
+        if "expires" in how:
+            message.expires = self.now() + how["expires"]
+        return self.acknowledge(message, self.people[message.author].send(to, text, **how))
+
+    def acknowledge(self, message: Message, place: Json | None) -> bool:
+        if place:
+            message.place, message.acknowledged = place, self.now()
+        return message.acknowledged < math.inf
+
+    def send_direct(self, workload: str, draw: random.Random, **how: typing.Any) -> bool:
+        reader = self.any_reader(draw)
+        message = self.model.begin(workload, self.any_author(draw).name, [reader.name])
+        if "file" in how:
+            message.file, how["file"] = how["file"], str(self.cluster.directory / f"{message.token}.bin")
+            pathlib.Path(how["file"]).write_bytes(message.file or b"")
+        return self.send(message, reader.permalink, message.token, **how)
+
+    def ask_bot(self, person: Person, bot: str, text: str, answer: str, **how: typing.Any) -> list[str]:
+        """Returns what bots have replied up to the first text that begins with `answer`."""
+        person.read()
+        person.replies.clear()
+        self.until(f"{person.name} writes to {bot}", lambda: person.send(self.bots[bot], text, **how))
+
+        def replies() -> list[str] | None:
+            person.read()
+            return list(person.replies) if any(each.startswith(answer) for each in person.replies) else None
+        return self.until(f"{bot} answers {person.name}", replies)
+
+    def check_file(self, reader: str, text: str, content: bytes | None, file_id: str | None) -> None:
+        message = self.model.messages[TOKEN.findall(text)[0]]
+        message.file_id = file_id or message.file_id
+        if content is not None and content != message.file:
+            self.findings.append(Finding("file-differs", f"{reader} has saved other bytes for {message}"))
+        if content is None and message.is_required(reader):
+            self.findings.append(Finding("file-skipped", f"{reader} was given {message} without its file"))
