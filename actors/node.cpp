@@ -1,5 +1,6 @@
 #include "actors/node.hpp"
 
+#include "actors/admin/draining.hpp"
 #include "actors/admin/growth_watch.hpp"
 #include "actors/admin/live_settings.hpp"
 #include "actors/admin/metrics.hpp"
@@ -15,6 +16,7 @@
 #include "actors/fanout/fanout.hpp"
 #include "actors/files/files.hpp"
 #include "actors/healing/healing.hpp"
+#include "actors/healing/reclaiming.hpp"
 #include "actors/healing/store_watch.hpp"
 #include "actors/links/peering.hpp"
 #include "actors/replica/replica.hpp"
@@ -37,6 +39,7 @@
 #include "storage/replica/store.hpp"
 #include "storage/setup/founding.hpp"
 #include "storage/setup/logging.hpp"
+#include "storage/upkeep/restore_note.hpp"
 #include "storage/views/read.hpp"
 
 #include <caf/actor_system.hpp>
@@ -56,7 +59,6 @@ using namespace std::chrono_literals;
 using supervision::starting;
 using supervision::worker;
 constexpr auto look_period = 1s;
-constexpr auto hand_over_patience = 2s, goodbye_patience = 2s;
 
 struct caf_config : caf::actor_system_config {
   explicit caf_config(std::int64_t threads) {
@@ -79,6 +81,8 @@ struct node::state {
   std::shared_ptr<const signing_key> key, sealing_key;
   std::shared_ptr<storage::replicator> store;
   std::unique_ptr<node_clock> clock;
+  std::optional<restore_gate> restored;
+  space_reclaimer reclaimer;
   std::unique_ptr<peering> peers;  // null: this node stands alone
   std::unique_ptr<store_watch> disk_watch;  // null: nobody could heal what it finds
   reader_watch readers;
@@ -109,7 +113,8 @@ struct node::state {
   std::vector<supervision::child_spec> children();
   caf::actor open_door(starting& at);
   running_node running() {
-    return {settings, cluster, *key, store->store(), trusted, *clock, door, peers.get(), disk_watch.get(), readers, growth, *live, stopping, *system, root};
+    return {settings, cluster, *key, store->store(), trusted, *clock, door, peers.get(), disk_watch.get(), readers, growth, *live, stopping, *system, root,
+            *files, *restored};
   }
   void look_at_clocks();
   /// Trusted programs that this node deploys by itself.
@@ -121,7 +126,6 @@ struct node::state {
     return out;
   }
   void watch();
-  void drain();
 };
 
 /// The tree, in the order in which a message travels, so that each child may hold the handles of those in front of it.
@@ -135,7 +139,7 @@ std::vector<supervision::child_spec> node::state::children() {
                                 settings.keys(), [this] {
                                   manager.alive();
                                   look_at_clocks();
-                                }});
+                                }, [this] { return restored->is_closed(); }});
     if (peers)
       peers->run(handle);
     return handle;
@@ -202,7 +206,7 @@ std::vector<supervision::child_spec> node::state::children() {
                                                                   sealing_key, key, clock.get(), fail_stop});
   }));
   out.push_back(worker("reaper", "reaper", [this, disk](starting& at) {
-    return at.self().spawn(reaper, reaper_services{disk, at.get<replica_actor>("replica"), clock.get(), fail_stop});
+    return at.self().spawn(reaper, reaper_services{disk, at.get<replica_actor>("replica"), clock.get(), &*restored, fail_stop});
   }));
   return out;
 }
@@ -270,6 +274,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   std::array<std::uint8_t, 8> drawn;
   system_random().fill(drawn);
   replicating.first_forward = read_u64(drawn.data());
+  replicating.files = [at = s.get()](const storage::file_question& asked) { return at->files->judge(asked, at->store->store(), at->clock->steady()); };
   auto opened = storage::replicator::open(replicating, system_clock().steady(), system_clock().wall());
   if (!opened)
     return tl::make_unexpected(opened.error());
@@ -294,7 +299,12 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
                                                   std::chrono::seconds{settings.storage.look_through_every_s}, fail_stop);
   if (auto marked = remember_founding(settings, s->cluster); !marked)
     return tl::make_unexpected(marked.error());
-  s->clock = std::make_unique<node_clock>(settings.name, settings.data, storage::read_applied(s->store->store().read()).last_time);
+  auto note = storage::read_restore_note(settings.data);
+  if (!note)
+    return tl::make_unexpected(note.error());
+  const auto log_time = storage::read_applied(s->store->store().read()).last_time;
+  s->clock = std::make_unique<node_clock>(settings.name, settings.data, *note ? std::max(log_time, (*note)->time) : log_time);
+  s->door.restoring = s->restored.emplace(settings.data, std::move(*note)).is_closed();
   s->look_at_clocks();
 
   // 2. the secret of the cluster, and from it the keys of the bots
@@ -323,8 +333,11 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   if (auto listening = out->state_->door.wait_for_first(); !listening)
     return tl::make_unexpected(listening.error());
 
-  // 4. the operator's window
   auto* at = out->state_.get();
+  // A restored node that stands alone is mostly done at once, and can then say where it listens.
+  for (int i = 0; i < 500 && !at->peers && at->door.restoring; ++i)
+    std::this_thread::sleep_for(10ms);
+  // 4. the operator's window
   auto admin = admin_server::start(settings.data / "admin.sock", settings.admin_listen, answers_of(at->running()));
   if (!admin)
     return tl::make_unexpected(admin.error());
@@ -347,6 +360,7 @@ void node::state::watch() {
       correct_log(running());
       vouch_for_members(running());
       growth.look(store->store().read().live_bytes(storage::all_tables()), clock->steady());
+      reclaimer.look(running());
       readers.look(store->store(), clock->steady());
     } catch (const storage::storage_failure& why) {
       storage::note_damage(why);
@@ -398,27 +412,6 @@ int node::wait() {
   return 0;
 }
 
-/// /readyz says no by now. In the order of the data path: no new clients; another leader, so that nobody waits for an election; goodbye to
-/// the clients who are here, who come back elsewhere; then what is gathered is written.
-void node::state::drain() {
-  caf::scoped_actor self(*system);
-  const auto ask = [&](const char* id, std::chrono::seconds patience, auto what) {
-    if (const auto handle = running().child(id))
-      self->request(handle, patience, what).receive([] {}, [](const caf::error&) {});
-  };
-  const auto open = door.standing();
-  if (open)
-    open->stop_accepting();
-  if (peers)
-    ask("replica", hand_over_patience, hand_over_asked{});
-  ask("sessions", goodbye_patience, drain_atom_v);
-  // Goodbyes may still be on their way out.
-  for (int i = 0; open && open->connections() > 0 && i < 30; ++i)
-    std::this_thread::sleep_for(50ms);
-  ask("cursors", drain_patience, drain_atom_v);
-  ask("security", drain_patience, drain_atom_v);
-}
-
 void node::stop() {
   auto& s = *state_;
   if (s.stopped || !s.system)
@@ -426,7 +419,7 @@ void node::stop() {
   s.stopped = true;
   s.stopping = true;
   s.manager.stopping();
-  s.drain();
+  drain(s.running());
   s.admin.reset();
   caf::anon_send_exit(s.root, caf::exit_reason::user_shutdown);
   if (s.watcher.joinable())

@@ -74,6 +74,8 @@ std::string_view name(entry_kind kind) {
     case entry_kind::node_vouched: return "node_vouched";
     case entry_kind::reader_named: return "reader_named";
     case entry_kind::file_changed: return "file_changed";
+    case entry_kind::copies_found: return "copies_found";
+    case entry_kind::erasures_restored: return "erasures_restored";
     case entry_kind::forgetting: return "forgetting";
     case entry_kind::unreadable: return "unreadable";
   }

@@ -1,6 +1,7 @@
 #include "messages/entry_reader.hpp"
 
 #include "messages/actor_codec.hpp"
+#include "messages/deletion_codec.hpp"
 #include "messages/envelope/canonical.hpp"
 #include "messages/envelope/identity.hpp"
 #include "messages/envelope/token.hpp"
@@ -171,7 +172,7 @@ node_vouched read_vouched(field_reader& fields, schema::NodeVouched::Reader in) 
 }
 
 file_change read_file_change(field_reader& fields, schema::FileChanged::Reader in) {
-  fields.good = in.getWhat() <= schema::FileChanged::What::DROPPED && in.getSizeBytes() <= size_when_private(file_bytes_max);
+  fields.good = in.getWhat() <= schema::FileChanged::What::LOST && in.getSizeBytes() <= size_when_private(file_bytes_max);
   return {static_cast<file_change::kind>(in.getWhat()), {fields.as<permalink>(in.getOwner()), fields.as<digest>(in.getRoot()), in.getSizeBytes()}, in.getLifeS()};
 }
 
@@ -354,6 +355,14 @@ result<entry_content> read_content(schema::LogEntry::Reader in) {
     case schema::LogEntry::FILE_CHANGED:
       out.kind = entry_kind::file_changed;
       out.what = read_file_change(fields, in.getFileChanged());
+      break;
+    case schema::LogEntry::COPIES_FOUND:
+      out.kind = entry_kind::copies_found;
+      out.what = read_found_copies(fields, in.getCopiesFound());
+      break;
+    case schema::LogEntry::ERASURES_RESTORED:
+      out.kind = entry_kind::erasures_restored;
+      out.what = read_restored_erasures(fields, in.getErasuresRestored());
       break;
     case schema::LogEntry::CLOCK_SET:
       out.kind = entry_kind::clock_set;

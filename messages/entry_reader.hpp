@@ -2,6 +2,7 @@
 // ENTRY: a log entry as plain data. Everything is read out of the bytes before anybody acts on it, so that bytes which
 // break half-way cannot have half an effect.
 
+#include "messages/deletions.hpp"
 #include "messages/entries.hpp"
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/identity.hpp"
@@ -53,7 +54,7 @@ struct entry_content {
                std::vector<session_closing>, batch_content, std::vector<cursor_moved>, std::vector<security_event>,
                program_content, bot_deployment, started_content, committed_content, bot_order_given, inbox_taking,
                sealing_key_claim, tree_head, watch_grant, level_content, clock_content, member_ordered, roster_change, node_vouched, forgetting,
-               reader_record, file_change>
+               reader_record, file_change, found_copies, std::vector<erasure>>
     what;
   std::optional<remains> left;  ///< of a husk
 };

@@ -14,7 +14,7 @@ enum class entry_kind : std::uint8_t {
   founded, identity_published, session_opened, session_renewed, sessions_closed, batch_accepted, cursors_advanced,
   security_events, bot_deployed, bot_committed, bot_ordered, bot_started, inbox_taken, program_stored, sealing_key_named,
   tree_head_signed, watch_granted, level_raised, clock_set, member_ordered, roster_changed, node_vouched, forgetting,
-  reader_named, file_changed,
+  reader_named, file_changed, copies_found, erasures_restored,
   unreadable,  ///< no LogEntry at all
 };
 std::string_view name(entry_kind kind);

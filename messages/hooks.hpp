@@ -36,7 +36,7 @@
 //   VOTE_LOST         term and vote are written when the store is founded and never again
 //   COMMIT_BLIND      a commit that failed passes for one that worked
 //   REFUSE_MAYBE      a proposal that may have been appended before is refused as if it had not
-//   RENAME_NOSYNCDIR  a renamed file is reported durable before its directory is synced
+//   RENAME_NOSYNCDIR  a renamed file is reported durable before its directory is synced; FILE_NOSYNC: before its bytes are
 
 #ifdef SIGNET_TEST_HOOKS
 #include <cstdlib>

@@ -103,6 +103,7 @@ void answer(const request_type& request, const admin_answers& answers, window wh
                       : target == "/clock"    ? &answers.clock
                       : target == "/roster"   ? &answers.roster
                       : target == "/retention" ? &answers.retention
+                      : target == "/files"    ? &answers.files
                       : target == "/settings" ? &answers.settings
                                               : nullptr;
   if (everything && order) {

@@ -39,7 +39,7 @@ struct admin_answers {
   std::function<result<std::string>(const std::string&)> watchers; ///< likewise
   std::function<result<std::string>(const std::string&)> backup;   ///< likewise
   std::function<result<std::string>(const std::string&)> clock{};  ///< likewise
-  std::function<result<std::string>(const std::string&)> settings{}, roster{}, retention{};  ///< likewise
+  std::function<result<std::string>(const std::string&)> settings{}, roster{}, retention{}, files{};  ///< likewise
 };
 
 /// Owns two threads for each window.

@@ -160,7 +160,7 @@ void judge_readers(const json& status, problems& out) {
 
 void judge_files(const json& files, problems& out) {
   if (const auto missing = files.value("missing", 0ULL); missing > 0)
-    out.notice(std::to_string(missing) + " files are missing on this node", "it fetches them from the others. If the number stays, see docs/files.md");
+    out.notice(std::to_string(missing) + " files are missing on this node", "it fetches them from the other nodes. If the number stays: signet cluster files");
   if (files.value("full", false) && files.value("count", 0ULL) > 0)
     out.notice("the disk has no room for more files", "make room, or let old messages go: signet retention set");
 }
@@ -235,6 +235,8 @@ readiness readiness_of(const json& status) {
   const auto role = text(replica, "role");
   if (text(replica, "leader").empty() || (role == "leader" && !replica.value("leads_surely", false)))
     return {false, role + " without a leader or a majority", "which nodes run, and are linked? signet cluster status"};
+  if (const auto waits_for = text(status, "restore_waits_for"); !waits_for.empty())
+    return {false, "restored, and not serving yet", waits_for};
   if (const auto committed = number_in(replica, "committed_index"), applied = number_in(replica, "applied_index");
       committed > applied + fresh_entries)
     return {false, std::to_string(committed - applied) + " entries behind", "wait; if it goes on, look at the disk"};

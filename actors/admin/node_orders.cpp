@@ -1,6 +1,7 @@
 #include "actors/admin/node_orders.hpp"
 
 #include "actors/admin/bot_desk.hpp"
+#include "actors/admin/files_route.hpp"
 #include "actors/admin/live_settings.hpp"
 #include "actors/admin/node_status.hpp"
 #include "actors/admin/roster_desk.hpp"
@@ -23,30 +24,6 @@ namespace signet {
 namespace {
 
 constexpr std::chrono::seconds operate_patience{8};
-
-/// What the operator asks of the cluster; zones are known here, from the node table.
-result<std::string> operate(const running_node& at, const std::string& text) {
-  caf::scoped_actor self(at.system);
-  const auto handle = caf::actor_cast<replica_actor>(at.child("replica"));
-  if (!handle)
-    return fail(ec::internal, "the replica does not run");
-  result<std::string> out = fail(ec::unknown_outcome, "the replica did not answer in time");
-  self->request(handle, operate_patience, operator_asked{text})
-    .receive([&](const std::string& said) { out = said; }, [&](const caf::error& why) { out = tl::make_unexpected(from_caf(why)); });
-  if (!out)
-    return out;
-  auto said = nlohmann::json::parse(*out, nullptr, false);
-  if (!said.is_object() || !said.contains("members"))
-    return out;
-  std::map<std::string, std::string> zones;
-  for (const auto& each : at.peers ? at.peers->table() : at.settings.nodes)
-    zones.emplace(each.name, each.zone);
-  for (auto& each : said["members"])
-    each["zone"] = zones[each.value("node", "")];
-  said["zones_named"] = std::any_of(zones.begin(), zones.end(), [](const auto& each) { return !each.second.empty(); });
-  said.update(zones_of(said["members"], zones));
-  return said.dump();
-}
 
 result<std::string> operate_bots(const running_node& at, const std::string& text) {
   const auto handle = caf::actor_cast<replica_actor>(at.child("replica"));
@@ -74,6 +51,8 @@ result<std::string> note_backup(const running_node& at, const std::string& text)
   const auto security = at.child("security");
   if (!what.is_object() || !security)
     return fail(security ? ec::malformed : ec::internal, "a backup was to be noted");
+  if (what.value("files_missing", std::uint64_t{0}) > 0)  // older commands report these, too
+    return fail(ec::unavailable, "it lacks files, so it does not count as a backup");
   spdlog::info("backup_taken last_index={}", what.value("index", std::uint64_t{0}));
   caf::scoped_actor self(at.system);
   self->send(security, security_event_seen{std::string(name(security_kind::backup)), {}, {}, {}, {}});
@@ -84,11 +63,36 @@ result<std::string> note_backup(const running_node& at, const std::string& text)
 
 } // namespace
 
+/// What the operator asks of the cluster; zones are known here, from the node table.
+result<std::string> operate(const running_node& at, const std::string& text) {
+  caf::scoped_actor self(at.system);
+  const auto handle = caf::actor_cast<replica_actor>(at.child("replica"));
+  if (!handle)
+    return fail(ec::internal, "the replica does not run");
+  result<std::string> out = fail(ec::unknown_outcome, "the replica did not answer in time");
+  self->request(handle, operate_patience, operator_asked{text})
+    .receive([&](const std::string& said) { out = said; }, [&](const caf::error& why) { out = tl::make_unexpected(from_caf(why)); });
+  if (!out)
+    return out;
+  auto said = nlohmann::json::parse(*out, nullptr, false);
+  if (!said.is_object() || !said.contains("members"))
+    return out;
+  std::map<std::string, std::string> zones;
+  for (const auto& each : at.peers ? at.peers->table() : at.settings.nodes)
+    zones.emplace(each.name, each.zone);
+  for (auto& each : said["members"])
+    each["zone"] = zones[each.value("node", "")];
+  said["zones_named"] = std::any_of(zones.begin(), zones.end(), [](const auto& each) { return !each.second.empty(); });
+  said.update(zones_of(said["members"], zones));
+  return said.dump();
+}
+
 admin_answers answers_of(const running_node& at) {
   return {std::bind_front(status_json, at),      std::bind_front(is_alive, at),    std::bind_front(is_ready, at),
           std::bind_front(metrics_of, at),       std::bind_front(operate, at),     std::bind_front(operate_bots, at),
           std::bind_front(operate_watchers, at), std::bind_front(note_backup, at), std::bind_front(operate_clock, at),
-          std::bind_front(&live_settings::answer, &at.live), std::bind_front(operate_roster, at), std::bind_front(operate_retention, at)};
+          std::bind_front(&live_settings::answer, &at.live), std::bind_front(operate_roster, at), std::bind_front(operate_retention, at),
+          std::bind_front(operate_files, at)};
 }
 
 /// A wrong clock has led the time of the log astray, and was set right: who leads says so.

@@ -13,5 +13,7 @@ void correct_log(const running_node& at);
 void vouch_for_members(const running_node& at);
 /// At the start.
 void tell_restored(const running_node& at);
+/// A request of actors/replica/operator_desk.hpp. Blocks.
+result<std::string> operate(const running_node& at, const std::string& text);
 
 } // namespace signet

@@ -10,6 +10,7 @@
 #include "actors/healing/healing.hpp"
 #include "actors/healing/store_watch.hpp"
 #include "actors/links/peering.hpp"
+#include "actors/retention/restore_gate.hpp"
 #include "actors/retention/retention_desk.hpp"
 #include "actors/supervision/guard.hpp"
 #include "actors/supervision/supervisor.hpp"
@@ -44,7 +45,7 @@ static nlohmann::json standing(const running_node& at) {
   for (const auto& [url, port] : at.door.listening())
     listens.push_back(url);
   return {{"node", at.settings.name}, {"stopping", at.stopping.load()}, {"joining", at.door.joining.load()}, {"listening", listens},
-          {"replica", ask_replica(at)}};
+          {"restore_waits_for", at.restored.waits_for()}, {"replica", ask_replica(at)}};
 }
 
 std::pair<bool, std::string> is_ready(const running_node& at) {

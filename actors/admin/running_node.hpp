@@ -11,12 +11,14 @@
 
 namespace signet {
 
+class file_door;
 class front_door;
 class growth_watch;
 class live_settings;
 class node_clock;
 class peering;
 class reader_watch;
+class restore_gate;
 class store_watch;
 
 /// How long an actor may take to say how it is, and to write what it has gathered.
@@ -38,6 +40,8 @@ struct running_node {
   const std::atomic<bool>& stopping;
   caf::actor_system& system;
   const supervision::supervisor_actor& root;
+  file_door& files;
+  const restore_gate& restored;
 
   /// Of the root, as it is now; null: it does not run. Blocks.
   caf::actor child(const char* id) const;

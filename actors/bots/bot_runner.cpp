@@ -103,7 +103,9 @@ bot_actor::behavior_type bot_state::make_behavior() {
           }};
 }
 
-void bot_state::lead(const leadership& to) {
+void bot_state::lead(const leadership& node) {
+  auto to = node;
+  to.surely = node.surely && !node.restoring;
   const bool changed = leads_.surely != to.surely;
   leads_ = to;
   if (!core_)

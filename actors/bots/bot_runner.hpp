@@ -83,7 +83,7 @@ public:
 private:
   void prepare();
   void watch_sessions();
-  void lead(const leadership& to);
+  void lead(const leadership& node);
   void sessions(const sessions_changed& news);
   void due(const bot_time_due& time);
   void said(const bot_said& what);

@@ -63,7 +63,7 @@ caf::behavior keep_door(caf::stateful_actor<front_door_state>* self, std::shared
   if (!self->state.held)
     caf::anon_send(replica, watch_atom_v, caf::actor_cast<caf::actor>(self));
   return {[self](const leadership& now) {
-    if (!self->state.held && now.majority)
+    if (!self->state.held && now.majority && !now.restoring)
       self->state.held = self->state.open();
   }};
 }
@@ -85,13 +85,14 @@ caf::actor front_door::open(caf::actor_system& system, const node_settings& sett
     tell_first(opened);  // after the door stands: whoever waits asks at once where it listens
     if (!opened)
       throw std::runtime_error(render(opened.error()));
+    restoring = false;
     if (joining.exchange(false))
       for (const auto& each : made->listening())
         spdlog::info("joined listening={}://{}:{}", scheme_of(each.kind), each.address, each.port);
     return made;
   };
   std::shared_ptr<bridge> made;
-  if (joining)
+  if (joining || restoring)
     tell_first({});
   else
     made = open();

@@ -13,7 +13,7 @@ namespace signet {
 /// Outlives its actors. Any thread may ask.
 class front_door {
 public:
-  /// Starts the actor, and listens unless the node is joining. Throws if a listener cannot be opened.
+  /// Starts the actor, and listens unless the node is joining or restoring. Throws if a listener cannot be opened.
   caf::actor open(caf::actor_system& system, const node_settings& settings, const std::shared_ptr<session_services>& services);
   /// Once: what has become of the first open().
   status wait_for_first();
@@ -26,7 +26,7 @@ public:
   /// URL and port of each listener.
   std::vector<std::pair<std::string, std::uint16_t>> listening() const;
 
-  std::atomic<bool> joining{false};  ///< until it has been opened
+  std::atomic<bool> joining{false}, restoring{false};  ///< until it has been opened
 
 private:
   void take(const node_settings& settings, session_services services);

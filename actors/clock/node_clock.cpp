@@ -26,7 +26,8 @@ running_ms running_now() {
 
 bool is_synchronised() {
   timex clock{};
-  return ::adjtimex(&clock) != TIME_ERROR && (clock.status & STA_UNSYNC) == 0;
+  const int state = ::adjtimex(&clock);  // -1 under a system call filter, such as that of the systemd unit
+  return state != -1 && state != TIME_ERROR && (clock.status & STA_UNSYNC) == 0;
 }
 
 /// Empty: this machine does not tell one boot from the other.
@@ -146,6 +147,18 @@ void node_clock::keep() {
   std::error_code ignored;
   if (std::ofstream{fresh} << boot_ << ' ' << ahead << ' ' << value(sure_.last_step()) << ' ' << value(sure_.time()) << std::endl)
     std::filesystem::rename(fresh, file_, ignored);
+}
+
+bool node_clock::count_downtime() {
+  const std::lock_guard lock{mutex_};
+  if (judged_.asks())
+    return false;
+  if (alone_) {
+    const auto now = running_now();
+    sure_ = {now, judged_.at(now)};
+    kept_.reset();
+  }
+  return true;
 }
 
 result<std::string> node_clock::accept() {

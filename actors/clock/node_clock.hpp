@@ -43,6 +43,8 @@ public:
 
   /// The operator says that the machine's clock is right. JSON, or why it is not followed. Any thread.
   result<std::string> accept();
+  /// After a restore, the time in which a lone node did not run counts for deletion. False: the operator must confirm the clock first. Any thread.
+  bool count_downtime();
   /// For the status. Any thread.
   nlohmann::json picture() const;
 

@@ -1,5 +1,6 @@
 #include "actors/files/files.hpp"
 
+#include "actors/files/census_taker.hpp"
 #include "actors/files/lender.hpp"
 #include "actors/files/sweep.hpp"
 #include "actors/links/peering.hpp"
@@ -12,6 +13,9 @@
 namespace signet {
 struct file_job {
   file_door::job work;
+  std::string from{};  ///< without work: a frame of this node
+  bytes frame{};
+  link_credit_ptr credit{};
 };
 } // namespace signet
 
@@ -23,7 +27,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::file_job)
 namespace signet {
 namespace {
 
-constexpr std::chrono::milliseconds busy_tick{50}, idle_tick{1'000}, file_entry_patience{5'000};
+constexpr std::chrono::milliseconds hurried_tick{1}, busy_tick{50}, idle_tick{1'000}, file_entry_patience{5'000};
 
 file_rules file_rules_from(const node_settings& settings) {
   const auto& said = settings.storage;
@@ -48,17 +52,22 @@ public:
               [this, then](const caf::error& why) { guarded([&] { then(from_caf(why).code); }); });
     };
     files_.emplace(services.settings.data, services.settings.encrypted_by);
+    if (const auto synced = files_->sync_names(); !synced)
+      fail_stop_(render(synced.error()));
     keeper_.emplace(*files_, file_rules_from(services.settings), std::move(ports));
     sweep_.emplace(*files_, *keeper_);
     if (std::error_code none; services.settings.encrypted_by)  // what a crash has left before it was encrypted
       std::filesystem::remove_all(lending_place(services.settings.data, false), none);
     lender_.emplace(*keeper_, *services.door);
+    scrub_.emplace(*files_, *keeper_, static_cast<std::uint64_t>(services.settings.storage.look_through_every_s) * 1'000);
+    census_.emplace(*keeper_, *scrub_, services.door->census);
     self_->send(self_, tick_atom_v);
-    return {[this](const file_job& job) { guarded([&] { job.work(*keeper_, *lender_); }); },
+    return {[this](const file_job& job) { guarded([&] { job.work ? job.work(*keeper_, *lender_) : hear(job.from, job.frame); }); },
             [this](tick_atom) {
               self_->delayed_send(self_, idle_tick, tick_atom_v);
               guarded([&] {
                 sweep_->step();
+                scrub_->step(sweep_->stored_bytes());
                 lender_->take_back();
               });
             },
@@ -67,24 +76,35 @@ public:
               guarded([&] {
                 keeper_->tick();
                 sweep_->step();
+                scrub_->step(sweep_->stored_bytes());
               });
             },
             [this](status_asked) {
-              const auto& found = sweep_->found();
-              return nlohmann::json{{"count", found.files}, {"size_bytes", found.size_bytes}, {"missing", found.missing}, {"full", !keeper_->has_room(0)}}.dump();
+              file_sweep::counts found;
+              guarded([&] { found = sweep_->count(); });
+              return nlohmann::json{{"count", found.files}, {"size_bytes", found.size_bytes}, {"missing", found.missing}, {"full", !keeper_->has_room(0)},
+                                    {"scrubs", scrub_->passes()}}.dump();
             }};
   }
 
 private:
+  void hear(const std::string& node, bytes_view raw) {
+    if (const auto frame = file_frame::decode(raw)) {
+      keeper_->hear(node, *frame);
+      census_->hear(node, *frame);
+    }
+  }
   void guarded(const std::function<void()>& work) {
     try {
       work();
+      census_->step();
     } catch (const storage::storage_failure& why) {
       storage::note_damage(why);
       fail_stop_(why.what());
     }
-    if ((!keeper_->is_idle() || sweep_->is_under_way()) && !std::exchange(is_armed_, true))
-      self_->delayed_send(self_, busy_tick, turn_atom_v);
+    const bool is_busy = !keeper_->is_idle() || sweep_->is_under_way() || scrub_->is_under_way() || scrub_->has_requests() || census_->is_under_way();
+    if (is_busy && !std::exchange(is_armed_, true))
+      self_->delayed_send(self_, scrub_->has_requests() ? hurried_tick : busy_tick, turn_atom_v);
   }
 
   caf::event_based_actor* self_;
@@ -93,6 +113,8 @@ private:
   std::optional<file_keeper> keeper_;
   std::optional<file_sweep> sweep_;
   std::optional<file_lender> lender_;
+  std::optional<file_scrub> scrub_;
+  std::optional<census_taker> census_;
   bool is_armed_ = false;
 };
 
@@ -102,13 +124,25 @@ file_door::file_door(const node_settings& settings) : lent_in{lending_place(sett
 
 void file_door::listen_to(peering& peers) const {
   peers.listen(aside::files, [this](const std::string& node, bytes_view frame, const link_credit_ptr& credit) {
-    post([node, frame = to_bytes(frame), credit](file_keeper& keeper, file_lender&) { keeper.hear(node, frame); });
+    const std::lock_guard lock{mutex_};
+    caf::anon_send(caf::actor_cast<caf::actor>(actor_), file_job{{}, node, to_bytes(frame), credit});
   });
 }
 
 void file_door::post(job what) const {
   const std::lock_guard lock{mutex_};
   caf::anon_send(caf::actor_cast<caf::actor>(actor_), file_job{std::move(what)});
+}
+
+void file_door::wake() const {
+  post([](file_keeper&, file_lender&) {});
+}
+
+storage::file_answer file_door::judge(const storage::file_question& question, const storage::environment& disk, steady_ms now) {
+  auto out = census.judge(question, disk.read().count(storage::table::files::ref), now);
+  if (census.wanted())
+    wake();
+  return out;
 }
 
 void file_door::lead_to(caf::actor_addr actor) {

@@ -1,6 +1,7 @@
 #pragma once
 // FILES: the actor in which the keeper works, on a thread of its own. Whatever it does with the disk holds up no message.
 
+#include "actors/files/census_board.hpp"
 #include "actors/files/keeper.hpp"
 #include "messages/actors.hpp"
 
@@ -22,9 +23,15 @@ public:
   /// Lost if the actor fails first; sessions and bots are started anew with it.
   using job = std::function<void(file_keeper&, file_lender&)>;
   void post(job what) const;
+  /// The actor looks for work, such as a census that was asked for.
+  void wake() const;
   void lead_to(caf::actor_addr actor);
   void listen_to(peering& peers) const;
 
+  /// For a change of the members. `disk`: the store of this node.
+  storage::file_answer judge(const storage::file_question& question, const storage::environment& disk, steady_ms now);
+
+  census_board census;
   /// Tickets for HTTP hold at this process only.
   const data_key ticket_key = data_key::generate(system_random());
   /// See lender.hpp.

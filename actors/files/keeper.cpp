@@ -3,13 +3,14 @@
 #include "storage/replica/disk_reserve.hpp"
 #include "storage/replica/rows.hpp"
 #include "storage/views/files.hpp"
+#include "storage/views/member_orders.hpp"
 
 #include <spdlog/spdlog.h>
 
 namespace signet {
 namespace {
 
-constexpr std::size_t transfers_max = 512, fetched_at_once = 32, keeper_head_bytes = 1 + digest::size + 4;
+constexpr std::size_t transfers_max = 512, fetched_at_once = 32;
 constexpr std::uint64_t answer_within_ms = 5'000, repeat_after_ms = 500, lost_after_ms = 2'000, close_after_ms = 60'000;
 constexpr std::uint64_t margin_bytes_min = 16 << 20;
 
@@ -28,8 +29,8 @@ file_keeper::transfer& file_keeper::open(const storage::file_row& row) {
   auto& out = transfers_.at(id);
   if (std::exchange(out.since, row.since) != row.since)  // it has gone, and was announced anew
     out.theirs.clear();
-  if (out.file.is_whole() && !files_.has(id))
-    out.file.distrust();
+  if (out.file.is_whole() != files_.has(id))
+    out.file.is_whole() ? out.file.distrust() : out.file.recheck();
   out.used = now();
   return out;
 }
@@ -50,11 +51,19 @@ bool file_keeper::has_room(std::uint64_t size_bytes) const {
 }
 
 bool file_keeper::is_majority(const std::function<bool(const std::string&)>& counts) const {
-  int lead = 0;
-  for (const auto all = storage::find_members(ports_.disk.read()).value_or(storage::placed_configuration{}); const auto& each : all.members)
-    if (each.role == raft::member_role::voter)
-      lead += counts(all.members.size() == 1 ? rules_.node : each.address) ? 1 : -1;
-  return lead > 0;
+  const auto txn = ports_.disk.read();
+  const auto orders = storage::read_member_orders(txn);
+  // While a voter is being removed, the others need a majority as well: the check for that removal may have passed this file already.
+  int lead = 0, lead_of_staying = 0;
+  for (const auto all = storage::find_members(txn).value_or(storage::placed_configuration{}); const auto& each : all.members) {
+    if (each.role != raft::member_role::voter)
+      continue;
+    const int vote = counts(all.members.size() == 1 ? rules_.node : each.address) ? 1 : -1;
+    const auto order = orders.find(each.address);
+    lead += vote;
+    lead_of_staying += order != orders.end() && order->second.order.what == member_order::kind::remove ? 0 : vote;
+  }
+  return lead > 0 && lead_of_staying > 0;
 }
 
 status file_keeper::add(transfer& to, std::uint32_t first, bytes_view blocks) {
@@ -70,12 +79,21 @@ status file_keeper::add(transfer& to, std::uint32_t first, bytes_view blocks) {
 
 result<bytes> file_keeper::read(transfer& from, std::uint32_t first, std::uint32_t count) {
   auto out = from.file.read(first, count);
-  if (!out) {
-    spdlog::warn("file_damaged file={} reason=\"{}\" next=\"it is fetched again if another node has it\"", from.id.hex(), render(out.error()));
-    from.file.distrust();
-    tell(from, word::who);
-  }
+  if (!out)
+    distrust(from, render(out.error()));
   return out;
+}
+
+void file_keeper::distrust(transfer& what, const std::string& reason) {
+  spdlog::warn("file_damaged file={} reason=\"{}\" next=\"it is fetched again if another node has it\"", what.id.hex(), reason);
+  what.file.distrust();
+  tell(what, word::who);
+}
+
+void file_keeper::repair(const storage::file_row& row, const std::string& reason) {
+  if (auto& copy = open(row); copy.file.is_whole())
+    distrust(copy, reason);
+  fetch(row);
 }
 
 // ---- clients ----------------------------------------------------------------------------------------------------------
@@ -164,13 +182,8 @@ void file_keeper::settle(transfer& what) {
 // ---- other nodes ------------------------------------------------------------------------------------------------------
 
 void file_keeper::say(word what, const digest& id, std::uint32_t block, bytes_view rest, const std::string& node) const {
-  if (!ports_.say)
-    return;
-  bytes frame(1, static_cast<std::uint8_t>(what));
-  append(frame, id.view());
-  append_u32(frame, block);
-  append(frame, rest);
-  ports_.say(frame, node);
+  if (ports_.say)
+    ports_.say(file_frame{what, id, block, rest}.encode(), node);
 }
 
 void file_keeper::tell(transfer& of, word what, const std::string& node) {
@@ -178,13 +191,11 @@ void file_keeper::tell(transfer& of, word what, const std::string& node) {
   say(what, of.id, of.file.is_whole() ? of.file.held() : std::min(of.file.held(), of.file.name().blocks() - 1), {}, node);
 }
 
-void file_keeper::hear(const std::string& node, bytes_view frame) {
-  const auto row = frame.size() < keeper_head_bytes ? std::nullopt : storage::find_file(ports_.disk.read(), *digest::from(frame.subspan(1, digest::size)));
-  const auto block = row ? read_u32(&frame[keeper_head_bytes - 4]) : 0;
+void file_keeper::hear(const std::string& node, const file_frame& frame) {
+  const auto& [what, id, block, rest] = frame;
+  const auto row = what > word::blocks ? std::nullopt : storage::find_file(ports_.disk.read(), id);
   if (!row || block > row->name.blocks())
     return;  // not applied here yet: it will be said again
-  const auto rest = frame.subspan(keeper_head_bytes);
-  const word what{frame[0]};
   auto& it = open(*row);
   if (what == word::who || what == word::have) {
     it.theirs[node] = block;
@@ -251,7 +262,9 @@ bool file_keeper::fetch(const storage::file_row& row) {
   const auto is_busy = [&](const auto& each) { return !each.second.file.is_whole() && now() < each.second.said + lost_after_ms; };
   if (ports_.say && static_cast<std::size_t>(std::ranges::count_if(transfers_, is_busy)) >= fetched_at_once)
     return false;
-  tell(open(row), word::who);
+  auto& copy = open(row);
+  copy.file.recheck();
+  tell(copy, word::who);
   return true;
 }
 

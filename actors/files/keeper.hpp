@@ -3,13 +3,9 @@
 //
 // Nobody pushes. A node says how much it has of a file, and whoever has less asks for more. So an upload is copied while it runs, and the same
 // exchange mends a node that was away or has lost its files. Whoever knows that a majority of the voters has synced all of it proposes `stored`.
-//
-//   between nodes   kind u8 ‖ id 32 ‖ block u32 ‖ rest
-//     who, have     the sender has so many blocks; all of them only once they are synced. `who` wants the same back
-//     full          it has no room for the file
-//     get           rest: how many blocks, u32
-//     blocks        rest: those blocks
+// The frames are described in frames.hpp.
 
+#include "actors/files/frames.hpp"
 #include "messages/events.hpp"
 #include "messages/pace.hpp"
 #include "storage/files/file_store.hpp"
@@ -56,11 +52,15 @@ public:
   result<std::uint32_t> put(const permalink& owner, const digest& id, std::uint32_t first, bytes_view blocks);
   /// unavailable; overloaded: they are on their way here.
   void get(const storage::file_row& row, std::uint32_t first, std::uint32_t count, const answer<bytes>& then);
-  void hear(const std::string& node, bytes_view frame);
+  void hear(const std::string& node, const file_frame& frame);
   void tick();
 
   /// From other nodes, when there is time. False: enough are being fetched.
   bool fetch(const storage::file_row& row);
+  /// This node's copy did not read as it was written: it counts as unfinished from the damage on, and is fetched again.
+  void repair(const storage::file_row& row, const std::string& reason);
+  /// The blocks that this node holds of a file that it is fetching.
+  std::uint32_t held_so_far(const digest& id) const { return transfers_.contains(id) ? transfers_.at(id).file.held() : 0; }
   void forget(const digest& id);
   /// Files stop before the reserve of the disk does, so that messages still have room.
   bool has_room(std::uint64_t size_bytes) const;
@@ -69,7 +69,7 @@ public:
   const keeper_ports& ports() const { return ports_; }
 
 private:
-  enum class word : std::uint8_t { who, have, full, get, blocks };
+  using word = file_word;
   struct request {
     std::uint32_t first = 0, count = 0;
     steady_ms at{};
@@ -98,6 +98,7 @@ private:
   void settle(transfer& what);
   void propose(transfer& of, file_change::kind what);
   void wait(transfer& at, std::function<bool(transfer&, bool)> look);
+  void distrust(transfer& what, const std::string& reason);
   bool is_majority(const std::function<bool(const std::string&)>& counts) const;
   steady_ms now() const { return ports_.clock.steady(); }
 

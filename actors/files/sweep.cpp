@@ -1,11 +1,13 @@
 #include "actors/files/sweep.hpp"
 
+#include "storage/files/inventory.hpp"
+#include "storage/lmdb/store_files.hpp"
 #include "storage/views/files.hpp"
 
 namespace signet {
 namespace {
 
-constexpr int swept_at_once = 1'000;
+constexpr std::size_t swept_at_once = 1'000, wanted_max = 100'000;
 constexpr std::uint64_t sweep_rest_ms = 2'000, shredding_ms_max = 20;
 
 } // namespace
@@ -16,38 +18,69 @@ void file_sweep::step() {
     look_at_rows();
     rows_at_ = now + sweep_rest_ms + found_.files / 2;
   }
+  fetch_wanted();
+  shreds_store_ = storage::shred_replaced(files_.directory().parent_path()) == storage::shredding::goes_on;
   if (name_ != std::filesystem::directory_iterator{} || directory_at_ <= now) {
     look_at_directory();
     directory_at_ = now + sweep_rest_ms + found_.files / 2;
   }
 }
 
+file_sweep::counts file_sweep::count() {
+  const auto rows = keeper_.ports().disk.read().count(storage::table::files::ref);
+  if (rows <= swept_at_once || (rows != found_.files && !row_))
+    look_at_rows();
+  auto out = found_;
+  // A few new rows are uploads. Many have come with a snapshot or a catch-up, and count as missing until they are looked at.
+  const auto unseen = rows - std::min<std::uint64_t>(rows, std::max(found_.files, so_far_.files));
+  out.missing = std::max(found_.missing, so_far_.missing) + (unseen > swept_at_once || found_.files == 0 ? unseen : 0);
+  return out;
+}
+
+bool file_sweep::is_here(const storage::file_row& row) {
+  const auto id = row.name.id();
+  if (!files_.has(id))
+    return false;
+  if (opened_.contains(id))
+    return true;
+  if (storage::stored_file{files_, row}.looks_whole())
+    return opened_.insert(id).second;
+  keeper_.repair(row, "it is cut short, or does not open with the keys of this node");
+  return false;
+}
+
 void file_sweep::look_at_rows() {
   const auto& ports = keeper_.ports();
-  std::vector<std::pair<digest, storage::file_row>> rows;
-  const auto from = std::exchange(row_, std::nullopt).value_or(digest{});
-  storage::scan<storage::table::files>(ports.disk.read(), from.view(), [&](const auto& key, const storage::file_row& row) {
-    if (rows.size() == swept_at_once)
-      row_ = key.id;
-    else
-      rows.emplace_back(key.id, row);
-    return !row_;
-  });
-  for (const auto& [id, row] : rows) {
-    const bool is_missing = row.stored && !files_.has(id);
-    if (is_missing && !keeper_.fetch(row)) {
-      row_ = id;
-      return;
-    }
+  const auto rows = storage::read_files(ports.disk.read(), row_, swept_at_once);
+  for (const auto& row : rows) {
     ++so_far_.files;
     so_far_.size_bytes += row.name.size_bytes;
-    so_far_.missing += is_missing ? 1 : 0;
+    if (row.stored && !is_here(row)) {
+      ++so_far_.missing;
+      if (wanted_.size() < wanted_max && row.name.id() > fetched_last_)
+        wanted_.insert(row.name.id());
+    }
     const file_change drop{file_change::kind::dropped, row.name};
     if (value(row.until) != 0 && storage::judge_file_change(ports.disk.read(), ports.clock.wall(), drop) == ec::ok)
       ports.propose(file_changed_entry(drop), true, [](ec) {});
   }
-  if (!row_)
-    found_ = std::exchange(so_far_, {});
+  row_ = rows.size() == swept_at_once ? std::optional{rows.back().name.id()} : std::nullopt;
+  if (row_)
+    return;
+  found_ = std::exchange(so_far_, {});
+  if (wanted_.empty())
+    fetched_last_ = {};
+}
+
+void file_sweep::fetch_wanted() {
+  for (; !wanted_.empty(); wanted_.erase(wanted_.begin())) {
+    const auto row = storage::find_file(keeper_.ports().disk.read(), *wanted_.begin());
+    if (row && !files_.has(*wanted_.begin()) && !keeper_.fetch(*row))
+      return;
+    fetched_last_ = *wanted_.begin();
+  }
+  if (found_.missing < wanted_max)
+    fetched_last_ = {};
 }
 
 void file_sweep::look_at_directory() {
@@ -57,11 +90,13 @@ void file_sweep::look_at_directory() {
   if (name_ == end)
     name_ = {files_.directory(), none};
   const auto until = ports.clock.steady() + shredding_ms_max;
-  for (int left = swept_at_once; left > 0 && name_ != end && ports.clock.steady() < until; --left, name_.increment(none)) {
+  for (auto left = swept_at_once; left > 0 && name_ != end && ports.clock.steady() < until; --left, name_.increment(none)) {
     const auto id = digest::parse(name_->path().stem().string());
     const auto txn = ports.disk.read();
-    if (id && !storage::find_file(txn, *id) && storage::file_store::shred(name_->path(), storage::read_applied(txn).index))
+    if (id && !storage::find_file(txn, *id) && storage::file_store::shred(name_->path(), storage::read_applied(txn).index)) {
       keeper_.forget(*id);
+      opened_.erase(*id);
+    }
   }
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 // SWEEP: makes the directory of files what the log says, a thousand at a time. It fetches what is missing, deletes what has gone, and proposes to
-// drop what nobody has named. It needs no events, so it is right after any crash, restore or absence.
+// drop what nobody has named. It also overwrites stores that compaction has replaced. It needs no events, so it is right after any crash, restore or absence.
 
 #include "actors/files/keeper.hpp"
 
@@ -11,16 +11,19 @@ public:
   file_sweep(storage::file_store& files, file_keeper& keeper) : files_{files}, keeper_{keeper} {}
 
   void step();
-  bool is_under_way() const { return row_.has_value() || name_ != std::filesystem::directory_iterator{}; }
+  bool is_under_way() const { return row_.has_value() || !wanted_.empty() || shreds_store_ || name_ != std::filesystem::directory_iterator{}; }
 
   struct counts {
     std::uint64_t files = 0, size_bytes = 0, missing = 0;
   };
-  /// Of the last whole pass.
-  const counts& found() const { return found_; }
+  /// Never reports 0 missing because rows have arrived that no pass has seen yet.
+  counts count();
+  std::uint64_t stored_bytes() const { return found_.size_bytes; }
 
 private:
   void look_at_rows();
+  void fetch_wanted();
+  bool is_here(const storage::file_row& row);
   void look_at_directory();
 
   storage::file_store& files_;
@@ -29,6 +32,10 @@ private:
   std::filesystem::directory_iterator name_;
   steady_ms rows_at_{}, directory_at_{};
   counts found_, so_far_;
+  std::set<digest> opened_;  // copies that this process has found to have their length and key
+  std::set<digest> wanted_;  // missing, and not asked for yet in this pass
+  digest fetched_last_;      // with more missing files than fit there, the next pass goes on behind this one
+  bool shreds_store_ = false;
 };
 
 } // namespace signet

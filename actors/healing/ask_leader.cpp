@@ -19,7 +19,7 @@ result<std::unique_ptr<leader_asked>> leader_asked::open(const node_settings& se
   links_settings how;
   how.cluster = cluster;
   how.self = settings.name;
-  how.listen = settings.own()->link;
+  how.listen = settings.link_listener();
   how.process = random_id<peer::process_id>(system_random());
   how.heartbeat = std::chrono::milliseconds{settings.consensus.heartbeat_ms};
   std::vector<link_peer> peers;

@@ -1,10 +1,12 @@
 #include "actors/healing/healing.hpp"
 
 #include "actors/healing/ask_leader.hpp"
+#include "actors/healing/reclaiming.hpp"
 #include "actors/replica/operator_desk.hpp"
 #include "actors/supervision/service_manager.hpp"
 #include "messages/seams.hpp"
 #include "storage/lmdb/damage.hpp"
+#include "storage/lmdb/store_files.hpp"
 #include "storage/replica/disk_reserve.hpp"
 #include "storage/setup/founding.hpp"
 #include "storage/upkeep/log_repair.hpp"
@@ -106,13 +108,13 @@ void forget_stores_aside(const fs::path& data) {
     if (each.path().filename().string().starts_with("set-aside-") && fs::exists(each.path() / "damaged", failed))
       old.push_back(each.path());
   for (const auto& each : old)
-    fs::remove_all(each, failed);
+    storage::remove_store_directory(each);
 }
 
 /// The new store will be as large.
 bool has_room_beside(const node_settings& settings, const fs::path& aside) {
   std::error_code failed;
-  const auto disk = fs::space(settings.data, failed);
+  const auto disk = fs::space(aside / "data.mdb", failed);
   const auto size = failed ? 0 : fs::file_size(aside / "data.mdb", failed);
   const auto& rules = settings.storage;
   return !failed && disk.available > size + storage::disk_reserve_bytes(disk.capacity, static_cast<std::uint64_t>(rules.free_bytes_min),
@@ -131,7 +133,7 @@ status replace(const node_settings& settings, const std::string& damage, const s
     if (has_room_beside(settings, *done->aside))
       kept = fs::absolute(*done->aside).string();
     else
-      fs::remove_all(*done->aside, ignored);
+      storage::remove_store_directory(*done->aside);
   }
   if (auto told = remember(settings.data, {{"time_ms", value(system_clock().wall())}, {"damage", damage}, {"healed", whole_store},
                                            {"from", from}, {"set_aside", kept}});
@@ -142,18 +144,20 @@ status replace(const node_settings& settings, const std::string& damage, const s
   return {};
 }
 
-/// From any node that has it.
-result<bytes> fetch_record(leader_asked& others, log_index index, std::string& from) {
+/// From any node that has it, and has applied the entry `applied`.
+result<bytes> fetch_record(leader_asked& others, log_index index, log_index applied, std::string& from) {
   bytes out;
   for (;;) {
     const auto answer = others.ask(std::string{operator_desk::record_question} + ",\"index\":" + to_string(index) + ",\"at\":" +
-                                     std::to_string(out.size()) + "}", answer_max);
+                                     std::to_string(out.size()) + ",\"applied\":" + to_string(applied) + "}", answer_max);
     if (!answer.what)
       return tl::make_unexpected(answer.what.error());
     const auto said = json::parse(*answer.what, nullptr, false);
     const auto part = said.is_object() ? from_base64url(said.value("part", std::string{})) : std::nullopt;
     if (!part || part->empty() || out.size() + part->size() > peer::frame_bytes_max)
       return fail(ec::malformed, "node " + answer.node + " gave no log record");
+    if (said.value("applied", std::uint64_t{0}) < value(applied))  // older releases do not say
+      return fail(ec::overloaded, "node " + answer.node + " may still hold contents that are deleted here");
     append(out, *part);
     from = answer.node;
     if (out.size() >= said.value("size", std::uint64_t{0}))
@@ -175,7 +179,7 @@ status repair_log(const node_settings& settings, const std::vector<storage::dama
   }
   std::string from;
   const auto done = storage::repair_records(replica_options_from(settings), {which.begin(), which.end()},
-                                            [&](log_index index) { return fetch_record(others, index, from); });
+                                            [&](log_index index, log_index applied) { return fetch_record(others, index, applied, from); });
   if (!done)
     return tl::make_unexpected(done.error());
   std::string what = done->size() == 1 ? "log record" : "log records";
@@ -183,6 +187,7 @@ status repair_log(const node_settings& settings, const std::vector<storage::dama
     what += " " + to_string(index);
   (void)remember(settings.data, {{"time_ms", value(system_clock().wall())}, {"damage", damage}, {"healed", what}, {"from", from},
                                  {"set_aside", ""}});
+  request_compaction(settings.data);  // the damaged row keeps its key in a free page
   storage::forget_damage(settings.data);
   spdlog::warn("log_repaired records=\"{}\" from={} next=\"look at the disk (dmesg, smartctl)\"", what, from);
   return {};

@@ -1,6 +1,7 @@
 #include "actors/replica/operator_desk.hpp"
 
 #include "storage/upkeep/log_repair.hpp"
+#include "storage/views/read.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -104,6 +105,10 @@ result<std::string> operator_desk::answer_here(const std::string& text, steady_m
       return tl::make_unexpected(granted.error());
     return json{{"granted", true}}.dump();
   }
+  if (what == "accept-file-loss") {
+    replicator_.accept_file_loss(node, word("token"));
+    return json::object().dump();
+  }
   if (what == "transfer") {
     if (auto asked_for = replicator_.hand_over(node, now); !asked_for)
       return tl::make_unexpected(asked_for.error());
@@ -135,13 +140,15 @@ result<std::string> operator_desk::record_part(const std::string& text) const {
     return asked.is_object() && asked.contains(key) && asked[key].is_number_unsigned() ? asked[key].get<std::uint64_t>() : 0;
   };
   const auto index = log_index{number("index")};
+  const auto txn = replicator_.store().read();
+  const auto applied = storage::read_applied(txn).index;
   // Only what is committed is the same everywhere.
-  const auto found = index != log_index{} && index <= replicator_.applied() ? storage::read_record(replicator_.store().read(), index)
-                                                                              : std::nullopt;
+  const auto found = index != log_index{} && std::max(index, log_index{number("applied")}) <= applied ? storage::read_record(txn, index) : std::nullopt;
   if (!found)
     return fail(ec::not_leader, "no log record " + to_string(index) + " here");
   const auto at = std::min<std::size_t>(number("at"), found->size());
-  return json{{"size", found->size()}, {"part", to_base64url(bytes_view{*found}.subspan(at, std::min(part_bytes, found->size() - at)))}}.dump();
+  const auto part = bytes_view{*found}.subspan(at, std::min(part_bytes, found->size() - at));
+  return json{{"size", found->size()}, {"part", to_base64url(part)}, {"applied", value(applied)}}.dump();
 }
 
 json operator_desk::status(steady_ms now) const {

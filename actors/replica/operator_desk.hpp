@@ -8,8 +8,9 @@
 // A request is JSON: {"do": "status"}, {"do": "add" | "promote" | "remove", "node": NAME, "votes": bool},
 // {"do": "transfer", "node": NAME or ""}. Answers are JSON too. Orders are answered when they have begun; how they end
 // stands in the status ("change", "ended"). Two more are asked by a node whose store is damaged (actors/healing):
-// {"do": "leave", "node": NAME}, see replicator::grant_leave, and, of any node, {"do": "record", "index": N, "at": BYTE}
-// → {"size", "part"}: a piece of a stored log record.
+// {"do": "leave", "node": NAME}, see replicator::grant_leave, and, of any node, {"do": "record", "index": N, "at": BYTE, "applied": N}
+// → {"size", "part", "applied"}: a piece of a stored log record, from a node that has applied so much.
+// {"do": "accept-file-loss", "node": NAME, "token": TEXT} lets the change that is under way go on: see storage/files/census.hpp.
 //
 // Whoever has a link may ask: the node table names him, and his key is pinned. Decides nothing itself; one thread.
 

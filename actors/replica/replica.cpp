@@ -272,6 +272,7 @@ leadership replica_state::leads_now() const {
   if (services_.replicator->joining())
     return out;
   const auto& core = services_.replicator->consensus();
+  out.restoring = services_.is_restoring && services_.is_restoring();
   out.surely = core.leads_surely();
   out.term = value(core.current_term());
   out.majority = out.surely || (core.role() != raft::role::leader && value(core.leader()) != 0);

@@ -36,6 +36,8 @@ struct replica_services {
   key_folder keys{};
   /// Called by every turn and timer of the loop; empty: nobody wants to know.
   std::function<void()> alive{};
+  /// Whether the restore gate is closed; empty: there is none.
+  std::function<bool()> is_restoring{};
 };
 
 class replica_state {

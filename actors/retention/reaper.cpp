@@ -26,17 +26,49 @@ void propose_step(reaper_self self, wall_ms until, bool from_reserve) {
           });
 }
 
-void look_for_work(reaper_self self) {
-  const auto& services = self->state.services;
-  const wall_ms until{value(services.clock->sure()) / gathered_ms * gathered_ms};
+/// `then` gets whether the entry was applied.
+void propose_deletion(reaper_self self, bytes entry, const std::function<void(bool)>& then) {
+  self->request(self->state.services.replica, 10s, propose_entry{share(std::move(entry)), true, true})
+    .then([=](const entry_result& applied) { then(applied.code == ec::ok); }, [=](const caf::error&) { then(false); });
+}
+
+void rest(reaper_self self, bool has_more) {
+  self->delayed_send(self, has_more || self->state.services.restored->is_closed() ? rest_between_steps : idle_rest, tick_atom_v);
+}
+
+void with_store(reaper_self self, const std::function<void(const storage::read_txn&)>& work) {
   try {
-    if (self->state.leads && storage::is_step_due(services.store->read(), until))
-      return propose_step(self, until, false);
-    self->delayed_send(self, idle_rest, tick_atom_v);
+    work(self->state.services.store->read());
   } catch (const storage::storage_failure& why) {
     storage::note_damage(why);
-    services.fail_stop(why.what());
+    self->state.services.fail_stop(why.what());
   }
+}
+
+void step_if_due(reaper_self self, const storage::read_txn& txn, bool searches_on) {
+  const auto& services = self->state.services;
+  const auto gathered = services.restored->is_closed() ? 1 : gathered_ms;
+  const wall_ms until{value(services.clock->sure()) / gathered * gathered};
+  if (self->state.now.surely && !searches_on && storage::is_step_due(txn, until))
+    return propose_step(self, until, false);
+  rest(self, searches_on);
+}
+
+void look_for_work(reaper_self self, const storage::read_txn& txn) {
+  const auto& services = self->state.services;
+  if (auto erasures = services.restored->is_closed() ? services.restored->step(txn, *services.clock, self->state.now.majority) : std::nullopt)
+    return propose_deletion(self, std::move(*erasures), [self](bool is_applied) {
+      if (is_applied)
+        self->state.services.restored->applied();
+      rest(self, is_applied);
+    });
+  const auto found = self->state.now.surely ? self->state.copies.step(txn) : std::nullopt;
+  if (!found)
+    return step_if_due(self, txn, self->state.now.surely && !self->state.copies.is_at_end());
+  propose_deletion(self, copies_found_entry(*found), [self](bool is_applied) {
+    // Copies that are logged late are deleted late. That must not hold up everything else.
+    with_store(self, [&](const storage::read_txn& later) { step_if_due(self, later, is_applied && !self->state.copies.is_at_end()); });
+  });
 }
 
 } // namespace
@@ -46,7 +78,8 @@ reaper_actor::behavior_type reaper(reaper_self self, reaper_services services) {
   self->state.services = std::move(services);
   self->send(self->state.services.replica, watch_atom_v, caf::actor_cast<caf::actor>(self));
   self->send(self, tick_atom_v);
-  return {[self](const leadership& now) { self->state.leads = now.surely; }, [self](tick_atom) { look_for_work(self); }};
+  return {[self](const leadership& now) { self->state.now = now; },
+          [self](tick_atom) { with_store(self, [&](const storage::read_txn& txn) { look_for_work(self, txn); }); }};
 }
 
 } // namespace signet

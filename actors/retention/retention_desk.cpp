@@ -7,6 +7,7 @@
 #include "storage/forgetting/erasure.hpp"
 #include "storage/forgetting/husking.hpp"
 #include "storage/forgetting/steps.hpp"
+#include "storage/lmdb/store_files.hpp"
 #include "storage/views/runs.hpp"
 
 #include <nlohmann/json.hpp>
@@ -87,7 +88,10 @@ json leftovers(const running_node& at, const storage::read_txn& txn) {
   std::error_code ignored;
   for (const auto& each : std::filesystem::directory_iterator{at.settings.data, ignored})
     if (const auto name = each.path().filename().string(); name.starts_with("set-aside-"))
-      out.push_back({{"what", name + " in the data directory keeps what is let go"}, {"next", "delete it when you do not need it"}});
+      out.push_back({{"what", name + " in the data directory keeps what is let go"}, {"next", "delete it when you do not need it, and the target of its data.mdb if that is a link"}});
+  if (storage::has_replaced_file(at.settings.data))
+    out.push_back({{"what", "the data file from before a compaction is not overwritten yet"},
+                   {"next", "wait; if this stays, end the backup or other process that still reads it"}});
   return out;
 }
 

@@ -1,4 +1,5 @@
 #include "actors/sender/lane_gate.hpp"
+#include "storage/views/proven_links.hpp"
 
 namespace signet {
 namespace {
@@ -31,6 +32,7 @@ lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const me
   std::unordered_map<permalink, lane_here, id_hash> lanes;
   lane_here* last = nullptr;
   permalink last_recipient;
+  std::optional<storage::proven_links> proven;
   for (const auto& message : messages) {
     // Every message starts as refused.
     outcome said;
@@ -61,6 +63,7 @@ lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const me
         last->judge = storage::lane_judge(tail.n, tail.link);
       }
     }
+    bool is_unproven = false;  // its number is pruned, so it is refused but is no evidence of a fork
     auto why = barred;
     if (header.author != author_)
       why = outcome_code::malformed;
@@ -78,13 +81,24 @@ lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const me
       out.outcomes.push_back(said);
       continue;
     }
-    said = last->judge.judge({header.n, header.previous, message.link}, log_index{}, why,
-                             [&](lane_number n) { return applied.standing(id, n); });
+    said = last->judge.judge({header.n, header.previous, message.link}, log_index{}, why, [&](lane_number n) {
+      const auto stands = applied.standing(id, n);
+      if (!stands.folded)
+        return stands;
+      if (!proven)
+        proven.emplace(messages.size(), [&](std::size_t leaf) { return messages[leaf]; }, [&](const permalink& to, lane_number number) {
+          const auto tail = applied.tail({signer, to});
+          return number < tail.n ? applied.standing({signer, to}, number).own : number == tail.n ? tail.link : link{};
+        });
+      const auto proof = proven->under_number_of(message.link);
+      is_unproven = proof.own.is_zero();
+      return proof;
+    });
     if (said.code == outcome_code::accepted) {
       last->moved = true;
       last->fresh.add({header.n, header.n});
       out.anything_to_write = true;
-    } else if (said.code == outcome_code::fork) {
+    } else if (said.code == outcome_code::fork && !is_unproven) {
       // The evidence belongs into the log, once.
       out.anything_to_write = out.anything_to_write || !applied.fork_known(id, header.n, message.link);
     }

@@ -22,6 +22,9 @@ void session_core::pump_inbound(bool all) {
       publish_if_subscribed(topic_role::receipts, *answer.receipt);
     if (answer.id == 0)
       continue;
+    // A PUBACK of 3.1.1 cannot say no, and this client reads no receipts: it would take the refusal for success.
+    if (!v5() && answer.receipt && answer.code != reason_code::success && !subscribed_.of(topic_role::receipts))
+      return close_with(close_reason::refused);
     mqtt::puback ack;
     ack.id = answer.id;
     if (v5()) {

@@ -35,6 +35,7 @@ std::string_view name(close_reason reason) {
     case close_reason::inbox_taken: return "inbox_taken";
     case close_reason::administrative: return "administrative";
     case close_reason::no_quorum: return "no_quorum";
+    case close_reason::refused: return "refused";
     case close_reason::banned: return "banned";
   }
   return "protocol_error";
@@ -55,6 +56,7 @@ mqtt::reason_code disconnect_code(close_reason reason) {
     case close_reason::banned:
     case close_reason::administrative: return reason_code::administrative_action;
     case close_reason::no_quorum: return reason_code::use_another_server;
+    case close_reason::refused: return reason_code::implementation_specific_error;
   }
   return reason_code::unspecified_error;
 }

@@ -86,7 +86,7 @@ struct desk_said {
 /// Why a connection is closed by this side: the words of SessionNotice.closing.
 enum class close_reason : std::uint8_t {
   session_expired, revoked_key, taken_over, shutting_down, slow_consumer, protocol_error, rate_limited, keep_alive,
-  inbox_taken, administrative, no_quorum, banned,
+  inbox_taken, administrative, no_quorum, banned, refused,
 };
 std::string_view name(close_reason reason);
 /// What DISCONNECT of 5.0 says.

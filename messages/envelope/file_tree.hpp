@@ -81,7 +81,7 @@ private:
 
 /// An entry of the log.
 struct file_change {
-  enum class kind : std::uint8_t { announced, stored, dropped };
+  enum class kind : std::uint8_t { announced, stored, dropped, lost };
   kind what{};
   file_name file;
   std::uint32_t life_s = 0;

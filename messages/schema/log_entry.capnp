@@ -34,6 +34,8 @@ struct LogEntry {
     forgetting @23 :Forgetting;
     readerNamed @24 :Data;             # A reader record, as it arrived.
     fileChanged @25 :FileChanged;
+    copiesFound @26 :CopiesFound;      # This and the following kinds need feature level 3.
+    erasuresRestored @27 :List(Erasure);
   }
 }
 
@@ -358,5 +360,32 @@ struct FileChanged {
   root @2 :Data;
   sizeBytes @3 :UInt64;
   lifeS @4 :UInt32;      # announced, stored: so long it waits for a message that names it.
-  enum What { announced @0; stored @1; dropped @2; }
+  enum What { announced @0; stored @1; dropped @2; lost @3; }   # lost needs feature level 3.
+}
+
+struct CopiesFound {
+  # Where earlier BotCommitted entries hold signed messages of people. See storage/forgetting/copies.hpp.
+  searchedUpTo @0 :UInt64;   # Log index.
+  copies @1 :List(Copy);
+
+  struct Copy {
+    index @0 :UInt64;        # The entry that holds the copy.
+    place @1 :UInt16;        # A leaf of its batch, or a mail or row among its items.
+    isItem @2 :Bool;
+    isPost @3 :Bool;         # That entry sends the message to many.
+    originalIndex @4 :UInt64;
+    link @5 :Identity.Link;
+    author @6 :Identity.Permalink;
+    expiresMs @7 :UInt64;
+  }
+}
+
+struct Erasure {
+  # An erasure that a restore has rolled back, and that is applied again.
+  what @0 :What;
+  who @1 :Identity.Permalink;
+  message @2 :Identity.Link;
+  place @3 :UInt64;          # message: its log index. inbox: the last position.
+  timeMs @4 :UInt64;         # Of the original erasure.
+  enum What { person @0; inbox @1; message @2; }
 }

@@ -4,6 +4,7 @@
 #include "messages/hooks.hpp"
 #include "storage/beginning/earlier_rows.hpp"
 #include "storage/beginning/survey.hpp"
+#include "storage/lmdb/store_files.hpp"
 
 namespace signet::storage {
 namespace {
@@ -11,7 +12,7 @@ namespace {
 constexpr std::string_view arriving_name = "arriving";
 
 std::unique_ptr<environment> open_arriving(const environment_options& options) {
-  auto opened = environment::open(options, all_tables());
+  auto opened = make_store_directory(options.directory, options.directory.parent_path()).and_then([&] { return environment::open(options, all_tables()); });
   if (!opened)
     throw storage_failure(opened.error().code, opened.error().context);
   return std::move(*opened);
@@ -39,10 +40,7 @@ arrival::arrival(environment_options blank, const beginning_mark& wanted) {
   progress_ = {wanted, {wanted.index}, 0, false, {}};
 }
 
-void arrival::forget(const std::filesystem::path& data) {
-  std::error_code ignored;
-  std::filesystem::remove_all(data / arriving_name, ignored);
-}
+void arrival::forget(const std::filesystem::path& data) { remove_store_directory(data / arriving_name); }
 
 bool arrival::take(const piece& what) {
   auto txn = store_->write();

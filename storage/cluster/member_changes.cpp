@@ -23,6 +23,13 @@ const member* find_member(const raft::configuration& members, raft::server_id id
   return found == members.end() ? nullptr : &*found;
 }
 
+raft::configuration with_vote(raft::configuration members, raft::server_id id) {
+  for (auto& each : members)
+    if (each.id == id)
+      each.role = member_role::voter;
+  return members;
+}
+
 /// not_leader: a hand-over is under way, which may come to nothing.
 bool is_for_now(const error& refusal) { return refusal.code == ec::overloaded || refusal.code == ec::not_leader; }
 
@@ -82,7 +89,7 @@ void member_changes::take_up(member_order order, const leader_view& view, steady
   current_ = order_under_way{};
   current_->number = ++numbers_;
   current_->order = std::move(order);
-  current_->linked = now;
+  current_->linked = current_->begun = now;
   plan(*current_, view, now);
 }
 
@@ -181,6 +188,23 @@ void member_changes::enter(order_under_way& each, stage next, steady_ms now) {
   each.last_refusal.clear();
 }
 
+void member_changes::accept_file_loss(const std::string& node, std::string token) {
+  if (current_ && current_->order.node == node)
+    current_->accepted_loss = std::move(token);
+}
+
+bool member_changes::files_allow(order_under_way& each, const leader_view& view, const raft::configuration& next, steady_ms now) {
+  if (!view.files || each.order.what == member_order::kind::recover)
+    return true;
+  auto answer = view.files({view.core.members(), next, each.begun, each.accepted_loss});
+  if (std::exchange(each.file_progress, answer.progress) != answer.progress)
+    each.moved = now;
+  if (answer.waits_for.empty())
+    return true;
+  each.last_refusal = std::move(answer.waits_for);
+  return false;
+}
+
 /// ok: submitted, or refused for now.
 status member_changes::submit(order_under_way& each, const leader_view& view, const raft::configuration& next,
                               steady_ms now) {
@@ -218,7 +242,9 @@ status member_changes::advance(order_under_way& each, const leader_view& view, s
       }
       auto next = members;
       std::erase_if(next, [&](const member& m) { return m.id == each.id; });
-      return each.submitted ? status{} : submit(each, view, next, now);
+      // The store of a node that is added again is blank, and its files stay where they are.
+      const bool waits = each.submitted || (each.order.what == member_order::kind::remove && !files_allow(each, view, next, now));
+      return waits ? status{} : submit(each, view, next, now);
     }
     case stage::take_in: {
       if (each.submitted) {
@@ -243,7 +269,10 @@ status member_changes::advance(order_under_way& each, const leader_view& view, s
       if (who.joining && std::exchange(each.arrived_bytes, who.arrived_bytes) != who.arrived_bytes)
         each.moved = now;
       if (who.linked && !who.joining && who.speaks_as == each.id) {
-        enter(each, each.order.votes ? stage::catch_up : stage::done, now);
+        // A standby beside a sole voter gets its vote offline, where nobody can ask for its files.
+        const bool will_grow = std::ranges::count(members, member_role::voter, &member::role) == 1;
+        if (each.order.votes || !will_grow || files_allow(each, view, with_vote(members, each.id), now))
+          enter(each, each.order.votes ? stage::catch_up : stage::done, now);
       } else if (who.joining && committed && (each.told == steady_ms{} || each.told + limits_.tell_every_ms <= now)) {
         each.told = now;
         view.tell(each.order.node, {view.cluster, each.id, each.store});
@@ -254,6 +283,9 @@ status member_changes::advance(order_under_way& each, const leader_view& view, s
       if (find_member(members, each.id) == nullptr)
         return fail(ec::not_found, "node " + each.order.node + " is no member any more");
       auto match = core.match_index(each.id);
+      const bool is_nearly_there = value(match) + limits_.nearly_there_entries >= value(core.last_index());
+      if (is_nearly_there && !files_allow(each, view, with_vote(members, each.id), now))
+        return {};
       if (match > each.match) {
         each.match = match;
         each.moved = now;
@@ -264,8 +296,7 @@ status member_changes::advance(order_under_way& each, const leader_view& view, s
         return advance(each, view, now);  // in the same turn: it may fall behind again
       }
       bool running = state == raft::core::learner_state::running;
-      if (running ? match < core.last_index() || each.pushed + limits_.push_every_ms > now
-                  : value(match) + limits_.nearly_there_entries < value(core.last_index()))
+      if (running ? match < core.last_index() || each.pushed + limits_.push_every_ms > now : !is_nearly_there)
         return {};
       each.pushed = now;
       auto begun = view.catch_up(each.id);
@@ -289,11 +320,7 @@ status member_changes::advance(order_under_way& each, const leader_view& view, s
         return {};
       }
       SIGNET_FAILPOINT("before_vote_allowed");
-      auto next = members;
-      for (auto& m : next)
-        if (m.id == each.id)
-          m.role = member_role::voter;
-      return submit(each, view, next, now);
+      return submit(each, view, with_vote(members, each.id), now);
     }
     case stage::done:
       return {};

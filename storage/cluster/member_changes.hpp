@@ -13,6 +13,8 @@
 // members what is left to do. A log at level 1 holds no orders: there the operator repeats one that was lost with its leader.
 // Server ids are 1000 + the log index of the entry that adds them, and each is told to one store alone.
 //
+// A removal or a new vote waits until the files allow it. A recovery does not: it takes no copy away.
+//
 // What raft::core refuses as a step that must never happen online (between one and two voters) ends the order; what it refuses for
 // now is tried again, until nothing has moved for patience_ms. Then a removal is refused for good, so that it surprises nobody days
 // later. Any other order stands, makes way for others, and goes on when its node is there.
@@ -39,6 +41,19 @@ struct candidate {
   std::uint64_t arrived_bytes = 0;  ///< of the beginning
 };
 
+/// A change that the files must allow: see storage/files/census.hpp.
+struct file_question {
+  const raft::configuration& members;
+  const raft::configuration& next;
+  steady_ms ordered;  ///< copies must have been verified since then
+  const std::string& accepted_loss;
+};
+struct file_answer {
+  std::string waits_for;       ///< empty: the change may be made
+  std::uint64_t progress = 0;  ///< changes while files are verified or copied
+};
+using file_guard = std::function<file_answer(const file_question&)>;
+
 class member_changes {
 public:
   struct limits {
@@ -64,6 +79,7 @@ public:
     std::function<void()> hand_over;
     const standing_orders& orders;
     cluster_id cluster;
+    file_guard files{};  ///< empty: there are no files
   };
 
   /// Begins. overloaded: another change is under way. configuration, not_found: it makes no sense; why is in the context.
@@ -75,6 +91,8 @@ public:
   };
   /// Leader: to be called in every turn.
   std::optional<finished> step(const leader_view& view, steady_ms now);
+  /// For the order about this node, if it is under way.
+  void accept_file_loss(const std::string& node, std::string token);
   /// No leader any more.
   std::optional<finished> leadership_lost();
   /// Goes on with an order that stands, or begins a recovery if one of these nodes with a blank store needs it.
@@ -103,6 +121,9 @@ private:
     log_index match{};
     std::uint64_t arrived_bytes = 0;
     std::string last_refusal;
+    steady_ms begun{};
+    std::string accepted_loss;
+    std::uint64_t file_progress = 0;
   };
 
   void find_work(const std::vector<std::string>& blank, const leader_view& view, steady_ms now);
@@ -111,6 +132,7 @@ private:
   bool log_agrees(order_under_way& each, const leader_view& view, steady_ms now);
   status advance(order_under_way& each, const leader_view& view, steady_ms now);
   status submit(order_under_way& each, const leader_view& view, const raft::configuration& next, steady_ms now);
+  bool files_allow(order_under_way& each, const leader_view& view, const raft::configuration& next, steady_ms now);
   void enter(order_under_way& each, stage next, steady_ms now);
 
   limits limits_;

@@ -38,7 +38,8 @@ member_changes::leader_view replicator::state::leader_view(steady_ms now) {
           std::move(write),
           [this, now] { (void)store->hand_over({}, now); },
           store->orders(),
-          store->picture().cluster};
+          store->picture().cluster,
+          options.files};
 }
 
 void replicator::state::change_members(steady_ms now, replicator_turn& out) {
@@ -96,6 +97,8 @@ void replicator::state::take_removal(const std::string& from, const peer::member
                "it in again: signet recover --config FILE --name " + options.node + ", start it, and signet cluster add " +
                options.node);
 }
+
+void replicator::accept_file_loss(const std::string& node, std::string token) { state_->changes.accept_file_loss(node, std::move(token)); }
 
 result<std::uint64_t> replicator::order(const member_order& what, steady_ms now) {
   auto& s = *state_;

@@ -34,6 +34,7 @@ struct replicator_options {
   std::string node;       ///< this node's name; the address of its member
   desk_limits proposals;
   member_changes::limits changes;
+  file_guard files{};
   /// A member that lacks more entries gets the log in ranges, many under way, instead of consensus.in_flight_entries_max
   /// for each round trip. Above what a healthy member lacks under load.
   std::uint64_t ship_above_entries = 4'096;
@@ -151,6 +152,7 @@ public:
   /// Leader: begins to change the members; a turn tells when it has ended. not_leader; otherwise as
   /// member_changes::begin.
   result<std::uint64_t> order(const member_order& what, steady_ms now);
+  void accept_file_loss(const std::string& node, std::string token);
 
   /// For the others: what the clock of this machine shows, beside the `wall` of a turn, by which this node goes.
   void machine_shows(wall_ms clock);

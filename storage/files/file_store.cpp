@@ -1,6 +1,7 @@
 #include "storage/files/file_store.hpp"
 
 #include "messages/failpoints.hpp"
+#include "messages/hooks.hpp"
 #include "messages/sync_directory.hpp"
 
 #include <fcntl.h>
@@ -13,7 +14,19 @@ constexpr std::size_t file_head_bytes = digest::size + 8;
 /// So much is handed to the disk at a time: neither the last sync nor those of the log wait for a whole file.
 constexpr std::uint64_t write_behind_bytes = 2 << 20;
 
+signing_key derive_files_seed(const signing_key& node) {
+  digest derived;
+  node.lend_seed([&](bytes_view seed) { derived = hash(label::derived_key, {seed, as_bytes("files.seed")}); });
+  return signing_key::from_seed(derived.raw);
+}
+
 } // namespace
+
+status file_store::sync_names() const {
+  if (std::error_code none; !std::filesystem::exists(directory_, none))
+    return {};
+  return sync_directory(directory_.parent_path()).and_then([&] { return sync_directory(directory_); });
+}
 
 bool file_store::has(const digest& id) const { return ::access(path_of(id, true).c_str(), F_OK) == 0; }
 
@@ -23,16 +36,21 @@ bool file_store::shred(const std::filesystem::path& file, log_index applied) {
     return false;
   // It is not whole any more, should we crash.
   const auto part = std::filesystem::path{file}.replace_extension(".part");
-  if (::rename(file.c_str(), part.c_str()) == 0 && write_exactly(open, 0, bytes(file_head_bytes)))
+  if (::rename(file.c_str(), part.c_str()) == 0 && (file == part || sync_directory(file.parent_path())) && write_exactly(open, 0, bytes(file_head_bytes)))
     ::fdatasync(open.get());
   return ::unlink(part.c_str()) == 0;
 }
 
 result<digest> file_store::key_of(const digest& salt, bool to_write) {
-  if (!seed_) {
-    auto loaded = to_write ? keys_.load_or_make("files.seed") : keys_.load("files.seed");
+  if (!is_seed_saved_) {
+    auto loaded = keys_.load("files.seed");
+    is_seed_saved_ = loaded.has_value();
+    if (!loaded && loaded.error().code == ec::not_found)
+      loaded = keys_.load("node.seed").map(derive_files_seed);
     if (!loaded)
       return tl::make_unexpected(loaded.error());
+    if (auto saved = to_write && !is_seed_saved_ ? keys_.save("files.seed", *loaded) : status{}; !saved)
+      return tl::make_unexpected(saved.error());
     seed_ = std::move(*loaded);
   }
   digest out;
@@ -44,6 +62,10 @@ stored_file::stored_file(file_store& in, const file_row& row) : store_{in}, row_
 
 void stored_file::count_held() {
   held_ = is_whole_ ? name().blocks() : 0;
+  count_on();
+}
+
+void stored_file::count_on() {
   for (const auto step : {piece_blocks_max, 1U})
     while (held_ + step <= name().blocks() && read(held_, step))
       held_ += step;
@@ -54,6 +76,20 @@ void stored_file::distrust() {
     (void)::rename(store_.path_of(id_, true).c_str(), store_.path_of(id_, false).c_str());
   checker_ = block_checker{name()};
   count_held();
+}
+
+void stored_file::recheck() {
+  if (!is_whole_ && store_.has(id_)) {  // an operator has put a copy there
+    is_whole_ = true;
+    count_held();
+  }
+  count_on();
+  (void)add(held_, {});  // with all blocks it becomes whole
+}
+
+bool stored_file::looks_whole() {
+  std::error_code failed;
+  return is_whole_ && std::filesystem::file_size(store_.path_of(id_, true), failed) >= file_head_bytes + name().offset_of(name().blocks()) && !failed && read(0, 1);
 }
 
 result<descriptor> stored_file::open(bool to_write) {
@@ -118,7 +154,7 @@ status stored_file::add(std::uint32_t first, bytes_view blocks) {
     ::sync_file_range(file->get(), 0, static_cast<off_t>(behind), SYNC_FILE_RANGE_WRITE);
   if (held_ < name().blocks())
     return checked;
-  if (::fsync(file->get()) != 0) {  // what the cache shows may not be on the disk, and a second sync would not say so
+  if (!SIGNET_BUG("FILE_NOSYNC") && ::fsync(file->get()) != 0) {  // what the cache shows may not be on the disk, and a second sync would not say so
     const auto why = io_failure("syncing a file");
     ::unlink(store_.path_of(id_, false).c_str());
     held_ = 0;

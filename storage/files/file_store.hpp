@@ -20,16 +20,20 @@ public:
 
   const std::filesystem::path& directory() const { return directory_; }
   std::filesystem::path path_of(const digest& id, bool whole) const { return directory_ / (id.hex() + (whole ? "" : ".part")); }
+  /// Before anything is promised: a process that was killed may have named a whole file without syncing that name.
+  status sync_names() const;
   bool has(const digest& id) const;
   /// Unless it was announced behind `applied`: a store that catches up does not know it yet. Whether it is gone.
   static bool shred(const std::filesystem::path& file, log_index applied);
-  /// The seed is made with the first file that is written.
+  /// Without keys/files.seed, the seed is derived from keys/node.seed, so that a copy of the keys from before the first file opens all files.
+  /// It is saved with the first file that is written, because older releases need it there.
   result<digest> key_of(const digest& salt, bool to_write);
 
 private:
   std::filesystem::path directory_;
   key_folder keys_;
   std::optional<signing_key> seed_;
+  bool is_seed_saved_ = false;
 };
 
 /// Holds no descriptor between calls.
@@ -49,11 +53,16 @@ public:
   result<bytes> read(std::uint32_t first, std::uint32_t count);
   /// After such an error: it is unfinished again, from the damage on. Nothing is deleted.
   void distrust();
+  /// Reads on behind held(): the error may have passed, or the damaged block was replaced and those behind it are good.
+  void recheck();
+  /// Whether it has the length and the key of a whole file. This reads one block.
+  bool looks_whole();
 
 private:
   result<descriptor> open(bool to_write);
   status prepare_for(std::uint32_t block);
   void count_held();
+  void count_on();
 
   file_store& store_;
   file_row row_;

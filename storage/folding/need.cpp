@@ -2,6 +2,7 @@
 
 #include "messages/hooks.hpp"
 #include "storage/forgetting/erasure.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/runs.hpp"
 
 namespace signet::storage {
@@ -50,6 +51,18 @@ need need_of_contents(husking& work, const lives_row& standing, const past_recor
   return !bot || !names_kept_message(work, *bot) ? need::none : record.index > standing.read ? need::lasting : need::for_now;
 }
 
+/// The list of erasures is read from the log, and a restore needs it for as long as there may be an older backup.
+need need_of_erasure(const applying& at, const lives_row& standing, const past_record& record) {
+  return at.level < level_of_copies || is_over(record.entry.time, standing.rules.backups, at.now) ? need::none : need::for_now;
+}
+
+need need_of_forgetting(const applying& at, const lives_row& standing, const past_record& record) {
+  const auto& what = std::get<forgetting>(record.entry.what);
+  if (!what.node.empty())
+    return need::lasting;
+  return what.what == forgetting::kind::message || what.what == forgetting::kind::inbox ? need_of_erasure(at, standing, record) : need::none;
+}
+
 bool has_published(const read_txn& txn, const past_record& record) {
   const auto version = version_of(record.entry);
   const auto row = version ? get<table::identity_versions>(txn, {version->permalink(), version->version()}) : std::nullopt;
@@ -72,6 +85,7 @@ need find_need(husking& work, const lives_row& standing, const past_record& reco
     case tree_head_signed:
     case reader_named:
     case file_changed:
+    case copies_found:
     case node_vouched: return need::none;
     case identity_published:
     case session_opened: return has_published(txn, record) ? need::lasting : need::none;
@@ -79,7 +93,8 @@ need find_need(husking& work, const lives_row& standing, const past_record& reco
     case bot_committed: return need_of_contents(work, standing, record);
     case program_stored:  // old turns are replayed with old programs
       return record.index > standing.turns || get<table::programs>(txn, {std::get<program_content>(record.entry.what).program}) ? need::for_now : need::none;
-    case forgetting: return std::get<signet::forgetting>(record.entry.what).node.empty() ? need::none : need::lasting;
+    case forgetting: return need_of_forgetting(work.at, standing, record);
+    case erasures_restored: return need_of_erasure(work.at, standing, record);
     case unreadable: return record.changes_members ? need::lasting : need::none;
     default: return need::lasting;  // what operators did, and who ran a bot from when
   }

@@ -5,6 +5,7 @@
 #include "storage/folding/folded.hpp"
 #include "storage/folding/folded_runs.hpp"
 #include "storage/folding/need.hpp"
+#include "storage/forgetting/copies.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/views/quota.hpp"
 
@@ -85,6 +86,7 @@ private:
     fold_leaf(txn_, record.index, leaf_from_bytes(txn_, record.index));
     work_.spend(3 + (batch ? 8 * fold_runs(txn_, record.index, *batch, accepted, audiences_of(record.entry)) : 0));
     erase<table::partly_accepted>(txn_, {record.index});
+    forget_copies_in(txn_, record.index);
     if (folded_.empty() || next(folded_.back().second) != record.index)
       folded_.emplace_back(record.index, record.index);
     folded_.back().second = record.index;

@@ -4,10 +4,12 @@
 #include "storage/beginning/earlier_rows.hpp"
 #include "storage/folding/folded.hpp"
 #include "storage/folding/sweep.hpp"
+#include "storage/forgetting/copies.hpp"
 #include "storage/forgetting/husking.hpp"
 #include "storage/forgetting/steps.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/bots.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/readers.hpp"
 #include "storage/views/runs.hpp"
@@ -24,6 +26,8 @@ bool is_acknowledged(const read_txn& txn, const permalink& recipient, inbox_posi
   });
   return out;
 }
+
+bool is_own_post(const read_txn& txn, const forgetting& what) { return find_posts(txn, log_index{what.place}, what.who).contains(what.message); }
 
 tl::expected<std::uint16_t, ec> find_own_message(const read_txn& txn, const forgetting& what) {
   const log_index index{what.place};
@@ -44,6 +48,26 @@ tl::expected<std::uint16_t, ec> find_own_message(const read_txn& txn, const forg
   return tl::make_unexpected(ec::not_found);
 }
 
+/// The message goes wherever it is or appears later: in this record, as a copy, or sent again after a restore.
+void erase_everywhere(husking& work, log_index index, const link& message) {
+  put<table::tombstones>(work.at.txn, {digest{message.raw}}, {work.at.index});
+  if (value(index) == 0 || index >= work.at.index)
+    return;
+  const auto record = work.read(index);
+  const auto batch = batch_of(record.entry);
+  for (std::uint16_t leaf = 0; batch && leaf < batch->size(); ++leaf)
+    if (batch->link(leaf) == message)
+      work.parts_of(record).leaves.insert(leaf);
+  delete_copies_of(work, index, message);
+}
+
+void erase_message(husking& work, const forgetting& what) {
+  if (is_own_post(work.at.txn, what))
+    erase_everywhere(work, log_index{what.place}, what.message);
+  else
+    work.parts_of(log_index{what.place}).leaves.insert(*find_own_message(work.at.txn, what));
+}
+
 bool is_cleared(const read_txn& txn, const permalink& who, inbox_position up_to) { return up_to <= inbox_gone(txn, who); }
 
 void erase_person(applying& at, const permalink& who) {
@@ -57,7 +81,8 @@ void erase_person(applying& at, const permalink& who) {
   at.earlier.let_go(table::conversations::ref, {}, [who](const row& found) { return decode_key<table::conversations>(found).user == who; });
   at.earlier.let_go(table::bot_timers::ref, {}, [who](const row& found) { return decode_key<table::bot_timers>(found).user == who; });
   at.earlier.let_go(table::dead_letters::ref, {}, [who](const row& found) { return decode_value<table::dead_letters>(found).user == who; });
-  for (auto version = find_identity(at.txn, who)->version; version > 0; --version)
+  const auto newest = find_identity(at.txn, who);  // a restored store may never have known them
+  for (auto version = newest ? newest->version : 0; version > 0; --version)
     erase<table::identity_versions>(at.txn, {who, version});
   clear_inbox(at.txn, who, read_inbox_head(at.txn, who));
   person_row nobody;
@@ -103,6 +128,7 @@ void purge_record(husking& work, const past_record& record) {
         work.parts_of(record).items.insert(item);
     });
   }
+  delete_copies_in(work, record, {}, 0);
   if (const auto version = version_of(record.entry); version && is_erased(txn, version->permalink()))
     work.parts_of(record).leaves.insert(0);
   if (record.entry.kind == entry_kind::security_events)  // only these name addresses
@@ -117,7 +143,7 @@ ec judge_forgetting(const read_txn& txn, const forgetting& what) {
     return ec::ok;
   if (const auto may = read_person(txn, what.who).banned ? ec::banned : judge_key(txn, what.who, what.device, key_purpose::sign); may != ec::ok)
     return may;
-  if (what.what == kind::inbox)
+  if (what.what == kind::inbox || is_own_post(txn, what))
     return ec::ok;
   const auto leaf = find_own_message(txn, what);
   return leaf ? ec::ok : leaf.error();
@@ -130,12 +156,22 @@ tl::expected<std::optional<forgetting>, ec> settle_wish(const read_txn& txn, for
   }
   if (wish.place == 0 || wish.place > value(read_applied(txn).index))
     return tl::make_unexpected(ec::not_found);
-  if (is_folded(txn, log_index{wish.place}))
+  const auto posts = find_posts(txn, log_index{wish.place}, wish.who);
+  if (wish.message.is_zero() && !posts.empty() && is_folded(txn, log_index{wish.place})) {
+    if (posts.size() > 1)
+      return tl::make_unexpected(ec::not_found);
+    wish.message = *posts.begin();
+  }
+  if (posts.contains(wish.message))
+    return wish;
+  if (is_folded(txn, log_index{wish.place}) || has_tombstone(txn, wish.message))
     return std::nullopt;
   const auto record = read_past(txn, log_index{wish.place});
   const auto batch = batch_of(record.entry);
   if (wish.message.is_zero() && batch && batch->size() == 1)
     wish.message = batch->link(0);
+  if (posts.contains(wish.message))
+    return wish;
   return find_own_message(txn, wish).map([&](std::uint16_t leaf) { return batch->is_gone(leaf) ? std::nullopt : std::optional{wish}; });
 }
 
@@ -146,10 +182,10 @@ void take_entry(applying& at, const forgetting& what, entry_result& out) {
   if (out.code != ec::ok)
     return;
   auto standing = read_lives(at.txn);
-  husking work{at, std::min(what.place, step_budget)};
+  husking work{at, what.what == kind::step ? std::min(what.place, step_budget) : step_budget};
   switch (what.what) {
     case kind::rules: standing.rules = what.rules; break;
-    case kind::message: work.parts_of(log_index{what.place}).leaves.insert(*find_own_message(at.txn, what)); break;
+    case kind::message: erase_message(work, what); break;
     case kind::inbox: clear_inbox(at.txn, what.who, std::min(inbox_position{what.place}, read_inbox_head(at.txn, what.who))); break;
     case kind::step: take_step(work, standing, std::min(what.until, at.now)); break;
     case kind::cut:
@@ -165,6 +201,27 @@ void take_entry(applying& at, const forgetting& what, entry_result& out) {
   put_named<table::state>(at.txn, "lives", standing);
 }
 
+void take_entry(applying& at, const std::vector<erasure>& what, entry_result& out) {
+  if (at.level < level_of_copies)
+    return;
+  auto standing = read_lives(at.txn);
+  husking work{at, step_budget};
+  for (const auto& each : what) {
+    if (each.what == erasure::kind::message) {
+      erase_everywhere(work, log_index{each.place}, each.message);
+    } else if (each.what == erasure::kind::inbox) {
+      clear_inbox(at.txn, each.who, std::min(inbox_position{each.place}, read_inbox_head(at.txn, each.who)));
+    } else if (!is_erased(at.txn, each.who) && !find_bot(at.txn, each.who)) {
+      erase_person(at, each.who);
+      standing.people.wanted = at.index;
+    }
+  }
+  work.finish();
+  standing.newest = at.index;
+  put_named<table::state>(at.txn, "lives", standing);
+  out.code = ec::ok;
+}
+
 void keep_only_what_counts(applying& at, const entry_result& out) {
   husking work{at};
   const auto* bot = std::get_if<committed_content>(&at.entry.what);
@@ -174,6 +231,10 @@ void keep_only_what_counts(applying& at, const entry_result& out) {
   if (const auto refused = bot && out.code != ec::ok ? batch_of(at.entry) : std::nullopt)
     for (std::uint16_t leaf = 0; leaf < refused->size(); ++leaf)
       work.parts_of(at.index).leaves.insert(leaf);
+  if (const auto batch = at.txn.count(table::tombstones::ref) > 0 ? batch_of(at.entry) : std::nullopt)
+    for (std::uint16_t leaf = 0; leaf < batch->size(); ++leaf)
+      if (has_tombstone(at.txn, batch->link(leaf)))
+        work.parts_of(at.index).leaves.insert(leaf);
   // Of a person's batch, all that is from or to the erased was refused.
   if (out.kind != entry_kind::batch_accepted && at.txn.count(table::erased::ref) > 0) {
     purge_record(work, work.read(at.index));

@@ -4,6 +4,8 @@
 #include "storage/folding/folded.hpp"
 #include "storage/log/times.hpp"
 #include "storage/views/cargo.hpp"
+#include "storage/views/level.hpp"
+#include "storage/views/quota.hpp"
 
 namespace signet::storage {
 namespace {
@@ -13,6 +15,21 @@ log_record must_stand(const read_txn& txn, log_index index) {
   if (!record)
     throw storage_failure(ec::corrupt, "log record " + to_string(index) + " is missing; run: signet verify DATA");
   return *record;
+}
+
+/// Deleted messages stop counting for the inboxes in which they were waiting.
+void release_quota(write_txn& txn, log_index index, bytes_view entry, const std::set<std::uint16_t>& leaves) {
+  const auto content = leaves.empty() ? entry_content{} : read_entry(entry).value_or(entry_content{});
+  const auto batch = batch_of(content);
+  if (!batch)
+    return;
+  std::map<permalink, std::map<std::uint16_t, std::uint64_t>> sizes;
+  each_header(*batch, [&](std::uint16_t leaf, const message_header& header) {
+    if (leaves.contains(leaf))
+      sizes[header.recipient][leaf] = batch->size_of(leaf) + (header.file.is_zero() ? 0 : carried_file_bytes(txn, index, leaf));
+  });
+  for (const auto& [recipient, deleted] : sizes)
+    count_deleted(txn, recipient, index, deleted);
 }
 
 } // namespace
@@ -135,6 +152,8 @@ void husking::finish() {
     const aligned_bytes whole{record.payload};
     const auto by = SIGNET_BUG("REMAINS_DIFFER") ? log_index{at.txn.count(table::log::ref)} : at.index;
     const auto husk = make_husk(whole.view(), record_hash(index, record), by, parts);
+    if (at.level >= level_of_copies)
+      release_quota(at.txn, index, whole.view(), parts.leaves);
     drop_cargo(at.txn, index, parts.leaves);
     if (husk) {
       record.payload = *husk;

@@ -3,6 +3,7 @@
 #include "storage/beginning/earlier_rows.hpp"
 #include "storage/folding/folded.hpp"
 #include "storage/folding/sweep.hpp"
+#include "storage/forgetting/copies.hpp"
 #include "storage/forgetting/erasure.hpp"
 #include "storage/forgetting/husking.hpp"
 #include "storage/seals/stored_tree.hpp"
@@ -36,6 +37,7 @@ public:
     if (const auto version = version_of(record.entry); version && !version->is_first())  // the device that was waited for may be gone
       clear_read(version->permalink());
     pass_handled(record);
+    delete_copies_in(work_, record, until_, standing_.rules.read);
     for (const auto& [leaf, header] : accepted_of(record))
       if (header.recipient == to_many && !is_held_by_many(txn_, record.index, leaf))
         work_.parts_of(record).leaves.insert(leaf);
@@ -151,6 +153,8 @@ public:
       const auto life_s = due->what == due_kind::turns ? standing_.rules.turns : standing_.rules.read;
       if (due->what == due_kind::expiry)
         pass_ends(record);
+      else if (due->what == due_kind::copies)
+        delete_copies_in(work_, record, until_, standing_.rules.read);
       else if (!is_over(record.entry.time, life_s, until_))  // the rule has changed
         look_again(record, due->what, life_s);
       else if (due->what == due_kind::turns)

@@ -352,8 +352,9 @@ status check_key(MDB_env* env, const environment_options& options) {
 /// Makes a complete, empty data file under another name, and then gives it its own. A crash before the rename leaves
 /// nothing that looks like a store; hence a data file that is there but too short is damage, never a fresh store.
 status create_data_file(const environment_options& options, std::span<const table_ref> tables, const fs::path& data) {
-  auto fresh = options.directory / "creating.mdb";
-  auto fresh_lock = options.directory / "creating.mdb-lock";
+  const bool is_linked = data != options.directory / "data.mdb";
+  const auto fresh = is_linked ? fs::path{data.string() + ".creating"} : options.directory / "creating.mdb";
+  const fs::path fresh_lock = fresh.string() + "-lock";
   std::error_code ignored;
   fs::remove(fresh, ignored);
   fs::remove(fresh_lock, ignored);
@@ -375,7 +376,7 @@ status create_data_file(const environment_options& options, std::span<const tabl
   fs::remove(fresh_lock, ignored);
   if (::rename(fresh.c_str(), data.c_str()) != 0)
     return fail(ec::io, system_error("rename", fresh));
-  return sync_path(options.directory);
+  return sync_path(data.parent_path());
 }
 
 /// With SIGNET_ENCRYPTED_STORES in the environment a test runs on encrypted rows, whatever it asks for.
@@ -847,7 +848,7 @@ result<std::unique_ptr<environment>> environment::open(const environment_options
       return tl::make_unexpected(lock.error());
     s->writer_lock = std::move(*lock);
     if (!fs::exists(data, failed))
-      if (auto made = create_data_file(s->options, tables, data); !made)
+      if (auto made = create_data_file(s->options, tables, data_file_of(options.directory)); !made)
         return tl::make_unexpected(made.error());
   }
   auto size = fs::file_size(data, failed);
@@ -862,6 +863,8 @@ result<std::unique_ptr<environment>> environment::open(const environment_options
   if (!env)
     return tl::make_unexpected(env.error());
   s->env = std::move(*env);
+  if (int file = -1; mdb_env_get_fd(s->env.get(), &file) == 0)
+    hold_data_file(file);
   if (auto fits = check_key(s->env.get(), s->options); !fits)
     return tl::make_unexpected(fits.error());
   auto opened = open_tables(s->env.get(), tables, false, s->tables);
@@ -886,12 +889,14 @@ status environment::set_aside(const fs::path& directory, const std::string& name
   if (!lock)
     return tl::make_unexpected(lock.error());
   const auto aside = directory / name;
-  if (::mkdir(aside.c_str(), 0700) != 0)
-    return fail(errno == EEXIST ? ec::already_exists : ec::io, system_error("create", aside));
-  if (::rename((directory / "data.mdb").c_str(), (aside / "data.mdb").c_str()) != 0)
+  if (fs::exists(aside, failed))
+    return fail(ec::already_exists, aside.string());
+  if (auto made = make_store_directory(aside, directory); !made)
+    return made;
+  if (::rename(data_file_of(directory).c_str(), data_file_of(aside).c_str()) != 0)
     return fail(ec::io, system_error("rename", directory / "data.mdb"));
   fs::remove(directory / "lock.mdb", failed);  // reader slots of processes that are gone
-  if (auto synced = sync_path(aside); !synced)
+  if (auto synced = sync_path(data_file_of(aside).parent_path()); !synced)
     return synced;
   return sync_path(directory);
 }
@@ -962,7 +967,7 @@ space environment::measure() const {
   must(mdb_env_info(now->env.get(), &about), "measure the map");
   must(mdb_env_stat(now->env.get(), &pages), "measure the map");
   struct statvfs disk {};
-  if (::statvfs(now->options.directory.c_str(), &disk) != 0)
+  if (int file = -1; mdb_env_get_fd(now->env.get(), &file) != 0 || ::fstatvfs(file, &disk) != 0)
     throw storage_failure(ec::io, system_error("measure", now->options.directory));
   space out;
   out.map_bytes = about.me_mapsize;

@@ -168,6 +168,7 @@ status encrypt_data(const encryption_options& options, const operator_key& with)
     // Decrypting it may have been killed, or somebody has put seeds there: nothing stays in the clear.
     if (const auto held = storage::environment::open({.directory = data, .encrypted_by = *key}, storage::all_tables())) {
       storage::forget_rewriting(data);
+      storage::finish_shredding(data);
       if (auto done = encrypt_seeds(data / "keys", **key); !done)
         return done;
     }

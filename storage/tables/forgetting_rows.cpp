@@ -5,7 +5,7 @@
 namespace signet::storage {
 
 SIGNET_VALUE(lives_row)
-SIGNET_KEY(due_key, row.what <= due_kind::handled)
+SIGNET_KEY(due_key, row.what <= due_kind::copies)
 SIGNET_VALUE(index_row)
 
 } // namespace signet::storage

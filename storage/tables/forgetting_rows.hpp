@@ -12,7 +12,7 @@ struct purge {
   log_index at{}, end{};  ///< of the pass that is under way
 };
 
-enum class due_kind : std::uint8_t { expiry, turns, handled };
+enum class due_kind : std::uint8_t { expiry, turns, handled, copies };
 
 /// The rules, and up to which record the walk of each has come.
 struct lives_row {

@@ -2,6 +2,7 @@
 
 #include "messages/envelope/labels.hpp"
 #include "messages/husk.hpp"
+#include "storage/tables/deletion_tables.hpp"
 #include "storage/tables/row_codec.hpp"
 
 #include <algorithm>
@@ -182,6 +183,7 @@ std::span<const table_ref> all_tables() {
     table::mail::ref,         table::mailboxes::ref,    table::actor_rows::ref,     table::rows_about::ref,
     table::bot_settings::ref, table::holders::ref,      table::readers::ref,        table::reader_changes::ref,
     table::files::ref,        table::objects::ref,      table::carriers::ref,       table::cargo::ref,
+    table::copies::ref,       table::originals::ref,    table::tombstones::ref,     table::released::ref,
   };
   static_assert([] {
     for (std::size_t i = 0; i < std::size(all); ++i)

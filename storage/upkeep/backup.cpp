@@ -8,6 +8,7 @@
 #include "storage/log/event_log.hpp"
 #include "storage/replica/rows.hpp"
 #include "storage/upkeep/file_upkeep.hpp"
+#include "storage/views/files.hpp"
 #include "storage/views/read.hpp"
 
 #include <algorithm>
@@ -99,6 +100,8 @@ private:
     if (value(manifest_.index) != 0 && now->beginning != manifest_.beginning)
       throw beginning_moved{};
     manifest_ = std::move(*now);
+    if (options_.with_files)
+      files_ = files_of_backup(txn, manifest_.index);
     if (manifest_.index < needed_ || read_folding(txn).beginning.index < stood_.index || lacks_contents(txn))
       return fail(ec::overloaded, "this node has not caught up with its cluster; wait, or take the backup on another one");
     return {};
@@ -139,15 +142,34 @@ private:
     return reach_the_end();
   }
 
+  /// A file that is missing may have been deleted since: then the backup goes on to the entry that says so. Else the node gets time to fetch it.
   status write_files(backup_writer& out) {
+    constexpr int rounds_max = 20;
+    constexpr std::chrono::milliseconds fetch_time{500};
     file_store files{options_.data, options_.encrypted_by};
-    return pack_files(store_, files, manifest_.index, [&](bytes_view part) { return add(out, backup_part_kind::files, part, manifest_.index); })
-      .map([&](std::uint64_t missing) { manifest_.files_missing = missing; });
+    std::set<digest> packed;
+    for (int round = 1;; ++round) {
+      std::erase_if(files_, [&](const file_row& row) { return !packed.insert(row.name.id()).second; });
+      const auto missing = pack_files(files_, files, [&](bytes_view part) { return add(out, backup_part_kind::files, part, manifest_.index); });
+      if (!missing)
+        return tl::make_unexpected(missing.error());
+      manifest_.files_missing = missing->size();
+      const bool is_last = missing->empty() || round == rounds_max || !runs(options_.data);
+      const bool may_come = options_.on_missing_files && options_.on_missing_files(*missing);
+      const auto is_deleted = [&](const file_row& row) { return !find_file(read(), row.name.id()); };
+      if (is_last || (!may_come && std::ranges::none_of(*missing, is_deleted)))
+        return {};
+      std::this_thread::sleep_for(std::ranges::all_of(*missing, is_deleted) ? std::chrono::milliseconds{} : fetch_time);
+      for (const auto& row : *missing)
+        packed.erase(row.name.id());
+      if (auto longer = reach_the_end().and_then([&] { return write_log(out); }); !longer)
+        return longer;
+    }
   }
 
   status write_log(backup_writer& out) {
-    event_log::head behind;
-    if (const auto first = event_log::find_linked(read(), manifest_.beginning.index))
+    auto& behind = written_;
+    if (const auto first = value(behind.index) == 0 ? event_log::find_linked(read(), manifest_.beginning.index) : std::nullopt)
       behind = {first->index, first->record.term, first->hash};
     status good;
     while (good && behind.index < manifest_.index) {
@@ -166,6 +188,8 @@ private:
   const beginning_mark stood_;
   backup_manifest manifest_;
   log_index needed_{};
+  event_log::head written_;
+  std::vector<file_row> files_;  // that the log up to the manifest's index names
   std::chrono::steady_clock::time_point rested_ = std::chrono::steady_clock::now();
 };
 

@@ -14,6 +14,8 @@
 //
 // These functions are for processes of their own, not for a node.
 
+#include "messages/deletions.hpp"
+#include "storage/tables/file_tables.hpp"
 #include "storage/upkeep/backup_archive.hpp"
 #include "storage/upkeep/verify.hpp"
 
@@ -30,6 +32,8 @@ struct backup_options {
   backup_progress progress = {};
   std::shared_ptr<const data_key> encrypted_by = nullptr;  ///< of the store
   bool with_files = true;
+  /// After each round over the files, with those that could not be read. Returns whether the node may be able to fetch them.
+  std::function<bool(std::span<const file_row> missing)> on_missing_files = {};
 };
 /// Errors: not_found (no store, or one that has never run), corrupt (names the record; signet verify says more), and of backup_writer.
 /// Beside a running node it rests as long as it works, and the beginning of the log waits for it.
@@ -63,6 +67,12 @@ public:
   /// The number of signatures that hold. corrupt: a part, the chain, a signature, a head or the state is not what it must be.
   /// wrong_format, disk_full, io. `encrypted_by`: the store that is made; null: in the clear.
   result<std::uint64_t> rebuild(std::shared_ptr<const data_key> encrypted_by = nullptr);
+  struct loose_ends {
+    std::vector<file_row> missing_files;
+    std::size_t erasures = 0;  ///< that the node will apply before it serves
+  };
+  /// After rebuild(), once the keys are in place: writes and checks the files, and leaves the restore note (restore_note.hpp).
+  result<loose_ends> complete(const std::shared_ptr<const data_key>& encrypted_by, std::vector<erasure> erasures, wall_ms now);
   /// Durable when it returns.
   status publish();
 

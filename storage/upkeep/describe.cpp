@@ -2,6 +2,7 @@
 
 #include "messages/envelope/identity.hpp"
 #include "storage/seals/stored_tree.hpp"
+#include "storage/upkeep/erasure_list.hpp"
 #include "storage/upkeep/verify.hpp"
 #include "messages/entry_reader.hpp"
 #include "storage/views/read.hpp"
@@ -270,9 +271,19 @@ struct describer {
     out.update({{"who", what.who.hex()}, {"device_key", what.device.hex()}, {"step", what.step}, {"reads", what.reads}, {"key", what.key.hex()}});
   }
   void operator()(const file_change& what) const {
-    constexpr std::array words{"announced", "stored", "dropped"};
+    constexpr std::array words{"announced", "stored", "dropped", "lost"};
     out.update({{"what", words.at(static_cast<std::size_t>(what.what))}, {"file", what.file.id().hex()}, {"owner", what.file.owner.hex()},
                 {"file_bytes", what.file.size_bytes}});
+  }
+  void operator()(const found_copies& what) const {
+    out.update({{"searched_up_to", value(what.searched_up_to)}, {"copies", json::array()}});
+    for (const auto& each : what.copies)
+      out["copies"].push_back({{"index", value(each.index)}, {each.is_item ? "item" : "leaf", each.place}, {"of", each.link.hex()}});
+  }
+  void operator()(const std::vector<erasure>& what) const {
+    out["erasures"] = json::array();
+    for (const auto& each : what)
+      out["erasures"].push_back(to_json(each));
   }
   void operator()(const watch_grant& what) const {
     out["watcher"] = what.watcher.hex();

@@ -1,70 +1,22 @@
 #include "storage/upkeep/file_upkeep.hpp"
 
+#include "storage/forgetting/husking.hpp"
 #include "storage/views/files.hpp"
+#include "storage/views/read.hpp"
 
 namespace signet::storage {
 namespace {
 
 constexpr std::size_t files_part_bytes = 4 << 20, file_row_bytes = 89;
 
-/// No transaction is open meanwhile. Until `visit` says false.
-void each_stored_file(const environment& store, const std::function<bool(const file_row&)>& visit) {
-  for (bytes from;;) {
-    std::optional<file_row> found;
-    scan<table::files>(store.read(), from, [&](const id_key<digest>&, const file_row& row) {
-      found = row;
-      return false;
-    });
-    if (!found || (found->stored && !visit(*found)))
-      return;
-    from = to_bytes(found->name.id().view());
-    from.push_back(0);
-  }
-}
+struct packed_piece {
+  file_name name;
+  std::uint32_t first = 0;
+  bytes_view blocks;
+};
 
-/// Empty: it is whole, or has gone meanwhile. Else what is wrong.
-std::string read_through(const environment& store, file_store& files, const file_row& row, const std::function<void(std::uint32_t, bytes_view)>& take) {
-  stored_file file{files, row};
-  std::string problem = file.held() == row.name.blocks() ? "" : "it is missing, or a part of it";
-  for (std::uint32_t first = 0; problem.empty() && first < file.held(); first += piece_blocks_max) {
-    if (const auto blocks = file.read(first, std::min(piece_blocks_max, file.held() - first)))
-      take(first, *blocks);
-    else
-      problem = render(blocks.error());
-  }
-  return find_file(store.read(), row.name.id()) ? problem : "";
-}
-
-} // namespace
-
-result<std::uint64_t> pack_files(const environment& store, file_store& files, log_index up_to, const std::function<status(bytes_view part)>& add) {
-  std::uint64_t missing = 0;
-  bytes part;
-  status good;
-  const auto flush = [&] {
-    good = good.and_then([&] { return part.empty() ? status{} : add(part); });
-    part.clear();
-  };
-  each_stored_file(store, [&](const file_row& row) {
-    const auto take = [&](std::uint32_t first, bytes_view blocks) {
-      append_u32(part, static_cast<std::uint32_t>(blocks.size()));
-      row.encode(part);
-      append_u32(part, first);
-      append(part, blocks);
-      if (part.size() >= files_part_bytes)
-        flush();
-    };
-    if (row.since <= up_to && !read_through(store, files, row, take).empty())
-      ++missing;
-    return good.has_value();
-  });
-  flush();
-  return good.map([&] { return missing; });
-}
-
-status unpack_files(const backup_reader& from, file_store& into) {
+status each_packed_piece(const backup_reader& from, const std::function<status(const packed_piece&)>& visit) {
   constexpr std::size_t head_bytes = 4 + file_row_bytes + 4;
-  std::optional<stored_file> file;
   for (std::size_t number = 0; number < from.manifest().parts.size(); ++number) {
     const auto part = from.manifest().parts[number].kind == backup_part_kind::files ? from.read(number) : bytes{};
     if (!part)
@@ -72,17 +24,85 @@ status unpack_files(const backup_reader& from, file_store& into) {
     for (bytes_view rest = *part; !rest.empty();) {
       const bool fits = rest.size() >= head_bytes && rest.size() - head_bytes >= read_u32(rest.data());
       const auto row = fits ? file_row::decode(rest.subspan(4, file_row_bytes)) : std::nullopt;
-      if (row && (!file || file->name() != row->name))
-        file.emplace(into, *row);
-      if (!row || read_u32(&rest[head_bytes - 4]) > file->held())
+      if (!row)
         return fail(ec::corrupt, "part " + std::to_string(number + 1) + " of the backup holds no files");
-      const auto blocks = rest.subspan(head_bytes, read_u32(rest.data()));
-      if (auto added = file->add(read_u32(&rest[head_bytes - 4]), blocks); !added)
-        return added;
-      rest = rest.subspan(head_bytes + blocks.size());
+      const packed_piece piece{row->name, read_u32(&rest[head_bytes - 4]), rest.subspan(head_bytes, read_u32(rest.data()))};
+      if (auto taken = visit(piece); !taken)
+        return taken;
+      rest = rest.subspan(head_bytes + piece.blocks.size());
     }
   }
   return {};
+}
+
+} // namespace
+
+std::vector<file_row> files_of_backup(const read_txn& txn, log_index end) {
+  std::map<digest, file_row> rows;
+  for (const auto& row : read_files(txn, std::nullopt, SIZE_MAX))
+    if (row.stored)
+      rows.emplace(row.name.id(), row);
+  // A stopped node may hold acknowledged entries that it has not applied.
+  for (auto index = next(read_applied(txn).index); index <= end; index = next(index)) {
+    const auto record = read_past(txn, index);
+    if (const auto* change = std::get_if<file_change>(&record.entry.what); change && change->what == file_change::kind::stored)
+      rows.emplace(change->file.id(), file_row{change->file, index, true});
+  }
+  std::vector<file_row> out;
+  for (const auto& [id, row] : rows)
+    out.push_back(row);
+  return out;
+}
+
+result<std::vector<file_row>> pack_files(std::span<const file_row> rows, file_store& files, const std::function<status(bytes_view part)>& add) {
+  std::vector<file_row> missing;
+  bytes part;
+  status good;
+  const auto flush = [&] {
+    good = good.and_then([&] { return part.empty() ? status{} : add(part); });
+    part.clear();
+  };
+  for (auto row = rows.begin(); good && row != rows.end(); ++row) {
+    const auto whole = check_copy(files, *row, [&](const copy_check::piece& piece) {
+      append_u32(part, static_cast<std::uint32_t>(piece.blocks.size()));
+      row->encode(part);
+      append_u32(part, piece.first);
+      append(part, piece.blocks);
+      if (part.size() >= files_part_bytes)
+        flush();
+    });
+    if (!whole)
+      missing.push_back(*row);
+  }
+  flush();
+  return good.map([&] { return std::move(missing); });
+}
+
+result<std::vector<file_row>> restore_files(const backup_reader& from, const environment& restored, file_store& into) {
+  each_stored_file(restored, [&](const file_row& row) {
+    if (into.has(row.name.id()) && !check_copy(into, row))
+      stored_file{into, row}.distrust();
+    return true;
+  });
+  std::optional<stored_file> file;
+  const auto written = each_packed_piece(from, [&](const packed_piece& piece) -> status {
+    if (!file || file->name() != piece.name) {
+      const auto row = find_file(restored.read(), piece.name.id());
+      if (!row)
+        return {};  // it was deleted while the backup was taken
+      file.emplace(into, *row);
+    }
+    if (piece.first > file->held())
+      return fail(ec::corrupt, "the backup lacks a part of file " + piece.name.id().hex());
+    return file->add(piece.first, piece.blocks);
+  });
+  std::vector<file_row> missing;
+  each_stored_file(restored, [&](const file_row& row) {
+    if (written && !check_copy(into, row))
+      missing.push_back(row);
+    return true;
+  });
+  return written.map([&] { return std::move(missing); });
 }
 
 status verify_files(const std::filesystem::path& data, const verify_options& options, verify_report& report) {
@@ -92,7 +112,8 @@ status verify_files(const std::filesystem::path& data, const verify_options& opt
   file_store files{data, options.encrypted_by};
   each_stored_file(**store, [&](const file_row& row) {
     ++report.files;
-    if (const auto problem = read_through(**store, files, row, [](std::uint32_t, bytes_view) {}); !problem.empty()) {
+    if (const auto whole = check_copy(files, row); !whole) {
+      const auto problem = whole.error().code == ec::not_found ? whole.error().context : render(whole.error());
       report.level = verify_level::repairable;
       if (++report.findings_total <= options.findings_max)
         report.findings.push_back({verify_level::repairable, "file", "files", row.name.id().hex(), problem});

@@ -1,6 +1,7 @@
 #include "storage/upkeep/log_repair.hpp"
 
 #include "storage/folding/folded.hpp"
+#include "storage/forgetting/erasure.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/log/event_log.hpp"
 
@@ -33,8 +34,7 @@ namespace {
 using given_records = std::map<log_index, bytes>;
 
 /// Throws for the next damaged record that it meets.
-status put_back(environment& store, const std::set<log_index>& which, given_records& given,
-                const std::function<result<bytes>(log_index)>& fetch) {
+status put_back(environment& store, const std::set<log_index>& which, given_records& given, const record_source& fetch) {
   auto txn = store.write();
   // From the end: then the record that names the next one to be put back is sound.
   for (auto at = which.rbegin(); at != which.rend(); ++at) {
@@ -43,7 +43,7 @@ status put_back(environment& store, const std::set<log_index>& which, given_reco
       return fail(ec::not_found, "no record names log record " + to_string(*at));
     const auto named = behind->previous;
     if (!given.contains(*at)) {
-      auto fetched = fetch(*at);
+      auto fetched = fetch(*at, read_lives(txn).newest);
       if (!fetched)
         return tl::make_unexpected(fetched.error());
       given.emplace(*at, std::move(*fetched));
@@ -71,7 +71,7 @@ status put_back(environment& store, const std::set<log_index>& which, given_reco
 } // namespace
 
 result<std::vector<log_index>> repair_records(const replica_options& options, const std::vector<log_index>& which,
-                                              const std::function<result<bytes>(log_index)>& fetch) {
+                                              const record_source& fetch) {
   constexpr std::size_t records_max = 1'000;  // beyond it a new store is quicker
   const reading_map throughout;  // it writes on pages that are known to be damaged: what that breaks may show at any free()
   auto env = environment::open(environment_options_of(options), all_tables());

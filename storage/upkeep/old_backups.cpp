@@ -14,7 +14,7 @@ result<std::vector<std::string>> delete_backups_before(const std::filesystem::pa
   std::error_code failed;
   for (const auto& each : std::filesystem::directory_iterator{directory, failed}) {
     const auto name = each.path().filename().string();
-    if (!name.starts_with("signet-") || !name.ends_with("Z.backup"))
+    if (!name.starts_with("signet-") || !(name.ends_with("Z.backup") || name.ends_with("Z-incomplete.backup")))
       continue;
     const auto backup = backup_reader::open(each.path());
     if (!backup || backup->manifest().cluster != cluster || backup->manifest().time >= time)

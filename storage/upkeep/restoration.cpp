@@ -5,7 +5,9 @@
 #include "storage/log/entry_proofs.hpp"
 #include "storage/replica/rows.hpp"
 #include "storage/upkeep/backup.hpp"
+#include "storage/upkeep/file_upkeep.hpp"
 #include "storage/upkeep/log_replay.hpp"
+#include "storage/upkeep/restore_note.hpp"
 #include "storage/views/read.hpp"
 
 #include <algorithm>
@@ -30,7 +32,8 @@ fs::path restoring_in(const fs::path& data) { return data / "restoring"; }
 status check_empty(const fs::path& data) {
   std::error_code failed;
   for (fs::directory_iterator each{data, failed}, end; !failed && each != end; each.increment(failed))
-    if (each->path().filename() != "keys" && each->path().filename() != "files" && each->path() != restoring_in(data))
+    if (each->path().filename() != "keys" && each->path().filename() != "files" && each->path() != restoring_in(data) &&
+        each->path().filename() != restore_note_name)
       return fail(ec::already_exists, data.string() + " is not empty: it holds " + each->path().filename().string() +
                                         ". Name another directory; nothing is restored over what stands");
   return failed ? fail(ec::io, "read " + data.string() + ": " + failed.message()) : status{};
@@ -192,6 +195,20 @@ result<std::uint64_t> restoration::replay(environment& into) {
   put_restored(txn, head.index);
   txn.commit();
   return signatures;
+}
+
+result<restoration::loose_ends> restoration::complete(const std::shared_ptr<const data_key>& encrypted_by, std::vector<erasure> erasures, wall_ms now) try {
+  const auto store = environment::open({.directory = restoring_in(options_.data), .read_only = true, .encrypted_by = encrypted_by}, all_tables());
+  if (!store)
+    return tl::make_unexpected(store.error());
+  file_store files{options_.data, encrypted_by};
+  auto missing = restore_files(*from_, **store, files);
+  if (!missing)
+    return tl::make_unexpected(missing.error());
+  const erasure_list note{from_->manifest().cluster, {}, now, find_unapplied(**store, std::move(erasures))};
+  return write_restore_note(options_.data, note).map([&] { return loose_ends{std::move(*missing), note.erasures.size()}; });
+} catch (const storage_failure& failure) {
+  return tl::make_unexpected(failure.why());
 }
 
 status restoration::publish() {

@@ -30,7 +30,7 @@ rewriter::rewriter(environment& store, environment_options to) : store_{store}, 
   for (const auto where : all_tables())
     total_ += 2 * txn.count(where);
   to.with_row_keys = to.with_row_keys || txn.has_row_keys();
-  auto opened = environment::open(to, all_tables());
+  auto opened = make_store_directory(to.directory, data_).and_then([&] { return environment::open(to, all_tables()); });
   if (!opened)
     throw storage_failure(opened.error().code, opened.error().context);
   fresh_ = std::move(*opened);
@@ -106,9 +106,13 @@ bool rewriter::swap() {
   return true;
 }
 
-void forget_rewriting(const fs::path& data) {
-  std::error_code ignored;
-  fs::remove_all(workshop_of(data), ignored);
+void forget_rewriting(const fs::path& data) { remove_store_directory(workshop_of(data)); }
+
+void finish_shredding(const fs::path& data) {
+  constexpr int waits_max = 100;
+  auto state = shredding::goes_on;
+  for (int waits = 0; waits < waits_max && (state = shred_replaced(data)) != shredding::done; waits += state == shredding::waits ? 1 : 0)
+    std::this_thread::sleep_for(std::chrono::milliseconds{state == shredding::waits ? 50 : 0});
 }
 
 status rewrite_store(const rewriting_options& options) try {
@@ -130,7 +134,7 @@ status rewrite_store(const rewriting_options& options) try {
     return done;
   while (!work.swap())
     std::this_thread::sleep_for(std::chrono::milliseconds{10});
-  return options.after_swap();
+  return options.after_swap().map([&] { finish_shredding(options.data); });
 } catch (const storage_failure& failure) {
   return tl::make_unexpected(failure.why());
 }

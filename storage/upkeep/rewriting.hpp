@@ -55,5 +55,7 @@ struct rewriting_options {
 status rewrite_store(const rewriting_options& options);
 /// What one has left that was killed; for whoever has this store open for writing.
 void forget_rewriting(const std::filesystem::path& data);
+/// Overwrites the data files that were replaced. It waits some seconds for processes that read them; after that the node does it.
+void finish_shredding(const std::filesystem::path& data);
 
 } // namespace signet::storage

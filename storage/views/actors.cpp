@@ -44,6 +44,12 @@ void take_mail(write_txn& txn, const permalink& bot, const bot_turn& turn) {
     erase<table::mail>(txn, {bot, turn.cause.mail});
 }
 
+void erase_actor_row(write_txn& txn, const actor_row_key& key) {
+  if (const auto about = get<table::actor_rows>(txn, key).value_or(actor_row{}).about; !about.is_zero())
+    erase<table::rows_about>(txn, {about, key});
+  erase<table::actor_rows>(txn, key);
+}
+
 void forget_about(write_txn& txn, const permalink& person) {
   while (const auto last = txn.last_with_prefix(table::rows_about::ref, person.view())) {
     const auto key = decode_key<table::rows_about>(*last);

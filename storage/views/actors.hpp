@@ -12,6 +12,7 @@ namespace signet::storage {
 void write_actor_parts(write_txn& txn, log_index index, const permalink& bot, std::span<const bot_turn> turns);
 /// Its content stays if it becomes a dead letter.
 void take_mail(write_txn& txn, const permalink& bot, const bot_turn& turn);
+void erase_actor_row(write_txn& txn, const actor_row_key& key);
 /// Rows about this person go; mail about them loses its content.
 void forget_about(write_txn& txn, const permalink& person);
 

@@ -3,6 +3,7 @@
 #include "messages/hooks.hpp"
 #include "storage/beginning/earlier_rows.hpp"
 #include "storage/folding/folded.hpp"
+#include "storage/forgetting/copies.hpp"
 #include "storage/forgetting/erasure.hpp"
 #include "storage/log/times.hpp"
 #include "storage/seals/sealing.hpp"

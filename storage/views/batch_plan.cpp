@@ -4,6 +4,8 @@
 #include "storage/forgetting/erasure.hpp"
 #include "storage/views/audiences.hpp"
 #include "storage/views/bots.hpp"
+#include "storage/views/level.hpp"
+#include "storage/views/proven_links.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/runs.hpp"
 
@@ -51,6 +53,7 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
     out.identity = signer->identity;
   counts_ = signer && at.level > level_first;
   const auto many = audiences_of(at.entry);
+  std::optional<proven_links> proven;
   std::optional<allowance> may;
   if (counts_ && out.kind == entry_kind::batch_accepted)
     may.emplace(at.txn, signer->identity, at.now);
@@ -90,8 +93,15 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
     const auto n = message.header.n;
     const bool is_next = counts_ && !plan.barred && !plan.judge.stopped() && n == next(plan.judge.tail_n());
     const auto why_not = is_next ? cargo_.judge(at.txn, message.header, out.kind == entry_kind::bot_committed) : plan.barred;
-    verdict = plan.judge.judge({n, message.header.previous, message.link}, at.index, why_not,
-                               [&](lane_number earlier_n) { return find_standing(at, batch, plan, earlier_n); });
+    verdict = plan.judge.judge({n, message.header.previous, message.link}, at.index, why_not, [&](lane_number earlier_n) {
+      const auto stands = find_standing(at, batch, plan, earlier_n);
+      if (!stands.folded || at.level < level_of_copies)
+        return stands;
+      if (!proven)
+        proven.emplace(batch.size(), [&](std::size_t other) { return batch.message(static_cast<std::uint32_t>(other)); },
+                       [&](const permalink& to, lane_number number) { return find_link(at.txn, {batch.signer(), to}, number); });
+      return proven->under_number_of(message.link);
+    });
     if (verdict.code == outcome_code::accepted) {
       if (value(plan.first) == 0)
         plan.first = n;

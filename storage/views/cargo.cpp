@@ -100,6 +100,10 @@ void cargo_plan::write(write_txn& txn, log_index index) const {
   }
 }
 
+std::uint64_t carried_file_bytes(const read_txn& txn, log_index index, std::uint16_t leaf) {
+  return find_file(txn, get<table::cargo>(txn, {index, leaf}).value_or(cargo_row{}).file).value_or(file_row{}).name.size_bytes;
+}
+
 void drop_cargo(write_txn& txn, log_index index, const std::set<std::uint16_t>& leaves) {
   if (txn.count(table::cargo::ref) == 0)
     return;

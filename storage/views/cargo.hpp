@@ -20,6 +20,8 @@ private:
   std::map<digest, object_row> newest_;
 };
 
+/// The size of the file that this message names; 0: none.
+std::uint64_t carried_file_bytes(const read_txn& txn, log_index index, std::uint16_t leaf);
 /// The contents of these messages have gone.
 void drop_cargo(write_txn& txn, log_index index, const std::set<std::uint16_t>& leaves);
 

@@ -2,6 +2,7 @@
 
 #include "storage/forgetting/erasure.hpp"
 #include "storage/views/cargo.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/quota.hpp"
 
 namespace signet::storage {
@@ -18,7 +19,9 @@ ec judge_file_change(const read_txn& txn, wall_ms now, const file_change& what) 
   const auto row = find_file(txn, what.file.id());
   if (what.what == file_change::kind::dropped)
     return !row || (value(row->until) != 0 && (row->until <= now || is_erased(txn, owner))) ? ec::ok : ec::already_exists;
-  if (row || what.what == file_change::kind::stored)
+  if (what.what == file_change::kind::lost && find_level(txn) < level_of_copies)
+    return ec::malformed;
+  if (row || what.what != file_change::kind::announced)
     return row ? ec::ok : ec::not_found;
   allowance may{txn, owner, now};
   may.spend(what.file.size_bytes);  // something must be left for the message that names it
@@ -38,7 +41,7 @@ ec change_file(write_txn& txn, log_index index, wall_ms now, const file_change& 
   if (!before)
     count_sent(txn, what.file.owner, now, {0, std::max(what.file.size_bytes, counted_bytes_min)});
   auto row = before.value_or(file_row{what.file, index});
-  row.stored = row.stored || what.what == file_change::kind::stored;
+  row.stored = what.what == file_change::kind::stored || (row.stored && what.what != file_change::kind::lost);
   if (!before || value(row.until) != 0)
     row.until = wall_ms{value(now) + 1 + std::uint64_t{what.life_s} * 1'000};
   put<table::files>(txn, {id}, row);

@@ -9,7 +9,7 @@ std::optional<file_row> find_file(const read_txn& txn, const digest& id);
 /// The same if `who` may read it and pass it on: it is stored, and theirs or named by a message from them or to them.
 std::optional<file_row> find_file_for(const read_txn& txn, const digest& id, const permalink& who);
 
-/// announced: banned, quota. stored: not_found. dropped: already_exists, while it is named or may still be.
+/// announced: banned, quota. stored, lost: not_found. dropped: already_exists, while it is named or may still be.
 ec judge_file_change(const read_txn& txn, wall_ms now, const file_change& what);
 ec change_file(write_txn& txn, log_index index, wall_ms now, const file_change& what);
 

@@ -7,7 +7,9 @@
 
 namespace signet::storage {
 
-std::uint32_t level_of(entry_kind kind) { return kind >= entry_kind::clock_set ? 2 : level_first; }
+std::uint32_t level_of(entry_kind kind) {
+  return kind >= entry_kind::copies_found ? level_of_copies : kind >= entry_kind::clock_set ? 2 : level_first;
+}
 
 std::uint32_t find_level(const read_txn& txn) {
   const auto row = get<table::state>(txn, {"level"});

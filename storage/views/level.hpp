@@ -10,9 +10,10 @@
 //
 //   level   since                          adds
 //   1       the first release (df0bb4f)
-//   2                                      levels; vitals between members; clock_set; member_ordered; roster_changed and quotas; node_vouched;
+//   2       c218285                        levels; vitals between members; clock_set; member_ordered; roster_changed and quotas; node_vouched;
 //                                          forgetting and husks; folded runs; a state hash without contents; a beginning that moves;
 //                                          mail, rows and last words in turns; settings of bots; reader records; equal devices; files; objects
+//   3       the release after c218285      deletion reaches copies and quotas; restored erasures; lost files; a pruned number is no proof of a duplicate
 //
 // A store whose log is at level n has format n + 1 (tables.hpp), so an older program refuses it, and its backups, by name.
 
@@ -20,6 +21,9 @@
 #include "storage/lmdb/environment.hpp"
 
 namespace signet::storage {
+
+/// The level from which apply follows the rules that the table above lists for level 3.
+inline constexpr std::uint32_t level_of_copies = 3;
 
 /// From which level on entries of this kind may be written.
 std::uint32_t level_of(entry_kind kind);

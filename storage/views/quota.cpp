@@ -1,9 +1,45 @@
 #include "storage/views/quota.hpp"
 
+#include "storage/tables/deletion_tables.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/runs.hpp"
 
 namespace signet::storage {
+namespace {
+
+/// The log index of each run, and the bytes that it counted for when it arrived.
+using counted_runs = std::vector<std::pair<log_index, std::uint64_t>>;
+
+/// Of one log record, or of all.
+std::vector<std::pair<released_key, std::uint64_t>> find_released(const read_txn& txn, const permalink& reader, std::optional<log_index> index) {
+  std::vector<std::pair<released_key, std::uint64_t>> out;
+  if (txn.count(table::released::ref) == 0)
+    return out;
+  scan<table::released>(txn, encode_key(released_key{reader, index.value_or(log_index{})}), [&](const released_key& key, const released_row& row) {
+    const bool fits = key.recipient == reader && key.index == index.value_or(key.index);
+    if (fits)
+      out.emplace_back(key, row.size_bytes);
+    return fits;
+  });
+  return out;
+}
+
+/// Takes these runs off the waiting bytes, except for what was released before, and writes the row of the reader.
+void stop_counting(write_txn& txn, const permalink& reader, person_row person, const counted_runs& runs) {
+  for (const auto& [index, run_bytes] : runs) {
+    for (const auto& [key, released_bytes] : find_released(txn, reader, index)) {
+      person.waiting_bytes += released_bytes;
+      erase<table::released>(txn, key);
+    }
+    person.waiting_bytes -= run_bytes;
+  }
+  if (person.waiting_bytes == 0)
+    for (const auto& [key, released_bytes] : find_released(txn, reader, std::nullopt))
+      erase<table::released>(txn, key);
+  put<table::people>(txn, {reader}, person);
+}
+
+} // namespace
 
 quotas quotas_in_force(const quotas& own, const quotas& everybody) {
   quotas out;
@@ -59,27 +95,55 @@ void count_read(write_txn& txn, const permalink& reader, inbox_position position
   auto person = read_person(txn, reader);
   if (person.waiting_bytes == 0 || position <= person.read)
     return;
+  counted_runs passed;
   if (position == read_inbox_head(txn, reader))
     person.waiting_bytes = 0;
   else
     scan_inbox(txn, reader, next(person.read), [&](const inbox_run& run) {
-      const bool passed = last_of(run) <= position;
-      person.waiting_bytes -= passed ? run.size_bytes : 0;
-      return passed;
+      if (last_of(run) <= position)
+        passed.emplace_back(run.index, run.size_bytes);
+      return last_of(run) <= position;
     });
   person.read = position;
-  put<table::people>(txn, {reader}, person);
+  stop_counting(txn, reader, person, passed);
+}
+
+void count_deleted(write_txn& txn, const permalink& reader, log_index index, const std::map<std::uint16_t, std::uint64_t>& sizes) {
+  auto person = read_person(txn, reader);
+  if (person.waiting_bytes == 0)
+    return;
+  inbox_run run;
+  scan_inbox(txn, reader, next(inbox_head_before(txn, reader, index)), [&](const inbox_run& found) {
+    run = found;
+    return false;
+  });
+  if (run.index != index || last_of(run) <= person.read)
+    return;
+  std::uint64_t counted = run.size_bytes;
+  for (const auto& [key, size_bytes] : find_released(txn, reader, index))
+    counted -= size_bytes;
+  for (std::size_t i = 0; i < run.leaves.size(); ++i) {
+    const released_key key{reader, index, run.leaves.at(i)};
+    if (!sizes.contains(key.leaf) || get<table::released>(txn, key))
+      continue;
+    const auto size_bytes = std::min({sizes.at(key.leaf), counted, person.waiting_bytes});
+    put<table::released>(txn, key, {size_bytes});
+    counted -= size_bytes;
+    person.waiting_bytes -= size_bytes;
+  }
+  stop_counting(txn, reader, person, {});
 }
 
 void count_folded(write_txn& txn, const permalink& reader, inbox_position first, inbox_position last) {
-  auto person = read_person(txn, reader);
+  const auto person = read_person(txn, reader);
   if (person.waiting_bytes == 0 || last <= person.read)
     return;
+  counted_runs pruned;
   scan_inbox(txn, reader, std::max(first, next(person.read)), [&](const inbox_run& run) {
-    person.waiting_bytes -= run.size_bytes;
+    pruned.emplace_back(run.index, run.size_bytes);
     return last_of(run) < last;
   });
-  put<table::people>(txn, {reader}, person);
+  stop_counting(txn, reader, person, pruned);
 }
 
 } // namespace signet::storage

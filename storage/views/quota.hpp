@@ -6,6 +6,8 @@
 // them, with what was refused in them.
 #include "storage/views/roster.hpp"
 
+#include <map>
+
 namespace signet::storage {
 
 /// Apply goes by them: other numbers need another level.
@@ -39,6 +41,8 @@ void count_received(write_txn& txn, const permalink& recipient, inbox_position h
 /// A device has acknowledged up to there.
 void count_read(write_txn& txn, const permalink& reader, inbox_position position);
 
+/// These messages of one log record are deleted: leaf → the bytes that it counted for. Each is released once, if it was still waiting.
+void count_deleted(write_txn& txn, const permalink& reader, log_index index, const std::map<std::uint16_t, std::uint64_t>& sizes);
 /// The runs of these positions lose their row: read or not, they wait no more.
 void count_folded(write_txn& txn, const permalink& reader, inbox_position first, inbox_position last);
 

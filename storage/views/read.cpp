@@ -106,6 +106,11 @@ std::optional<standing_message> find_message(const read_txn& txn, const lane_id&
   return standing_message{loaded.batch.link(place->leaf), place->index};
 }
 
+link find_link(const read_txn& txn, const lane_id& lane, lane_number n) {
+  const auto tail = read_lane(txn, lane);
+  return n == tail.n ? tail.link : find_message(txn, lane, n).value_or(standing_message{}).own;
+}
+
 // ---- inboxes ---------------------------------------------------------------------------------------------------------
 
 inbox_position read_inbox_head(const read_txn& txn, const permalink& who) {

@@ -46,6 +46,8 @@ struct lane_state {
 lane_state read_lane(const read_txn& txn, const lane_id& lane);
 /// The message that stands at n; nothing: n is 0 or beyond the tail. Reads the log unless n ends its run.
 std::optional<standing_message> find_message(const read_txn& txn, const lane_id& lane, lane_number n);
+/// The link of message n; zero if there is none, or it is pruned and not the last of its lane.
+link find_link(const read_txn& txn, const lane_id& lane, lane_number n);
 
 // ---- inboxes ---------------------------------------------------------------------------------------------------------
 

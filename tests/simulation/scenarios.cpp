@@ -493,8 +493,8 @@ void resent_behind_the_beginning(const std::filesystem::path& scratch, const tra
   std::optional<entry_result> answer;
   play.on.insist({batch_entry(cast::get().batch(0, cast::bot, 1, 1).serialised), false, true}, 0, [&](std::size_t, const entry_result& said) { answer = said; });
   play.until("an answer", [&] { return answer.has_value(); });
-  if (answer->outcomes.at(0).code != outcome_code::duplicate || value(answer->outcomes.at(0).index) != 0)
-    throw finding("a folded message that is sent again is " + std::string{name(answer->outcomes.at(0).code)} + " at " + to_string(answer->outcomes.at(0).index));
+  if (answer->outcomes.at(0).code != outcome_code::fork)
+    throw finding("a pruned message that is sent again without proof is " + std::string{name(answer->outcomes.at(0).code)} + " at " + to_string(answer->outcomes.at(0).index));
   play.on.heal_and_settle();
 }
 
@@ -514,7 +514,7 @@ const std::vector<scenario>& all_scenarios() {
     {"wrong_row", "one row is wrong on the way: the new node takes all from another", wrong_row},
     {"beginning_of_one", "a beginning counts when a majority tells it", beginning_of_one},
     {"asked_for_what_is_gone", "the leader lives on, and ships from the beginning", asked_for_what_is_gone},
-    {"resent_behind_the_beginning", "a used number is a duplicate", resent_behind_the_beginning},
+    {"resent_behind_the_beginning", "a pruned number alone proves no duplicate", resent_behind_the_beginning},
     {"lying_member", "what one member says of the log is believed by nobody", lying_member},
     {"two_changes", "who has just been elected changes no members", two_changes},
   };

@@ -80,6 +80,13 @@ groups:
           summary: "{{ $labels.instance }} does not follow the clock of its machine"
           next: "signet clock"
       # Also when there never was one, and so no age.
+      - alert: SignetFilesMissing
+        expr: signet_files_missing > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} lacks files and has not been able to fetch them"
+          next: "signet cluster files"
       - alert: SignetNoBackup
         expr: signet_ready unless signet_backup_age_seconds < 2 * 86400
         labels: {severity: warning}

@@ -132,7 +132,7 @@ void add_archive_command(CLI::App& app, invocation& call) {
   command->add_option("DIRECTORY", flags->directory, "gets one more file, with all that is sealed and not there yet")->required();
   command->add_option("--data", flags->data, "the node's data directory; it may run")->capture_default_str()->option_text("DIR");
   command->add_flag("--contents", flags->contents, "with messages, profiles, memories of bots and addresses: no erasure reaches them there");
-  command->add_option("--passphrase-file", flags->passphrase_file, "lock it with this; else it is locked as the node is")->option_text("FILE");
+  command->add_option("--passphrase-file", flags->passphrase_file, "lock it with this; else it is locked as the node is")->check(not_empty())->option_text("FILE");
   add_key_file(*command, call);
   add_json(*command, call);
   example(*command, "signet archive /var/archives/signet --data signet-data");

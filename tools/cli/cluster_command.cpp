@@ -18,7 +18,7 @@ using nlohmann::json;
 using moment = std::chrono::steady_clock::time_point;
 
 struct cluster_flags {
-  std::string data = "signet-data", node;
+  std::string data = "signet-data", node, accepted_loss;
   bool standby = false;
   unsigned wait_s = 120;
 };
@@ -153,6 +153,11 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
     const auto leader = status->value("leader", "");
     if (const auto change = status->value("change", json()); change.is_object()) {
       tell(change.value("what", "") + " " + change.value("node", "") + ": " + change.value("step", ""));
+      last = {ec::unknown_outcome, "not done within " + std::to_string(flags.wait_s) + " s, and still under way: " + told};
+      if (!begun && !flags.node.empty() && change.value("node", "") != flags.node)
+        last.context += ". This command has not begun; repeat it when that change has ended";
+      if (!flags.accepted_loss.empty())  // again each time, because a new leader does not know it
+        (void)ask(flags, {{"do", "accept-file-loss"}, {"node", flags.node}, {"token", flags.accepted_loss}});
       continue;
     }
     if (begun && begun->first == leader)
@@ -194,7 +199,7 @@ int add(const cluster_flags& flags, const common_flags& common) {
     const auto* standing = find_member(status, flags.node);
     const auto waiting = status.value("waiting_to_join", std::vector<std::string>{});
     const bool blank = std::find(waiting.begin(), waiting.end(), flags.node) != waiting.end();
-    if (standing && !blank && order_about(status, flags.node) != "remove" && (!votes || standing->value("role", "") == "voter")) {
+    if (standing && !blank && order_about(status, flags.node) != "remove" && (!grows || order_about(status, flags.node).empty()) && (!votes || standing->value("role", "") == "voter")) {
       if (!common.json) {
         std::cout << flags.node << " is a " << standing->value("role", "") << " with id " << standing->value("id", 0ULL) << "\n";
         if (grows && standing->value("role", "") != "voter")
@@ -245,6 +250,11 @@ void add_cluster_commands(CLI::App& app, invocation& call) {
     command.add_option("--wait", flags->wait_s, "seconds to wait until it is done")->capture_default_str()->option_text("S");
   };
 
+  const auto may_lose_files = [&](CLI::App& command) {
+    command.add_option("--accept-file-loss", flags->accepted_loss, "go on although files would lack a majority; the refusal names them and prints the token")
+      ->option_text("TOKEN");
+  };
+
   auto* status = cluster->add_subcommand("status", "members, who leads, how far each is behind, what may fail");
   common(*status);
   example(*status, "signet cluster status --data signet-data");
@@ -255,6 +265,7 @@ void add_cluster_commands(CLI::App& app, invocation& call) {
   added->add_flag("--standby", flags->standby, "without a vote");
   common(*added);
   patient(*added);
+  may_lose_files(*added);
   example(*added, "signet cluster add node-4");
   added->callback([flags, &call] { call.code = add(*flags, call.flags); });
 
@@ -262,6 +273,7 @@ void add_cluster_commands(CLI::App& app, invocation& call) {
   removed->add_option("NAME", flags->node, "its name in cluster.conf")->required();
   common(*removed);
   patient(*removed);
+  may_lose_files(*removed);
   example(*removed, "signet cluster remove node-2");
   removed->callback([flags, &call] { call.code = remove(*flags, call.flags); });
 
@@ -271,6 +283,7 @@ void add_cluster_commands(CLI::App& app, invocation& call) {
   patient(*transferred);
   example(*transferred, "signet cluster transfer node-1");
   transferred->callback([flags, &call] { call.code = transfer(*flags, call.flags); });
+  add_files_command(*cluster, call);
 }
 
 } // namespace signet::cli

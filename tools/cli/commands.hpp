@@ -26,6 +26,8 @@ void add_node(CLI::App& command, invocation& call);
 void add_network(CLI::App& command, invocation& call, tls_trust& trust);
 /// Adds --key-file, where the command reads a data directory.
 void add_key_file(CLI::App& command, invocation& call);
+/// For an option whose absence has a meaning that an unset shell variable must not get.
+const CLI::Validator& not_empty();
 /// The example that stands under a command's help.
 void example(CLI::App& command, const std::string& text);
 
@@ -42,7 +44,10 @@ void add_bot_commands(CLI::App& app, invocation& call);       // bot
 void add_new_commands(CLI::App& app, invocation& call);       // new
 void add_replay_commands(CLI::App& app, invocation& call);    // replay, capture
 void add_data_commands(CLI::App& app, invocation& call);      // log, verify, status
-void add_backup_commands(CLI::App& app, invocation& call);    // backup, restore
+void add_backup_commands(CLI::App& app, invocation& call);    // backup
+void add_restore_command(CLI::App& app, invocation& call);    // restore
+void add_erasures_command(CLI::App& retention, invocation& call);
+void add_files_command(CLI::App& cluster, invocation& call);
 void add_encryption_commands(CLI::App& app, invocation& call);  // encryption
 void add_compact_command(CLI::App& app, invocation& call);    // compact
 void add_archive_command(CLI::App& app, invocation& call);

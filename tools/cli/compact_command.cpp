@@ -2,6 +2,7 @@
 
 #include "actors/replica/operator_desk.hpp"
 #include "storage/lmdb/map_fault.hpp"
+#include "storage/lmdb/store_files.hpp"
 #include "storage/setup/encryption.hpp"
 #include "storage/tables/tables.hpp"
 #include "storage/upkeep/rewriting.hpp"
@@ -49,6 +50,16 @@ status wait_for_node(const std::string& data, result<nlohmann::json> said, const
   return said.map([](const auto&) {});
 }
 
+/// The old file holds the keys of its rows until the node has overwritten it, which waits for processes that still read it.
+void wait_for_shredding(const std::string& data) {
+  constexpr int looks_max = 100;
+  for (int looks = 0; storage::has_replaced_file(data); ++looks) {
+    if (looks == looks_max)
+      return void(std::cerr << "signet: the old data file is not overwritten and released yet; the node does that, and signet status names it until then\n");
+    std::this_thread::sleep_for(std::chrono::milliseconds{100});
+  }
+}
+
 int compact(const std::string& data, const common_flags& common) {
   std::error_code absent;
   const auto size = [&] { return std::filesystem::file_size(std::filesystem::path{data} / "data.mdb", absent); };
@@ -57,6 +68,7 @@ int compact(const std::string& data, const common_flags& common) {
   const bool runs = said || said.error().code != ec::not_found;
   if (const auto done = runs ? wait_for_node(data, said, common) : compact_at_rest(data, common); !done)
     return report(done.error(), common);
+  wait_for_shredding(data);
   if (common.json)
     print({{"before_bytes", before}, {"after_bytes", size()}});
   else

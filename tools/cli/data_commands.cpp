@@ -124,7 +124,7 @@ int verify(const data_flags& flags, const common_flags& common) {
     case storage::verify_level::clean: std::cout << paint(colour::green, "verify OK") << "\n"; break;
     case storage::verify_level::repairable:
       std::cout << "REPAIRABLE: the log is whole; "
-                << (done->files > 0 ? "files are not. Delete them from files/, and a member of a cluster fetches them again; a node alone needs a backup\n"
+                << (done->files > 0 ? "files are not. Start the node and run signet cluster files: a member of a cluster fetches them again; a node alone needs a backup\n"
                                     : "its views are damaged\n");
       break;
     case storage::verify_level::needs_resync: std::cout << "DAMAGED: put this directory aside; restore it from a backup or from peers\n"; break;
@@ -169,7 +169,7 @@ result<std::vector<storage::known_head>> read_heads(const std::vector<std::strin
   for (const auto& text : texts) {
     const auto colon = text.find(':');
     auto hash = colon == std::string::npos ? std::nullopt : digest::parse(text.substr(colon + 1));
-    if (!hash)
+    if (!hash || colon == 0 || text.find_first_not_of("0123456789") != colon)
       return fail(ec::configuration, "--head takes INDEX:HASH, as printed by an earlier verify");
     out.push_back({log_index{std::strtoull(text.c_str(), nullptr, 10)}, *hash});
   }

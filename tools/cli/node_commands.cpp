@@ -89,10 +89,10 @@ int run_node(const node_settings& settings, const node_options& options, const c
       home::find(flags.home).offer_alias(bot.name, bot.who);
   }
   if (flags.json) {
-    print({{"ready", !node.joining()}, {"node", settings.name}, {"cluster", node.cluster().hex()}, {"node_key", node.node_key().hex()},
+    print({{"ready", !urls.empty()}, {"node", settings.name}, {"cluster", node.cluster().hex()}, {"node_key", node.node_key().hex()},
            {"data", std::filesystem::absolute(settings.data).string()}, {"listening", urls}, {"console", node.console()}, {"bots", bots}});
   } else {
-    std::cout << (node.joining() ? paint(colour::yellow, "joining") : paint(colour::green, "ready")) << "  node " << settings.name << "  cluster " << node.cluster().hex() << "\n";
+    std::cout << (node.joining() ? paint(colour::yellow, "joining") : urls.empty() ? paint(colour::yellow, "restoring") : paint(colour::green, "ready")) << "  node " << settings.name << "  cluster " << node.cluster().hex() << "\n";
     std::cout << "  node key " << node.node_key().hex() << "\n";
     for (const auto& url : urls)
       std::cout << "  listening on " << url.get<std::string>() << "\n";
@@ -109,6 +109,9 @@ int run_node(const node_settings& settings, const node_options& options, const c
                    "signet inbox --as alice\n";
     std::cout.flush();
   }
+  // The work of a node is not what it prints at its start.
+  std::cout.clear();
+  std::clearerr(stdout);
   const int code = node.wait();
   node.stop();
   return code;

@@ -85,7 +85,7 @@ struct retention_run {
     if (!said)
       return fail(said.error().code, said.error().context + "; the erasure stands in the log and goes on by itself");
     say({{"done", "erase"}, {"index", index}, {"leftovers", said->at("leftovers")}},
-        flags.who + " is erased, from log index " + index.dump() + " on. Backups from before still hold the contents: take a new one\n");
+        flags.who + " is erased, from log index " + index.dump() + " on. Older backups still hold the contents: take a new one, and export signet retention erasures\n");
     return {};
   }
 };
@@ -112,6 +112,7 @@ void add_retention_commands(CLI::App& app, invocation& call) {
     set->add_option_function<std::string>("--" + name, [=](const std::string& text) { flags->spans[name] = text; }, life_meanings[i])->option_text("SPAN");
   }
   set->add_flag("--yes", flags->yes, "although unread messages go, or the rules contradict each other");
+  add_erasures_command(*retention, call);
   auto* erase = add(app.get_subcommand("member"), "erase", "forget a person for good: messages from and to them, profile, what bots remember", " 3b1f…",
                     &retention_run::erase);
   add_home(*erase, call);

@@ -1,10 +1,12 @@
 #include "tools/cli/commands.hpp"
 
 #include <cstdlib>
+#include <fcntl.h>
 #include <iostream>
 #include <nlohmann/json.hpp>
 #include <sodium.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 namespace signet::cli {
 
@@ -28,9 +30,25 @@ void add_key_file(CLI::App& command, invocation& call) {
                                                         "SIGNET_STORAGE_KEY_FILE")
     ->option_text("FILE");
 }
+const CLI::Validator& not_empty() {
+  static const CLI::Validator check{[](const std::string& text) { return std::string{text.empty() ? "the value is empty; give one, or leave it out" : ""}; }, ""};
+  return check;
+}
 void example(CLI::App& command, const std::string& text) { command.footer("Example:\n  " + text); }
 
+/// A command whose output is lost has not done its work, whatever else it has done.
+static int checked_output(int code) {
+  if (std::cout.flush() && std::fflush(stdout) == 0 && std::ferror(stdout) == 0)
+    return code;
+  std::cerr << "signet: cannot write to standard output; the output is incomplete. What the command has changed stays changed\n";
+  return code == exit_good ? exit_io : code;
+}
+
 int run(int argc, char** argv) {
+  // A closed standard descriptor would be given to the next file that is opened. This one fails as the closed one does.
+  for (const int standard : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
+    if (::fcntl(standard, F_GETFD) < 0)
+      (void)::open("/dev/null", standard == STDIN_FILENO ? O_WRONLY : O_RDONLY);
   if (sodium_init() < 0) {
     std::cerr << "signet: libsodium does not start on this machine\n";
     return exit_internal;
@@ -65,6 +83,7 @@ int run(int argc, char** argv) {
   add_replay_commands(app, call);
   add_data_commands(app, call);
   add_backup_commands(app, call);
+  add_restore_command(app, call);
   add_archive_command(app, call);
   add_compact_command(app, call);
   add_encryption_commands(app, call);
@@ -74,7 +93,7 @@ int run(int argc, char** argv) {
   try {
     app.parse(argc, argv);
   } catch (const CLI::Success& help) {
-    return app.exit(help);
+    return checked_output(app.exit(help));
   } catch (const CLI::ConversionError& problem) {
     return report({ec::configuration, std::string(problem.what()) + "; type a whole number, without a unit or separators, such as 2 (--help "
                                       "names unit and range)"}, call.flags);
@@ -84,7 +103,7 @@ int run(int argc, char** argv) {
   } catch (const std::exception& defect) {
     return report({ec::internal, defect.what()}, call.flags);
   }
-  return call.code;
+  return checked_output(call.code);
 }
 
 } // namespace signet::cli

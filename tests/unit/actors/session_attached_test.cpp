@@ -201,6 +201,7 @@ BOOST_AUTO_TEST_CASE(v5_says_if_not_all_was_accepted_and_v311_has_one_ack) {
   for (const auto version : {protocol_version::v5, protocol_version::v311}) {
     session_client client{world};
     client.attach(alice, "x", version);
+    client.subscribe({"signet/v1/receipts"});
     for (const mqtt::packet_id id : ids{1, 2, 3, 4})
       client.publish(topic_role::outbox, id);
     client.answer_batch(0, true);
@@ -214,6 +215,16 @@ BOOST_AUTO_TEST_CASE(v5_says_if_not_all_was_accepted_and_v311_has_one_ack) {
     BOOST_TEST((puback_codes(client) == expected));
     BOOST_TEST(client.faults.empty());
   }
+}
+
+BOOST_AUTO_TEST_CASE(v311_without_receipts_gets_no_puback_for_a_refusal) {
+  session_client client{world};
+  client.attach(alice, "x", protocol_version::v311);
+  for (const mqtt::packet_id id : ids{1, 2})
+    client.publish(topic_role::outbox, id);
+  client.answer_batch(0, true);
+  client.answer_batch(1, false);
+  BOOST_TEST((puback_codes(client) == codes{reason_code::success}));
 }
 
 BOOST_AUTO_TEST_CASE(a_receipt_precedes_its_puback_if_receipts_are_subscribed) {

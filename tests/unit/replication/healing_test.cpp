@@ -112,8 +112,8 @@ BOOST_AUTO_TEST_CASE(damaged_log_records_come_back_from_another_node_and_only_th
   BOOST_TEST(!find_damaged_record("table inbox, key 00000000000000000009").has_value());
   BOOST_TEST(!find_damaged_record("table log, key 0000").has_value());
 
-  const auto from_other = [&](log_index index) -> result<bytes> { return *read_record(w.nodes.at(other).running->store().read(), index); };
-  const auto wrong = repair_records(options, hit, [&](log_index index) { return from_other(next(index)); });
+  const auto from_other = [&](log_index index, log_index) -> result<bytes> { return *read_record(w.nodes.at(other).running->store().read(), index); };
+  const auto wrong = repair_records(options, hit, [&](log_index index, log_index) { return from_other(next(index), {}); });
   BOOST_TEST((wrong.error().code == ec::bad_signature));
   BOOST_TEST((repair_records(options, {last}, from_other).error().code == ec::not_found));
   const auto done = repair_records(options, {hit[0]}, from_other);  // the others are met on the way

@@ -318,4 +318,20 @@ BOOST_AUTO_TEST_CASE(no_changed_byte_of_a_piece_goes_unnoticed) {
   BOOST_TEST(unnoticed == 0U);
 }
 
+BOOST_AUTO_TEST_CASE(from_level_3_a_pruned_number_is_a_duplicate_only_with_proof) {
+  apply(level_raised_entry(3));
+  const auto three = batch(alice, bob.id(), 3);
+  const auto at = apply(batch_entry(three.serialised)).index;
+  rule({.backups = 1, .records = 1});
+  want({.what = kind::inbox, .who = bob.id(), .device = bob.device(), .place = 3});
+  for (int round = 0; round < 3; ++round)
+    age(2);
+  BOOST_REQUIRE(is_folded(txn(), at));
+  for (const auto& each : apply(batch_entry(three.serialised)).outcomes)
+    BOOST_TEST(name(each.code) == "duplicate");
+  alice.tails.clear();
+  for (const auto& each : apply(batch_entry(batch(alice, bob.id(), 3, "other ones").serialised)).outcomes)
+    BOOST_TEST(name(each.code) == "fork");
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -168,4 +168,15 @@ BOOST_AUTO_TEST_CASE(spans_as_people_type_them) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(entries_of_level_3_are_read_at_their_full_length_and_wait_for_their_level) {
+  const auto link = batch(alice, bob.id()).links[0];
+  const std::array entries{copies_found_entry({{}, std::vector(deletions_per_entry_max, message_copy{.link = link, .author = alice.id()})}),
+                           erasures_restored_entry(std::vector(deletions_per_entry_max, erasure{erasure::kind::message, alice.id(), link}))};
+  for (const auto& entry : entries)
+    BOOST_TEST(name(apply(entry).code) != "ok");
+  apply(level_raised_entry(3));
+  for (const auto& entry : entries)
+    BOOST_TEST(name(apply(entry).code) == "ok");
+}
+
 BOOST_AUTO_TEST_SUITE_END()

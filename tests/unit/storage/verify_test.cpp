@@ -155,6 +155,12 @@ struct sample {
     fold();
     world.apply(forgetting_entry({.what = kind::inbox, .who = alice.id(), .device = alice.device(), .place = 4}));
     world.apply(batch_entry(world.batch(alice, bob.id(), 4).serialised));
+    // Rows of feature level 3.
+    world.apply(level_raised_entry(3));
+    const auto two = world.batch(alice, bob.id(), 2);
+    const auto at = world.apply(batch_entry(two.serialised)).index;
+    world.apply(copies_found_entry({at, {{.index = at, .original = at, .link = two.links[1], .author = alice.id()}}}));
+    world.apply(erasures_restored_entry(std::array{erasure{erasure::kind::message, alice.id(), two.links[0], value(at)}}));
   }
 
   /// Rows of records that are folded, and still lie in the log.

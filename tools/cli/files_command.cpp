@@ -1,0 +1,89 @@
+// signet cluster files: has every node verify its copies, and says which files lack a majority or any copy.
+
+#include "tools/cli/ask_node.hpp"
+#include "tools/cli/commands.hpp"
+
+#include <iostream>
+#include <nlohmann/json.hpp>
+#include <thread>
+
+namespace signet::cli {
+namespace {
+
+struct files_flags {
+  std::string data = "signet-data", token;
+};
+
+std::string files_text(const nlohmann::json& count) { return count.dump() + (count == 1 ? " file" : " files"); }
+
+result<nlohmann::json> take_census(const files_flags& flags) {
+  nlohmann::json request{{"do", flags.token.empty() ? "census" : "accept-loss"}, {"token", flags.token}};
+  auto said = ask_node(flags.data, "/files", request.dump());
+  for (int looks = 1; said && !said->value("done", false); ++looks) {
+    if (looks % 50 == 0)
+      std::cerr << "signet: the nodes verify their copies; " << said->at("files_done") << " files are done\n";
+    std::this_thread::sleep_for(std::chrono::milliseconds{100});
+    request["since"] = said->at("since");
+    said = ask_node(flags.data, "/files", request.dump());
+  }
+  return said;
+}
+
+void print_file_set(const nlohmann::json& files, const char* what) {
+  constexpr std::size_t listed_max = 20;
+  const auto& named = files.at("files");
+  if (named.empty())
+    return;
+  std::cout << paint(colour::red, files_text(files.at("count")) + " " + what) << "\n";
+  for (std::size_t i = 0; i < std::min(named.size(), listed_max); ++i)
+    std::cout << "  " << named[i].value("file", "") << "  " << named[i].at("size_bytes") << " bytes  from " << named[i].value("owner", "") << "\n";
+  if (files.at("count") > listed_max)
+    std::cout << "  and more; --json lists up to 1000\n";
+}
+
+void print_census(const nlohmann::json& said) {
+  std::cout << files_text(said.at("files")) << "\n";
+  bool all_answered = true;
+  for (const auto& each : said.at("nodes")) {
+    all_answered = all_answered && each.value("answered", false);
+    std::cout << "  " << harmless(each.value("node", "")) << "  "
+              << (each.value("answered", false) ? each.at("verified").dump() + " verified" : paint(colour::red, "does not answer")) << "\n";
+  }
+  const auto& lost = said.at("without_copy");
+  if (said.at("without_majority").at("count") != lost.at("count"))
+    print_file_set(said.at("without_majority"), "without verified copies on a majority of the voters");
+  print_file_set(lost, "without a good copy on any node that answers");
+  if (said.at("without_majority").at("count") == 0)
+    std::cout << paint(colour::green, "every file has verified copies on a majority of the voters") << "\n";
+  else if (lost.at("count") == 0 || !all_answered)
+    std::cout << "next:  start the nodes that do not answer and make room on full disks; nodes fetch files by themselves\n";
+  else
+    std::cout << "next:  restore them from a backup (docs/files.md), or give them up: signet cluster files --accept-file-loss " << lost.value("token", "") << "\n";
+}
+
+int check_files(const files_flags& flags, const common_flags& common) {
+  const auto said = take_census(flags);
+  if (!said)
+    return report(said.error(), common);
+  if (common.json)
+    print(*said);
+  else if (flags.token.empty())
+    print_census(*said);
+  else
+    std::cout << files_text(said->at("recorded")) << " recorded as lost; " << said->at("remaining") << " more without a copy\n";
+  return (flags.token.empty() ? said->at("without_majority").at("count") : said->at("remaining")) == 0 ? exit_good : exit_refused;
+}
+
+} // namespace
+
+void add_files_command(CLI::App& cluster, invocation& call) {
+  const auto flags = std::make_shared<files_flags>();
+  auto* command = cluster.add_subcommand("files", "have every node verify its files; exits with 1 unless each is on a majority of the voters");
+  command->add_option("--data", flags->data, "data directory of a running node of this machine")->capture_default_str()->option_text("DIR");
+  command->add_option("--accept-file-loss", flags->token, "record that the files without any copy are lost; this command prints the token")->option_text("TOKEN");
+  add_json(*command, call);
+  example(*command, "signet cluster files --data signet-data");
+  command->callback([flags, &call] { call.code = check_files(*flags, call.flags); });
+}
+
+} // namespace signet::cli
