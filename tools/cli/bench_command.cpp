@@ -99,7 +99,7 @@ void print_load(const load_plan& plan, const load_report& got, const common_flag
                   {"own_cpu_seconds", got.own_cpu_s},
                   {"node_cpu_seconds", got.node_cpu_s},
                   {"node_memory_bytes", got.node_rss_after},
-                  {"good", got.good()}});
+                  {"ended_by", got.ended_by}, {"good", got.good()}});
   std::printf("%s, %u publisher%s, %u reader%s each, %u B, %s %u, window %u%s\n", signet ? "signet" : "plain MQTT QoS 1", plan.pairs,
               plan.pairs == 1 ? "" : "s", plan.fan_out, plan.fan_out == 1 ? "" : "s", plan.size_bytes, signet ? "batches of" : "groups of",
               plan.batch, plan.window, plan.rate > 0 ? (", " + std::to_string(static_cast<long>(plan.rate)) + " messages/s asked for").c_str() : "");

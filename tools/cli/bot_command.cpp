@@ -217,9 +217,13 @@ int deploy(bot_flags flags, const common_flags& common) {
   const auto release = number(*done, "release");
   const auto trouble = find_trouble(flags, release);
   const auto who = permalink::parse(text(*done, "bot"));
-  const auto alias = who && flags.is_trial ? home::find(common.home).offer_alias(flags.bot, *who) : flags.bot;
-  if (who && !flags.is_trial)
-    (void)home::find(common.home).set_alias(flags.bot, *who);  // so that --to NAME works here
+  const auto where = home::find(common.home);
+  const auto named_before = where.resolve(flags.bot);
+  auto alias = who && flags.is_trial ? where.offer_alias(flags.bot, *who) : flags.bot;
+  if (who && !flags.is_trial && !where.set_alias(flags.bot, *who))  // so that --to NAME works here
+    alias = who->hex();
+  else if (who && !flags.is_trial && named_before && *named_before != *who)
+    std::cerr << "signet: warning: in this home, " << flags.bot << " now names the bot and no longer " << named_before->hex() << "\n";
   if (common.json) {
     print({{"bot", flags.bot}, {"identity", text(*done, "bot")}, {"release", release}, {"program", program.hex()}, {"trouble", trouble}});
     return trouble.empty() ? exit_good : exit_refused;
@@ -279,13 +283,18 @@ int order_letters(const bot_flags& flags, const common_flags& common, const std:
     for (const auto& each : *page)
       letters.push_back(number(each, "letter"));
   }
-  for (const auto letter : letters)
-    if (const auto said = ask(flags, {{"do", what}, {"letter", letter}}); !said && said.error().code != ec::not_found)
-      return report(said.error(), common);
+  std::size_t processed = 0;
+  for (const auto letter : letters) {
+    const auto said = ask(flags, {{"do", what}, {"letter", letter}});
+    if (!said && said.error().code != ec::not_found)
+      return report({said.error().code, said.error().context + "; " + std::to_string(processed) + " of " + std::to_string(letters.size()) +
+                                          " dead letters were processed"}, common);
+    processed += said ? 1 : 0;
+  }
   if (common.json)
-    print({{"letters", letters.size()}});
+    print({{"letters", processed}});
   else
-    std::cout << "dead letters " << (what == "retry" ? "tried again: " : "dropped: ") << letters.size() << "\n";
+    std::cout << "dead letters " << (what == "retry" ? "tried again: " : "dropped: ") << processed << "\n";
   return exit_good;
 }
 
@@ -341,7 +350,7 @@ void add_bot_commands(CLI::App& app, invocation& call) {
     command->add_flag("--all", flags->all, "all dead letters of this bot");
   };
   const auto for_user = [&](CLI::App* command, bool required) {
-    command->add_option("--user", flags->user, "a name that this home knows, or a permalink")->required(required)->option_text("WHO");
+    command->add_option("--user", flags->user, "a name that this home knows, or a permalink")->check(not_empty())->required(required)->option_text("WHO");
     add_home(*command, call);
   };
 
@@ -366,7 +375,7 @@ void add_bot_commands(CLI::App& app, invocation& call) {
   auto* given = named(subcommand("hand-over", "let somebody else say what a bot runs; for those who run the cluster",
                                  "signet bot hand-over greeter --to bob",
                                  [=, &call] { return order(*flags, call.flags, "hand-over", flags->bot + " has another owner"); }));
-  given->add_option("--to", flags->user, "a name that this home knows, or a permalink; without: those who run the cluster")
+  given->add_option("--to", flags->user, "a name that this home knows, or a permalink; without: those who run the cluster")->check(not_empty())->check(not_empty())
     ->option_text("WHO");
   add_home(*given, call);
   named(subcommand("releases", "what was deployed under this name, and what runs", "signet bot releases greeter",
@@ -396,7 +405,7 @@ void add_bot_commands(CLI::App& app, invocation& call) {
                             [=, &call] { return order(*flags, call.flags, "pause", "paused: what has begun ends, messages wait"); })),
            false);
   for_user(named(subcommand("resume", "go on after a pause", "signet bot resume greeter --user alice",
-                            [=, &call] { return order(*flags, call.flags, "resume", "it goes on"); })),
+                            [=, &call] { return order(*flags, call.flags, "resume", flags->user.empty() ? "it goes on, except for paused users" : "it goes on, unless the whole bot is paused"); })),
            false);
 }
 

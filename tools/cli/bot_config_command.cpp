@@ -20,6 +20,8 @@ result<std::string> read_bot_secret(const std::string& source) {
     return fail(ec::configuration, "others can read a command line: say --secret NAME=- for standard input, or NAME=@FILE");
   std::string typed(source == "-" ? 2 * bytes_max + 2 : 0, 0);  // the node refuses what is cut here
   typed.resize(static_cast<std::size_t>(std::cin.read(typed.data(), std::ssize(typed)).gcount()));
+  if (source == "-" && std::ferror(stdin) != 0)
+    return fail(ec::io, "cannot read the secret from standard input; nothing was changed");
   return (source == "-" ? to_bytes(as_utf8(as_bytes(typed)).view()) : read_saved_text(source.substr(1), bytes_max)).map([](const bytes& raw) {
     return std::string{as_text(raw).substr(0, as_text(raw).find_last_not_of("\r\n") + 1)};
   });

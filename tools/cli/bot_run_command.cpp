@@ -70,11 +70,12 @@ int new_bot(const std::string& name, const common_flags& common) {
       continue;
     const auto to = fs::path(name) / renamed(fs::relative(each.path(), from).string(), name);
     auto content = read_file(each.path(), 1U << 20);
-    if (!content)
-      return report(content.error(), common);
-    fs::create_directories(to.parent_path());
-    if (auto written = write_file(to, as_bytes(renamed(std::string{as_text(*content)}, name)), false); !written)
+    std::error_code ignored;
+    fs::create_directories(to.parent_path(), ignored);
+    if (auto written = content.and_then([&](const bytes& raw) { return write_file(to, as_bytes(renamed(std::string{as_text(raw)}, name)), false); }); !written) {
+      fs::remove_all(name, ignored);  // half a template would keep the command from being repeated
       return report(written.error(), common);
+    }
     fs::permissions(to, each.status().permissions());
   }
   if (common.json) {

@@ -292,8 +292,9 @@ status home::set_alias(const std::string& name, const permalink& who) const {
     return fail(ec::configuration, "\"" + name + "\": a name has 1 to 64 of A-Z a-z 0-9 - _ . (write oe for ö, e for é)");
   if (std::filesystem::exists(identity_directory(name) / "v1"))
     return fail(ec::configuration, "\"" + name + "\" is an identity of yours; choose another name");
-  if (auto made = make_directory(directory_); !made)
-    return made;
+  const auto held = lock_json_file("aliases.json");
+  if (!held)
+    return tl::make_unexpected(held.error());
   nlohmann::json all = nlohmann::json::object();
   for (const auto& [known, permalink] : aliases())
     all[known] = permalink.hex();
@@ -379,8 +380,9 @@ status home::pin(const std::string& url, const pinned_node& node, bool vouched) 
                                      "). If that is right, remove its entry from " + (directory_ / "clusters.json").string() +
                                      "; if not, somebody stands between");
   }
-  if (auto made = make_directory(directory_); !made)
-    return made;
+  const auto held = lock_json_file("clusters.json");
+  if (!held)
+    return tl::make_unexpected(held.error());
   auto all = read_pins(directory_);
   all[url] = {{"cluster", node.cluster.hex()}, {"node_key", node.node_key.hex()}};
   return write_file(directory_ / "clusters.json", as_bytes(all.dump(2) + "\n"), true);
@@ -480,13 +482,22 @@ home::lock::~lock() {
     ::close(descriptor_);
 }
 
-result<home::lock> home::lock_lanes(const own_identity& whose) const {
-  const auto file = whose.directory / "lock";
+result<home::lock> home::lock_lanes(const own_identity& whose) const { return lock_file(whose.directory / "lock"); }
+
+result<home::lock> home::lock_json_file(const std::string& name) const {
+  auto held = make_directory(directory_).and_then([&] { return lock_file(directory_ / "lock"); });
+  const auto raw = read_saved_text(directory_ / name, 1 << 20);
+  if (held && (raw ? !nlohmann::json::parse(raw->begin(), raw->end(), nullptr, false).is_object() : raw.error().code != ec::not_found))
+    return fail(ec::configuration, "cannot read " + (directory_ / name).string() + " as a JSON object, so it is not changed; correct or remove it");
+  return held;
+}
+
+result<home::lock> home::lock_file(const fs::path& file) {
   const int descriptor = ::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (descriptor < 0)
     return fail(ec::io, file.string() + ": " + why());
   lock held(descriptor);
-  // Another signet command works on the same lanes: wait for it, they are short.
+  // Another signet command works on the same files: wait for it, they are short.
   while (::flock(descriptor, LOCK_EX) != 0)
     if (errno != EINTR)
       return fail(ec::locked, file.string() + ": " + why());

@@ -114,6 +114,9 @@ public:
   result<lock> lock_lanes(const own_identity& whose) const;
 
 private:
+  static result<lock> lock_file(const std::filesystem::path& file);
+  /// For reading this file and writing it back. Fails if that would lose entries that cannot be read.
+  result<lock> lock_json_file(const std::string& name) const;
   std::map<std::string, permalink> aliases() const;
   std::filesystem::path identity_directory(const std::string& name) const { return directory_ / "identities" / name; }
   std::string look_for_name(const permalink& who) const;

@@ -108,10 +108,13 @@ int id_new(const identity_flags& flags, const common_flags& common) {
 int id_show(const identity_flags& flags, const common_flags& common) {
   const auto where = home::find(common.home);
   if (flags.name.empty()) {
+    int code = exit_good;
     for (const auto& each : where.names())
       if (auto who = where.load(each))
         show(*who, common);
-    return exit_good;
+      else
+        code = report(who.error(), common);
+    return code;
   }
   if (auto own = where.load(flags.name)) {
     if (flags.permalink_only)
@@ -129,6 +132,7 @@ int id_show(const identity_flags& flags, const common_flags& common) {
   }
   // Somebody else: ask the node, as one of our own identities.
   auto chain = where.load_chain(*who);
+  bool is_current = false;
   const auto names = where.names();
   if (!names.empty())
     if (auto me = where.load(names.front()))
@@ -137,11 +141,14 @@ int id_show(const identity_flags& flags, const common_flags& common) {
           if (auto saved = where.save_contact(*who, answer->versions); !saved)
             return report(saved.error(), common);
           chain = where.load_chain(*who);
+          is_current = true;
         }
         (*to)->leave();
       }
   if (!chain)
     return report(chain.error(), common);
+  if (!is_current)
+    std::cerr << "signet: warning: no node could be asked, so this is a stored copy, which may list keys that are revoked\n";
   show(own_identity{flags.name, where.directory() / "contacts" / who->hex(), std::move(*chain)}, common);
   return exit_good;
 }
@@ -157,11 +164,12 @@ int id_publish(const identity_flags& flags, const common_flags& common) {
   if (auto noted = flags.privacy.empty() ? status{} : note_how_it_reads(*who, flags.privacy == "off" ? reads_with::no_key : reads_with::signet); !noted)
     return report(noted.error(), common);
   auto answer = publish_missing(**to, *who);
-  if (answer)
-    announce_reading_key(where, *who, **to);
+  const bool is_announced = answer && announce_reading_key(where, *who, **to);
   (*to)->leave();
   if (!answer)
     return report(answer.error(), common);
+  if (!is_announced && !flags.privacy.empty())
+    return report({ec::unknown_outcome, "the identity is published, but --privacy has not taken effect; run this command again"}, common);
   if (common.json)
     print({{"published", true}, {"permalink", who->who().hex()}, {"version", who->newest().version()}, {"index", value(answer->index)}});
   else
@@ -336,7 +344,7 @@ void add_identity_commands(CLI::App& app, invocation& call) {
   tokens->add_option("--life", flags->life_s, "seconds: at most 300, reusable at most 43200")->capture_default_str()->option_text("S");
   tokens->add_flag("--reusable", flags->reusable, "for clients that reconnect by themselves; only over TLS or loopback");
   tokens->add_flag("--options", flags->options, "print -i, -u and -P for mosquitto_pub and mosquitto_sub; above a life of 300 s use --save");
-  tokens->add_option("--save", flags->save, "write these options into a file that only you can read: mosquitto_sub reads XDG_CONFIG_HOME/mosquitto_sub")
+  tokens->add_option("--save", flags->save, "write these options into a file that only you can read: mosquitto_sub reads XDG_CONFIG_HOME/mosquitto_sub")->check(not_empty())
     ->option_text("FILE");
   add_home(*tokens, call);
   add_node(*tokens, call);

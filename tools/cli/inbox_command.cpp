@@ -1,6 +1,8 @@
 // signet inbox, signet decode: what a node has sent, checked and printed.
 
+#include "messages/envelope/canonical.hpp"
 #include "messages/envelope/receipt.hpp"
+#include "messages/file_io.hpp"
 #include "messages/schema/identity.capnp.h"
 #include "messages/schema/message.capnp.h"
 #include "messages/schema/session.capnp.h"
@@ -109,6 +111,8 @@ public:
     : where_{where}, judge_{where, &node}, opener_{where}, order_{order}, again_{again}, common_{common} {}
 
   std::uint64_t printed = 0;
+  std::uint64_t limit = 0;       ///< 0: none
+  bool has_left_some = false;    ///< of the last delivery, because of the limit
   std::uint64_t came_again = 0;
   inbox_position read_up_to{};
   std::function<result<std::filesystem::path>(const file_card&)> save;
@@ -133,8 +137,10 @@ public:
         return "position " + to_string(message->position) + " holds a message that its author, " + message->header.author.hex() +
                ", has not signed";
     }
-    for (std::size_t i = 0; trouble && i < entries->size(); ++i)
+    for (std::size_t i = 0; trouble && !has_left_some && i < entries->size(); ++i) {
       trouble = print((*entries)[i], verdicts[i]);
+      has_left_some = limit != 0 && printed == limit && i + 1 < entries->size();
+    }
     std::cout.flush();
     return std::nullopt;
   }
@@ -157,10 +163,11 @@ private:
       return tl::make_unexpected(opened.error());
     if (const auto card = save ? opened->card() : std::nullopt) {
       // What may work next time stops us here. What will not must not hold up the inbox.
-      constexpr std::array for_good{ec::not_found, ec::unavailable, ec::bad_signature};
+      constexpr std::array for_good{ec::not_found, ec::bad_signature};
       const auto& saved = opened->saved.emplace(save(*card));
       if (!saved && std::ranges::count(for_good, saved.error().code) == 0)
-        return tl::make_unexpected(saved.error());
+        return fail(saved.error().code, saved.error().context + (saved.error().context.empty() ? "" : "; ") + "the file at position " +
+                                          to_string(message.position) + " was not saved, and its message is not acknowledged. Try again, or read on without --save");
       has_missed_files = has_missed_files || !saved;
     }
     order_.note_printed(message);
@@ -177,6 +184,13 @@ private:
   bool again_;
   const common_flags& common_;
 };
+
+/// For a part of a delivery, whose PUBACK would acknowledge all of it.
+status acknowledge_up_to(client& node, inbox_position position) {
+  outer_builder<schema::Position> request;
+  request.root().setPosition(value(position));
+  return node.publish("signet/v1/ack", request.finish()).map([](const client::acknowledged&) {});
+}
 
 /// What a flat Cap'n Proto message is, told by the size of its root struct (data words, pointers).
 enum class kind { delivery, receipt, notice, identity_answer, unknown };
@@ -273,6 +287,7 @@ int inbox(const message_flags& flags, const common_flags& common) {
   if (auto subscribed = (*from)->subscribe({"signet/v1/inbox"}); !subscribed)
     return report(subscribed.error(), common);
   inbox_printer out{where, **from, *order, flags.from > 0, common};
+  out.limit = flags.limit;
   file_transfer files{where, *who, options_from(flags, common), [&] { (void)(*from)->keep_alive(); }};
   if (!flags.save.empty()) {
     if (std::error_code why; !std::filesystem::create_directories(flags.save, why) && why)
@@ -302,7 +317,7 @@ int inbox(const message_flags& flags, const common_flags& common) {
       if (auto saved = order->save().and_then([&] { return out.trouble; }); !saved)
         return report(saved.error(), common);
     }
-    if (auto acked = (*from)->ack(**got); !acked)
+    if (auto acked = out.has_left_some ? acknowledge_up_to(**from, out.read_up_to) : (*from)->ack(**got); !acked)
       return report(acked.error(), common);
   }
   if (flags.from == 0)
@@ -372,12 +387,16 @@ int decode(const message_flags& flags, const common_flags& common) {
   };
   std::string hex_rest;
   std::array<char, 65'536> chunk;
-  for (ssize_t n; (n = ::read(0, chunk.data(), chunk.size())) > 0;) {
+  for (ssize_t n; (n = ::read(0, chunk.data(), chunk.size())) != 0;) {
+    if (n < 0)
+      return report(io_failure("reading standard input").value(), common);
     if (flags.hex) {
       // mosquitto_sub -F %x: a line of hex digits for each message.
       for (char c : std::string_view(chunk.data(), static_cast<std::size_t>(n)))
         if (std::isxdigit(static_cast<unsigned char>(c)))
           hex_rest.push_back(c);
+        else if (!std::isspace(static_cast<unsigned char>(c)))
+          return report({ec::malformed, "with --hex, standard input holds only hexadecimal digits and line ends"}, common);
       const auto whole = hex_rest.size() / 2 * 2;
       if (auto raw = from_hex(std::string_view(hex_rest).substr(0, whole)))
         append(buffer, *raw);
@@ -390,7 +409,7 @@ int decode(const message_flags& flags, const common_flags& common) {
   }
   while (!buffer.empty() && (buffer.back() == '\n' || buffer.back() == '\r'))
     buffer.pop_back();
-  if (!buffer.empty()) {
+  if (!buffer.empty() || !hex_rest.empty()) {
     report({ec::malformed, "standard input ends within a message"}, common);
     good = false;
   }

@@ -112,7 +112,10 @@ struct member_run {
           fmt::format("invitation {} for {} until {}; it is shown only now\n  word  {}\n  link  {}\n  a newcomer types:  signet id publish NAME --invitation {}",
                       done["number"].dump(), flags.uses, utc_text(done["ends_ms"]), word,
                       url.empty() ? "none: name the address under which people reach this node with --url" : link, url.empty() ? "WORD" : "'LINK'"));
-      if (done["admission"] != "invitation")
+      if (!std::cout.flush())
+        warn("cannot print invitation " + done["number"].dump() +
+             (ask({{"do", "withdraw"}, {"number", done["number"]}}) ? ", so it was withdrawn" : "; it is valid until you run: signet member withdraw"));
+      else if (done["admission"] != "invitation")
         warn("this cluster is " + done.value("admission", "") + "; invitations count after: signet member admission invitation");
     });
   }
@@ -177,7 +180,7 @@ void add_member_commands(CLI::App& app, invocation& call) {
   };
   const auto about_somebody = [&](CLI::App* command) {
     add_home(*command, call);
-    return command->add_option("PERMALINK", flags->who, "who; or a name of your identity home");
+    return command->add_option("PERMALINK", flags->who, "who; or a name of your identity home")->check(not_empty());
   };
   add("list", "who is in, and what each one stores", "", &member_run::list);
   add("admission", "who may join; without RULE: as it is", " invitation", &member_run::admission)

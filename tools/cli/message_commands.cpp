@@ -38,7 +38,10 @@ void add_message_commands(CLI::App& app, invocation& call) {
   add_node(*sent, call);
   add_json(*sent, call);
   example(*sent, "signet send --as alice --to bob \"hello\"");
-  sent->callback([flags, &call] { call.code = send(*flags, call.flags); });
+  sent->callback([flags, sent, &call] {
+    flags->lacks_text = sent->count("TEXT") == 0 && flags->file.empty();
+    call.code = send(*flags, call.flags);
+  });
 
   auto* read = app.add_subcommand("inbox", "print what has come since last time, checked, and acknowledge it");
   read->add_option("--as", flags->as, "which identity of yours")->required()->option_text("NAME");
@@ -76,7 +79,10 @@ void add_message_commands(CLI::App& app, invocation& call) {
   add_home(*encoded, call);
   add_node(*encoded, call);
   example(*encoded, "signet encode --as alice --to bob \"hello\" | mosquitto_pub $(signet token --as alice --options) -q 1 -t signet/v1/outbox -s");
-  encoded->callback([flags, &call] { call.code = encode(*flags, call.flags); });
+  encoded->callback([flags, encoded, &call] {
+    flags->lacks_text = encoded->count("TEXT") == 0;
+    call.code = encode(*flags, call.flags);
+  });
 
   auto* decoded = app.add_subcommand("decode", "print deliveries, receipts and notices from standard input, checked");
   decoded->add_flag("--hex", flags->hex, "input is hexadecimal, as from mosquitto_sub -F %x");

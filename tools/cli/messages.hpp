@@ -16,6 +16,7 @@ struct message_flags {
   digest file_id;  ///< once it is stored
   std::string ca, privacy = "preferred";
   bool insecure = false, follow = false, lines = false, hex = false, no_wait = false, whole_inbox = false;
+  bool lacks_text = false;  ///< the command line has no TEXT, not even an empty one
   std::uint32_t count = 1, limit = 0;
   std::uint64_t from = 0, index = 0, up_to = UINT64_MAX;
   double wait_s = 1.0, patience_s = 10.0;

@@ -5,7 +5,24 @@
 
 namespace signet::cli {
 namespace {
-constexpr std::size_t file_bytes_max = 64 << 20;
+constexpr std::size_t file_bytes_max = 1 << 30, recent_links_max = 256;
+constexpr wall_ms time_unknown{UINT64_MAX};
+
+std::uint64_t fingerprint_of(const link& message) { return read_u64(message.raw.data()); }
+
+bool covers(const reading::mark& one, const reading::mark& other) { return one.first >= other.first && one.second >= other.second; }
+
+/// Each restore can leave one more mark, for a while.
+void add_mark(std::vector<reading::mark>& marks, const reading::mark& added) {
+  constexpr std::size_t marks_max = 16;
+  if (std::ranges::any_of(marks, [&](const reading::mark& each) { return covers(each, added); }))
+    return;
+  std::erase_if(marks, [&](const reading::mark& each) { return covers(added, each); });
+  if (marks.size() == marks_max)
+    marks.erase(marks.begin());
+  marks.push_back(added);
+}
+
 /// What a bot sends to many is a lane of its own, of which a reader sees only some.
 public_key lane_key_of(const delivered_message& message) {
   auto key = message.signer;
@@ -49,6 +66,9 @@ result<reading> reading::begin(const permalink& reader, const std::filesystem::p
       lane.newest = link::parse(told.at("newest").get<std::string>()).value();
       for (const auto& range : told.at("printed"))
         lane.ranges.emplace(range.at(0).get<std::uint64_t>(), range.at(1).get<std::uint64_t>());
+      // Older releases kept no times. The time of the next new message takes their place.
+      lane.dropped = told.value("dropped", std::vector<mark>{{lane.ranges.empty() ? 0 : lane.ranges.rbegin()->second, time_unknown}});
+      lane.recent = told.value("recent", lane.recent);
     }
   } catch (const std::exception&) {
     return fail(ec::corrupt, out.file_.string() + "; without it messages that came before are printed again");
@@ -85,8 +105,12 @@ bool reading::was_printed(const delivered_message& message) const {
   const auto lane = printed_.find(lane_key_of(message));
   if (lane == printed_.end())
     return false;
-  const auto& [ranges, newest] = lane->second;
+  const auto& [ranges, newest, recent, dropped] = lane->second;
   const auto n = value(message.header.n);
+  if (std::ranges::any_of(recent, [&](const auto& each) { return each.first == fingerprint_of(message.link); }))
+    return true;
+  if (std::ranges::none_of(dropped, [&](const mark& each) { return covers(each, {n, message.header.time}); }))
+    return false;
   const auto behind = ranges.upper_bound(n);
   if (behind == ranges.begin() || std::prev(behind)->second < n)
     return false;
@@ -95,8 +119,15 @@ bool reading::was_printed(const delivered_message& message) const {
 }
 
 void reading::note_printed(const delivered_message& message) {
-  auto& [ranges, newest] = printed_[lane_key_of(message)];
+  if (was_printed(message))
+    return;
+  auto& [ranges, newest, recent, dropped] = printed_[lane_key_of(message)];
   const auto n = value(message.header.n);
+  for (auto& [number, time] : dropped)
+    time = time == time_unknown ? message.header.time : time;
+  recent.emplace_back(fingerprint_of(message.link), mark{n, message.header.time});
+  for (; recent.size() > recent_links_max; recent.pop_front())
+    add_mark(dropped, recent.front().second);
   if (ranges.empty() || n >= ranges.rbegin()->second)
     newest = message.link;
   if (message.header.recipient == to_many && !ranges.empty())
@@ -116,7 +147,7 @@ void reading::note_printed(const delivered_message& message) {
 status reading::save() const {
   auto out = nlohmann::json::object();
   for (const auto& [key, lane] : printed_) {
-    auto& told = out[key.hex()] = {{"newest", lane.newest.hex()}, {"printed", nlohmann::json::array()}};
+    auto& told = out[key.hex()] = {{"newest", lane.newest.hex()}, {"printed", nlohmann::json::array()}, {"recent", lane.recent}, {"dropped", lane.dropped}};
     for (const auto& [first, last] : lane.ranges)
       told["printed"].push_back({first, last});
   }

@@ -5,6 +5,7 @@
 #include "messages/envelope/delivery.hpp"
 #include "tools/cli/home.hpp"
 
+#include <deque>
 #include <map>
 #include <set>
 
@@ -17,6 +18,8 @@ result<std::vector<inbox_entry>> open_entries(bytes_view raw);
 /// One run of `signet inbox`. What was printed in earlier ones stands in HOME/identities/NAME/read/DEVICE-CLUSTER.
 class reading {
 public:
+  using mark = std::pair<std::uint64_t, wall_ms>;  ///< the number of a message, and the time that its author gave it
+
   /// `directory`: of the reader's identity.
   static result<reading> begin(const permalink& reader, const std::filesystem::path& directory, const public_key& device,
                                const cluster_id& cluster);
@@ -32,6 +35,10 @@ private:
   struct printed {
     std::map<std::uint64_t, std::uint64_t> ranges;  ///< first number → last number
     signet::link newest;                            ///< link of the highest
+    /// A restore lets authors use numbers again. So the last messages are known by the first bytes of their links, oldest first.
+    std::deque<std::pair<std::uint64_t, mark>> recent;
+    /// An older one counts as printed only if it is within `ranges`, and one of these has at least its number and its time.
+    std::vector<mark> dropped;
   };
   struct place {
     std::uint64_t n;

@@ -77,9 +77,11 @@ status note_how_it_reads(const own_identity& who, reads_with how) {
   return how == how_it_reads(who) ? status{} : write_file(who.directory / "reads-with", as_bytes(ways_to_read.at(static_cast<std::size_t>(how))), true);
 }
 
-void announce_reading_key(const home& where, const own_identity& who, client& node) {
-  if (const auto done = announce(where, who, node); !done)
+bool announce_reading_key(const home& where, const own_identity& who, client& node) {
+  const auto done = announce(where, who, node);
+  if (!done)
     std::cerr << "signet: the reading key of " << who.name << " is not announced; the next command tries again: " << harmless(render(done.error())) << "\n";
+  return done.has_value();
 }
 
 void forget_reading_keys(const home& where, const own_identity& who, client& node, inbox_position read_up_to) {

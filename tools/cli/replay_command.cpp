@@ -250,6 +250,19 @@ int debug(replayer& with, const past_turn& turn) {
   return report({ec::not_found, "gdb could not be started; install it, or run: " + program + " < " + request}, {});
 }
 
+/// Visits the turns that can be run again, and says how many cannot.
+void visit_turns(const auto& at, const replay_flags& flags, const std::function<bool(const past_turn&)>& visit) {
+  std::uint64_t visited = 0;
+  auto end = storage::read_conversation(at.store->read(), at.bot, at.user).turn;
+  end = flags.until == 0 ? end : std::min(end, flags.until);
+  visit_conversation(*at.store, at.bot, at.user, [&](const past_turn& turn) {
+    ++visited;
+    return visit(turn);
+  });
+  if (visited < end)
+    std::cerr << "signet: warning: " << end - visited << " of " << end << " turns are skipped, because their contents were deleted or a file caused them\n";
+}
+
 int replay(const replay_flags& flags, const common_flags& common) {
   auto at = open(flags, common);
   if (!at)
@@ -264,7 +277,7 @@ int replay(const replay_flags& flags, const common_flags& common) {
   replayer again{*at, flags.bot, replacement};
   std::uint64_t turns = 0, differ = 0;
   std::optional<past_turn> last;
-  visit_conversation(*at->store, at->bot, at->user, [&](const past_turn& turn) {
+  visit_turns(*at, flags, [&](const past_turn& turn) {
     if (flags.gdb) {
       last = turn;
       return flags.until == 0 || turn.request.number < flags.until;
@@ -295,11 +308,13 @@ int capture(const replay_flags& flags, const common_flags& common) {
     return report(at.error(), common);
   std::string lines;
   std::uint64_t turns = 0;
-  visit_conversation(*at->store, at->bot, at->user, [&](const past_turn& turn) {
+  visit_turns(*at, flags, [&](const past_turn& turn) {
     lines += bots::to_line(turn.request) + "\n" + bots::to_line(turn.result, turn.request) + "\n";
     ++turns;
     return flags.until == 0 || turn.request.number < flags.until;
   });
+  if (turns == 0)
+    return report({ec::not_found, "there are no turns of this user and this bot to capture"}, common);
   if (flags.out.empty()) {
     std::cout << lines;
     return exit_good;
@@ -309,7 +324,7 @@ int capture(const replay_flags& flags, const common_flags& common) {
   if (common.json)
     print({{"turns", turns}, {"file", flags.out}});
   else
-    std::cout << turns << " turns are in " << flags.out << ", with everything that was said: keep it as you keep messages\n";
+    std::cout << turns << " turns are in " << flags.out << ", with the contents of their messages: keep it as you keep messages\n";
   return exit_good;
 }
 
@@ -328,7 +343,7 @@ void add_replay_commands(CLI::App& app, invocation& call) {
   };
   auto* replayed = app.add_subcommand("replay", "run a bot's conversation again from the log, and compare: nothing is sent or changed");
   common(*replayed);
-  replayed->add_option("--program", flags->program, "this program in place of the one that ran: what would it have done?")->option_text("FILE");
+  replayed->add_option("--program", flags->program, "this program in place of the one that ran: what would it have done?")->check(not_empty())->option_text("FILE");
   replayed->add_flag("--gdb", flags->gdb, "the last of these turns in a debugger");
   example(*replayed, "signet replay --bot counter --user alice --until 12 --gdb");
   replayed->callback([flags, &call] { call.code = guarded(call.flags, [&] { return replay(*flags, call.flags); }); });

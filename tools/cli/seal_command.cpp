@@ -303,7 +303,7 @@ void add_seal_commands(CLI::App& app, invocation& call) {
 
   auto* checked = sealed->add_subcommand("verify", "check a seal; needs no node");
   checked->add_option("FILE", flags->file, "a seal; with --since a tree head")->required();
-  checked->add_option("--since", flags->since, "a tree head kept earlier: is this still the same log?")->option_text("FILE");
+  checked->add_option("--since", flags->since, "a tree head kept earlier: is this still the same log?")->check(not_empty())->option_text("FILE");
   checked->add_option("--key", flags->keys, "a sealing key of the cluster, or the key of one of its nodes; repeatable. Else the nodes count that "
                                             "you have logged in to")->option_text("KEY");
   add_home(*checked, call);
@@ -314,7 +314,7 @@ void add_seal_commands(CLI::App& app, invocation& call) {
   newest->add_option("--data", flags->data, "the data directory, also of a running node")->capture_default_str()->option_text("DIR");
   add_key_file(*newest, call);
   add_json(*newest, call);
-  newest->add_option("--since", flags->since, "a tree head kept earlier, from which the log must go on")->needs(over_mqtt(*newest))->option_text("FILE");
+  newest->add_option("--since", flags->since, "a tree head kept earlier, from which the log must go on")->check(not_empty())->needs(over_mqtt(*newest))->option_text("FILE");
   example(*newest, "signet seal head --as alice >monday.head\n  signet seal head --as alice --since monday.head >tuesday.head");
 
   auto* listed = sealed->add_subcommand("keys", "the keys that seal for this cluster");

@@ -109,6 +109,38 @@ BOOST_AUTO_TEST_CASE(what_was_printed_is_known_to_later_runs) {
   BOOST_TEST(!later.was_printed(other));
 }
 
+BOOST_AUTO_TEST_CASE(after_a_restore_other_messages_under_old_numbers_are_new) {
+  const auto numbered = [&](std::uint32_t n, std::uint8_t branch) {
+    auto out = message(1);
+    out.header.n = lane_number{n};
+    out.header.time = wall_ms{branch};  // all of a batch may have one time
+    out.link.raw = {branch, static_cast<std::uint8_t>(n >> 8), static_cast<std::uint8_t>(n)};
+    return out;
+  };
+  auto before = begin();
+  for (std::uint32_t n = 1; n <= 700; ++n)
+    before.note_printed(numbered(n, 1));
+  BOOST_REQUIRE(before.save());
+  auto after = begin();
+  for (std::uint32_t n = 1; n <= 700; ++n) {
+    const auto each = numbered(n, n <= 10 ? 1 : 2);
+    BOOST_TEST(after.was_printed(each) == (n <= 10), n);
+    after.note_printed(each);
+    BOOST_TEST(after.was_printed(each), n);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(the_numbers_that_an_older_release_has_kept_still_count) {
+  BOOST_REQUIRE(begin().save());
+  for (const auto& file : std::filesystem::directory_iterator(bob.directory / "read"))
+    std::ofstream(file.path()) << "{\"" << message(3).signer.hex() << "\":{\"newest\":\"" << message(3).link.hex() << "\",\"printed\":[[1,3]]}}";
+  auto order = begin();
+  BOOST_TEST(!order.was_printed(message(4)));
+  order.note_printed(message(4));
+  for (const int n : {1, 2, 3, 4})
+    BOOST_TEST(order.was_printed(message(n)), n);
+}
+
 BOOST_AUTO_TEST_CASE(a_damaged_memory_is_named) {
   auto order = begin();
   order.note_printed(message(1));

@@ -1,0 +1,124 @@
+#include "tools/cli/lane_signing.hpp"
+
+#include "messages/spans.hpp"
+
+#include <nlohmann/json.hpp>
+
+namespace signet::cli {
+namespace {
+
+/// The draft with these contents in a box, for the next place of the lane.
+message_draft boxed(message_draft draft, const opened_box& what, const public_key& signer, const lane_tail& tail) {
+  draft.body = make_box(what.key, {draft.cluster, draft.author, draft.recipient, next(tail.n), tail.link, draft.time, {}, {}, draft.expires}, signer, what.contents);
+  draft.type = private_type;
+  draft.content_type.clear();
+  draft.thread = draft.reply_to = {};
+  return draft;
+}
+
+/// In the clear if there are no readers.
+result<built_message> make_for(std::span<const reading_key> readers, const message_draft& draft, const public_key& signer, lane_tail& tail) {
+  if (readers.empty())
+    return make_message(draft, tail);
+  return make_message(draft, next(tail.n), tail.link).and_then([&](const built_message&) { return make_box_key(readers); }).and_then([&](const box_key& key) {
+    return make_message(boxed(draft, {key, {draft.type, draft.content_type, draft.thread, draft.reply_to, draft.body}}, signer, tail), tail);
+  });
+}
+
+} // namespace
+
+result<correspondence> find_correspondence(const home& where, const message_flags& flags) {
+  auto who = where.load(flags.as);
+  if (!who)
+    return tl::make_unexpected(who.error());
+  auto recipient = where.resolve(flags.to);
+  if (!recipient)
+    return tl::make_unexpected(recipient.error());
+  auto key = where.load_key(*who, key_purpose::sign);
+  if (!key)
+    return tl::make_unexpected(key.error());
+  return correspondence{std::move(*who), *recipient, std::move(*key)};
+}
+
+status append_to_lane(lane_file& lane, const own_lane& of, const message_flags& flags, std::span<const std::string> texts,
+                      std::span<const reading_key> readers) {
+  message_draft draft;
+  draft.cluster = of.cluster;
+  draft.author = of.between.who.who();
+  draft.recipient = of.between.recipient;
+  draft.type = flags.type;
+  draft.file = flags.file_id;
+  draft.content_type = flags.content_type;
+  if (!flags.reply_to.empty()) {
+    auto reply_to = link::parse(flags.reply_to);
+    if (!reply_to)
+      return fail(ec::configuration, "--reply-to takes a link (64 hexadecimal digits)");
+    draft.reply_to = *reply_to;
+  }
+  const auto life_s = read_span(flags.expires);
+  if (!life_s)
+    return fail(ec::configuration, "--expires: " + life_s.error().context);
+  for (const auto& text : texts) {
+    draft.time = system_clock().wall();
+    draft.expires = wall_ms{*life_s == 0 ? 0 : value(draft.time) + std::uint64_t{*life_s} * 1'000};
+    draft.body = to_bytes(as_bytes(text));
+    auto made = make_for(readers, draft, of.between.key.public_half(), lane.tail);
+    if (!made)
+      return tl::make_unexpected(made.error());
+    lane.waiting.push_back({lane.tail.n, made->link, std::move(made->body)});
+  }
+  return {};
+}
+
+status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file::pending> messages) {
+  const auto& signer = of.between.key.public_half();
+  for (const auto& each : messages) {
+    const auto header = read_header(each.body);
+    const auto object = read_object(each.body);
+    if (!header || !object)
+      return fail(ec::corrupt, "a message that waits cannot be read");
+    message_draft draft{header->cluster, header->author, header->recipient, header->time, std::string(object->type), std::string(object->content_type),
+                        to_bytes(object->body), object->permalink, object->previous, header->thread, header->reply_to, header->expires, header->file};
+    if (object->type == private_type) {
+      const auto keys = load_reading_keys(of.between.who, header->cluster);
+      const auto box = open_box(object->body, *header, signer, keys ? std::span{*keys} : std::span<const reading_secret>{});
+      if (!box)
+        return fail(ec::corrupt, "a private message that waits cannot get another number; go on with: signet id rotate, and send it again");
+      draft = boxed(std::move(draft), *box, signer, lane.tail);
+    }
+    auto made = make_message(draft, lane.tail);
+    if (!made)
+      return tl::make_unexpected(made.error());
+    lane.waiting.push_back({lane.tail.n, made->link, std::move(made->body)});
+  }
+  return {};
+}
+
+result<built_batch> batch_of(const signing_key& key, const std::vector<lane_file::pending>& waiting, std::size_t begin, std::size_t& end) {
+  std::vector<built_message> messages;
+  std::size_t size = 1024;
+  for (end = begin; end < waiting.size() && messages.size() < batch_messages_max; ++end) {
+    size += waiting[end].body.size() + 16;
+    if (size > batch_bytes_max - 4096 && !messages.empty())
+      break;
+    messages.push_back({waiting[end].body, waiting[end].link});
+  }
+  return make_batch(key, messages);
+}
+
+std::optional<lane_tail> ask_lane_end(client& node, const permalink& recipient) try {
+  const auto answer = node.ask_desk("readers", {{"lanes", {recipient.hex()}}});
+  if (!answer)
+    return std::nullopt;
+  const auto& end = answer->fields.at("lanes").at(0);
+  return lane_tail{lane_number{end.at("n").get<std::uint64_t>()}, link::parse(end.at("link").get<std::string>()).value_or(link{})};
+} catch (const nlohmann::json::exception&) {
+  return std::nullopt;
+}
+
+std::size_t count_accepted(const lane_file& lane, const std::optional<lane_tail>& end) {
+  const auto last = end ? std::ranges::find(lane.waiting, end->link, &lane_file::pending::link) : lane.waiting.end();
+  return last == lane.waiting.end() ? 0 : static_cast<std::size_t>(last - lane.waiting.begin()) + 1;
+}
+
+} // namespace signet::cli
