@@ -90,8 +90,13 @@ export class Answered {
 
   /** Accepted messages of a lane from number n on; none if n itself is not here. They stay stored until they have another outcome. */
   takeBack (to, n) {
-    const found = this.#find((each) => each.to === to && each.outcome === 'accepted' && each.n >= n)
-    if (found[0]?.n !== n) return []
+    const first = this.#find((each) => each.to === to && each.outcome === 'accepted' && each.n >= n)[0]
+    return first?.n === n ? this.takeAfter(to, n - 1) : []
+  }
+
+  /** The same of all that are here behind number n. */
+  takeAfter (to, n) {
+    const found = this.#find((each) => each.to === to && each.outcome === 'accepted' && each.n > n)
     for (const { id } of found) this.#remove(id)
     return found
   }

@@ -212,7 +212,11 @@ export class Signet {
     placeOf(sent)
     const connection = await this.#attached()
     messenger?.takeBack(sent)
-    if (sent.group) return 'asked'
+    if (sent.group) {
+      // Members delete their own copies when asked. Those on the nodes can be erased by the device that has sent the post.
+      await this.erase(sent).catch((error) => { if (!['acknowledged', 'not_found'].includes(error.code)) throw error })
+      return 'asked'
+    }
     try {
       await this.erase(sent)
       return 'erased'

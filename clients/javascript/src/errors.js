@@ -17,7 +17,7 @@ const advice = {
   not_a_member: 'Its owner can add you. me.groups names those that you are in.',
   no_rooms: 'Groups need it. Its operator deploys it: signet bot deploy /usr/lib/signet/bot_room',
   wrong_format: 'That works when all nodes run this release: ask the operator.',
-  gap: 'The node does not have messages that it had acknowledged. Tell its operator.',
+  gap: 'The cluster was probably restored from a backup. Send those messages again if they matter; later ones go through.',
   // Of the client: it has stopped. Messages that were not accepted yet stay in the store.
   unreachable: 'Check the URL, and that a node listens there. A page needs its origin in listen.origins of cluster.conf.',
   login_refused: 'The node does not know this device or its key was removed. If the node was founded anew, open with a new store.',
@@ -41,8 +41,8 @@ const advice = {
   set_aside: 'Later messages go on. This one is kept in me.setAside.',
   unreadable: 'Later messages go on. Ask its author to send it again.',
   not_delivered: 'The message is too large for what this node delivers: the operator can raise limits.outbound_packet_bytes.',
-  withheld: 'The node holds something back. Nothing was passed over: the client asks again. Tell the operator, or name another node.',
-  untrue: 'Nothing was believed, and the client asks again. Tell the operator; without TLS anybody on the way can do this.',
+  withheld: 'The cluster was restored from a backup, or the node holds something back. Nothing is skipped or repeated: the client reads again. Without a restore, tell the operator or name another node.',
+  untrue: 'Nothing was believed, and the client asks again. A restore from a backup can cause this. Otherwise tell the operator; without TLS anybody on the way can do this.',
   bad_delivery: 'What the node delivered does not verify. Nothing of it was passed on; the client asks again.',
   // Of a question.
   unavailable: 'No node that can be reached has this file: try again later, and tell the operator.',

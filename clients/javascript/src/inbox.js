@@ -1,6 +1,6 @@
 import { encode } from './capnp.js'
-import { equal, hex, unhex } from './crypto.js'
-import { isAddressed, isToMany, readDelivery } from './envelope.js'
+import { hex } from './crypto.js'
+import { isAddressed, readDelivery } from './envelope.js'
 import { SignetError } from './errors.js'
 import { Lanes } from './lanes.js'
 import * as schema from './schema.js'
@@ -11,6 +11,10 @@ const waitingBytesMax = 4 * 1024 * 1024
 const behindMax = 3
 const worthTelling = ['bad_delivery', 'withheld']
 
+/** What stands at a position. Of a pruned message a node may know neither link nor index. */
+const markOf = ({ position, index, link }) => ({ position, index, link: hex(link) })
+const isPruned = (entry) => entry.gone && entry.link.every((byte) => byte === 0xff)
+
 /**
  * The inbox, one message after the other: verified, handled, and only then acknowledged.
  *
@@ -18,6 +22,9 @@ const worthTelling = ['bad_delivery', 'withheld']
  * from behind it. So it does not matter what the node's cursor says. But a position is a node's word, too. What nobody can
  * make up are lanes: each message names its number and the one before it. They decide what is new, so a message counts once
  * wherever it is shown; and if they do not fit to the positions, the inbox is read again from its beginning (lanes.js).
+ *
+ * A restored cluster gives positions to other messages. So each connection begins with the last message that was handled. If another one
+ * stands there, the inbox is read again, too. Nothing is acknowledged before that is known.
  */
 export class Inbox {
   #state
@@ -35,6 +42,10 @@ export class Inbox {
   #working = null
   /** Position of the last message that was begun; undefined in a store that has seen none. */
   #begun
+  /** What stood at that position; undefined if that is not known. */
+  #last
+  /** This connection has not shown that yet. */
+  #isUnconfirmed = false
   /** Position of the last one that was handled, once that is durable. */
   #handled
   /** Highest position that the application was told: none stands for two messages. */
@@ -59,6 +70,7 @@ export class Inbox {
     this.#report = report
     this.#tellGone = tellGone
     this.#begun = this.#handled = state.get('inbox') ?? (isFirstDevice ? 0 : undefined)
+    this.#last = state.get('last')?.position === this.#begun ? state.get('last') : undefined
     this.#given = Math.max(state.get('given') ?? 0, this.#begun ?? 0)
     this.#start = state.get('start') ?? 0
     this.#lanes = new Lanes(state, { isWhole: isFirstDevice, isAgain: this.#begun === this.#start })
@@ -78,6 +90,7 @@ export class Inbox {
   async attach (connection) {
     this.#connection = connection
     this.#acknowledged = 0
+    this.#isUnconfirmed = this.#last !== undefined
     await connection.request({ which: 'explicitAcks', explicitAcks: true })
     await this.#subscribe(connection)
     this.#acknowledge()
@@ -92,6 +105,8 @@ export class Inbox {
   async #subscribe (connection) {
     this.#isPaused = false
     if (this.#begun !== undefined) await this.#deliverFrom(connection, this.#begun + 1)
+    // The first request has shown that the inbox is long enough.
+    if (this.#isUnconfirmed && this.#last) await this.#deliverFrom(connection, this.#last.position)
     await connection.subscribeToInbox()
   }
 
@@ -100,7 +115,11 @@ export class Inbox {
       await connection.request({ which: 'deliverFrom', deliverFrom: position })
       this.#timesBehind = 0
     } catch (error) {
-      if (error.code === 'not_found' && ++this.#timesBehind >= behindMax) this.#readAgain()
+      if (error.code === 'not_found' && ++this.#timesBehind >= behindMax) {
+        if (position === this.#start + 1) this.#start = 0
+        this.#report(new SignetError('withheld', `The inbox ends before position ${position - 1}, which was read`))
+        this.#readAgain()
+      }
       throw error
     }
   }
@@ -155,10 +174,12 @@ export class Inbox {
   async #check (payload, connection) {
     let entries
     try {
-      entries = readDelivery(payload).filter((each) => this.#begun === undefined || each.position > this.#begun)
+      entries = readDelivery(payload)
     } catch (cause) {
       throw new SignetError('bad_delivery', `A delivery does not hold (${cause.code})`, { cause })
     }
+    if (this.#isUnconfirmed) this.#confirm(entries)
+    entries = entries.filter((each) => this.#begun === undefined || each.position > this.#begun)
     if (entries.length > 0 && this.#begun !== undefined && entries[0].position !== this.#begun + 1) {
       throw new SignetError('bad_delivery', `After position ${this.#begun} of the inbox the node delivers ${entries[0].position}`)
     }
@@ -171,6 +192,23 @@ export class Inbox {
     return entries
   }
 
+  /** Compares what is delivered again with what was handled. */
+  #confirm (entries) {
+    const last = this.#last
+    const differs = (entry) => entry.position === last.position
+      ? hex(entry.link) !== last.link || (!entry.gone && entry.index !== last.index)
+      : entry.position > this.#start && entry.position < last.position && !entry.isReference && !this.#lanes.isKnown(entry)
+    const other = last && entries.find(differs)
+    if (other) {
+      this.#readAgain()
+      throw isPruned(other)
+        ? new SignetError('disconnected', 'The last message that was read is pruned, so the inbox is compared from its beginning')
+        : new SignetError('withheld', `Position ${other.position} of the inbox holds another message than before`, { position: other.position })
+    }
+    this.#isUnconfirmed = Boolean(last) && !entries.some(({ position }) => position >= last.position)
+    this.#acknowledge()
+  }
+
   async #isByItsAuthor (entry, connection) {
     try {
       return await this.#directory.isSignKey(connection, entry.author, entry.signingKey)
@@ -181,81 +219,64 @@ export class Inbox {
   }
 
   async #pass (entry) {
-    if (entry.gone) {
-      this.#begun = entry.position
-      if (entry.position > this.#given) this.#tellGone({ position: this.#given = entry.position, index: entry.index, link: hex(entry.link) })
-      this.#lanes.passGone(entry)
-      return this.#finish(entry.position, {})
-    }
-    if (entry.isReference) {
-      this.#lanes.leaveOut(entry)
-      this.#begun = entry.position
-      this.#report(new SignetError('not_delivered', `Message ${hex(entry.link)} has ${entry.sizeBytes} bytes`,
-        { position: entry.position, link: hex(entry.link) }))
-      return this.#finish(entry.position, {})
-    }
-    if (isToMany(entry)) return this.#passToMany(entry)
-    const problem = this.#lanes.judge(entry)
+    const problem = entry.isReference ? undefined : this.#lanes.judge(entry)
     if (problem) {
       this.#readAgain()
       throw problem
     }
     this.#begun = entry.position
-    if (this.#lanes.isKnown(entry)) {
-      const other = this.#lanes.findContradiction(entry)
-      if (other) this.#report(other)
-      if (this.#lanes.follow(entry)) this.#finish(entry.position, {})
-      return
+    this.#last = markOf(entry)
+    if (entry.gone) {
+      if (entry.position > this.#given) this.#tellGone({ position: this.#given = entry.position, index: entry.index, link: hex(entry.link) })
+      this.#lanes.passGone()
+      return this.#finish(entry, {})
     }
+    if (entry.isReference) {
+      this.#lanes.leaveOut(entry)
+      this.#report(new SignetError('not_delivered', `Message ${hex(entry.link)} has ${entry.sizeBytes} bytes`,
+        { position: entry.position, link: hex(entry.link) }))
+      return this.#finish(entry, {})
+    }
+    if (this.#lanes.isKnown(entry)) return this.#finish(entry, this.#lanes.follow(entry))
+    const reuse = this.#lanes.findReuse(entry)
+    if (reuse) this.#report(reuse)
     const reading = this.#reading
     const position = Math.max(entry.position, this.#given + 1)
     await this.#handle({ ...entry, position })
     this.#given = position
-    const lane = { [`from/${hex(entry.signingKey)}`]: { n: entry.n, link: hex(entry.link) } }
-    if (reading !== this.#reading) return void this.#state.save({ ...lane, given: position }).catch(() => {})
-    this.#lanes.follow(entry)
-    this.#finish(entry.position, lane)
+    const handled = this.#lanes.noteHandled(entry)
+    if (reading === this.#reading) this.#finish(entry, { ...handled, ...this.#lanes.follow(entry) })
+    else this.#state.set({ ...handled, given: position })
   }
 
-  /** Of that lane a reader sees only some messages: their numbers rise, with gaps. */
-  async #passToMany (entry) {
-    const lane = `many/${hex(entry.signingKey)}`
-    const reading = this.#reading
-    this.#begun = entry.position
-    if (entry.n <= (this.#state.get(lane) ?? 0)) return this.#finish(entry.position, {})
-    const position = Math.max(entry.position, this.#given + 1)
-    await this.#handle({ ...entry, position })
-    this.#given = position
-    if (reading === this.#reading) this.#finish(entry.position, { [lane]: entry.n })
-    else this.#state.save({ [lane]: entry.n, given: position }).catch(() => {})
-  }
-
-  /** Everything up to this position has been dealt with. */
-  #finish (position, changes) {
-    // While it is read again, a crash begins anew: what is known is passed over quickly.
-    if (!this.#lanes.isAgain) changes.inbox = position
+  /** Everything up to this entry has been dealt with. */
+  #finish (entry, changes) {
+    const { position } = entry
+    Object.assign(changes, { inbox: position, last: markOf(entry) })
     if (this.#lanes.gone !== (this.#state.get('gone') ?? 0)) changes.gone = this.#lanes.gone
     if (this.#given > position) changes.given = this.#given
-    if (this.#start > 0 && this.#state.get('start') === undefined) changes.start = this.#start
+    if (this.#start !== (this.#state.get('start') ?? 0)) changes.start = this.#start
+    const reading = this.#reading
     this.#state.save(changes).then(() => {
-      this.#handled = position
+      if (reading === this.#reading) this.#handled = position
       this.#acknowledge()
     }, () => {})  // the client stops when its store fails
   }
 
-  /** From the beginning: lanes tell what of it is new. */
+  /** From the beginning: what was handled before is skipped. */
   #readAgain () {
     ++this.#reading
     this.#timesBehind = 0
     this.#begun = this.#handled = this.#start
+    this.#last = undefined
     this.#lanes.begin()
-    this.#state.save({ inbox: this.#start, given: this.#given }).catch(() => {})
+    this.#state.set({ inbox: this.#start, start: this.#start, given: this.#given, gone: 0, last: null })
   }
 
   /** Tells the node how far we are: one at a time, so that many messages cost one. */
   async #acknowledge () {
     const connection = this.#connection
-    if (this.#isAcknowledging || !connection || !(this.#handled > this.#acknowledged)) return
+    if (this.#isAcknowledging || this.#isUnconfirmed || !connection || !(this.#handled > this.#acknowledged)) return
     this.#isAcknowledging = true
     const position = this.#handled
     // Without an answer the connection is over. The next one begins with an acknowledgement.

@@ -1,106 +1,98 @@
 import { equal, hex, unhex } from './crypto.js'
+import { isToMany } from './envelope.js'
 import { SignetError } from './errors.js'
+import { Seen } from './seen.js'
+
+/** What a bot sends to many is a lane of its own, of which a reader gets only some numbers. */
+const laneOf = (entry) => `${isToMany(entry) ? 'many' : 'from'}/${hex(entry.signingKey)}`
 
 /**
- * The lanes of an inbox: for each signing key the last message that was handled. Numbers rise by one and each message names
- * the one before, signed by its author; no node can change that. So lanes tell what is new, and whether a node leaves out or
- * repeats something.
+ * The lanes of an inbox: for each signing key the last message that the inbox has shown. Numbers rise by one and each message names
+ * the one before, signed by its author; no node can change that. So lanes tell whether a node leaves out or repeats something.
  *
  * Normally an inbox goes on where it was left. If its positions turn out not to be true, it is read again from the beginning:
- * then each lane, too, must begin anew and rise without gap, and what was handled before is passed over.
+ * then each lane, too, must begin again and rise without gap, and what was handled before is skipped (seen.js).
  */
 export class Lanes {
   #state
+  #seen
   #isWhole
-  /** While the inbox is read again: signing key → {n, link} of the last message that this reading has shown. */
-  #shown = null
-  /** Lanes that this reading has not shown as far as they were handled: signing key → n. */
-  #behind = new Map()
   /** Links of messages that were too large to be delivered. */
   #leftOut = new Set()
-  /** While the inbox is read again: link of the last message that was handled → its signing key. */
-  #ends = new Map()
+  /** Lanes of which the application was told that their numbers are used again. */
+  #reused = new Set()
   /** Positions that were said to be gone, and that no lane has missed yet. Each explains one number that is left out. */
   gone
 
   /** isWhole: this store has read the inbox from its beginning, so every lane begins with 1. isAgain: it is to be read again. */
   constructor (state, { isWhole, isAgain }) {
     this.#state = state
+    this.#seen = new Seen(state)
     this.#isWhole = isWhole
     this.gone = state.get('gone') ?? 0
     if (isAgain) this.begin()
   }
 
-  #handled (key) {
-    return this.#state.get(`from/${key}`)
-  }
-
   /** The inbox is read from its beginning from now on. */
   begin () {
-    this.#behind = new Map(this.#state.under('from/').map(([key, { n }]) => [key, n]))
-    this.#shown = this.#behind.size > 0 ? new Map() : null
-    this.#ends = new Map(this.#state.under('from/').map(([key, { link }]) => [link, key]))
+    for (const kind of ['from/', 'many/']) {
+      for (const [key] of this.#state.under(kind)) this.#state.set({ ...this.#seen.keep(kind + key), [kind + key]: null })
+    }
     this.#leftOut.clear()
+    this.#reused.clear()
     this.gone = 0
-  }
-
-  /** Is the inbox still read again, and not yet as far as it was? */
-  get isAgain () {
-    return this.#behind.size > 0
   }
 
   leaveOut ({ link }) {
     this.#leftOut.add(hex(link))
   }
 
-  /** @param {{ link: Uint8Array }} entry */
-  passGone ({ link }) {
+  passGone () {
     ++this.gone
-    const key = this.#ends.get(hex(link))
-    if (key && this.#shown) this.follow({ signingKey: unhex(key), n: this.#handled(key).n, link })
   }
 
   /** Why a node that tells the truth would not show this message here, or undefined. */
   judge (entry) {
-    const key = hex(entry.signingKey)
-    const last = this.#shown ? this.#shown.get(key) : this.#handled(key)
+    const last = this.#state.get(laneOf(entry))
+    const lastN = last?.n ?? last ?? 0
     const follows = last
-      ? entry.n === last.n + 1 && equal(entry.previous, unhex(last.link))
+      ? entry.n === lastN + 1 && !isToMany(entry) && equal(entry.previous, unhex(last.link))
       : entry.n === 1 || !this.#isWhole
-    if (follows || (entry.n > (last?.n ?? 0) && this.#leftOut.has(hex(entry.previous)))) return undefined
-    const missing = entry.n - 1 - (last?.n ?? 0)
+    if (follows || (entry.n > lastN && (isToMany(entry) || this.#leftOut.has(hex(entry.previous))))) return undefined
+    const missing = entry.n - 1 - lastN
     if (missing > 0 && missing <= this.gone) return undefined
     const facts = { position: entry.position, from: hex(entry.author) }
     const who = `of ${hex(entry.author)}`
-    return entry.n <= (last?.n ?? 0)
+    return entry.n <= lastN
       ? new SignetError('withheld', `In place of another message, position ${entry.position} shows n = ${entry.n} ${who} again`, facts)
-      : new SignetError('withheld', `After n = ${last?.n ?? 0} ${who} comes n = ${entry.n}`, facts)
+      : new SignetError('withheld', `After n = ${lastN} ${who} comes n = ${entry.n}`, facts)
   }
 
-  /** Was it handled before? Only what is read again can be. */
+  /** Was it handled before? */
   isKnown (entry) {
-    return this.#shown !== null && entry.n <= (this.#handled(hex(entry.signingKey))?.n ?? 0)
+    return this.#seen.has(laneOf(entry), entry)
   }
 
-  /** Two messages of one author under one number: the second one is not passed on. */
-  findContradiction (entry) {
-    const handled = this.#handled(hex(entry.signingKey))
-    if (entry.n !== handled.n || handled.link === hex(entry.link)) return undefined
-    return new SignetError('withheld', `${hex(entry.author)} has signed two messages as n = ${entry.n}; the second one, ${hex(entry.link)}, is not passed on`,
+  /** Of a new message: an error to report, once for each lane, if its number was used by one that was handled. */
+  findReuse (entry) {
+    const lane = laneOf(entry)
+    if (!this.#seen.isUsed(lane, entry.n) || this.#reused.has(lane)) return undefined
+    this.#reused.add(lane)
+    return new SignetError('withheld', `${hex(entry.author)} has signed another message as n = ${entry.n}, which is passed on as a new one`,
       { position: entry.position, from: hex(entry.author), link: hex(entry.link) })
   }
 
-  /** This message has been shown. Returns whether the inbox has with it been read again as far as it was. */
+  /** The application has handled this message. Returns what to store. */
+  noteHandled (entry) {
+    return this.#seen.add(laneOf(entry), entry)
+  }
+
+  /** This message has been shown. Returns what to store. */
   follow (entry) {
-    const key = hex(entry.signingKey)
-    const last = this.#shown ? this.#shown.get(key) : this.#handled(key)
+    const lane = laneOf(entry)
+    if (isToMany(entry)) return { [lane]: entry.n }
+    const last = this.#state.get(lane)
     if (last || this.#isWhole) this.gone -= Math.min(this.gone, Math.max(0, entry.n - 1 - (last?.n ?? 0)))
-    if (!this.#shown) return false
-    this.#shown.set(key, { n: entry.n, link: hex(entry.link) })
-    if (!(entry.n >= this.#behind.get(key))) return false
-    this.#behind.delete(key)
-    if (this.#behind.size > 0) return false
-    this.#shown = null
-    return true
+    return { [lane]: { n: entry.n, link: hex(entry.link) } }
   }
 }

@@ -32,6 +32,7 @@ export class Outbox {
   #messages = new Map()  // id → message, in the order of the ids
   #answered
   #lanes = new Map()     // recipient in hex → {n, link} of the last message taken
+  #before               // recipient → where its lane was before it began again at a node's word, until there is proof
   #wentBack = new Set()  // recipients, since the last batch was made
   #lastId = 0
   #heldUntil = 0
@@ -46,6 +47,7 @@ export class Outbox {
       this.#messages.set(id, { ...stored, id, notBefore: 0, isSecondTry: false, isOfEarlierRun: true })
     }
     for (const [recipient, { n, link }] of saved.lanes) this.#lanes.set(recipient, { n, link: unhex(link) })
+    this.#before = new Map(saved.before ?? [])
     this.#answered = new Answered(saved.answered ?? [])
     this.#lastId = Math.max(this.#lastId, this.#answered.lastId)
     this.#sendAgain(this.#answered.beyond((to) => this.#lanes.get(to)?.n ?? 0))
@@ -75,7 +77,7 @@ export class Outbox {
 
   /** There is proof of this one, and so of those before it in its lane. Returns what to store. */
   prove (message) {
-    return this.#answered.forget(message.to, message.n)
+    return { ...this.#answered.forget(message.to, message.n), ...this.#before.delete(message.to) && { [`before/${message.to}`]: null } }
   }
 
   /** The node has no such message although one said that it was accepted. What its lane lacks leaves again. Returns what to store. */
@@ -88,10 +90,39 @@ export class Outbox {
   #goBack (to, n) {
     const messages = this.#answered.takeBack(to, n)
     if (!this.#sendAgain(messages)) return undefined
+    return this.#moveLane(to, { n: n - 1, link: messages[0].previous })
+  }
+
+  #moveLane (to, { n, link }) {
+    this.#lanes.set(to, { n, link: unhex(link) })
     this.#wentBack.add(to)
-    const link = messages[0].previous
-    this.#lanes.set(to, { n: n - 1, link: unhex(link) })
-    return { [`lane/${to}`]: { n: n - 1, link } }
+    return { [`lane/${to}`]: { n, link } }
+  }
+
+  /**
+   * The node's lane ends at `tail`, and messages behind it are not here any more: the cluster was restored. Those that are here get the next
+   * numbers. Returns what to store and the error to report, or undefined if the lane does not end earlier after all.
+   */
+  resume (to, tail) {
+    const lane = this.#lanes.get(to)
+    if (!(tail.n < lane?.n)) return undefined
+    const kept = this.#answered.takeAfter(to, tail.n)
+    const before = this.#before.get(to) ?? { ...kept.length > 0 ? { n: kept[0].n - 1, link: kept[0].previous } : { n: lane.n, link: hex(lane.link) }, resumed: tail.n }
+    const lost = `n = ${tail.n + 1} to ${kept.length > 0 ? kept[0].n - 1 : lane.n}`
+    this.#before.set(to, before)
+    this.#sendAgain(kept)
+    return {
+      changes: { ...this.#moveLane(to, tail), [`before/${to}`]: before },
+      error: new SignetError('gap', `The cluster has lost the messages ${lost} to ${to}, which it had accepted`, { to })
+    }
+  }
+
+  /** The node that made a lane begin again did not tell the truth. Its messages get the numbers back that they had. Returns what to store. */
+  #undoResume (to) {
+    const { resumed, ...lane } = this.#before.get(to)
+    this.#before.delete(to)
+    this.#sendAgain(this.#answered.takeAfter(to, resumed))
+    return { ...this.#moveLane(to, lane), [`before/${to}`]: null }
   }
 
   /** message: {to, type, contentType, body, thread, replyTo, time, expires, tag}, bytes in base64. Returns its id and what to store. */
@@ -180,17 +211,19 @@ export class Outbox {
    * Takes in what a receipt says of a batch. Returns what to store, and the messages that have come to their end:
    * [{message, n, link, index, status: 'accepted' | 'duplicate'} or {message, error}]. All others stay, and leave again.
    * `delayed` names why nothing was taken for now; `untrue` are errors that say which earlier outcomes were not.
+   * `behind` are the recipients whose lanes may have to `resume`; without `mayResume` their messages are refused.
    */
-  judge (batch, receipt, now) {
+  judge (batch, receipt, now, mayResume = false) {
     if (temporary.includes(receipt.problem)) {
       this.#heldUntil = now + Math.min(Math.max(receipt.retryAfterMs, this.#delayMs), delayMsMax)
       this.#delayMs = Math.min(this.#delayMs * 2, delayMsMax)
-      return { changes: {}, ended: [], untrue: [], delayed: receipt.problem }
+      return { changes: {}, ended: [], untrue: [], behind: [], delayed: receipt.problem }
     }
     this.#delayMs = secondTryMs
     const changes = {}
     const ended = []
     const untrue = []
+    const behind = []
     const interrupted = new Set()  // lanes of which this batch held a message that was not taken
     const end = ({ message, n, previous, link }, how) => {
       this.#messages.delete(message.id)
@@ -222,6 +255,14 @@ export class Outbox {
           untrue.push(new SignetError('untrue', `The node does not have n = ${expected} to ${message.to}, which was said to be accepted`, { to: message.to }))
           return Object.assign(changes, lane)
         }
+        if (mayResume && expected < n) {
+          this.#heldUntil = now + secondTryMs
+          return behind.push(message.to)
+        }
+      }
+      if (code === 'fork' && this.#before.has(message.to)) {
+        this.#heldUntil = now + secondTryMs
+        return Object.assign(changes, this.#undoResume(message.to))
       }
       // A message that was said to be refused may stand under this number.
       if (code === 'fork' && this.#sendAgain(this.#answered.takeRefused(message.to, n))) {
@@ -238,7 +279,7 @@ export class Outbox {
         end(sent, { error: new SignetError(code, what, { to: message.to, tag: message.tag }) })
       }
     })
-    return { changes, ended, untrue }
+    return { changes, ended, untrue, behind }
   }
 
   /** Throws if the message could never be sent. */

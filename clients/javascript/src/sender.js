@@ -34,7 +34,8 @@ export class Sender {
   /** @param {import('./device.js').Device} device */
   constructor (device) {
     const { state, self, options: { nodeKeys } } = this.#device = device
-    this.#outbox = new Outbox(unhex(self.permalink), self.pair, { messages: state.under('out/'), answered: state.under('answered/'), lanes: state.under('lane/') })
+    this.#outbox = new Outbox(unhex(self.permalink), self.pair,
+      { messages: state.under('out/'), answered: state.under('answered/'), lanes: state.under('lane/'), before: state.under('before/') })
     this.prover = new Prover(state, this.#outbox, { nodeKeys, report: (error) => device.report(error), flush: () => this.flush() })
   }
 
@@ -178,7 +179,7 @@ export class Sender {
       for (let batch; (batch = await this.#next(connection));) {
         await this.#device.state.save({})  // what the batch follows from is durable before it leaves
         const receipt = await this.#publish(connection, batch)
-        const { changes, ended, untrue, delayed } = this.#outbox.judge(batch, receipt, Date.now())
+        const { changes, ended, untrue, behind, delayed } = this.#outbox.judge(batch, receipt, Date.now(), this.#device.readers.isOffered)
         if (delayed) this.#device.report(new SignetError('delayed', `The node takes no messages in (${delayed})`))
         if (receipt.quota) {
           const { quota, retryAfterMs } = receipt
@@ -189,6 +190,7 @@ export class Sender {
         await this.#device.state.save(changes)
         for (const error of untrue) this.#device.report(error)
         for (const { message, error, ...outcome } of ended) this.#finish(message, error, outcome)
+        if (behind.length > 0) await this.#resume(connection, behind)
       }
     } catch (error) {
       // Without an answer the outcome is unknown: the next connection sends the same messages with the same numbers.
@@ -201,6 +203,17 @@ export class Sender {
     if (wakeAt && !this.#device.closed) this.#wake = setTimeout(() => this.flush(), Math.max(0, wakeAt - Date.now()))
     if (this.#isWanted || connection !== this.#device.attachment.connection) this.flush()
     this.prover.ask(this.#device.attachment.connection)
+  }
+
+  /** These lanes go on where they end at the node. */
+  async #resume (connection, lanes) {
+    const tails = await this.#device.readers.refresh(connection, [], lanes)
+    for (const [to, tail] of tails) {
+      const resumed = this.#outbox.resume(to, tail)
+      if (!resumed) continue
+      await this.#device.state.save(resumed.changes)
+      this.#device.report(resumed.error)
+    }
   }
 
   /** Publishes a batch. Resolves with its receipt, or with what stands for it where the node gives none. */

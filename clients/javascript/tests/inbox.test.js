@@ -17,11 +17,10 @@ before(async () => {
   device = keyPair(new Uint8Array(32).fill(7))
 })
 
-/** The first messages from author to recipient: '1', '2' and so on. */
-function lane (count, recipient = self) {
-  const made = []
-  for (let n = 1; n <= count; ++n) {
-    const fields = { clusterId: cluster, author, recipient, n, previous: made.at(-1)?.link, timeMs: 5 }
+/** The first messages from author to recipient: '1', '2' and so on, behind those that are `made`. */
+function lane (count, recipient = self, made = [], timeMs = 5) {
+  for (let n = made.length + 1; n <= count; ++n) {
+    const fields = { clusterId: cluster, author, recipient, n, previous: made.at(-1)?.link, timeMs }
     made.push(makeBody({ ...fields, object: { type: 'text', body: join(String(n)) } }))
   }
   return made
@@ -79,13 +78,16 @@ test('messages are handled in order, then acknowledged; what comes again is pass
 test('a new connection, also of a later run, goes on behind the last message that was handled', async () => {
   const store = memoryStore()
   const first = await open(store)
-  await first.take(deliver(lane(2), 1))
+  const made = lane(3)
+  await first.take(deliver(made.slice(0, 2), 1))
   first.detach()
   await first.connect()
-  assert.deepEqual(first.did.asked.slice(-4), ['explicitAcks true', 'deliverFrom 3', 'subscribe', 'ack 2'])
+  assert.deepEqual(first.did.asked.slice(-4), ['explicitAcks true', 'deliverFrom 3', 'deliverFrom 2', 'subscribe'])
+  await first.take(deliver(made.slice(1, 2), 2))
+  assert.deepEqual([first.did.handled, first.did.asked.at(-1)], [[1, 2], 'ack 2'])
   const second = await open(store)
-  await second.take(deliver(lane(3), 1))
-  assert.deepEqual(second.did.asked.slice(0, 4), ['explicitAcks true', 'deliverFrom 3', 'subscribe', 'ack 2'])
+  await second.take(deliver(made, 1))
+  assert.deepEqual(second.did.asked.slice(0, 5), ['explicitAcks true', 'deliverFrom 3', 'deliverFrom 2', 'subscribe', 'ack 2'])
   assert.deepEqual(second.did.handled, [3])
 })
 
@@ -104,7 +106,7 @@ test('nothing of a delivery that does not hold is handled or acknowledged, and t
     await take(deliver(made.slice(0, 1), 1), payload)
     assert.deepEqual([did.handled, did.dropped], [[1], ['bad_delivery']], why)
     await connect()
-    assert.deepEqual(did.asked.slice(-3), ['deliverFrom 2', 'subscribe', 'ack 1'], why)
+    assert.deepEqual(did.asked.slice(-3), ['deliverFrom 2', 'deliverFrom 1', 'subscribe'], why)
   }
   const right = device
   device = keyPair(new Uint8Array(32).fill(8))
@@ -183,4 +185,30 @@ test('an inbox that is read again gets past what has gone since', async () => {
   await connect()
   await take(gone(made[0], 1), gone(made[1], 2), deliver(made.slice(2), 3))
   assert.deepEqual([did.handled, did.asked.at(-1)], [[1, 2, 3, 4], 'ack 4'])
+})
+
+for (const [kept, read, timeMs] of [[2, 5, 6], [2, 5, 4], [10, 600, 6]]) {
+  test(`after a restore to ${kept} of ${read} messages, other ones under the same numbers are new, with the time ${timeMs}`, async () => {
+    const store = memoryStore()
+    const before = lane(read)
+    await (await open(store)).take(deliver(before, 1))
+    const after = lane(read + 1, self, before.slice(0, kept), timeMs)
+    const { did, take, connect } = await open(store)
+    await take(deliver(after.slice(read - 1), read))
+    assert.deepEqual([did.handled, did.dropped], [[], ['withheld']])
+    assert.ok(!did.asked.some((each) => each.startsWith('ack')), 'the position that was read is not acknowledged')
+    await connect()
+    await take(deliver(after, 1))
+    assert.deepEqual(did.handled, after.slice(kept).map((_, i) => kept + 1 + i))
+    assert.equal(did.positions[0], read + 1)
+  })
+}
+
+test('a store of an older release, which has only numbers, does not repeat what was handled', async () => {
+  const made = lane(4)
+  const store = memoryStore()
+  await store.write({ inbox: '0', [`from/${hex(device.publicKey)}`]: JSON.stringify({ n: 3, link: hex(made[2].link) }) }, {})
+  const { did, take } = await open(store)
+  await take(deliver(made, 1))
+  assert.deepEqual(did.handled, [4])
 })

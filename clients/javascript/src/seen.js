@@ -1,0 +1,75 @@
+import { hex } from './crypto.js'
+
+/** Of each lane the last 256 links are kept, in rows of 16, so that a message rewrites little. */
+const rowLinks = 16
+const rowsKept = 16
+const marksKept = 16
+const fingerprintOf = (link) => link.slice(0, 16)
+
+/** Adds a mark to those of dropped links, and removes the ones that it covers. Each restore can leave one more, for a while. */
+function withMark (marks, { n, time }) {
+  if (marks.some((each) => each.n >= n && each.time >= time)) return marks
+  return [...marks.filter((each) => each.n > n || each.time > time), { n, time }].slice(-marksKept)
+}
+
+/**
+ * Which messages the application has handled. A number proves nothing: after a restore of the cluster, authors and bots use numbers again.
+ * So recent messages are known by their links. An older one counts as handled only if a message with at least its number, and at least
+ * the time that its author gave it, was handled and has been dropped from those links.
+ *
+ * Stored for each lane: `seen/LANE` {count, highest, dropped: [{n, time}]} and `links/LANE/ROW` {links, n, time}.
+ */
+export class Seen {
+  #state
+
+  constructor (state) {
+    this.#state = state
+  }
+
+  /** Older releases stored only the last number of a lane, as `from/KEY` or `many/KEY`. Its time is that of the next new message. */
+  #summary (lane) {
+    const stored = this.#state.get(`seen/${lane}`)
+    if (stored) return stored
+    const last = this.#state.get(lane)
+    const n = last?.n ?? last ?? 0
+    return { count: 0, highest: n, dropped: n > 0 ? [{ n, link: last.link }] : [] }
+  }
+
+  /** What to store so that this lane no longer depends on what an older release stored. */
+  keep (lane) {
+    return { [`seen/${lane}`]: this.#summary(lane) }
+  }
+
+  has (lane, { n, link, timeMs }) {
+    const { count, highest, dropped } = this.#summary(lane)
+    if (n > highest) return false
+    const fingerprint = fingerprintOf(hex(link))
+    for (let row = Math.floor(count / rowLinks), left = rowsKept + 1; row >= 0 && left >= 0; --row, --left) {
+      if (this.#state.get(`links/${lane}/${row}`)?.links.includes(fingerprint)) return true
+    }
+    return dropped.some((mark) => n === mark.n && mark.link ? mark.link === hex(link) : n <= mark.n && timeMs <= (mark.time ?? Infinity))
+  }
+
+  /** Whether a message with this number, or a higher one, was handled. */
+  isUsed (lane, n) {
+    return n <= this.#summary(lane).highest
+  }
+
+  /** Returns what to store. */
+  add (lane, { n, link, timeMs }) {
+    const summary = this.#summary(lane)
+    const rowAt = (count, back = 0) => `links/${lane}/${Math.floor(count / rowLinks) - back}`
+    // Where numbers begin again, so does a row: the mark of a row must not cover messages that were never handled.
+    const beginsAgain = n <= this.#state.get(rowAt(summary.count))?.n
+    const count = beginsAgain ? Math.ceil(summary.count / rowLinks) * rowLinks : summary.count
+    const { links, time } = this.#state.get(rowAt(count)) ?? { links: [], time: 0 }
+    const changes = { [rowAt(count)]: { links: [...links, fingerprintOf(hex(link))], n, time: Math.max(time, timeMs) } }
+    let dropped = summary.dropped.map((mark) => ({ time: timeMs, ...mark }))
+    const leaving = this.#state.get(rowAt(count, rowsKept + 1))
+    if (leaving) {
+      dropped = withMark(dropped, leaving)
+      changes[rowAt(count, rowsKept + 1)] = null
+    }
+    return { ...changes, [`seen/${lane}`]: { count: count + 1, highest: Math.max(summary.highest, n), dropped } }
+  }
+}
