@@ -68,12 +68,26 @@ set_tests_properties(system_javascript_private system_private system_messenger P
 # Files, objects and thin links.
 signet_python_test(files files 300)
 signet_python_test(files transfers 400)
+signet_python_test(files file_inventory 400)
 if(SIGNET_TEST_HOOKS)
   signet_python_test(files file_faults 300)
 endif()
 signet_system_test(javascript_files 300 COMMAND "${javascript_tests}" system files)
 signet_system_test(javascript_thin 400 COMMAND "${javascript_tests}" system thin)
 set_tests_properties(system_javascript_files system_javascript_thin PROPERTIES FIXTURES_REQUIRED javascript_packages)
+
+# Data stays safe where features meet.
+signet_python_test(operation stale_restore 400)
+signet_python_test(operation truthful_commands 300)
+signet_python_test(cluster deleted_stays 500)
+signet_python_test(cluster as_deployed 240)
+set_tests_properties(system_stale_restore PROPERTIES FIXTURES_REQUIRED javascript_packages)
+# A slice of the whole-product test; `tools/test product` is the long form.
+if(NOT SIGNET_SANITIZE)
+  signet_system_test(product 900 COMMAND "${SIGNET_TEST_PYTHON}" "${PROJECT_SOURCE_DIR}/tools/chaos/product" --seed 1 --nodes 3 --all-workloads
+    --rounds 7 --operations backup restore erase_person retention replace_node damage_files kill)
+  set_tests_properties(system_product PROPERTIES FIXTURES_REQUIRED javascript_packages COST 120)
+endif()
 
 # A node that lies, and every client that ships: a slice of the table; test_lies.py --all is the whole.
 signet_python_test(trust lies 240)

@@ -12,7 +12,7 @@ COULD_NOT = '{"sentence":"This could not be done."}'
 
 class Juggling(Talking):
     def deploy_both(self):
-        wait_for("level 2", lambda: self.node.status()["replica"]["level"] == 2)
+        wait_for("the feature level", lambda: self.node.status()["replica"]["level"] >= 2)
         self.bots = {name: bytes.fromhex(self.order("bot", "deploy", file)[-1]["identity"]) for name, file in PROGRAMS.items()}
 
     def person(self, bot="juggler"):

@@ -35,7 +35,7 @@ class Room(Talking):
 
     def test_members_get_what_is_stored_once(self):
         cluster = self.enterContext(Cluster("abc"))
-        wait_for("level 2", lambda: all(each.replica().get("level") == 2 for each in cluster.members))
+        wait_for("the feature level", lambda: all(each.replica().get("level", 0) >= 2 for each in cluster.members))
         self.signet, self.node, self.lanes = cluster.signet, cluster["a"], {}
         self.bot = self.order("bot", "deploy", BOTS / "bot_room")[-1]["identity"]
         members = [self.attach(each) for each in cluster.members]

@@ -29,7 +29,7 @@ class Folding(Talking):
 class ThreeNodes(Folding):
     def setUp(self):
         self.cluster = self.enterContext(Cluster("abc"))
-        wait_for("level 2", lambda: all(each.replica().get("level") == 2 for each in self.cluster.members))
+        wait_for("the feature level", lambda: all(each.replica().get("level", 0) >= 2 for each in self.cluster.members))
         self.signet, (self.node, self.other) = self.cluster.signet, self.cluster.followers()
         self.meet()
         self.order("retention", "set", "--records", "1s", "--turns", "1s")

@@ -23,7 +23,7 @@ class Roster(Visited):
     def setUp(self):
         self.cluster = self.enterContext(Cluster("abc"))
         self.a, self.b, self.c = self.cluster.members
-        wait_for("level 2", lambda: all(each.replica().get("level") == 2 for each in self.cluster.members))
+        wait_for("the feature level", lambda: all(each.replica().get("level", 0) >= 2 for each in self.cluster.members))
 
     def tearDown(self):
         for each in self.cluster.members:

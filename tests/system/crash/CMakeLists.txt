@@ -4,7 +4,7 @@ target_compile_options(crash_recorder PRIVATE -Wall -Wextra -Wformat=2 -O2)
 target_include_directories(crash_recorder PRIVATE "${PROJECT_SOURCE_DIR}")
 
 add_library(crash_stores STATIC crash_store.cpp promises.cpp log_store.cpp key_store.cpp replica_parts.cpp replica_case.cpp
-  follower_case.cpp)
+  follower_case.cpp file_case.cpp)
 target_link_libraries(crash_stores PUBLIC signet_storage PRIVATE Lmdb::Lmdb signet_flags)
 add_executable(crash_workload workload.cpp)
 target_link_libraries(crash_workload PRIVATE crash_stores signet_flags)
@@ -25,7 +25,7 @@ if(NOT SIGNET_SANITIZE)
   set_tests_properties(failing_disk PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 LABELS system)
   add_test(NAME crash_states_folding COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" --build "${CMAKE_BINARY_DIR}" --states 1000 --store folding)
   set_tests_properties(crash_states_folding PROPERTIES TIMEOUT 600 LABELS system)
-  foreach(store replica forgetting follower log keys)
+  foreach(store replica forgetting follower log keys files)
     add_test(NAME crash_states_${store}
       COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" --build "${CMAKE_BINARY_DIR}" --states 5000 --store ${store})
     set_tests_properties(crash_states_${store} PROPERTIES TIMEOUT 600 LABELS system)

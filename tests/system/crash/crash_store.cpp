@@ -10,7 +10,7 @@ struct choice {
 };
 constexpr std::array choices{choice{"log", make_log_store}, choice{"keys", make_key_store},
                              choice{"replica", make_replica_case}, choice{"forgetting", make_forgetting_case},
-                             choice{"folding", make_folding_case}, choice{"follower", make_follower_case}};
+                             choice{"folding", make_folding_case}, choice{"follower", make_follower_case}, choice{"files", make_file_case}};
 } // namespace
 
 std::vector<std::string_view> store_names() {

@@ -44,5 +44,6 @@ std::unique_ptr<crash_store> make_replica_case();
 std::unique_ptr<crash_store> make_forgetting_case();
 std::unique_ptr<crash_store> make_folding_case();
 std::unique_ptr<crash_store> make_follower_case();
+std::unique_ptr<crash_store> make_file_case();
 
 } // namespace signet::crash

@@ -15,7 +15,7 @@ class Filing(Talking):
     def three_nodes(self, **storage):
         self.cluster = self.enterContext(Cluster("abc", {"storage": storage}))
         self.signet, self.node = self.cluster.signet, self.cluster.leader()
-        wait_for("level 2", lambda: all(each.replica().get("level") == 2 for each in self.cluster.members))
+        wait_for("the feature level", lambda: all(each.replica().get("level", 0) >= 2 for each in self.cluster.members))
         return self.node, *self.cluster.followers()
 
     def person(self, at=None, again=None):

@@ -276,8 +276,9 @@ class MqttJs(Stock):
         batches = [self.encode(self.alice, self.bob, text).hex() for text in texts]
         sent = self.attach(version=version, publish=batches, **self.credentials(self.alice))
         self.assertEqual([line["event"] for line in sent].count("published"), 3)
+        # Each batch repeats the messages that the node did not have when it was encoded.
         self.assertEqual([o["outcome"] for r in self.decode(self.payloads(sent, RECEIPTS)) for o in r["outcomes"]],
-                         ["accepted"] * 3)
+                         ["accepted", "duplicate", "accepted", "duplicate", "duplicate", "accepted"])
         got = self.attach(version=version, count=1, **self.credentials(self.bob))
         self.assert_received(self.payloads(got, INBOX), self.alice, texts)
 

@@ -65,6 +65,8 @@ class Member:
         self.node_key = None
         self.process = None
         self.logfile = cluster.directory / f"{name}.log"
+        self.link_listener = None  # another port than the one that is dialled, as behind a NAT
+        self.before_start = None   # a preexec_fn
 
     @property
     def address(self):
@@ -86,7 +88,7 @@ class Member:
             self.process = subprocess.Popen(
                 [binary(), "node", "--config", str(self.cluster.conf), "--name", self.name, "--json"],
                 stdout=subprocess.DEVNULL, stderr=log, stdin=subprocess.DEVNULL, env=self.cluster.environment(),
-                cwd=self.cluster.directory)
+                cwd=self.cluster.directory, preexec_fn=self.before_start)
 
     def running(self):
         return self.process is not None and self.process.poll() is None
@@ -216,6 +218,8 @@ class Cluster:
             if each.link_key:
                 lines.append(f'link_key = "{each.link_key}"')
             lines += [f"[nodes.{each.name}.listen]", f'mqtt = "127.0.0.1:{each.mqtt}"']
+            if each.link_listener:
+                lines.append(f'link = "127.0.0.1:{each.link_listener}"')
         new = self.conf.with_suffix(".new")
         new.write_text("\n".join(lines) + "\n")
         new.rename(self.conf)

@@ -1,0 +1,75 @@
+"""Expiry, unsend, erasure and retention reach the history of a room and what it has forwarded."""
+import base64
+import json
+import pathlib
+import sys
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from cluster import wait_for
+from cluster_bots import BOTS
+from forensics import count_marks
+from operating import Operating
+
+
+class Posts(Operating):
+    def setUp(self):
+        self.found("a")
+        self.order("bot", "deploy", BOTS / "bot_room")
+        for who in "alice", "bob", "him":
+            self.ask(who, "Join")
+        self.say("alice", "stays")
+
+    def ask(self, who, kind, *words, **fields):
+        return self.send(who, "room", "--type", kind, *words, json.dumps({"room": "r", **fields}))
+
+    def posts(self, who, start=1):
+        said = [each for each in self.talk("inbox", "--as", who, "--from", start, "--wait", 0.3) if each.get("type") == "Said"]
+        return [json.loads(base64.urlsafe_b64decode(each["body_base64url"] + "=="))["text"] for each in said]
+
+    def say(self, who, text, *words):
+        sent = self.ask(who, "Say", *words, text=text)
+        wait_for("the post", lambda: text in self.posts("alice"))
+        return sent
+
+    def history(self):
+        return self.try_order("actor", "state", "room", "room/r", "--table", "history").stdout
+
+    def must_be_gone(self, text):
+        self.assertEqual(self.posts("bob"), ["stays"])
+        self.assertEqual((text in self.history(), "stays" in self.history()), (False, True))
+        wait_for("its keys are overwritten", lambda: count_marks(self.node.data, text.encode()) == 0)
+        self.node.stop()
+        self.node.verify()
+
+    def test_expiry(self):
+        for _ in range(20):  # more than one copy in each entry that logs them
+            self.ask("him", "Say", "--expires", "8s", text="a short life")
+        wait_for("the posts", lambda: "a short life" in self.history())
+        wait_for("their expiry", lambda: self.posts("alice") == ["stays"] and "a short life" not in self.history())
+        self.must_be_gone("a short life")
+
+    def test_unsend_also_reaches_answers_with_the_history(self):
+        sent = self.say("him", "my mistake")
+        self.ask("bob", "History")
+        wait_for("the history", lambda: self.posts("bob").count("my mistake") == 2)
+        self.assertEqual(self.try_talk("erase", "--as", "alice", "--index", sent["index"]).returncode, 1)
+        wait_for("the unsend", lambda: self.try_talk("erase", "--as", "him", "--index", sent["index"]).returncode == 0)
+        wait_for("all copies", lambda: "my mistake" not in self.posts("bob"))
+        self.assertEqual((self.posts("bob"), "my mistake" in self.history()), (["stays"] * 2, False))
+
+    def test_erasure_of_the_author(self):
+        self.say("him", "my diagnosis")
+        self.order("member", "erase", "him")
+        self.must_be_gone("my diagnosis")
+
+    def test_the_rule_for_read_messages_takes_the_history_and_leaves_unread_posts(self):
+        sent = self.say("alice", "unsent later")
+        self.order("retention", "set", "--read", "1s")
+        wait_for("an empty history", lambda: "stays" not in self.history() and "unsent later" not in self.history())
+        self.talk("erase", "--as", "alice", "--index", sent["index"])  # the original is gone by now, and its copy is not
+        self.assertEqual(self.posts("bob"), ["stays"])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,143 @@
+"""After a restore from an old backup, what was deleted stays deleted, and senders and readers resume."""
+import json
+import pathlib
+import sys
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from cluster import wait_for
+from node import javascript
+from operating import Operating
+
+APP = """
+const [url, store, to, text, count] = given
+const me = await Signet.open({ url, store })
+me.on('error', ({ code }) => console.error(code))
+const heard = []
+await new Promise((resolve) => {
+  me.on('message', (message) => { if (heard.push(message.text) === Number(count)) resolve() })
+  if (count === '0') resolve()
+})
+if (text) await me.send(to, text, { privacy: 'off' })
+console.log(JSON.stringify({ me: me.permalink, heard }))
+await me.close()
+"""
+
+
+class Deletions(Operating):
+    def test_expiry_and_listed_erasures_are_applied_before_the_first_read(self):
+        a, = self.found("a")
+        self.send("alice", "bob", "stays")
+        self.send("alice", "bob", "--expires", "4s", "expires")
+        unsent = self.send("alice", "bob", "unsent")
+        self.send("him", "bob", "erased")
+        self.send("bob", "alice", "emptied")
+        self.order("backup", self.here / "old")
+        later = self.send("alice", "bob", "unsent, and sent again after the restore")
+        for each in unsent, later:
+            self.talk("erase", "--as", "alice", "--index", each["index"])
+        self.talk("erase", "--as", "alice", "--inbox")
+        self.order("member", "erase", "him")
+        self.order("retention", "set", "--records", "2s")  # the list must outlive pruning
+        start = a.replica()["applied_index"]
+        wait_for("pruning", lambda: self.send("bob", "bob", "later") and a.replica()["beginning_index"] > start, 60)
+        wait_for("expiry", lambda: "expires" not in self.inbox("bob"))
+        a.stop()
+        listed = self.here / "erasures.json"
+        listed.write_bytes(self.try_order("retention", "erasures").stdout.replace("\n", "\r\n").encode("utf-16"))
+
+        self.assertIn("no erasure list was given", self.restore(self.here / "old").stderr)
+        restored = self.restore(self.here / "old", "--erasures", listed, "--json")
+        self.assertEqual((restored.returncode, restored.stderr, json.loads(restored.stdout)["erasures"]), (0, "", 4))
+        a.start()
+        first = wait_for("a login", lambda: self.try_talk("inbox", "--as", "bob", "--from", 1, "--json").stdout.count("position") and self.inbox("bob"))
+        self.assertEqual(first, ["stays", "gone", "gone", "gone"])
+        self.assertEqual(self.inbox("alice"), ["gone"])
+        self.assertNotEqual(self.try_talk("send", "--as", "him", "--to", "bob", "back").returncode, 0)
+        self.send("alice", "bob", "new")
+        self.assertEqual(self.inbox("bob")[4:], ["gone", "new"])
+        self.assertEqual(len(self.order("retention", "erasures")[0]["erasures"]), 4)
+        a.stop()
+        a.verify()
+
+    def test_a_person_whom_a_restore_erased_stays_on_the_list(self):
+        a, = self.found("a")
+        self.send("him", "bob", "erased")
+        self.order("backup", self.here / "old")
+        self.order("member", "erase", "him")
+        listed = self.here / "erasures.json"
+        listed.write_text(self.try_order("retention", "erasures").stdout)
+        self.restore(self.here / "old", "--erasures", listed, "--erasures", listed)
+        self.serving(a)
+        self.send("alice", "bob", "the restore is done")
+        self.assertEqual(len(self.order("retention", "erasures")[0]["erasures"]), 1)
+        self.order("retention", "set", "--records", "1s", "--backups", "1s")
+        start = a.replica()["applied_index"]
+        wait_for("pruning", lambda: self.send("bob", "bob", "later") and a.replica()["beginning_index"] > start, 60)
+        self.assertEqual([(each["what"], each["who"]) for each in self.order("retention", "erasures")[0]["erasures"]],
+                         [("person", self.talk("id", "show", "him")[0]["permalink"])])
+
+    def test_a_bad_list_restores_nothing(self):
+        a, = self.found("a")
+        self.order("backup", self.here / "old")
+        good = self.try_order("retention", "erasures").stdout
+        for text, why in (good[:-10], "cut short"), (good.replace(self.cluster.id, "ab" * 16), "is of cluster"), ("[" * 100_000, "nested"):
+            (self.here / "list").write_text(text)
+            done = self.signet("restore", self.here / "old", "--data", self.here / "new", "--new-keys", "--erasures", self.here / "list", check=False)
+            self.assertEqual((done.returncode, why in done.stderr, (self.here / "new").exists()), (73, True, False))
+
+
+class Clients(Operating):
+    def app(self, to="", text="", count=0):
+        return json.loads(javascript(APP, self.node.url, str(self.here / "app.store"), to, text, str(count)))
+
+    def test_a_lost_file_drops_no_text_behind_it_and_a_reader_sees_reused_numbers(self):
+        a, = self.found("a")
+        self.send("alice", "bob", "first")
+        self.order("backup", self.here / "old")
+        self.send_file("alice", "bob")
+        self.send("alice", "bob", "--count", 3, "kept")
+        self.assertEqual(len(self.talk("inbox", "--as", "bob")), 5)
+        self.restore(self.here / "old")
+        self.serving(a)
+        sent = self.try_talk("send", "--as", "alice", "--to", "bob", "new")
+        self.assertEqual(sent.returncode, 1)
+        self.assertIn("file_missing for message n 2 of an earlier command", sent.stderr)
+        self.assertIn("1 accepted, 0 refused", sent.stderr)
+        self.assertEqual([each["text"] for each in self.talk("inbox", "--as", "bob")], ["kept"] * 3 + ["new"])
+
+    def test_an_app_reads_an_inbox_that_has_grown_past_its_old_position(self):
+        a, = self.found("a")
+        me = self.app()["me"]
+        self.order("backup", self.here / "old")
+        self.send("alice", me, "--privacy", "off", "--count", 2, "before")
+        self.assertEqual(self.app(count=2)["heard"], ["before"] * 2)
+        self.restore(self.here / "old")
+        self.serving(a)
+        self.send("bob", me, "--privacy", "off", "--count", 2, "from bob")
+        self.send("him", me, "--privacy", "off", "from him")
+        self.assertEqual(self.app(count=3)["heard"], ["from bob"] * 2 + ["from him"])
+
+    def test_an_app_writes_on_although_the_cluster_has_lost_proven_messages(self):
+        a, = self.found("a")
+        bob = self.talk("id", "show", "bob")[0]["permalink"]
+        self.app()
+        self.order("backup", self.here / "old")
+        proven = """
+const [url, path, to] = given
+const me = await Signet.open({ url, store: path })
+await me.send(to, 'lost', { privacy: 'off' })
+const { readFileSync } = await import('node:fs')
+while (!/"answered\\/\\d+":null/.test(readFileSync(path, 'utf8'))) await new Promise((resolve) => setTimeout(resolve, 100))
+await me.close()
+"""
+        javascript(proven, a.url, str(self.here / "app.store"), bob)
+        self.assertEqual([each["text"] for each in self.talk("inbox", "--as", "bob")], ["lost"])
+        self.restore(self.here / "old")
+        self.serving(a)
+        self.app(bob, "goes on")
+        self.assertEqual([(each["n"], each["text"]) for each in self.talk("inbox", "--as", "bob")], [(1, "goes on")])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,73 @@
+"""An operator and three people at a cluster, with the steps that the tests of data safety share."""
+import os
+import re
+import shutil
+import sys
+import tempfile
+
+from cluster import Cluster, wait_for
+from talking import Talking
+
+
+def flip(file, at):
+    with open(file, "r+b") as it:
+        os.pwrite(it.fileno(), bytes([os.pread(it.fileno(), 1, at)[0] ^ 1]), at)
+
+
+def flip_record(node, index):
+    """One bit of this log record, in each copy of its page."""
+    file = node.data / "data.mdb"
+    for row in re.finditer(re.escape((10).to_bytes(2, sys.byteorder) + index.to_bytes(10, "big")), file.read_bytes()):
+        flip(file, row.end() + 40)
+
+
+def whole_files(node):
+    return sorted(each for each in node.data.glob("files/*") if not each.suffix)
+
+
+class Operating(Talking):
+    def found(self, names, prepare=None, **storage):
+        self.cluster = Cluster(names, {"storage": {"free_percent_min": 0, **storage}})
+        if prepare:
+            prepare(self.cluster)
+        self.enterContext(self.cluster)
+        self.signet, self.node, self.here = self.cluster.signet, self.cluster["a"], self.cluster.directory
+        self.serving(*self.cluster.members)
+        wait_for("feature level 3", lambda: all(each.replica().get("level") == 3 for each in self.cluster.members))
+        self.meet()
+        return self.cluster.members
+
+    def serving(self, *nodes):
+        for node in nodes:
+            if not node.running():
+                node.start()
+        wait_for("ready nodes", lambda: all(node.status().get("ready") for node in nodes), 60)
+
+    def try_talk(self, *words):
+        return self.signet(*words, "--node", self.node.url, check=False)
+
+    def try_order(self, *words):
+        return self.signet(*words, "--data", self.node.data, check=False)
+
+    def send_file(self, author, to, *words, size=100_000):
+        """Returns its contents, once every running node has it."""
+        before, content = len(whole_files(self.node)), os.urandom(size)
+        (self.here / "file").write_bytes(content)
+        self.send(author, to, "--file", self.here / "file", *words)
+        wait_for("its copies", lambda: all(len(whole_files(each)) > before for each in self.cluster.members if each.running()))
+        return content
+
+    def saved(self, who):
+        """The contents of the files that this person can fetch."""
+        into = self.here / tempfile.mkdtemp(dir=self.here)
+        self.try_talk("inbox", "--as", who, "--from", 1, "--save", into)
+        return sorted(each.read_bytes() for each in into.glob("[!.]*"))
+
+    def restore(self, backup, *words, keep=("keys",)):
+        """Into the directory of self.node, which is stopped."""
+        if self.node.running():
+            self.node.stop()
+        for each in self.node.data.iterdir():
+            if each.name not in keep:
+                shutil.rmtree(each) if each.is_dir() else each.unlink()
+        return self.try_order("restore", backup, *words)
