@@ -14,6 +14,7 @@ Rules, each breach on a line of its own:
   C4  what was acknowledged before another was sent stands before it                          out of order
   C5  in every lane n = 1, 2, 3… in log order, each naming the link before it                 out of order
   C6  sent again: the same index; another message under a used number: fork, with an event    doubled
+      (under a pruned number, both may be a fork without an event)
   C7  every inbox is delivered whole: positions 1, 2, 3… in log order, none missing, each one message for ever
   C8  a device's cursor never goes back, never beyond what it acknowledged, and nothing behind it is skipped
   C9  a bot answers every message once or gives it up in a dead letter, after at most 5 tries  bot
@@ -131,6 +132,12 @@ def check_acknowledged(history, log, report):
             for m in line["messages"]:
                 invoked[m["link"]] = min(line["t"], invoked.get(m["link"], line["t"]))
                 sent[m["key"], m["recipient"], m["n"]].add(m["link"])
+    pruned = {(m["key"], m["recipient"], m["n"]) for m in log.messages if m["index"] in log.folded}
+
+    def is_unproven(m, outcome):
+        """Under a pruned number, a node refuses what it cannot prove to be a duplicate, and has no evidence of a fork."""
+        return outcome["code"] == "fork" and (m["key"], m["recipient"], m["n"]) in pruned
+
     receipts = {}
     for line in history:
         if line["kind"] == "receipt":
@@ -143,9 +150,12 @@ def check_acknowledged(history, log, report):
             if len(line["outcomes"]) != len(messages):
                 report.breach("C1", "lost", f"a receipt with {len(line['outcomes'])} outcomes for {len(messages)}")
                 continue
-            receipts[line["root"]] = line
+            if not any(is_unproven(m, outcome) and where.get(m["link"]) for m, outcome in zip(messages, line["outcomes"])):
+                receipts[line["root"]] = line
             for m, outcome in zip(messages, line["outcomes"]):
                 link, code, index = m["link"], outcome["code"], outcome["index"]
+                if is_unproven(m, outcome) and where.get(link):
+                    continue
                 outcomes[link].add(code)
                 if code not in GOOD:
                     continue
@@ -202,7 +212,7 @@ def check_acknowledged(history, log, report):
         if line["kind"] != "receipt" or line["root"] not in batches or line["problem"]:
             continue
         for m, outcome in zip(batches[line["root"]], line["outcomes"]):
-            if outcome["code"] == "fork":
+            if outcome["code"] == "fork" and not is_unproven(m, outcome):
                 report.counts["forks"] += 1
                 if (m["author"], m["recipient"]) not in log.forks:
                     report.breach("C6", "doubled", f"a fork of author {m['author'][:16]} left no security event")

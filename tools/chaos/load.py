@@ -93,6 +93,9 @@ class Author(Roaming):
                                    {"code": o["code"], "index": o["index"], "expected": o["expected"]}
                                    for o in receipt["outcomes"]])
             self.newest = max([self.newest] + [o["index"] for o in receipt["outcomes"]])
+            # A batch that was accepted and pruned before its receipt arrived is refused for good. The checker decides whether that is so.
+            if receipt["root"] in self.waiting and any(o["code"] == "fork" for o in receipt["outcomes"]):
+                self.waiting[receipt["root"]] = (self.waiting[receipt["root"]][0], False)
 
     def _take(self, got):
         super()._take(got)

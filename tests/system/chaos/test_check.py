@@ -150,6 +150,19 @@ class Good(unittest.TestCase):
                 append(entries, committed(turn(2, 2), messages=[message(ALICE, 2, 7, 5, BOT, link(6))]))
             self.assertEqual(check.check(history, dumps, entries).render(), [])
 
+    def test_a_message_that_is_sent_again_may_be_refused_only_if_its_record_is_pruned(self):
+        for is_pruned in (True, False):
+            history, dumps, entries = good()
+            entries[3]["folded"] = is_pruned
+            history.append({**receipt(history, "r2"), "t": 91, "outcomes": [{"code": "fork", "index": 0, "expected": 4}]})
+            self.assertEqual("C2" in check.check(history, dumps, entries).breaches, not is_pruned)
+
+    def test_another_message_under_a_pruned_number_is_never_a_duplicate(self):
+        history, dumps, entries = good()
+        entries[2]["folded"] = True
+        receipt(history, "r4")["outcomes"][0]["code"] = "duplicate"
+        self.assertIn("C6", check.check(history, dumps, entries).breaches)
+
 
 class Bad(unittest.TestCase):
     """Each test spoils the good history in one way."""
