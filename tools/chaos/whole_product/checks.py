@@ -33,7 +33,7 @@ def check_inbox(world: World, person: CommandLine, node: Node) -> None:
 def check_inboxes(world: World, person: CommandLine) -> None:
     for node in world.cluster.nodes:
         world.eventually(functools.partial(check_inbox, world, person, node))
-    world.model.note_gone(person.name)
+    world.model.note_read(person.name)
 
 
 def check_stores(world: World) -> None:

@@ -43,6 +43,8 @@ class Message:
     deleted: dict[str, str] = dataclasses.field(default_factory=dict)       # reader -> reason
     seen_gone: set[str] = dataclasses.field(default_factory=set)
     delivered: set[str] = dataclasses.field(default_factory=set)
+    read_at: dict[str, float] = dataclasses.field(default_factory=dict)     # reader -> when their read position had passed it
+    unread_again: set[str] = dataclasses.field(default_factory=set)         # readers whose read position a restore has moved before it
 
     def is_required(self, reader: str) -> bool:
         may_be_gone = reader in self.optional or reader in self.deleted or self.expires < math.inf and time.time() > self.expires - 1
@@ -110,13 +112,14 @@ class Model:
                 self.delete(message, "expiry")
             elif self.deletes_read:
                 message.optional |= message.delivered
-                if message.delivered >= set(message.readers) and not message.rolled_back:
+                if message.delivered >= set(message.readers) and not message.rolled_back and not message.unread_again:
                     self.delete(message, "retention")
 
     def restore(self, backup_began: float, knows_erasures: bool) -> None:
         """The cluster is back at a backup. Rules and read positions are rolled back with it; expiry is not."""
         for message in self.all():
             message.rolled_back |= message.acknowledged > backup_began
+            message.unread_again |= {reader for reader, at in message.read_at.items() if at > backup_began}
             for reader, reason in list(message.deleted.items()):
                 # An author may send a rolled-back message again, and then it is a new message in the emptied inbox.
                 is_undone = reason == "retention" or reason == "emptying" and message.rolled_back or reason != "expiry" and not knows_erasures
@@ -139,15 +142,19 @@ class Model:
                 code = "deleted-returns" if reader in message.seen_gone else f"outlives-{reason}"
                 raise Finding(f"{code}/{message.workload}", f"node {node} serves {message} to {reader} after {reason}")
 
-    def note_gone(self, reader: str) -> None:
-        """No node serves what is deleted to this reader any more."""
+    def note_read(self, reader: str) -> None:
+        """This reader has read their whole inbox, and no node serves them what is deleted any more."""
         for message in self.all():
+            if reader in message.delivered and (reader not in message.read_at or reader in message.unread_again):
+                message.read_at[reader] = time.time()
+                message.unread_again.discard(reader)
             if reader in message.deleted and message.acknowledged < math.inf and not message.rolled_back:
                 message.seen_gone.add(reader)
 
     def waiting_bytes(self, reader: str) -> tuple[int, int]:
         """Bounds for the bytes that count against the inbox quota of a reader."""
         envelope_max = 2_000
-        waiting = [each for each in self.all() if reader in each.readers and each.channel != ROOM and (reader not in each.delivered or each.rolled_back)]
-        return (sum(len(each.file or b"") for each in waiting if each.is_required(reader)),
+        waiting = [each for each in self.all() if reader in each.readers and each.channel != ROOM
+                   and (reader not in each.delivered or each.rolled_back or reader in each.unread_again)]
+        return (sum(len(each.file or b"") for each in waiting if each.is_required(reader) and reader not in each.delivered),
                 sum(len(each.file or b"") * 11 // 10 + envelope_max for each in waiting if reader not in each.deleted))

@@ -14,6 +14,7 @@ def run(world: World, draw: random.Random) -> None:
     for earlier in backup, prune, compact:
         if draw.random() < 0.5:
             earlier.run(world, draw)
+    world.settle()
     older, level = os.environ["SIGNET_BINARY"], world.any_node().replica()["level"]
     for node in world.cluster.nodes:
         node.program = older
