@@ -1,6 +1,7 @@
 """What must hold after every round, once the cluster is quiet."""
 import concurrent.futures
 import functools
+import re
 import time
 
 from cluster import Node
@@ -36,11 +37,16 @@ def check_inboxes(world: World, person: CommandLine) -> None:
     world.model.note_read(person.name)
 
 
+def stored_tokens(node: Node) -> set[str]:
+    bodies = re.findall(r'"body":"([0-9a-f]*)"', node.signet("log", node.data, "--contents", "--json", check=False).stdout)
+    return {token for body in bodies for token in TOKEN.findall(bytes.fromhex(body).decode("latin-1"))}
+
+
 def check_stores(world: World) -> None:
     """Deleted texts and files are on no node, and the other files are on every node."""
     deleted = [each for each in world.model.all() if each.is_deleted_everywhere() and each.channel in ("direct", "room")]
     for node in world.cluster.nodes:
-        stored = set(TOKEN.findall(node.signet("log", node.data, "--contents", "--json", check=False).stdout))
+        stored = stored_tokens(node)
         files = {path.stem for path in node.data.glob("files/*")}
         for message in deleted:
             # What a room did with a message is a turn, which the rule for read messages does not cover.
@@ -48,6 +54,8 @@ def check_stores(world: World) -> None:
                 reason = min(message.deleted.values())
                 raise Finding(f"outlives-{reason}/{message.workload}", f"node {node.name} still stores {message} after {reason}")
         for message in world.model.all():
+            if message.workload == "plain" and message.token not in stored and any(map(message.is_required, message.readers)):
+                raise Finding("not-stored", f"the log of node {node.name} lacks {message}")
             if message.file_id and any(map(message.is_required, message.readers)) and not (node.data / "files" / message.file_id).exists():
                 raise Finding("file-not-copied", f"node {node.name} lacks the file of {message}")
         if missing := (node.ask() or {}).get("files", {}).get("missing"):
