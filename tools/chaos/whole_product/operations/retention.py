@@ -25,7 +25,7 @@ def run(world: World, draw: random.Random) -> None:
     began, name = world.now(), world.sleeper.name
     world.model.deletes_unread = True
     for message in world.model.all():
-        message.optional |= {reader for reader in message.readers if message.channel == "room" or reader not in message.delivered}
+        message.optional |= message.unread_again | {reader for reader in message.readers if message.channel == "room" or reader not in message.delivered}
         if message.readers == [name] and name not in message.delivered and message.acknowledged < began and not message.rolled_back:
             world.model.delete(message, "retention")
     world.set_rules(unread="2s")
