@@ -36,7 +36,8 @@ class Commands(Operating):
                           ("member", "invite", *data), ("inbox", "--as", "bob"), ("--help",)):
                 self.assertEqual(self.run_with(*words, stdout=full).returncode, 71, words)
         self.assertEqual([each["text"] for each in self.talk("inbox", "--as", "bob")], ["unread"])
-        self.assertEqual([each for each in self.order("member", "invitations") if each.get("uses_left")], [])
+        printed = self.order("member", "invite")[0]["number"]
+        self.assertEqual([each["number"] for each in self.order("member", "invitations")], [printed])
 
     def test_input_is_sent_or_refused(self):
         send = ("send", "--as", "alice", "--to", "bob")
