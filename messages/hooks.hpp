@@ -16,7 +16,7 @@
 //   RESENT_STAYS      a message that is sent again keeps its contents in the log
 //   FOLD_UNREAD       a record is folded although it holds contents
 //   FOLD_BY_SIGHT     a record is folded because this node has it as a husk
-//   FOLDED_FORKS      a message that is sent again behind its folded record is a fork
+//   PRUNED_UNPROVEN   any message under a pruned lane number counts as a duplicate
 //   EARLIER_LOST      a row's value at the beginning gives way to that at the next cut
 //   DELETE_EARLY      folded records are deleted at the cut, before it is the beginning
 //   BEGIN_UNASKED     the beginning moves without a member that is away

@@ -20,7 +20,7 @@ standing_message batch_plan::find_standing(applying& at, const stored_batch& bat
   const lane_id lane{batch.signer(), plan.recipient};
   if (const auto place = find_place(at.txn, lane, n)) {
     if (place->is_folded())
-      return {{}, {}, !SIGNET_BUG("FOLDED_FORKS")};
+      return {{}, {}, true};
     if (!place->link.is_zero())
       return {place->link, place->index};
     if (!earlier_ || earlier_index_ != place->index) {
@@ -95,7 +95,7 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
     const auto why_not = is_next ? cargo_.judge(at.txn, message.header, out.kind == entry_kind::bot_committed) : plan.barred;
     verdict = plan.judge.judge({n, message.header.previous, message.link}, at.index, why_not, [&](lane_number earlier_n) {
       const auto stands = find_standing(at, batch, plan, earlier_n);
-      if (!stands.folded || at.level < level_of_copies)
+      if (!stands.folded || at.level < level_of_copies || SIGNET_BUG("PRUNED_UNPROVEN"))
         return stands;
       if (!proven)
         proven.emplace(batch.size(), [&](std::size_t other) { return batch.message(static_cast<std::uint32_t>(other)); },

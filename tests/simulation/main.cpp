@@ -45,7 +45,7 @@ constexpr known_bug known_bugs[] = {
   {"FOLD_UNREAD", 500},     {"FOLD_BY_SIGHT", 500},     {"EARLIER_LOST", 500},        {"DELETE_EARLY", 500},
   {"CONTENTS_UNASKED", 0, "absent_member"}, {"SEND_FOLDED", 0, "asked_for_what_is_gone"},
   {"BEGIN_UNASKED", 0, "absent_member"}, {"ROWS_UNCHECKED", 0, "wrong_row"}, {"BEGINNING_OF_ONE", 0, "beginning_of_one"},
-  {"FOLDED_FORKS", 0, "resent_behind_the_beginning"},
+  {"PRUNED_UNPROVEN", 0, "resent_behind_the_beginning"},
   {"FIG8", 0, "figure_8"},  {"CHANGE_EARLY", 0, "two_changes"}, {"CHECKPOINT_OF_ONE", 0, "lying_member"},
   {"PROMISES_FORGOTTEN", 0, "rolled_back_disk_after_restarts"},
 };
