@@ -177,6 +177,9 @@ status repair_log(const node_settings& settings, const std::vector<storage::dama
       return fail(ec::corrupt, "more is damaged than log records");
     which.insert(*index);
   }
+  // A damaged row keeps its key in a free page. The request comes first, so that no repair is left without a compaction.
+  if (const auto requested = request_compaction(settings.data); !requested)
+    return requested;
   std::string from;
   const auto done = storage::repair_records(replica_options_from(settings), {which.begin(), which.end()},
                                             [&](log_index index, log_index applied) { return fetch_record(others, index, applied, from); });
@@ -187,7 +190,6 @@ status repair_log(const node_settings& settings, const std::vector<storage::dama
     what += " " + to_string(index);
   (void)remember(settings.data, {{"time_ms", value(system_clock().wall())}, {"damage", damage}, {"healed", what}, {"from", from},
                                  {"set_aside", ""}});
-  request_compaction(settings.data);  // the damaged row keeps its key in a free page
   storage::forget_damage(settings.data);
   spdlog::warn("log_repaired records=\"{}\" from={} next=\"look at the disk (dmesg, smartctl)\"", what, from);
   return {};

@@ -33,7 +33,12 @@ bool is_full_of_free_pages(const running_node& at) {
 
 } // namespace
 
-void request_compaction(const std::filesystem::path& data) { std::ofstream{data / compaction_due_name}; }
+status request_compaction(const std::filesystem::path& data) {
+  const auto request = data / compaction_due_name;
+  if (!std::ofstream{request})
+    return fail(ec::disk_full, "cannot create " + request.string() + "; check the free space and the permissions of that directory");
+  return {};
+}
 
 void space_reclaimer::look(const running_node& at) {
   const auto now = at.clock.steady();

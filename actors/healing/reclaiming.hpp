@@ -10,8 +10,8 @@
 
 namespace signet {
 
-/// The node compacts when it runs next.
-void request_compaction(const std::filesystem::path& data);
+/// The node compacts when it runs next. Fails if the request cannot be written, for example on a full disk.
+status request_compaction(const std::filesystem::path& data);
 
 class space_reclaimer {
 public:
