@@ -4,6 +4,7 @@
 #include "messages/forgetting.hpp"
 #include "messages/schema/session.capnp.h"
 #include "tools/cli/messages.hpp"
+#include "tools/cli/unsent.hpp"
 
 #include <iostream>
 #include <nlohmann/json.hpp>
@@ -40,13 +41,16 @@ int erase(const message_flags& flags, const common_flags& common) {
       request.root().getErase().setLink(data_of(which->view()));
   }
   const auto where = home::find(common.home);
-  const auto node = where.load(flags.as).and_then([&](const own_identity& who) { return client::connect(where, who, options_from(flags, common)); });
+  const auto own = where.load(flags.as);
+  const auto node = own.and_then([&](const own_identity& who) { return client::connect(where, who, options_from(flags, common)); });
   const auto acked = node.and_then([&](const auto& to) { return to->publish("signet/v1/session", request.finish()); });
   if (!acked)
     return report(acked.error(), common);
   (*node)->leave();
   if (acked->code != mqtt::reason_code::success)
     return report(erasure_refused(acked->reason), common);
+  if (const auto noted = flags.whole_inbox ? status{} : note_unsent(*own, which, log_index{flags.index}); !noted)
+    return report({noted.error().code, "the message is erased, but this home could send it again after a restore: " + noted.error().context}, common);
   common.json ? print({{"erased", flags.whole_inbox ? "inbox" : "message"}}) : void(std::cout << "erased\n");
   return exit_good;
 }

@@ -422,7 +422,7 @@ namespace {
 nlohmann::json pending_json(const std::vector<lane_file::pending>& messages) {
   auto out = nlohmann::json::array();
   for (const auto& each : messages)
-    out.push_back({{"n", value(each.n)}, {"link", each.link.hex()}, {"body", to_base64url(each.body)}});
+    out.push_back({{"n", value(each.n)}, {"link", each.link.hex()}, {"body", to_base64url(each.body)}, {"index", value(each.index)}});
   return out;
 }
 /// False: it is damaged.
@@ -432,7 +432,7 @@ bool read_messages(const nlohmann::json& from, std::vector<lane_file::pending>& 
     auto own = link::parse(each.value("link", ""));
     if (!body || !own)
       return false;
-    into.push_back({lane_number{each.value("n", std::uint64_t{0})}, *own, std::move(*body)});
+    into.push_back({lane_number{each.value("n", std::uint64_t{0})}, *own, std::move(*body), log_index{each.value("index", std::uint64_t{0})}});
   }
   return true;
 }

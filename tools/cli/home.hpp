@@ -38,6 +38,7 @@ struct lane_file {
     lane_number n{};
     signet::link link;
     bytes body;
+    log_index index{};  ///< at which a node has accepted it
   };
   std::vector<pending> waiting;    ///< oldest first, dense, ending at the tail
   /// The newest messages before those. A node has said that it took them, which is no proof: if one does not have them, they are

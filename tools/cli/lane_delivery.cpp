@@ -95,6 +95,7 @@ void lane_delivery::count_off(std::size_t still_waiting, std::size_t& into) {
 void lane_delivery::take(std::span<const receipt::line> lines) {
   constexpr std::size_t listed_max = 16;
   for (std::size_t i = 0; i < lines.size(); ++i) {
+    lane_.waiting[i].index = lines[i].outcome.index;
     if (common_.json) {
       auto said = to_json(lines[i].outcome, lines[i].link);
       said["private"] = read_object(lane_.waiting[i].body).value_or(message_object{}).type == private_type;

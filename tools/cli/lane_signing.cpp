@@ -1,6 +1,7 @@
 #include "tools/cli/lane_signing.hpp"
 
 #include "messages/spans.hpp"
+#include "tools/cli/unsent.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -73,6 +74,8 @@ status append_to_lane(lane_file& lane, const own_lane& of, const message_flags& 
 status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file::pending> messages) {
   const auto& signer = of.between.key.public_half();
   for (const auto& each : messages) {
+    if (is_unsent(of.between.who, each.link))
+      continue;
     const auto header = read_header(each.body);
     const auto object = read_object(each.body);
     if (!header || !object)

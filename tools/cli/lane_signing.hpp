@@ -29,7 +29,7 @@ struct own_lane {
 /// outcome is not known, the identical bytes are sent again, never another message under the same number.
 status append_to_lane(lane_file& lane, const own_lane& of, const message_flags& flags, std::span<const std::string> texts,
                       std::span<const reading_key> readers = {});
-/// Signs the contents of these messages again, as the next ones of the lane.
+/// Signs the contents of these messages again, as the next ones of the lane. Those that their author has erased are left out.
 status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file::pending> messages);
 /// As many of `waiting` from `begin` on as one batch takes.
 result<built_batch> batch_of(const signing_key& key, const std::vector<lane_file::pending>& waiting, std::size_t begin, std::size_t& end);

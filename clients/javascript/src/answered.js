@@ -80,6 +80,14 @@ export class Answered {
     message.askAt = now + message.pauseMs
   }
 
+  /** Its author has erased this message. Returns what to store. */
+  markErased (link) {
+    return Object.fromEntries(this.#find((each) => each.link === link).map((message) => {
+      const { id, askAt, pauseMs, asks, ...kept } = Object.assign(message, { isErased: true })
+      return [`answered/${id}`, kept]
+    }))
+  }
+
   isRefused (link) {
     return this.#find((each) => each.outcome === 'refused' && each.link === link).length > 0
   }

@@ -193,6 +193,7 @@ export class Signet {
   async erase (message) {
     const { index, link } = placeOf(message)
     await (await this.#attached()).request({ which: 'erase', erase: { index, link: unhex(link) } })
+    await this.#device.sender.noteErased(link)
   }
 
   /** @param {import('signet-client').Place & { to: string }} sent */

@@ -34,6 +34,7 @@ export class Outbox {
   #lanes = new Map()     // recipient in hex → {n, link} of the last message taken
   #before               // recipient → where its lane was before it began again at a node's word, until there is proof
   #wentBack = new Set()  // recipients, since the last batch was made
+  #leftOut = {}          // what to store, with the next receipt, about erased messages that are not sent again
   #lastId = 0
   #heldUntil = 0
   #delayMs = secondTryMs
@@ -78,6 +79,12 @@ export class Outbox {
   /** There is proof of this one, and so of those before it in its lane. Returns what to store. */
   prove (message) {
     return { ...this.#answered.forget(message.to, message.n), ...this.#before.delete(message.to) && { [`before/${message.to}`]: null } }
+  }
+
+  /** Returns what to store. */
+  markErased (link) {
+    for (const message of this.#messages.values()) message.isErased ||= message.link === link || undefined
+    return this.#answered.markErased(link)
   }
 
   /** The node has no such message although one said that it was accepted. What its lane lacks leaves again. Returns what to store. */
@@ -193,6 +200,12 @@ export class Outbox {
       }
       const lane = tails.get(message.to) ?? this.#lanes.get(message.to) ?? { n: 0, link: new Uint8Array(0) }
       const { body, link } = this.#makeBody(message, cluster, lane)
+      // After a restore the cluster recognises an erased message by its link, so it must not get another number.
+      if (message.isErased && hex(link) !== message.link) {
+        this.#messages.delete(message.id)
+        this.#leftOut[`answered/${message.id}`] = null
+        continue
+      }
       bytes += body.length + 8
       if (made.length === batchMessagesMax || (made.length > 0 && bytes > bytesMax)) break
       tails.set(message.to, { n: lane.n + 1, link })
@@ -220,7 +233,8 @@ export class Outbox {
       return { changes: {}, ended: [], untrue: [], behind: [], delayed: receipt.problem }
     }
     this.#delayMs = secondTryMs
-    const changes = {}
+    const changes = this.#leftOut
+    this.#leftOut = {}
     const ended = []
     const untrue = []
     const behind = []

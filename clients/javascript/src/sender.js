@@ -43,6 +43,11 @@ export class Sender {
     return this.#outbox.size
   }
 
+  /** @param {string} link of a message that this identity has erased */
+  noteErased (link) {
+    return this.#device.state.save(this.#outbox.markErased(link))
+  }
+
   /**
    * It is stored together with all else that is set before the next `await`. Nobody has to wait for the outcome.
    * @param {import('./message.js').Draft} draft @returns {Promise<any>}

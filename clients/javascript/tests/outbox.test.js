@@ -45,6 +45,7 @@ function make () {
     unproven: (now) => outbox.unproven(now),
     prove: (message) => remember(outbox.prove(message)),
     disprove: (message) => remember(outbox.disprove(message)),
+    markErased: (link) => remember(outbox.markErased(hex(link))),
     stored
   }
 }
@@ -85,6 +86,24 @@ test('a refused message gives its number to the next one, and other lanes do not
   const again = outbox.next()
   assert.deepEqual(says(again), ['good bob:1', 'better bob:2'])
   assert.deepEqual(outbox.judge(again, ['accepted', 'accepted']), ['good: accepted', 'better: accepted'])
+})
+
+test('an erased message that a restore has lost leaves again under its link, and never under another one', () => {
+  const outbox = make()
+  for (const text of ['file', 'erased', 'last']) outbox.add(bob, text)
+  const first = outbox.next()
+  outbox.judge(first, ['accepted', 'accepted', 'accepted'])
+  outbox.markErased(first.messages[1].link)
+  outbox.restart()
+  outbox.add(bob, 'new')
+  outbox.judge(outbox.next(), ['gap'], 0, 1)
+  const again = outbox.next(1000)
+  assert.deepEqual(says(again), ['file bob:1', 'erased bob:2', 'last bob:3', 'new bob:4'])
+  outbox.judge(again, ['file_missing', 'gap', 'gap', 'gap'], 1000)
+  const renumbered = outbox.next(1000)
+  assert.deepEqual(says(renumbered), ['last bob:1', 'new bob:2'])
+  outbox.judge(renumbered, ['accepted', 'accepted'], 1000)
+  assert.equal([...outbox.stored.values()].some(({ tag }) => tag === 'erased'), false)
 })
 
 test('a fork or a gap that is no consequence is told for each message, and never tried again', () => {

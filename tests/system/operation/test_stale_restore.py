@@ -106,6 +106,20 @@ class Clients(Operating):
         self.assertIn("1 accepted, 0 refused", sent.stderr)
         self.assertEqual([each["text"] for each in self.talk("inbox", "--as", "bob")], ["kept"] * 3 + ["new"])
 
+    def test_an_unsent_message_behind_a_lost_file_gets_no_new_link(self):
+        a, = self.found("a")
+        self.send("alice", "bob", "first")
+        self.order("backup", self.here / "old")
+        self.send_file("alice", "bob")
+        by_index, by_link = (self.send("alice", "bob", "unsent") for _ in range(2))
+        self.send("alice", "bob", "kept")
+        self.talk("erase", "--as", "alice", "--index", by_index["index"])
+        self.talk("erase", "--as", "alice", "--index", by_link["index"], "--link", by_link["link"])
+        self.restore(self.here / "old")
+        self.serving(a)
+        self.assertIn("1 accepted, 0 refused", self.try_talk("send", "--as", "alice", "--to", "bob", "new").stderr)
+        self.assertEqual(self.inbox("bob"), ["first", "kept", "new"])
+
     def test_an_app_reads_an_inbox_that_has_grown_past_its_old_position(self):
         a, = self.found("a")
         me = self.app()["me"]

@@ -1,0 +1,38 @@
+#include "tools/cli/unsent.hpp"
+
+#include <fstream>
+#include <nlohmann/json.hpp>
+
+namespace signet::cli {
+namespace {
+
+/// Lanes are replaced whole, so they can be read without their lock, which a running `signet send` holds.
+std::optional<link> find_sent_at(const own_identity& who, log_index index) {
+  std::vector<std::optional<link>> found;
+  std::error_code no_lanes;
+  for (const auto& file : std::filesystem::directory_iterator{who.directory / "lanes", no_lanes}) {
+    const auto lane = nlohmann::json::parse(std::ifstream{file.path()}, nullptr, false);
+    for (const auto& each : lane.is_object() ? lane.value("taken", nlohmann::json::array()) : nlohmann::json::array())
+      if (each.is_object() && each.value("index", std::uint64_t{0}) == value(index))
+        found.push_back(link::parse(each.value("link", "")));
+  }
+  return found.size() == 1 ? found.front() : std::nullopt;
+}
+
+} // namespace
+
+status note_unsent(const own_identity& who, const std::optional<link>& message, log_index index) {
+  const auto which = message ? message : find_sent_at(who, index);
+  if (!which)
+    return {};
+  std::error_code reported_below;
+  std::filesystem::create_directory(who.directory / "unsent", reported_below);
+  return write_file(who.directory / "unsent" / which->hex(), {}, true);
+}
+
+bool is_unsent(const own_identity& who, const link& message) {
+  std::error_code absent;
+  return std::filesystem::exists(who.directory / "unsent" / message.hex(), absent);
+}
+
+} // namespace signet::cli

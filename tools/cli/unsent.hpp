@@ -1,0 +1,15 @@
+#pragma once
+// The messages that an identity has erased: HOME/identities/NAME/unsent/LINK, an empty file for each.
+//
+// A home sends its newest messages again if a restore has lost them. The cluster recognises an erased one by its link, so it must never get
+// another number, which would change that link.
+
+#include "tools/cli/home.hpp"
+
+namespace signet::cli {
+
+/// Without a link: the message that this home has sent to this log index, if there is just one.
+status note_unsent(const own_identity& who, const std::optional<link>& message, log_index index);
+bool is_unsent(const own_identity& who, const link& message);
+
+} // namespace signet::cli
