@@ -52,6 +52,10 @@ void write_place(schema::MailPlace::Builder out, const mail_place& place) {
 }
 
 void write_actor_parts(schema::TurnOfActor::Builder out, const bot_turn& turn) {
+  out.setJournal(static_cast<std::uint8_t>(turn.marks.journal));
+  out.setResumes(turn.marks.resumes);
+  out.setBegun(turn.marks.begun);
+  out.setMoved(turn.marks.moved);
   for (auto mail = turn.mail.begin(); auto to : out.initMail(static_cast<unsigned>(turn.mail.size()))) {
     to.setBot(as_data(mail->bot.view()));
     to.setActor(mail->actor);
@@ -95,7 +99,13 @@ bool read_actor_parts(schema::TurnOfActor::Reader in, bot_turn& turn) {
     turn.audiences.push_back({audience.getMessage(), read.people(audience.getPeople())});
     read.good = read.good && audience.getMessage() < turn.messages;
   });
-  return read.good && turn.what != bot_turn::outcome::failed && (turn.what == bot_turn::outcome::done || turn.rows.empty());
+  turn.marks = {read.up_to(journal_change::ends, in.getJournal()), in.getResumes(), in.getBegun(), in.getMoved()};
+  if (turn.what == bot_turn::outcome::failed)
+    return read.good && turn.marks != turn_marks{} && turn.marks.journal <= journal_change::begins && turn.mail.empty() && turn.rows.empty() &&
+           turn.reads.empty();
+  if (turn.what == bot_turn::outcome::set_aside)
+    return read.good && turn.rows.empty() && turn.marks.journal == journal_change::unchanged;
+  return read.good && !turn.is_begin_record();
 }
 
 void write_settings(schema::BotOrdered::Builder out, const std::vector<bot_setting>& settings) {

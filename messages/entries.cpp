@@ -285,6 +285,8 @@ bytes bot_ordered_entry(const bot_order_given& what) {
       case kind::release: out.setRelease(what.number); break;
       case kind::hand_over: out.setHandOver(); break;
       case kind::configure: write_settings(out, what.settings); break;
+      case kind::move: out.setMove(what.number); break;
+      case kind::remove: out.setRemove(); break;
     }
     if (!what.user.is_zero())
       out.setUser(octets(what.user.view()));

@@ -8,6 +8,7 @@
 #include "messages/envelope/voucher.hpp"
 #include "messages/events.hpp"
 #include "messages/forgetting.hpp"
+#include "messages/invocation.hpp"
 #include "messages/member_order.hpp"
 #include "messages/roster.hpp"
 
@@ -161,8 +162,11 @@ struct bot_turn {
   std::vector<bot_row_change> rows{};
   std::vector<bot_rows_read> reads{};
   std::vector<bot_audience> audiences{};
+  // from level 3 on
+  turn_marks marks{};
+  bool is_begin_record() const { return marks.journal == journal_change::begins; }
   bool has_more() const {
-    return !mail.empty() || !rows.empty() || !reads.empty() || !audiences.empty() ||
+    return !mail.empty() || !rows.empty() || !reads.empty() || !audiences.empty() || marks != turn_marks{} ||
            (what == outcome::set_aside && (messages > 0 || !timers.empty()));
   }
   bool operator==(const bot_turn&) const = default;
@@ -171,12 +175,12 @@ struct bot_turn {
 std::size_t size_of(const bot_turn& turn);
 
 struct bot_order_given {
-  enum class kind : std::uint8_t { pause, resume, retry, drop, release, hand_over, configure };
+  enum class kind : std::uint8_t { pause, resume, retry, drop, release, hand_over, configure, move, remove };
   permalink bot;
   kind what = kind::pause;
-  std::uint64_t number = 0;  ///< retry, drop: of the dead letter; release: index of the deployment
-  permalink user;            ///< pause, resume; zero: the whole bot. hand_over; zero: those who run the cluster
-  // release, as in bot_deployment
+  std::uint64_t number = 0;  ///< retry, drop: of the dead letter; release, move: index of the deployment
+  permalink user;            ///< pause, resume, move; zero: the whole bot. hand_over; zero: those who run the cluster
+  // release, as in bot_deployment. For move, `step` is the release to move from; 0: any.
   std::uint64_t step = 0;
   public_key signer{};
   signet::signature signature{};

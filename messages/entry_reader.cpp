@@ -32,9 +32,9 @@ bool is_part(const program_content& what) {
 }
 
 bot_timer read_timer(field_reader& fields, schema::BotTimer::Reader in) {
-  bot_timer out{fields.text(in.getName(), bot_timer_name_bytes_max), wall_ms{in.getDueMs()},
+  bot_timer out{fields.text(in.getName(), deadline_timer.size()), wall_ms{in.getDueMs()},
                 fields.data(in.getPayload(), bot_timer_payload_bytes_max)};
-  fields.good = fields.good && !out.name.empty();
+  fields.good = fields.good && !out.name.empty() && (out.name.size() <= bot_timer_name_bytes_max || out.name == deadline_timer);
   return out;
 }
 
@@ -153,6 +153,8 @@ bot_order_given read_order(field_reader& fields, schema::BotOrdered::Reader in) 
       fields.good = fields.good && read_settings(in, out.settings);
       break;
     case schema::BotOrdered::HAND_OVER: out.what = kind::hand_over; break;
+    case schema::BotOrdered::MOVE: out.what = kind::move; out.number = in.getMove(); break;
+    case schema::BotOrdered::REMOVE: out.what = kind::remove; break;
     default: fields.good = false;
   }
   return out;

@@ -16,6 +16,9 @@
 //   RESENT_STAYS      a message that is sent again keeps its contents in the log
 //   FOLD_UNREAD       a record is folded although it holds contents
 //   FOLD_BY_SIGHT     a record is folded because this node has it as a husk
+//   PIN_IGNORED       an invocation that has called or acted outside continues on the newest release
+//   LETTER_FORGETS    a dead letter loses its journal
+//   DEADLINE_ABANDONS a deadline stops a callee that has begun
 //   PRUNED_UNPROVEN   any message under a pruned lane number counts as a duplicate
 //   EARLIER_LOST      a row's value at the beginning gives way to that at the next cut
 //   DELETE_EARLY      folded records are deleted at the cut, before it is the beginning

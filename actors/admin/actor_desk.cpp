@@ -11,7 +11,7 @@ namespace {
 using nlohmann::json;
 
 constexpr std::size_t actors_at_once = 1'000, mail_counted_max = 1'000, rows_at_once = 20, tables_shown_max = 100;
-constexpr std::size_t settings_bytes_max = 64UL * 1024, secret_bytes_min = 8;
+constexpr std::size_t settings_bytes_max = 64UL * 1024;
 
 std::optional<std::string> grant_of_host(const std::string& host) {
   const auto normal = host.size() < 200 && host.find_first_of("/?#*") == std::string::npos ? host_of_url("https://" + host) : std::nullopt;
@@ -60,6 +60,8 @@ void show_actor(const storage::read_txn& txn, const permalink& bot, const permal
   std::optional<std::string> next = "";
   for (std::size_t tables = 0; next && tables < tables_shown_max; ++tables)
     storage::scan_actor_rows(txn, {bot, actor, *std::exchange(next, std::nullopt)}, [&](const bot_row_change& row) {
+      if (is_key_of_node(row.key))
+        return true;
       into["tables"].push_back(row.key.substr(0, row.key.find('/')));
       next = row.key.substr(0, row.key.find('/')) + '0';  // follows the slash
       return false;

@@ -1,11 +1,13 @@
 #include "actors/admin/bot_desk.hpp"
 
 #include "actors/admin/actor_desk.hpp"
+#include "actors/admin/invocation_desk.hpp"
 #include "actors/bots/bot_runner.hpp"
 #include "actors/replica/propose_and_wait.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/setup/cluster_keys.hpp"
 #include "storage/views/actors.hpp"
+#include "storage/views/bot_removal.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
@@ -19,15 +21,15 @@ using nlohmann::json;
 
 constexpr auto bots_patience = 2s;
 constexpr std::size_t letters_at_once = 100;
-constexpr auto glance_patience = 500ms;
-constexpr std::size_t users_waiting_shown_max = 100;  // whoever looks every second shall not count a long queue each time
 
 json or_null(const auto& id) { return id.is_zero() ? json(nullptr) : json(id.hex()); }
+
+std::string_view shown_name(std::string_view timer) { return timer == deadline_timer ? bots::call_timer : timer; }
 
 json describe(const bot_cause& cause) {
   switch (cause.what) {
     case bot_cause::kind::message: return {{"message", value(cause.position)}};
-    case bot_cause::kind::timer: return {{"timer", cause.timer}, {"due_ms", value(cause.due)}};
+    case bot_cause::kind::timer: return {{"timer", shown_name(cause.timer)}, {"due_ms", value(cause.due)}};
     case bot_cause::kind::online: return {{"presence", "online"}};
     case bot_cause::kind::offline: return {{"presence", "offline"}};
     case bot_cause::kind::sealed: return {{"sealed", value(cause.seal.index)}, {"leaf", cause.seal.leaf}};
@@ -49,7 +51,8 @@ public:
     if (what == "deploy")
       return deploy();
     const auto bot = storage::find_bot_named(txn_, text("bot"));
-    if (!bot)
+    const bool is_of_removal = what == "holdings" || what == "remove";
+    if (!bot || (storage::is_removed_bot(txn_, *bot) && what != "hand-over" && !(is_of_removal && storage::is_removal_unfinished(txn_, *bot))))
       return fail(ec::not_found, "no bot " + text("bot") + "; signet bot list names them");
     who_ = *bot;
     if (what == "show")
@@ -72,6 +75,14 @@ public:
       return configure();
     if (what == "release")
       return release();
+    if ((is_of_removal || what == "move") && storage::find_level(txn_) < storage::level_of_journals)
+      return fail(ec::configuration, "this needs all nodes of the cluster at this release; finish the upgrade first");
+    if (what == "holdings")
+      return show_holdings(txn_, who_);
+    if (what == "remove")
+      return remove();
+    if (what == "move")
+      return move();
     return order(what);
   }
 
@@ -86,7 +97,8 @@ private:
   json list() {
     auto out = json::array();
     for (const auto& bot : storage::read_bots(txn_))
-      out.push_back(show(bot.bot, bot.row));
+      if (value(bot.row.release) != 0)
+        out.push_back(show(bot.bot, bot.row));
     return out;
   }
 
@@ -118,6 +130,7 @@ private:
                      {"program", or_null(each.row.program)},
                      {"signer", or_null(each.row.signer)},
                      {"manifest", json::parse(each.row.manifest, nullptr, false)}});
+    show_pins(txn_, who_, out);
     return out;
   }
 
@@ -165,10 +178,11 @@ private:
       txn_, storage::encode_key(storage::bot_user_key{who_, user}), [&](const storage::bot_timer_name_key& key, const storage::due_row& due) {
         if (key.bot != who_ || key.user != user)
           return false;
-        out["timers"].push_back({{"name", key.name}, {"due_ms", value(due.due)}});
+        out["timers"].push_back({{"name", shown_name(key.name)}, {"due_ms", value(due.due)}});
         return out["timers"].size() < 100;
       });
     show_actor(txn_, who_, user, text("table"), text("after"), out);
+    show_invocation(txn_, who_, user, out);
     return out;
   }
 
@@ -188,6 +202,7 @@ private:
                      {"actor", storage::find_actor_name(txn_, who_, each.row.user)},
                      {"time_ms", value(each.row.time)},
                      {"attempts", each.row.attempts},
+                     {"steps", storage::find_invocation_of_letter(txn_, who_, each.row.user, each.number).value_or(storage::invocation_row{}).steps},
                      {"cause", describe(each.row.cause)},
                      {"error", each.row.error},
                      {"trace", each.row.trace}});
@@ -215,6 +230,23 @@ private:
     return propose(bot_ordered_entry(given), given.number != 0    ? "dead letter " + std::to_string(given.number)
                                              : given.user.is_zero() ? "the bot"
                                                                     : "this user");
+  }
+
+  result<json> move() {
+    const auto target = number("index") != 0 ? log_index{number("index")} : storage::find_bot(txn_, who_)->release;
+    const auto releases = "; signet bot releases " + text("bot") + " shows what there is";
+    if (!storage::find_release(txn_, who_, target))
+      return fail(ec::not_found, "there is no release " + to_string(target) + releases);
+    const auto count = count_movable(txn_, who_, id<permalink>("user"), log_index{number("from")}, target);
+    if (count == 0)
+      return fail(ec::not_found, "no such invocation is pinned to another release than " + to_string(target) + releases);
+    return propose(bot_ordered_entry({who_, bot_order_given::kind::move, value(target), id<permalink>("user"), number("from")}), "these invocations have ended")
+      .map([&](const json&) { return json{{"moved", count}, {"release", value(target)}}; });
+  }
+
+  /// Deletes a part. The caller repeats it until there is no such bot.
+  result<json> remove() {
+    return propose(bot_ordered_entry({who_, bot_order_given::kind::remove, 0, {}}), "the bot");
   }
 
   result<json> configure() {
@@ -324,6 +356,8 @@ private:
     auto bot = find_bot_identity(desk_.keys, what.name);
     if (!bot)
       return tl::make_unexpected(bot.error());
+    if (storage::is_removal_unfinished(txn_, bot->who))
+      return fail(ec::configuration, "the removal of " + what.name + " was interrupted; finish it first: signet bot remove " + what.name);
     what.bot = bot->who;
     what.identity = to_bytes(bot->first.serialised());
     if (const auto signed_by = sign(what, what.name, [&](const cluster_id& cluster) { return deployment_content(cluster, what); }); !signed_by)
@@ -367,47 +401,6 @@ private:
 };
 
 } // namespace
-
-json bot_desk::overview() const {
-  auto out = json::array();
-  {
-    const auto txn = store->read();
-    for (const auto& [bot, row] : storage::read_bots(txn))
-      out.push_back({{"bot", bot.hex()},
-                     {"name", row.name},
-                     {"paused", row.paused},
-                     {"turns", row.turns},
-                     {"failures", row.failures},
-                     {"dead_letters", row.dead_letters},
-                     {"users_waiting", storage::read_users_waiting(txn, bot, {}, users_waiting_shown_max).size()},
-                     {"here", nullptr}});
-  }
-  if (!supervisor)
-    return out;
-  // All are asked before the first is waited for: together they take no longer than the slowest.
-  caf::scoped_actor self{*system};
-  const auto find = [&](const json& bot) {
-    return self->request(supervisor, glance_patience, supervision::find_child{bot["name"].get<std::string>()});
-  };
-  const auto ask = [&](const bot_actor& runner) { return self->request(runner, glance_patience, status_asked{}); };
-  std::vector<decltype(find(out))> found;
-  std::vector<std::pair<json*, decltype(ask({}))>> asked;
-  for (const auto& bot : out)
-    found.push_back(find(bot));
-  for (std::size_t i = 0; i < found.size(); ++i)
-    found[i].receive([&](const caf::actor& runner) { asked.emplace_back(&out[i], ask(caf::actor_cast<bot_actor>(runner))); },
-                     [](const caf::error&) {});
-  for (auto& [bot, answer] : asked)
-    answer.receive(
-      [here = &(*bot)["here"]](const std::string& text) {
-        const auto said = json::parse(text, nullptr, false);
-        for (const char* key : {"phase", "host", "running", "backing_off", "hosts_lost", "last_cause", "in_outage", "never_rests", "calls", "conversations"})
-          if (said.contains(key))
-            (*here)[key] = said[key];
-      },
-      [](const caf::error&) {});
-  return out;
-}
 
 result<std::string> bot_desk::answer(const std::string& request) const {
   const auto asked = json::parse(request, nullptr, false);

@@ -1,8 +1,12 @@
 #include "actors/bots/actor_turns.hpp"
 
 #include "actor_rules.hpp"
+#include "actors/bots/turn_inputs.hpp"
 #include "actors/bots/turn_judge.hpp"
+#include "invocation_rules.hpp"
+#include "storage/forgetting/erasure.hpp"
 #include "storage/views/actors.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
 namespace signet {
@@ -28,98 +32,222 @@ std::optional<bots::actor_address> waits_for(bot_scene& scene, conversation_queu
   return party.answered ? std::nullopt : std::optional{bots::read_callee(*party.calling, who.bot)};
 }
 
+/// `of_bot`, `actor`: who is at the other end.
+bots::actor_mail mail_for_program(const storage::read_txn& txn, const permalink& bot, const permalink& of_bot, std::string actor, const mail_head& head,
+                                  mail_content& content) {
+  return {.kind = static_cast<bots::mail_kind>(head.what),
+          .bot = content.bounced ? content.bounced->bot : of_bot == bot ? "" : storage::find_bot(txn, of_bot).value_or(storage::bot_row{}).name,
+          .actor = content.bounced ? content.bounced->actor : std::move(actor),
+          .call = head.call,
+          .deadline = head.deadline,
+          .about = content.personal ? head.about : content.person,
+          .type = std::move(content.type),
+          .body = std::move(content.body),
+          .personal = content.personal};
+}
+
+/// Puts what a result brings about into its turn.
+class result_writer {
+public:
+  result_writer(bot_scene& scene, conversation_queue& queue, const turn_so_far& of, const bots::turn_result& result, bot_turn& turn)
+    : scene_{scene}, queue_{queue}, where_{*queue.find(turn.user)}, of_{of}, inputs_{*of.inputs}, result_{result}, turn_{turn} {}
+
+  /// Why the turn has failed; nothing: it has not.
+  std::optional<std::string> add_mail() {
+    for (const auto& mail : result_.mail) {
+      const auto other = mail.bot.empty() ? std::nullopt : scene_.reads.bot_named(mail.bot);
+      const auto* to = mail.bot.empty() ? &scene_.standing : other ? &*other : nullptr;
+      if (to == nullptr && mail.answers())  // its bot was removed
+        continue;
+      if (auto wrong = bots::judge_address(mail, to ? &to->program.actors : nullptr); wrong || !to)
+        return wrong;
+      auto& out = turn_.mail.emplace_back(bot_mail{to->id, mail.actor, {static_cast<mail_head::kind>(mail.kind), mail.call, mail.deadline, about(mail.about)}, {}});
+      mail_content content{mail.type, mail.body};
+      if (scene_.has_journals)
+        complete(mail, out.head, content);
+      if (auto cycle = mail.kind == bots::mail_kind::call ? find_cycle() : std::nullopt) {
+        if (!scene_.has_journals)
+          return cycle;
+        bounce(mail, clean(*cycle, bot_error_bytes_max), out, content);
+      }
+      out.content = encode_mail(content);
+    }
+    return std::nullopt;
+  }
+
+  void add_rows() {
+    for (const auto& row : result_.rows)
+      turn_.rows.push_back({row.key, about(row.about), {row.value.json, row.value.data}});
+    std::set<std::string_view> set_later;
+    for (auto timer = turn_.timers.rbegin(); scene_.has_journals && timer != turn_.timers.rend(); ++timer)
+      if (set_later.insert(timer->name).second && value(timer->due) != 0 && (timer->name != legacy_deadline_timer || result_.journal || !storage::makes_call(turn_)))
+        turn_.rows.emplace_back(timer_origin_row(*timer, {turn_.now, extend_path(path(), "timer " + timer->name)})).about = about({});
+  }
+
+  std::optional<std::string> add_journal() {
+    using enum bots::journal_update::kind;
+    const bool ends_call = turn_.marks.resumes && turn_.cause.what != bot_cause::kind::message;
+    if (ends_call && turn_.cause.mail.answers && turn_.cause.letter == 0)
+      turn_.timers.insert(turn_.timers.begin(), {std::string{deadline_timer}, {}, {}});
+    const auto update = result_.journal ? result_.journal->what : keep;
+    const auto& waiting = where_.party.work.suspended;
+    if (update == suspend)
+      return add_step();
+    if (ends_call || (update == end && waiting && !waiting->calls))
+      turn_.marks.journal = journal_change::ends;
+    return std::nullopt;
+  }
+
+private:
+  permalink about(const permalink& said) const { return where_.party.actor.empty() ? turn_.user : said; }
+
+  const std::string& path() {
+    if (path_.empty())
+      path_ = path_of(scene_.standing.id, turn_, inputs_.content.what, inputs_.content.timer_id) + (of_.is_given_up() ? " given up" : "");
+    return path_;
+  }
+
+  void complete(const bots::actor_mail& mail, mail_head& head, mail_content& content) {
+    const auto name = mail.answers() ? std::string{"answer"} : mail.bot + "/" + mail.actor + "\n" + mail.type;
+    content.id = extend_path(path(), name + "\n" + std::to_string(sent_[name]++));
+    content.personal = mail.personal;
+    if (!mail.personal)
+      content.person = std::exchange(head.about, {});
+    const auto& waiting = where_.party.work.suspended;
+    content.follows_retry = turn_.cause.letter != 0 || (waiting && waiting->calls && waiting->retried);
+  }
+
+  std::optional<std::string> find_cycle() {
+    return bots::find_ring({scene_.standing.row.name, self()}, result_, [&](const bots::actor_address& who) { return waits_for(scene_, queue_, who); });
+  }
+
+  void bounce(const bots::actor_mail& call, const std::string& sentence, bot_mail& out, mail_content& content) {
+    content.bounced = {call.bot, call.actor, sentence};
+    out.bot = scene_.standing.id;
+    out.actor = self();
+    out.head.what = mail_head::kind::refusal;
+    scene_.orders.emplace_back(tell_of_bot{"deadlock", self(), sentence});
+  }
+
+  std::string self() const { return name_as_actor(where_.party.actor, turn_.user); }
+
+  std::optional<std::string> add_step() {
+    const auto step = bots::make_step(scene_.reads.request_for(order_for(scene_, where_, of_)), result_);
+    const journal none;
+    const auto& before = turn_.marks.resumes ? inputs_.journal : none;
+    if (auto excess = bots::judge_journal_size(before.size_bytes + bots::size_of(step)))
+      return excess;
+    const auto* came = std::get_if<bots::actor_mail>(&inputs_.content.what);
+    const auto person = !before.about.is_zero() ? before.about : about(came != nullptr && came->personal ? came->about : permalink{});
+    const auto id = turn_.marks.resumes ? inputs_.invocation->id : turn_.number;
+    if (came != nullptr && came->kind == bots::mail_kind::call)
+      turn_.rows.push_back(caller_row(id, *came));
+    add_step_rows(step, {id, turn_.number, before.steps.size(), path(), person}, turn_.rows);
+    if (const auto* call = bots::find_call(result_))
+      turn_.timers.push_back({std::string{deadline_timer}, call->deadline, to_bytes(as_bytes(call->bot + "/" + call->actor))});
+    turn_.marks.journal = journal_change::suspends;
+    return std::nullopt;
+  }
+
+  bot_scene& scene_;
+  conversation_queue& queue_;
+  const conversation_queue::conversation& where_;
+  const turn_so_far& of_;
+  const turn_inputs& inputs_;
+  const bots::turn_result& result_;
+  bot_turn& turn_;
+  std::string path_;
+  std::map<std::string, std::size_t> sent_;  // by address and type
+};
+
 } // namespace
 
 bot_party read_party(const storage::read_txn& txn, const permalink& bot, const permalink& user) {
   using namespace storage;
   bot_party out{find_actor_name(txn, bot, user), txn.get(table::bots::ref, user.view()).has_value(), {},
-                !read_mailbox(txn, bot, user, {.answers = true}, 1).empty()};
-  const std::string timer{bots::call_timer};
-  if (const auto due = get<table::bot_timer_names>(txn, {bot, user, timer}))
-    out.calling = as_text(get<table::bot_timers>(txn, {bot, due->due, user, timer}).value_or(raw_value{}).raw);
+                !read_mailbox(txn, bot, user, {.answers = true}, 1).empty(), read_open_work(txn, bot, user)};
+  const std::string timer{out.deadline()};
+  const auto due = get<table::bot_timer_names>(txn, {bot, user, timer});
+  if (!due || (out.work.suspended ? !out.work.suspended->calls : find_level(txn) >= level_of_journals))
+    return out;
+  // A program may give a timer of its own the name of the legacy deadline.
+  if (const auto callee = as_text(get<table::bot_timers>(txn, {bot, due->due, user, timer}).value_or(raw_value{}).raw); bots::names_callee(callee))
+    out.calling = callee;
   return out;
 }
 
 bots::actor_mail sent_mail(const storage::read_txn& txn, const permalink& bot, const bot_mail& mail) {
-  const auto content = as_text(mail.content);
-  const auto end = content.find('\0');
-  return {static_cast<bots::mail_kind>(mail.head.what),
-          mail.bot == bot ? "" : storage::find_bot(txn, mail.bot).value_or(storage::bot_row{}).name,
-          mail.actor,
-          mail.head.call,
-          mail.head.deadline,
-          mail.head.about,
-          std::string{content.substr(0, end)},
-          to_bytes(as_bytes(content.substr(end + 1)))};
+  auto content = decode_mail(mail.content);
+  auto out = mail_for_program(txn, bot, mail.bot, mail.actor, mail.head, content);
+  if (content.bounced)
+    out.kind = bots::mail_kind::call;
+  return out;
 }
 
-bots::actor_mail arrived_mail(const storage::read_txn& txn, const storage::mail_key& key, const storage::mail_row& mail) {
+bots::actor_mail arrived_mail(const storage::read_txn& txn, const storage::mail_key& key, const storage::mail_row& mail, mail_content content) {
   const auto from = name_as_actor(storage::find_actor_name(txn, mail.from_bot, mail.from), mail.from);
-  auto out = sent_mail(txn, key.bot, {mail.from_bot, from, mail.head, mail.content});
-  out.id = to_string(key.place.index) + "." + std::to_string(key.place.item);
+  auto out = mail_for_program(txn, key.bot, mail.from_bot, from, mail.head, content);
+  out.id = content.id.empty() ? to_string(key.place.index) + "." + std::to_string(key.place.item) : content.id;
+  if (content.bounced) {
+    out.deadline = {};
+    out.type = "text";
+    out.body = to_bytes(as_bytes(content.bounced->sentence));
+  }
+  if (!out.personal && storage::is_erased(txn, out.about))
+    out.about = {};
   return out;
 }
 
 bots::table_row seen_row(bot_row_change row) { return {std::move(row.key), row.about, {row.value.json, std::move(row.value.data)}}; }
 
-std::optional<std::string> read_rows(bot_scene& scene, const conversation_queue& queue, const bots::rows_wanted& wanted, turn_so_far& into) {
-  std::map<std::string_view, const bot_row_change*> newer;
-  for (const auto& each : queue.ended())
-    if (each.turn.user == into.turn.user)
-      for (const auto& row : each.turn.rows)
-        if (row.key >= wanted.from && row.key < wanted.before)
-          newer[row.key] = &row;
+bool has_acted_outside(const bot_turn& turn) { return std::ranges::any_of(turn.outside, bots::is_external, &bot_outside_call::name); }
+
+void refuse_caller(bot_scene& scene, const bots::actor_mail& call, bot_turn& turn) {
+  const auto bot = call.bot.empty() ? scene.standing.id : scene.reads.bot_named(call.bot).value_or(bot_standing{}).id;
+  if (!bot.is_zero())
+    turn.mail.push_back({bot, call.actor, {mail_head::kind::refusal, call.call}, encode_mail({"text", to_bytes(as_bytes(bots::erased_call_sentence))})});
+}
+
+std::optional<std::string> read_rows(const conversation_queue& queue, const bots::rows_wanted& wanted, turn_so_far& into) {
   bots::range_reader range{wanted, into.rows};
-  auto next = newer.begin();
-  scene.reads.rows(into.turn.user, wanted.from, [&](bot_row_change stored) {
-    for (; next != newer.end() && next->first <= stored.key; ++next)
-      if (!range.take(seen_row(*next->second)))
-        return false;
-    return newer.contains(stored.key) || range.take(seen_row(std::move(stored)));
+  queue.rows_of(into.turn.user)(wanted.from, [&](bot_row_change row) {
+    return is_key_of_node(row.key) ? row.key < wanted.before : range.take(seen_row(std::move(row)));
   });
-  while (next != newer.end() && range.take(seen_row(*next->second)))
-    ++next;
   return range.finish(into.rows);
 }
 
 std::optional<std::string> take_result(bot_scene& scene, conversation_queue& queue, const turn_so_far& of, const bots::turn_result& result,
                                        bot_turn& turn) {
-  const auto& actor = queue.find(turn.user)->party.actor;
-  const auto about = [&](const permalink& said) { return actor.empty() ? turn.user : said; };
+  if (result.journal && !scene.has_journals)
+    return "it uses a journal, and its request has not offered contract " + std::to_string(bots::contract_of_journals);
   turn.messages = static_cast<std::uint32_t>(result.messages.size());
   for (std::uint32_t i = 0; i < turn.messages; ++i)
     if (const auto& people = result.messages[i].audience; !people.empty())
       turn.audiences.push_back({i, people});
   for (const auto& timer : result.timers)
     turn.timers.push_back({timer.name, timer.due.value_or(wall_ms{}), timer.payload});
-  for (const auto& mail : result.mail) {
-    const auto other = mail.bot.empty() ? std::nullopt : scene.reads.bot_named(mail.bot);
-    const auto* to = mail.bot.empty() ? &scene.standing : other ? &*other : nullptr;
-    if (auto wrong = bots::judge_address(mail, to ? &to->program.actors : nullptr); wrong || !to)
-      return wrong;
-    auto content = to_bytes(as_bytes(mail.type + '\0'));
-    append(content, mail.body);
-    turn.mail.push_back({to->id, mail.actor, {static_cast<mail_head::kind>(mail.kind), mail.call, mail.deadline, about(mail.about)}, std::move(content)});
-  }
   for (const auto& range : of.rows)
     turn.reads.push_back({range.from, range.before, static_cast<std::uint32_t>(range.rows.size())});
+  result_writer writer{scene, queue, of, result, turn};
+  if (auto wrong = writer.add_mail())
+    return wrong;
   if (of.is_given_up()) {
     turn.pause = result.rule.pause.value_or(turn.pause);
   } else {
+    if (auto wrong = bots::judge_journal_update(of.inputs->content.what, turn.marks.resumes, turn.cause.letter != 0, result))
+      return wrong;
     if (result.state)
       turn.state = bot_memory{result.state->json, result.state->data};
     turn.seals = result.seals;
-    for (const auto& row : result.rows)
-      turn.rows.push_back({row.key, about(row.about), {row.value.json, row.value.data}});
+    writer.add_rows();
+    if (auto excess = writer.add_journal())
+      return excess;
   }
   if (!turn.has_more())
     return std::nullopt;
-  if (!scene.reads.knows_actors())
+  if (!scene.has_journals && scene.reads.level() == level_first)
     return "actors and tables need all nodes of the cluster at this release; finish the upgrade";
-  if (auto excess = judge_size(turn, result.messages))
-    return excess;
-  return bots::find_ring({scene.standing.row.name, name_as_actor(actor, turn.user)}, result,
-                         [&](const bots::actor_address& who) { return waits_for(scene, queue, who); });
+  return judge_size(turn, result.messages);
 }
 
 } // namespace signet

@@ -2,6 +2,7 @@
 // Mail and rows on their way between a program and the log.
 
 #include "actors/bots/conversation_queue.hpp"
+#include "actors/bots/mail_content.hpp"
 #include "storage/tables/tables.hpp"
 
 namespace signet {
@@ -10,13 +11,20 @@ bot_party read_party(const storage::read_txn& txn, const permalink& bot, const p
 inline std::string name_as_actor(const std::string& actor, const permalink& user) { return actor.empty() ? actor_of_user(user) : actor; }
 
 // As a program of `bot` sees them.
-bots::actor_mail arrived_mail(const storage::read_txn& txn, const storage::mail_key& key, const storage::mail_row& mail);
+bots::actor_mail arrived_mail(const storage::read_txn& txn, const storage::mail_key& key, const storage::mail_row& mail, mail_content content);
 bots::actor_mail sent_mail(const storage::read_txn& txn, const permalink& bot, const bot_mail& mail);
 bots::table_row seen_row(bot_row_change row);
 
+/// The outage of a turn that waits for the files of this node.
+inline constexpr std::string_view files_outage = "files";
+/// Whether an effect or a request of this turn has been answered.
+bool has_acted_outside(const bot_turn& turn);
+/// Adds to the turn of a rejected invocation the refusal for its caller.
+void refuse_caller(bot_scene& scene, const bots::actor_mail& call, bot_turn& turn);
+
 // These say why the turn has failed; nothing: it has not.
 /// Of the store, and of the turns before that are not durable yet.
-std::optional<std::string> read_rows(bot_scene& scene, const conversation_queue& queue, const bots::rows_wanted& wanted, turn_so_far& into);
+std::optional<std::string> read_rows(const conversation_queue& queue, const bots::rows_wanted& wanted, turn_so_far& into);
 /// Puts all that a result brings about into `turn`, but the bodies of its messages.
 std::optional<std::string> take_result(bot_scene& scene, conversation_queue& queue, const turn_so_far& of, const bots::turn_result& result,
                                        bot_turn& turn);

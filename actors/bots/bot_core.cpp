@@ -1,4 +1,5 @@
 #include "actors/bots/bot_core.hpp"
+#include "storage/views/level.hpp"
 
 #include <algorithm>
 
@@ -34,6 +35,11 @@ bot_core::bot_core(permalink who, cluster_id cluster, const signing_key& key, bo
 std::vector<bot_order> bot_core::step(bot_event event, moment now) {
   scene_.now = now;
   std::visit([this](auto&& what) { on(std::move(what)); }, std::move(event));
+  // All turns of an epoch have the same contract, so that a replay knows it.
+  if (phase_ == phase::working && !scene_.has_journals && !in_flight_ && scene_.reads.level() >= storage::level_of_journals) {
+    queue_.forget();
+    claim();
+  }
   if (phase_ == phase::working) {
     hosts_.step();
     queue_.step();
@@ -62,27 +68,38 @@ void bot_core::on(bot_leads&& event) {
   const auto term = event.surely ? event.term : 0;
   if (term == term_)
     return;
-  // Also when one term follows the other: somebody else may have led in between.
+  term_ = term;  // also when one term follows the other: somebody else may have led in between
+  restart();
+}
+
+void bot_core::restart() {
   queue_.forget();
   in_flight_.reset();
   answered_ = true;
   try_at_ = never;
   epoch_ = doubts_ = displaced_ = 0;
   phase_ = phase::resting;
-  term_ = term;
   if (term_ != 0)
     return claim();
   hosts_.stop_all();
 }
 
 void bot_core::claim() {
+  if (value(scene_.reads.bot().row.release) == 0) {  // it was removed
+    phase_ = phase::resting;
+    scene_.standing.row.release = {};
+    return hosts_.stop_all();
+  }
   phase_ = phase::claiming;
+  scene_.has_journals = scene_.reads.level() >= storage::level_of_journals;
   propose(bot_started_entry(who_));
 }
 
 void bot_core::begin_working() {
   phase_ = phase::working;
   scene_.standing = scene_.reads.bot();
+  if (scene_.standing.row.epoch == 0)  // it was removed after the claim
+    return restart();
   queue_.begin();
 }
 
@@ -171,6 +188,8 @@ void bot_core::refused(const entry_result& answer) {
         leaf -= queue_.ended()[at].messages.size();
       }
   }
+  if (phase_ == phase::working && answer.code == ec::version_conflict && queue_.drop_turns_of_erased())
+    return;
   displace("an entry was refused: " + std::string{name(answer.code)});
 }
 
@@ -179,13 +198,18 @@ void bot_core::refused(const entry_result& answer) {
 void bot_core::on(bot_woken&&) { queue_.woken(); }
 
 void bot_core::on(bot_changed&&) {
+  if (phase_ == phase::resting && term_ != 0)
+    return claim();
   if (phase_ != phase::working)
     return;
   const auto before = std::exchange(scene_.standing, scene_.reads.bot());
+  if (scene_.standing.row.epoch == 0)  // it was removed, and perhaps deployed again
+    return restart();
   const bool same_release = scene_.standing.row.release == before.row.release;
   if (!same_release)
     hosts_.forgive();
   queue_.look_again(same_release);
+  hosts_.choose_releases_again();
 }
 
 void bot_core::on(bot_presence&& event) {

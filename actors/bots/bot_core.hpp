@@ -13,6 +13,7 @@
 //  3. A failed attempt is durable before the handler runs again on its cause.
 //  4. The bot runs on the node that leads surely, under an epoch of its own.
 //  5. A pause starts no new turn, and undoes none: what has begun ends and counts, so nothing outside is called twice for it.
+//  6. A turn acts outside only after the log has pinned it to its release, and an invocation that has called or acted stays there.
 // Whose turn is next: conversation_queue. Where it runs, and who is to blame: bot_hosts. This class keeps the log.
 
 #include "actors/bots/bot_hosts.hpp"
@@ -42,6 +43,7 @@ private:
   void on(auto&& event) { hosts_.on(std::forward<decltype(event)>(event)); }
 
   // the log
+  void restart();
   void claim();
   void propose(bytes entry);
   void write_what_has_ended();

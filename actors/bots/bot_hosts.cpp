@@ -1,6 +1,6 @@
 #include "actors/bots/bot_hosts.hpp"
 
-#include "actors/bots/actor_turns.hpp"
+#include "actors/bots/turn_inputs.hpp"
 #include "actors/bots/turn_judge.hpp"
 
 #include <algorithm>
@@ -15,46 +15,25 @@ constexpr std::uint64_t told_late_ms = 200;      ///< that a process was held, a
 /// How the error of a handler begins that has used up the memory of its process, which ends by itself then: bots/sdk/program/serve.cpp.
 constexpr std::string_view out_of_memory = "std::bad_alloc";
 
-bool reads_object(const bot_outside_call& call) { return call.name.starts_with(bots::object_url); }
-
-/// With what turns have written that are not in the log yet.
-std::string latest_object(bot_reads& reads, const conversation_queue& queue, std::string_view url) {
-  const auto which = permalink::parse(url.substr(bots::object_url.size())).value_or(permalink{});
-  const bots::outgoing* latest = nullptr;
-  for (const auto& turn : queue.ended())
-    for (const auto& message : turn.messages)
-      latest = message.version.number != 0 && message.version.object == which ? &message : latest;
-  return latest != nullptr ? bots::object_answer(latest->version, latest->type, latest->body) : reads.object(which);
-}
-
-/// Whether it writes an object that has changed since it was read. Then it is given the new one.
-bool renew_objects(bot_reads& reads, const conversation_queue& queue, bots::turn_result& result) {
-  bool changed = false;
-  for (auto& call : result.outside) {
-    const auto writes = [&](const bots::outgoing& each) { return each.version.number != 0 && call.name.ends_with(each.version.object.hex()); };
-    if (call.name.starts_with(bots::object_url) && std::ranges::any_of(result.messages, writes)) {
-      const auto before = std::exchange(call.answer, latest_object(reads, queue, call.name));
-      changed = changed || before != call.answer;
-    }
-  }
-  return changed;
-}
-
 } // namespace
 
 void bot_hosts::begin_turns() {
-  begin_turns(main_, false, std::min(turns_ahead_max, scene_.standing.program.parallel * turns_ahead));
-  begin_turns(ward_, true, 1);
+  begin_turns(main_, false);
+  begin_turns(ward_, true);
+  run_pinned_turns();
 }
 
-void bot_hosts::begin_turns(std::uint64_t host, bool suspects, std::size_t at_once) {
+std::size_t bot_hosts::turns_at_once(const host& of) { return of.suspects ? 1 : std::min(turns_ahead_max, of.program.parallel * turns_ahead); }
+
+void bot_hosts::begin_turns(std::uint64_t host, bool suspects) {
   auto& ready = queue_.ready(suspects);
   const auto here = hosts_.find(host);
   if (here == hosts_.end() || !here->second.ready)
     return;
+  const auto at_once = turns_at_once(here->second);
   for (auto& again = queue_.unfinished(suspects); !again.empty() && here->second.turns.size() < at_once; again.pop_front())
     if (auto* where = queue_.find(again.front().turn.user); where != nullptr && where->running == again.front().id)
-      run(host, std::move(again.front()), *where);
+      dispatch(host, std::move(again.front()), *where);
   for (auto left = ready.size(); left > 0 && here->second.turns.size() < at_once && queue_.takes_more(); --left) {
     const auto user = ready.front();
     ready.pop_front();
@@ -83,42 +62,28 @@ bool bot_hosts::is_wary(std::uint64_t host) const {
 }
 /// Turns that are as long as others before them are none of those that never end.
 std::uint64_t bot_hosts::time_of_a_turn(std::uint64_t host) const {
-  const std::uint64_t all = scene_.standing.program.turn_timeout_ms;
+  const std::uint64_t all = hosts_.at(host).program.turn_timeout_ms;
   return is_wary(host) ? std::clamp(longest_turn_ms_ * 4, all / scene_.rules.wary_part, all) : all;
-}
-
-void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, conversation& what) {
-  bot_turn turn;
-  turn.user = user;
-  turn.number = what.ahead.turn + 1;
-  turn.attempt = what.ahead.attempts + 1;
-  turn.cause = what.tasks.front();
-  turn.release = hosts_[host].release;
-  turn.now = scene_.now.wall;
-  scene_.random.fill(turn.seed.raw);
-  turn.outside = turn.cause.letter != 0 && what.ahead.attempts == 0 ? scene_.reads.outside_of(turn.cause.letter) : what.ahead.outside;
-  std::erase_if(turn.outside, reads_object);  // each attempt reads anew
-  if (turn.cause.mail.answers && turn.cause.letter == 0 && !what.party.calling)  // too late, or never asked for
-    return queue_.end_turn(std::move(turn), {});
-  run(host, {std::move(turn)}, what);
 }
 
 void bot_hosts::run(std::uint64_t host, turn_so_far what, conversation& where) {
   const auto user = what.turn.user;
   auto& here = hosts_[host];
   const auto each = time_of_a_turn(host);
-  const auto time = each * (1 + here.turns.size() / scene_.standing.program.parallel);
-  auto deadline = scene_.now.steady + time + (host == ward_ ? told_late_ms : 0);
+  const auto time = each * (1 + here.turns.size() / here.program.parallel);
+  auto deadline = scene_.now.steady + time + (here.suspects ? told_late_ms : 0);
   for (const auto& [id, before] : here.turns)  // they may have been given more time: the first one in the queue is judged first
     deadline = std::max(deadline, before.deadline + 1);
   turn_at_work work{user, {}, scene_.now.steady, deadline, std::max(deadline, scene_.now.steady + time * starved_times_max),
                     !is_wary(host)};
-  auto& turn = what.turn;
-  turn.release = here.release;
   what.id = where.running = queue_.next_turn_id();
-  scene_.orders.push_back(run_bot_turn{host, what.id, user, turn.number, turn.attempt, turn.cause, turn.now, turn.seed, turn.outside, where.memory,
-                                       is_wary(host) ? std::max(longest_cpu_ms_ * 4, scene_.rules.wary_cpu_ms) : 0, where.party.actor, what.rows,
-                                       what.is_given_up() ? std::optional{turn.error} : std::nullopt, scene_.standing.program.wants_signatures});
+  auto order = order_for(scene_, where, what);
+  order.host = host;
+  order.id = what.id;
+  order.cpu_ms_max = is_wary(host) ? std::max(longest_cpu_ms_ * 4, scene_.rules.wary_cpu_ms) : 0;
+  if (what.turn.marks.resumes)
+    order.journal = what.inputs->journal.steps;
+  scene_.orders.emplace_back(std::move(order));
   work.begun = std::move(what);
   here.turns.emplace(where.running, std::move(work));
 }
@@ -157,61 +122,6 @@ void bot_hosts::on(bot_turn_ended&& event) {
   conclude(event.host, std::move(begun), std::move(event.result));
 }
 
-void bot_hosts::conclude(std::uint64_t host, turn_so_far what, bots::turn_result result) {
-  auto& where = *queue_.find(what.turn.user);
-  const bool asks_object = !result.error && result.http && result.http->request.url.starts_with(bots::object_url);
-  if (asks_object)
-    result.outside.push_back({result.http->request.url, latest_object(scene_.reads, queue_, result.http->request.url)});
-  const bool has_new_objects = asks_object || (!result.error && renew_objects(scene_.reads, queue_, result));
-  if (has_new_objects && !outside_fits(result))
-    result.error = "the objects that it reads hold more than " + std::to_string(bot_outside_bytes_max) + " bytes";
-  if (!result.error || outside_fits(result))
-    what.turn.outside = outside_of(result);
-  if (!result.error && has_new_objects)
-    return run(host, std::move(what), where);
-  if (!result.error && result.read) {
-    result.error = read_rows(scene_, queue_, *result.read, what);
-    if (!result.error)
-      return run(host, std::move(what), where);
-  } else if (!result.error && result.http) {
-    where.running = what.id;
-    scene_.orders.push_back(fetch_for_bot{what.id, *result.http});
-    fetching_.try_emplace(where.running, std::move(what), std::move(result));
-    return;
-  } else if (!result.error) {
-    auto turn = what.turn;
-    result.error = take_result(scene_, queue_, what, result, turn);
-    if (!result.error) {
-      where.suspect = where.suspect && what.is_given_up();
-      return queue_.end_turn(std::move(turn), std::move(result.messages));
-    }
-  }
-  queue_.fail_turn(std::move(what), *result.error, result.trace, result.rule);
-  scene_.counts.last_cause = "a handler failed";
-}
-
-void bot_hosts::on(bot_fetched&& event) {
-  auto fetched = fetching_.extract(event.id);
-  auto* where = fetched ? queue_.find(fetched.mapped().first.turn.user) : nullptr;
-  if (where == nullptr || where->running != event.id)
-    return;
-  where->running = 0;
-  auto& [what, asked] = fetched.mapped();
-  const bool is_of_files = asked.http->request.url.starts_with(bots::file_url);
-  if (event.how == bot_fetched::kind::answered) {
-    if (!asked.http->name.empty() || !is_of_files)
-      asked.outside.push_back({asked.http->name, std::move(event.text)});
-    if (outside_fits(asked)) {
-      what.turn.outside = outside_of(asked);
-      return queue_.run_again(std::move(what));
-    }
-    event.text = "its outside calls hold more than " + std::to_string(bot_outside_bytes_max) + " bytes";
-  }
-  asked.rule.outage = event.how != bot_fetched::kind::away ? "" : is_of_files ? "files" : asked.http->name;
-  queue_.fail_turn(std::move(what), event.text, {}, asked.rule);
-  scene_.counts.last_cause = "a request failed";
-}
-
 void bot_hosts::on(bot_host_ready&& event) {
   if (auto found = hosts_.find(event.host); found != hosts_.end()) {
     found->second.ready = true;
@@ -238,9 +148,9 @@ void bot_hosts::on(bot_host_overdrawn&& event) {
     found->second.turns.begin()->second.deadline = scene_.now.steady;
 }
 
-std::uint64_t bot_hosts::start_host(bool suspects) {
-  hosts_[++last_host_].release = scene_.standing.row.release;
-  scene_.orders.push_back(start_bot_host{last_host_, scene_.standing.row.release, suspects});
+std::uint64_t bot_hosts::start_host(log_index release, bool suspects) {
+  hosts_[++last_host_] = {release, scene_.program_of(release), suspects};
+  scene_.orders.push_back(start_bot_host{last_host_, release, suspects});
   return last_host_;
 }
 
@@ -266,7 +176,7 @@ void bot_hosts::step() {
     if (std::any_of(host->second.turns.begin(), host->second.turns.end(),
                     [&](const auto& turn) { return turn.second.deadline <= scene_.now.steady; })) {
       scene_.orders.push_back(stop_bot_host{host->first});
-      lose_host(host->first, "it took longer than " + std::to_string(scene_.standing.program.turn_timeout_ms) + " ms", fault::overdue);
+      lose_host(host->first, "it took longer than " + std::to_string(host->second.program.turn_timeout_ms) + " ms", fault::overdue);
     }
   }
   make_way_in_ward();
@@ -278,7 +188,7 @@ void bot_hosts::step() {
                           hosts_.at(ward_).idle_since + scene_.rules.ward_idle_ms <= scene_.now.steady))
     ward_ = 0;
   std::erase_if(hosts_, [&](const auto& each) {
-    const bool over = each.first != main_ && each.first != ward_ && each.second.turns.empty();
+    const bool over = each.first != main_ && each.first != ward_ && !each.second.is_pinned && each.second.turns.empty();
     if (over)
       scene_.orders.push_back(stop_bot_host{each.first});
     return over;
@@ -286,15 +196,16 @@ void bot_hosts::step() {
   if (start_host_at_ > scene_.now.steady)
     return;
   if (main_ == 0)
-    main_ = start_host(false);
+    main_ = start_host(scene_.standing.row.release, false);
   if (ward_ == 0 && has_suspects() && start_ward_at_ <= scene_.now.steady)
-    ward_ = start_host(true);
+    ward_ = start_host(scene_.standing.row.release, true);
 }
 
 /// Whoever was at work there begins anew. At fault is who was overdue, or who was alone; else all of them are suspects. A program
 /// that does not even start has no turn to blame: it would make a dead letter of everybody's message.
 void bot_hosts::lose_host(std::uint64_t id, const std::string& why, fault whose) {
   const auto turns = std::move(hosts_.at(id).turns);
+  const bool is_pinned = hosts_.at(id).is_pinned, has_run = !turns.empty() && whose != fault::of_the_program;
   hosts_.erase(id);
   if (main_ == id)
     main_ = 0;
@@ -303,8 +214,11 @@ void bot_hosts::lose_host(std::uint64_t id, const std::string& why, fault whose)
     start_ward_at_ = scene_.now.steady + scene_.rules.ward_rest_ms;
   }
   ++scene_.counts.hosts_lost;
-  if (turns.empty() || whose == fault::of_the_program) {
+  if (!has_run)
     scene_.counts.last_failure = scene_.counts.last_cause = why;
+  if (is_pinned) {
+    lose_pinned_host(id, has_run);
+  } else if (!has_run) {
     start_host_at_ = scene_.after(scene_.rules.host_start, ++host_failures_);
   } else {
     if (scene_.now.steady < wary_until_)
@@ -324,7 +238,7 @@ void bot_hosts::lose_host(std::uint64_t id, const std::string& why, fault whose)
     found->suspect = found->suspect || whose == fault::unknown || at_fault;
     if (at_fault && (whose != fault::overdue || turn.in_full))
       queue_.fail_turn(turn.begun, why);
-    else if (turn.begun.is_given_up() || (turn.begun.turn.cause.letter == 0 && turn.begun.turn.outside != found->ahead.outside))
+    else if (turn.begun.is_given_up() || turn.begun.turn.outside != found->ahead.outside)
       queue_.run_again(turn.begun);  // what it has got from outside is not asked for twice
     else
       queue_.list(turn.user, *found);
@@ -332,7 +246,7 @@ void bot_hosts::lose_host(std::uint64_t id, const std::string& why, fault whose)
 }
 
 steady_ms bot_hosts::next_step() const {
-  auto at = never;
+  auto at = next_pinned_step();
   for (const auto& [id, host] : hosts_)
     for (const auto& [turn_id, turn] : host.turns)
       at = std::min(at, turn.deadline);
@@ -350,6 +264,7 @@ void bot_hosts::stop_all() {
     scene_.orders.push_back(stop_bot_host{id});
   hosts_.clear();
   fetching_.clear();
+  pinned_.clear();
   main_ = ward_ = 0;
 }
 

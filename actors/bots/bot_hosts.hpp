@@ -8,6 +8,7 @@
 // wears a brake (cpu_brake). And for a while after a turn that took too long or its process with it, the main host allows each turn
 // only a part of its time, and little more of a core than others have used; who needs more begins anew in the ward, with all of it and
 // without blame.
+// A turn that is pinned to an earlier release runs in a host of that release, which is started when it is needed.
 
 #include "actors/bots/conversation_queue.hpp"
 
@@ -32,6 +33,8 @@ public:
   void stop_all();
   /// How the release before has failed says nothing of a new one.
   void forgive();
+  /// An operator may have moved turns that wait for the host of an earlier release.
+  void choose_releases_again();
   void show(bot_picture& out) const;
 
 private:
@@ -47,28 +50,46 @@ private:
   };
   struct host {
     log_index release{};
-    bool ready = false;
-    std::map<std::uint64_t, turn_at_work> turns;
+    bots::program_manifest program{};
+    bool suspects = false, is_pinned = false, ready = false;
+    std::map<std::uint64_t, turn_at_work> turns{};
     steady_ms idle_since{};    ///< when the last turn ended
+  };
+  struct pinned_turns {
+    std::deque<turn_so_far> waiting;
+    std::uint64_t host = 0;      ///< 0: none runs
+    std::uint64_t failures = 0;  ///< of its start, in a row
+    steady_ms start_at{};
   };
 
   void make_way_in_ward();
-  std::uint64_t start_host(bool suspects);
+  std::uint64_t start_host(log_index release, bool suspects);
   enum class fault : std::uint8_t { none, unknown, overdue, of_the_program };
   void lose_host(std::uint64_t id, const std::string& why, fault whose);
-  void begin_turns(std::uint64_t host, bool suspects, std::size_t at_once);
-  void begin_turn(std::uint64_t host, const permalink& user, conversation& what);
+  void begin_turns(std::uint64_t host, bool suspects);
+  static std::size_t turns_at_once(const host& of);
   void run(std::uint64_t host, turn_so_far what, conversation& where);
-  void conclude(std::uint64_t host, turn_so_far what, bots::turn_result result);
   bool has_suspects() const { return !queue_.ready(true).empty() || !queue_.unfinished(true).empty(); }
   bool is_at_work(const permalink& user) const;
   bool is_wary(std::uint64_t host) const;
   std::uint64_t time_of_a_turn(std::uint64_t host) const;
 
+  // turn_runs.cpp
+  void begin_turn(std::uint64_t host, const permalink& user, conversation& where);
+  void dispatch(std::uint64_t host, turn_so_far what, conversation& where);
+  void conclude(std::uint64_t host, turn_so_far what, bots::turn_result result);
+  std::optional<std::string> continue_turn(std::uint64_t host, turn_so_far& what, bots::turn_result& result);
+
+  // pinned_hosts.cpp
+  void run_pinned_turns();
+  steady_ms next_pinned_step() const;
+  void lose_pinned_host(std::uint64_t id, bool has_run);
+
   bot_scene& scene_;
   conversation_queue& queue_;
   std::map<std::uint64_t, host> hosts_;
   std::map<std::uint64_t, std::pair<turn_so_far, bots::turn_result>> fetching_;  // with the result that has asked
+  std::map<std::pair<log_index, bool>, pinned_turns> pinned_;                    // by release, and whether they are suspects
   std::uint64_t main_ = 0, ward_ = 0;            // 0: none
   std::uint64_t last_host_ = 0;
   std::uint64_t host_failures_ = 0;              // in a row, without a turn at work

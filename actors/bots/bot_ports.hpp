@@ -1,6 +1,7 @@
 #pragma once
 // What goes into bot_core and what comes out: events, orders, and the log's views as an interface of reads.
 
+#include "actors/bots/request_progress.hpp"
 #include "messages/entries.hpp"
 #include "messages/envelope/batch.hpp"
 #include "messages/events.hpp"
@@ -8,6 +9,7 @@
 #include "signet/turn.hpp"
 #include "storage/tables/bot_rows.hpp"
 #include "storage/tables/seal_rows.hpp"
+#include "storage/views/invocations.hpp"
 
 #include <optional>
 #include <string>
@@ -29,9 +31,22 @@ inline bots::version_mark mark_of(const object_place& of) { return {of.object, o
 struct bot_party {
   std::string actor;                   ///< KIND/KEY; empty: a user
   bool is_bot = false;
-  std::optional<std::string> calling;  ///< payload of bots::call_timer
+  std::optional<std::string> calling;  ///< payload of the timer for the deadline
   bool answered = false;               ///< an answer waits for it
+  storage::open_work work{};
+  /// The name of that timer.
+  std::string_view deadline() const { return work.suspended && work.suspended->steps > 0 ? deadline_timer : legacy_deadline_timer; }
 };
+
+/// A cause as its program sees it.
+struct cause_content {
+  bots::turn_cause what;
+  std::string timer_id{};
+  bool follows_retry = false;   ///< see mail_content
+  bool is_user_erased = false;
+};
+
+struct run_bot_turn;
 
 /// The views, as one step sees them. A storage_failure goes through: the process must stop.
 class bot_reads {
@@ -70,10 +85,21 @@ public:
   virtual std::vector<retry> retries(std::size_t max) = 0;
   /// What the attempts that ended in this dead letter have done outside.
   virtual std::vector<bot_outside_call> outside_of(std::uint64_t letter) = 0;
-  /// Of any bot.
+  virtual std::optional<storage::invocation_row> invocation_of(const permalink& user, std::uint64_t letter) = 0;
+  virtual cause_content content_of(const permalink& user, const bot_cause& cause, bool with_signature) = 0;
+  /// What the program is asked, without its settings.
+  virtual bots::turn_request request_for(const run_bot_turn& order) = 0;
+  /// When a message or mail entered the log.
+  virtual wall_ms arrival_of(const bot_cause& cause) = 0;
+  /// Of one conversation, due at or before `until`, in any order.
+  virtual std::vector<due> timers_of(const permalink& user, wall_ms until) = 0;
+  /// Nothing: the cluster no longer has this release.
+  virtual std::optional<bots::program_manifest> program_of(log_index release) = 0;
+  /// Of any bot that is not removed.
   virtual std::optional<bot_standing> bot_named(const std::string& name) = 0;
   virtual bot_party party(const permalink& bot, const permalink& user) = 0;
-  virtual bool knows_actors() = 0;  ///< the level of the cluster does
+  virtual std::uint32_t level() = 0;  ///< of the cluster
+  virtual bool is_erased(const permalink& user) = 0;
   /// See storage::read_mailbox.
   virtual std::vector<mail_place> mailbox(const permalink& user, const mail_place& after, std::size_t max) = 0;
   /// Who has got mail behind `seen`, which moves on, and whether it is an answer.
@@ -120,6 +146,8 @@ struct bot_fetched {
   std::uint64_t id = 0;
   kind how = kind::answered;
   std::string text;  ///< bots::to_answer, or why there is none
+  std::optional<request_progress> progress{};
+  std::uint64_t retry_after_ms = 0;  ///< as the service has asked
 };
 struct bot_presence { permalink user; };  ///< he may have come, or gone
 struct bot_tick {};  ///< the time that wake_bot_at asked for has come, or some other time
@@ -153,11 +181,20 @@ struct run_bot_turn {
   std::vector<bots::row_range> rows{};
   std::optional<std::string> given_up{};
   bool with_signature = false;
+  std::uint32_t contract = bots::contract_of_actors;
+  turn_marks marks{};
+  std::optional<cause_content> content{};  ///< nothing: what the views say
+  std::vector<bots::journal_step> journal{};
 };
-struct fetch_for_bot { std::uint64_t id = 0; bots::http_wanted wanted; };  ///< bot_fetched
+/// bot_fetched
+struct fetch_for_bot {
+  std::uint64_t id = 0;
+  bots::http_wanted wanted;
+  std::optional<request_progress> progress{};  ///< of an earlier attempt
+};
 /// For who watches the bot. May hold what its program says.
 struct tell_of_bot {
-  std::string_view event;  ///< turn_failed, dead_letter, outage, never_rests
+  std::string_view event;  ///< turn_failed, dead_letter, outage, never_rests, deadlock
   std::string actor, sentence, trace{};
   std::uint32_t attempt = 0;
 };

@@ -23,6 +23,23 @@ constexpr std::chrono::milliseconds look_again_after{1'000};
 constexpr std::size_t log_lines_kept = 500;
 /// Timers may be due in a thousand years, which no clock of CAF can count.
 constexpr std::uint64_t sleep_ms_max = 60'000;
+
+/// A service may quote a secret, and what it says goes into the log.
+void hide_secrets_in(bot_fetched& fetched, const bot_settings& settings) {
+  settings.hide_secrets(fetched.text);
+  if (!fetched.progress)
+    return;
+  auto url = fetched.progress->url;
+  settings.hide_secrets(url);
+  settings.hide_secrets(fetched.progress->error);
+  if (url == fetched.progress->url)
+    return;
+  if (fetched.how == bot_fetched::kind::away)
+    fetched.progress.reset();  // after an outage the request may be repeated from its beginning
+  else
+    fetched.progress = {.method = "POST", .error = "the target of a redirect holds a secret, so it was not recorded and the request cannot continue"};
+}
+
 } // namespace
 
 void bot_state::start(bot_services services, std::string bot_name) {
@@ -135,11 +152,11 @@ void bot_state::look_at(bot_event& event) {
   if (!leads_.surely)
     fetcher_.reset();
   if (auto* ended = std::get_if<bot_turn_ended>(&event); ended && ended->result.error) {
-    settings_.hide_secrets(*ended->result.error);
-    settings_.hide_secrets(ended->result.trace);
+    settings_.hide_parts_of_secrets(*ended->result.error);
+    settings_.hide_parts_of_secrets(ended->result.trace);
   }
-  if (auto* fetched = std::get_if<bot_fetched>(&event))  // a service may quote it, and answers go into the log
-    settings_.hide_secrets(fetched->text);
+  if (auto* fetched = std::get_if<bot_fetched>(&event))
+    hide_secrets_in(*fetched, settings_);
 }
 
 /// Whatever carrying out an order brings about waits its turn: hosts may answer within run().
@@ -279,7 +296,7 @@ void bot_state::carry_out(const wake_bot_at& order) {
 
 void bot_state::said(const bot_said& what) {
   log_.push_back({++lines_said_, services_.clock->wall(), what.line});
-  settings_.hide_secrets(log_.back().line);
+  settings_.hide_parts_of_secrets(log_.back().line);
   if (log_.size() > log_lines_kept)
     log_.pop_front();
 }

@@ -51,10 +51,14 @@ struct bot_scene {
   random_source& random;
   bot_rules rules;
   bot_standing standing{};
+  bool has_journals = false;        ///< the epoch was claimed at a feature level that has them
   bot_picture counts{};
   moment now{};                     ///< of this step
   std::vector<bot_order> orders{};  ///< of this step
 
+  bots::program_manifest program_of(log_index release) {
+    return release == standing.row.release ? standing.program : reads.program_of(release).value_or(standing.program);
+  }
   /// When to try again what has failed so often.
   steady_ms after(const supervision::backoff_rule& rule, std::uint64_t failures) {
     return now.steady + static_cast<std::uint64_t>(supervision::backoff_delay(rule, failures, random).count());

@@ -16,48 +16,101 @@ void conversation_queue::find_mail() {
   }
 }
 
-void conversation_queue::add_mail(const permalink& user, conversation& to) {
-  if (to.ahead.status != storage::conversation_status::running)
+/// Whether the store may hold more.
+bool conversation_queue::read_mail(const permalink& user, conversation& to, mail_place& read) {
+  const auto found = scene_.reads.mailbox(user, read, scene_.rules.tasks_read);
+  for (const auto& place : found) {
+    auto& cause = to.tasks.emplace_back();
+    cause.what = bot_cause::kind::mail;
+    cause.mail = read = place;
+  }
+  return found.size() == scene_.rules.tasks_read;
+}
+
+/// The retry of one dead letter may wait for a call while the conversation stands at another.
+bool conversation_queue::takes_answers(const conversation& what) const {
+  using enum storage::conversation_status;
+  return what.ahead.status == running || (what.ahead.status == stopped && what.party.calling && scene_.has_journals);
+}
+
+void conversation_queue::add_answers(const permalink& user, conversation& to) {
+  if (!takes_answers(to))
     return;
-  const auto add = [&](mail_place& read) {
-    const auto found = scene_.reads.mailbox(user, read, scene_.rules.tasks_read);
-    for (const auto& place : found) {
-      auto& cause = to.tasks.emplace_back();
-      cause.what = bot_cause::kind::mail;
-      cause.mail = read = place;
-    }
-    return found.size() == scene_.rules.tasks_read;
-  };
-  if (to.more && !to.party.actor.empty() && to.tasks.size() < scene_.rules.tasks_read / 2)
-    to.more = add(to.mail_read);
   if (to.party.answered)
-    to.party.answered = add(to.answer_read);
+    to.party.answered = read_mail(user, to, to.answer_read);
   if (!to.party.calling || to.running != 0)
     return;
-  auto next = std::ranges::find_if(to.tasks, [](const bot_cause& each) { return ends_call(each) && each.mail.answers; });
+  auto next = std::ranges::find_if(to.tasks, [](const bot_cause& each) { return each.letter == 0 && each.mail.answers; });
   if (next == to.tasks.end())
-    next = std::ranges::find_if(to.tasks, ends_call);
+    next = std::ranges::find_if(to.tasks, [&](const bot_cause& each) { return ends_call(to, each); });
   if (next != to.tasks.end())
     std::rotate(to.tasks.begin(), next, next + 1);
 }
 
-bool conversation_queue::ends_call(const bot_cause& cause) { return cause.letter == 0 && (cause.mail.answers || cause.timer == bots::call_timer); }
+bool conversation_queue::ends_call(const conversation& what, const bot_cause& cause) {
+  return cause.letter == 0 && (cause.mail.answers || (what.party.calling && cause.timer == what.party.deadline()));
+}
 
 void conversation_queue::follow_calls(conversation& what, const bot_turn& turn) {
   const auto& cause = turn.cause;
+  const bool is_end_of_call = ends_call(what, cause);
+  if (scene_.has_journals)
+    storage::follow_turn(what.party.work, turn, scene_.reads.invocation_of(turn.user, cause.letter));
   if (turn.what == bot_turn::outcome::failed)
     return;
-  if (ends_call(cause) && cause.mail.answers) {
+  if (is_end_of_call && cause.mail.answers) {
     what.answer_done = cause.mail;
     what.answer_read = std::max(what.answer_read, cause.mail);
-  } else if (ends_call(cause)) {
+  } else if (is_end_of_call) {
     what.party.calling.reset();
   } else if (cause.letter == 0) {
     what.mail_read = std::max(what.mail_read, cause.mail);
   }
-  for (const auto& timer : turn.timers)
-    if (timer.name == bots::call_timer)
-      what.party.calling = value(timer.due) == 0 ? std::nullopt : std::optional<std::string>{as_text(timer.payload)};
+  for (const auto& timer : turn.timers) {
+    if (timer.name != deadline_timer && timer.name != legacy_deadline_timer)
+      continue;
+    if (value(timer.due) == 0)
+      what.party.calling.reset();
+    else if (storage::makes_call(turn))
+      what.party.calling = as_text(timer.payload);
+  }
+}
+
+/// Takes over what an operator can change of the unfinished work. The rest is ahead of the store.
+void conversation_queue::follow_orders(const permalink& user, conversation& what) {
+  auto& work = what.party.work;
+  const auto stored = scene_.reads.party(scene_.standing.id, user).work;
+  if (work.suspended && stored.suspended && stored.suspended->id == work.suspended->id && stored.suspended->moved) {
+    work.suspended->release = stored.suspended->release;
+    work.suspended->moved = true;
+  }
+  if (work.begun && stored.begun && stored.begun->turn == work.begun->turn)
+    work.begun = stored.begun;
+  if (what.ahead.cause == bot_cause{})  // its dead letter was dropped
+    work.begun.reset();
+}
+
+row_scan conversation_queue::rows_of(const permalink& user) const {
+  return [this, user](const std::string& from, const std::function<bool(bot_row_change)>& visit) {
+    std::map<std::string_view, const bot_row_change*> newer;
+    if (const auto known = conversations_.find(user); known != conversations_.end() && known->second.unwritten > 0)
+      for (const auto& each : ended_)
+        if (each.turn.user == user)
+          for (const auto& row : each.turn.rows)
+            if (row.key >= from)
+              newer[row.key] = &row;
+    auto next = newer.begin();
+    bool wants_more = true;
+    const auto offer = [&](bot_row_change row) { return wants_more = row.value.data.empty() || visit(std::move(row)); };
+    scene_.reads.rows(user, from, [&](bot_row_change stored) {
+      for (; next != newer.end() && next->first <= stored.key; ++next)
+        if (!offer(*next->second))
+          return false;
+      return newer.contains(stored.key) || offer(std::move(stored));
+    });
+    for (; wants_more && next != newer.end(); ++next)
+      offer(*next->second);
+  };
 }
 
 } // namespace signet

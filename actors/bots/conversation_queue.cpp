@@ -13,15 +13,6 @@ constexpr std::uint64_t look_for_seals_every_ms = 500;
 /// The wall clock may run ahead of the one that wakes us: this machine slept, or a jump was followed.
 constexpr std::uint64_t look_at_clock_every_ms = 30'000;
 
-/// A timer that stands; not a dead letter that was one.
-bool is_timer(const bot_cause& cause) { return cause.what == kind::timer && cause.letter == 0; }
-
-/// The timer of this cause is another one after that turn, or none.
-bool changes_timer(const bot_turn& turn, const bot_cause& cause) {
-  return is_timer(cause) &&
-         std::any_of(turn.timers.begin(), turn.timers.end(), [&](const auto& timer) { return timer.name == cause.timer; });
-}
-
 } // namespace
 
 void conversation_queue::begin() {
@@ -39,6 +30,7 @@ void conversation_queue::forget() {
   ward_ready_.clear();
   unfinished_.clear();
   ward_unfinished_.clear();
+  beginning_.clear();
   later_.clear();
   ended_.clear();
   ended_bytes_ = 0;
@@ -68,7 +60,7 @@ void conversation_queue::written(std::size_t count) {
       else if (value(next_timer_) == 0 || timer.due < next_timer_)
         next_timer_ = timer.due;
     }
-    if (turn.cause.letter != 0) {  // its conversation may go on: what else it had to do is read again
+    if (turn.cause.letter != 0 && !turn.is_begin_record()) {  // its conversation may go on: what else it had to do is read again
       retries_asked_ = timers_due_ = true;
       timers_read_.reset();
       seals_read_.reset();
@@ -83,8 +75,11 @@ void conversation_queue::written(std::size_t count) {
     auto& conversation = found->second;
     --conversation.unwritten;
     conversation.moved = true;
-    if (turn.what == bot_turn::outcome::failed) {
-      conversation.not_before = scene_.after(scene_.rules.retry, turn.attempt);
+    if (turn.is_begin_record()) {
+      if (auto begun = beginning_.extract(turn.user))
+        unfinished(conversation.suspect).push_back(std::move(begun.mapped()));
+    } else if (turn.what == bot_turn::outcome::failed) {
+      conversation.not_before = std::max(scene_.after(scene_.rules.retry, turn.attempt), std::exchange(conversation.retry_at, {}));
       later_.emplace(conversation.not_before, turn.user);
     }
     users.push_back(turn.user);
@@ -93,13 +88,11 @@ void conversation_queue::written(std::size_t count) {
     let_go(user);
 }
 
-/// This turn cannot count, so it has failed, and what its conversation did after it was in vain. The others stand.
-void conversation_queue::take_back(std::size_t at, const std::string& why) {
-  auto turn = ended_[at].turn;
-  const auto user = turn.user;
+/// Drops the turns of this user from the place `from` in ended(), and reads the conversation again. No proposal may be open.
+conversation_queue::conversation& conversation_queue::reload(const permalink& user, std::size_t from) {
   std::size_t place = 0;
   std::erase_if(ended_, [&](const ended_turn& each) {
-    const bool gone = place++ >= at && each.turn.user == user;
+    const bool gone = place++ >= from && each.turn.user == user;
     ended_bytes_ -= gone ? each.size_bytes : 0;
     return gone;
   });
@@ -117,11 +110,18 @@ void conversation_queue::take_back(std::size_t at, const std::string& why) {
       ++anew.unwritten;
     }
   anew.read = anew.ahead.handled;
-  conversations_[user] = std::move(anew);
+  beginning_.erase(user);
   timers_read_.reset();  // what else it had to do is read again
   timers_due_ = retries_asked_ = true;
   seals_read_.reset();
   seals_at_ = scene_.now.steady;
+  return conversations_[user] = std::move(anew);
+}
+
+/// This turn cannot count, so it has failed, and what its conversation did after it was in vain. The others stand.
+void conversation_queue::take_back(std::size_t at, const std::string& why) {
+  auto turn = ended_[at].turn;
+  reload(turn.user, at);
   turn.messages = 0;
   turn.audiences.clear();
   if (turn.what == bot_turn::outcome::set_aside)  // the rest of its last word stands
@@ -132,7 +132,20 @@ void conversation_queue::take_back(std::size_t at, const std::string& why) {
   turn.mail.clear();
   turn.rows.clear();
   turn.reads.clear();
+  turn.marks.journal = journal_change::unchanged;
   fail_turn({std::move(turn)}, why);
+}
+
+bool conversation_queue::drop_turns_of_erased() {
+  std::set<permalink> erased;
+  for (const auto& each : ended_)
+    if (const auto* known = find(each.turn.user); known != nullptr && !known->is_erased && scene_.reads.is_erased(each.turn.user))
+      erased.insert(each.turn.user);
+  for (const auto& user : erased) {
+    reload(user, 0).is_erased = true;
+    let_go(user);
+  }
+  return !erased.empty();
 }
 
 /// Rare, and the operator waits: everything that is not at work is looked at again. What is at work ends and counts; for what
@@ -151,6 +164,8 @@ void conversation_queue::look_again(bool same_release) {
   for (const auto& each : ended_)
     if (const auto found = conversations_.find(each.turn.user); found != conversations_.end())
       storage::move_on(found->second.ahead, each.turn);
+  for (auto& [user, each] : conversations_)
+    follow_orders(user, each);
   timers_read_.reset();
   timers_due_ = true;
   seals_read_.reset();
@@ -172,7 +187,7 @@ void conversation_queue::came_or_went(const permalink& user) {
 /// greet a user for each time that he was here; then the bot hears where he is now.
 void conversation_queue::add_presence(const permalink& user, conversation& to) {
   const auto is_presence = [](const bot_cause& each) { return each.letter == 0 && each.change != 0; };
-  if (std::any_of(to.tasks.begin(), to.tasks.end(), is_presence) || (to.ahead.attempts > 0 && is_presence(to.ahead.cause)))
+  if (std::any_of(to.tasks.begin(), to.tasks.end(), is_presence) || (to.is_bound() && is_presence(to.ahead.cause)))
     return;
   to.moved = false;
   const auto row = scene_.reads.presence(user);
@@ -206,53 +221,28 @@ conversation_queue::conversation& conversation_queue::find_or_add(const permalin
 }
 
 void conversation_queue::add_task(const permalink& user, bot_cause cause) {
-  auto& conversation = find_or_add(user);
-  auto& tasks = conversation.tasks;
-  const bool known = is_timer(cause) ? conversation.timers.contains(cause.timer)
-                                     : std::find(tasks.begin(), tasks.end(), cause) != tasks.end();
-  // Dealt with, and not durable: the store still names it.
-  const bool done = conversation.unwritten > 0 && std::any_of(ended_.begin(), ended_.end(), [&](const ended_turn& each) {
-    return each.turn.user == user && each.turn.what != bot_turn::outcome::failed &&
-           (each.turn.cause == cause || changes_timer(each.turn, cause));
-  });
-  if (!known && !done) {
-    if (is_timer(cause))
-      conversation.timers.insert(cause.timer);
-    if (cause.letter != 0 && conversation.running == 0)
-      tasks.push_front(std::move(cause));  // the operator waits for it
-    else
-      tasks.push_back(std::move(cause));
-  }
+  insert_task(user, find_or_add(user), std::move(cause));
   let_go(user);
 }
 
 bool conversation_queue::may_run(const conversation& what) const {
   if (what.running != 0 || what.tasks.empty() || what.not_before > scene_.now.steady || scene_.standing.row.paused)
     return false;
-  const bool waits = what.party.calling && what.ahead.attempts == 0 && !ends_call(what.tasks.front());
-  return (what.ahead.status == storage::conversation_status::running && !waits) ||
-         (what.ahead.status == storage::conversation_status::stopped && what.tasks.front().letter != 0);
+  const bool waits = what.party.calling && what.ahead.attempts == 0 && !ends_call(what, what.tasks.front());
+  return takes_answers(what) ? !waits : what.ahead.status == storage::conversation_status::stopped && what.tasks.front().letter != 0;
 }
 
 void conversation_queue::list(const permalink& user, conversation& what) {
-  add_mail(user, what);
-  if (what.more && what.party.actor.empty() && what.tasks.size() < scene_.rules.tasks_read / 2 &&
-      what.ahead.status == storage::conversation_status::running) {
-    const auto found = scene_.reads.queue(user, what.read, scene_.rules.tasks_read);
-    what.more = found.size() == scene_.rules.tasks_read;
-    for (const auto position : found) {
-      bot_cause cause;
-      cause.position = what.read = position;
-      what.tasks.push_back(std::move(cause));
-    }
-  }
+  if (what.more && what.tasks.size() < scene_.rules.tasks_read / 2 && what.ahead.status == storage::conversation_status::running)
+    read_inputs(user, what);
+  add_answers(user, what);
   if (what.moved && scene_.standing.program.wants_presence)
     add_presence(user, what);
-  if (what.ahead.attempts > 0 && what.running == 0 && (what.tasks.empty() || what.tasks.front() != what.ahead.cause)) {
+  if (what.is_bound() && what.running == 0 && (what.tasks.empty() || what.tasks.front() != what.ahead.cause)) {
     std::erase(what.tasks, what.ahead.cause);  // what is being tried comes first, wherever it was found
     what.tasks.push_front(what.ahead.cause);
     if (is_timer(what.ahead.cause))
-      what.timers.insert(what.ahead.cause.timer);
+      what.timers.emplace(what.ahead.cause.timer, what.ahead.cause.due);
   }
   if (what.listed || !may_run(what))
     return;
@@ -279,7 +269,7 @@ void conversation_queue::let_go(const permalink& user) {
   using storage::conversation_status;
   const auto status = conversation.ahead.status;
   const bool nothing_to_do = conversation.tasks.empty() || status == conversation_status::paused ||
-                             (status == conversation_status::stopped && conversation.tasks.front().letter == 0);
+                             (!takes_answers(conversation) && conversation.tasks.front().letter == 0);
   if (nothing_to_do && !conversation.listed && conversation.running == 0 && conversation.unwritten == 0)
     conversations_.erase(found);
 }
@@ -382,7 +372,8 @@ void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> mes
   const auto size = size_of(turn, messages);
   ended_.push_back({std::move(turn), std::move(messages), size});
   ended_bytes_ += size;
-  watch_for_rest(conversation, ended_.back());
+  if (!ended_.back().turn.is_begin_record())
+    watch_for_rest(conversation, ended_.back());
   list(user, conversation);
 }
 

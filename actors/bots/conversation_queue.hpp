@@ -3,6 +3,7 @@
 // in order, and holds their turns from their end until they are durable. All of it can be forgotten and read again.
 
 #include "actors/bots/bot_scene.hpp"
+#include "actors/bots/journal.hpp"
 
 #include <deque>
 #include <map>
@@ -11,13 +12,28 @@
 
 namespace signet {
 
+/// What a turn is given beside its state and its rows.
+struct turn_inputs {
+  cause_content content;
+  std::optional<storage::invocation_row> retried{};     ///< of the dead letter that is tried again
+  std::optional<storage::invocation_row> invocation{};  ///< that the cause might resume
+  signet::journal journal{};                            ///< of `invocation`
+};
+
 /// A turn takes several runs if its program asks for rows or a request, or has a last word.
 struct turn_so_far {
   bot_turn turn;
   std::vector<bots::row_range> rows{};
   std::uint64_t id = 0;  ///< it counts while this is `running` in its conversation
+  std::shared_ptr<const turn_inputs> inputs{};  ///< null: they are yet to be read
+  log_index fallback_release{};                 ///< runs the turn, because the newest one cannot read its journal
   bool is_given_up() const { return turn.what == bot_turn::outcome::set_aside; }
 };
+
+/// A timer that stands; not a dead letter that was one.
+inline bool is_timer(const bot_cause& cause) { return cause.what == bot_cause::kind::timer && cause.letter == 0; }
+/// The timer of this cause is another one after that turn, or none.
+bool changes_timer(const bot_turn& turn, const bot_cause& cause);
 
 class conversation_queue {
 public:
@@ -25,7 +41,7 @@ public:
     storage::conversation_row ahead;   ///< after all turns that have ended, durable or not
     std::optional<bot_memory> memory;  ///< after them; nothing: what the views say
     std::deque<bot_cause> tasks;
-    std::set<std::string> timers;      ///< names of those that stand in `tasks`: there may be thousands
+    std::map<std::string, wall_ms> timers;  ///< those in `tasks`, and when they became due: there may be thousands
     inbox_position read{};             ///< messages up to here are in `tasks`, or done
     bool more = true;                  ///< the store may hold others behind `read`
     bool moved = true;                 ///< he may have come or gone since the bot was told
@@ -40,6 +56,10 @@ public:
     mail_place mail_read{}, answer_read{.answers = true}, answer_done{.answers = true};
     std::uint32_t excused = 0;         ///< failed attempts that were outages
     std::string outage;                ///< the outside call for which it waits
+    steady_ms retry_at{};              ///< a service has asked not to be tried before
+    bool is_erased = false;            ///< it was read again after its user was erased
+    /// Whether ahead.cause comes before everything else.
+    bool is_bound() const { return ahead.attempts > 0 || party.work.begun; }
   };
   struct ended_turn {
     bot_turn turn;
@@ -68,6 +88,14 @@ public:
   bool takes_more() const { return ended_.size() < scene_.rules.unwritten_max && ended_bytes_ < scene_.rules.unwritten_bytes_max; }
   /// Into ready(), if it has something to do.
   void list(const permalink& user, conversation& what);
+  /// Puts first what has become due first: a timer, or a message or mail.
+  void order_tasks(const permalink& user, conversation& what);
+  /// The rows of the store, and of turns that are not durable yet.
+  row_scan rows_of(const permalink& user) const;
+  /// Records in the log that this turn is about to act outside. It runs again when that is durable.
+  void record_beginning(turn_so_far what);
+  /// Makes a dead letter of a cause for which no handler can run. The conversation continues.
+  void reject_turn(bot_turn turn, std::string_view error);
   void end_turn(bot_turn turn, std::vector<bots::outgoing> messages);
   void fail_turn(turn_so_far what, std::string_view error, std::string_view trace = {}, const bots::failure_rule& rule = {});
   /// Turns that have begun and need another run; they come before ready().
@@ -80,6 +108,8 @@ public:
   /// So many from the front of ended() are durable.
   void written(std::size_t count);
   void take_back(std::size_t at, const std::string& why);
+  /// Drops the turns of users who were erased meanwhile, which apply refuses. False: there are none.
+  bool drop_turns_of_erased();
 
   void show(bot_picture& out) const;
 
@@ -88,14 +118,22 @@ private:
 
   conversation& find_or_add(const permalink& user);
   void add_task(const permalink& user, bot_cause cause);
+  conversation& reload(const permalink& user, std::size_t from);
   void add_presence(const permalink& user, conversation& to);
   void let_go(const permalink& user);
 
+  // conversation_order.cpp
+  void insert_task(const permalink& user, conversation& to, bot_cause cause);
+  void read_inputs(const permalink& user, conversation& to);
+
   // conversation_mail.cpp
   void find_mail();
-  void add_mail(const permalink& user, conversation& to);
-  static bool ends_call(const bot_cause& cause);
-  static void follow_calls(conversation& what, const bot_turn& turn);
+  bool read_mail(const permalink& user, conversation& to, mail_place& read);
+  void add_answers(const permalink& user, conversation& to);
+  bool takes_answers(const conversation& what) const;
+  static bool ends_call(const conversation& what, const bot_cause& cause);
+  void follow_calls(conversation& what, const bot_turn& turn);
+  void follow_orders(const permalink& user, conversation& what);
 
   // conversation_troubles.cpp
   void watch_for_rest(const conversation& what, const ended_turn& ended);
@@ -120,6 +158,7 @@ private:
   bool mail_arrived_ = false;                    // there may be more behind mail_seen_
   bool mail_first_ = true;                       // mail and the rest take turns, so neither starves
   std::deque<turn_so_far> unfinished_, ward_unfinished_;
+  std::unordered_map<permalink, turn_so_far, id_hash> beginning_;  // they wait until their beginning is durable
   std::uint64_t last_turn_ = 0;
   struct streak {
     std::uint64_t turns = 0;

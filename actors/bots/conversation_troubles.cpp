@@ -2,6 +2,7 @@
 #include "actor_rules.hpp"
 #include "actors/bots/actor_turns.hpp"
 #include "actors/bots/turn_judge.hpp"
+#include "invocation_rules.hpp"
 
 namespace signet {
 namespace {
@@ -17,11 +18,30 @@ void conversation_queue::run_again(turn_so_far what) {
   unfinished(where.suspect).push_back(std::move(what));
 }
 
+void conversation_queue::record_beginning(turn_so_far what) {
+  what.turn.marks.begun = true;
+  auto record = what.turn;
+  record.what = bot_turn::outcome::failed;
+  record.outside.clear();
+  record.marks.journal = journal_change::begins;
+  what.id = conversations_.at(record.user).running = next_turn_id();
+  beginning_.insert_or_assign(record.user, std::move(what));
+  end_turn(std::move(record), {});
+}
+
+void conversation_queue::reject_turn(bot_turn turn, std::string_view error) {
+  turn.what = bot_turn::outcome::set_aside;
+  turn.error = error;
+  ++scene_.counts.failures;
+  scene_.orders.emplace_back(tell_of_bot{"dead_letter", name_as_actor(conversations_.at(turn.user).party.actor, turn.user), turn.error, {}, turn.attempt});
+  end_turn(std::move(turn), {});
+}
+
 /// One more failed attempt; after the last one a last word, and a dead letter.
 void conversation_queue::fail_turn(turn_so_far what, std::string_view error, std::string_view trace, const bots::failure_rule& rule) {
   auto& turn = what.turn;
   auto& where = conversations_.at(turn.user);
-  const auto& program = scene_.standing.program;
+  const auto program = scene_.program_of(turn.release);
   tell_of_bot news{"turn_failed", name_as_actor(where.party.actor, turn.user), clean(error, bot_error_bytes_max), clean(trace, bot_trace_bytes_max),
                    turn.attempt};
   if (!what.is_given_up()) {
@@ -33,11 +53,14 @@ void conversation_queue::fail_turn(turn_so_far what, std::string_view error, std
       turn.trace = news.trace;
       turn.pause = rule.pause.value_or(program.pause_on_dead_letter);
       if (where.party.calling && turn.cause.mail.answers)
-        turn.timers.push_back({std::string{bots::call_timer}, {}, {}});
+        turn.timers.push_back({std::string{where.party.deadline()}, {}, {}});
       where.not_before = {};
     } else {
       turn.what = bot_turn::outcome::failed;
       where.not_before = never;  // until it is durable
+      // Programs without journals make their effects without saying so before.
+      const bool has_acted = has_acted_outside(turn) || (!rule.outage.empty() && rule.outage != files_outage);
+      turn.marks.begun = turn.marks.begun || (scene_.has_journals && has_acted);
     }
   }
   where.outage = rule.is_outage() && !what.is_given_up() ? clean(rule.outage, outage_name_bytes_max) : "";

@@ -3,6 +3,7 @@
 #include "actors/bots/actor_turns.hpp"
 #include "actors/bots/bot_settings.hpp"
 #include "actors/bots/stored_bot.hpp"
+#include "invocation_rules.hpp"
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/labels.hpp"
 #include "storage/folding/folded.hpp"
@@ -11,6 +12,7 @@
 #include "storage/log/event_log.hpp"
 #include "messages/entry_reader.hpp"
 #include "storage/views/actors.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
 #include <map>
@@ -29,8 +31,14 @@ public:
 
   /// False: the visitor has had enough.
   bool take(log_index index, const entry_content& entry) {
-    if (const auto* started = std::get_if<started_content>(&entry.what); started && started->bot == bot_)
+    if (const auto* started = std::get_if<started_content>(&entry.what); started && started->bot == bot_) {
       epoch_ = value(index);
+      has_journals_ = level_ >= storage::level_of_journals;
+    }
+    if (const auto* raised = std::get_if<level_content>(&entry.what))
+      level_ = std::max(level_, raised->level);
+    if (const auto* order = std::get_if<bot_order_given>(&entry.what); order && order->bot == bot_ && order->what == bot_order_given::kind::remove)
+      return forget_removed();
     if (const auto* order = std::get_if<bot_order_given>(&entry.what); order && order->bot == bot_)
       settings_.take(order->settings);
     if (const auto* deployed = std::get_if<bot_deployment>(&entry.what); deployed && deployed->bot == bot_)
@@ -45,7 +53,7 @@ public:
       const bool gone = entry.left && entry.left->items.contains(static_cast<std::uint16_t>(&turn - committed->turns.data()));
       if (turn.user == user_ && turn.what != bot_turn::outcome::failed &&
           !take({index, turn, first_message, gone, entry.left ? entry.left->items : gone_items{}, first_part, settings_.values,
-                 entry.left && entry.left->leaves.contains(static_cast<std::uint16_t>(first_message))}))
+                 entry.left && entry.left->leaves.contains(static_cast<std::uint16_t>(first_message)), has_journals_}))
         return false;
       first_part += turn.mail.size() + turn.rows.size();
       first_message += turn.messages;
@@ -59,6 +67,7 @@ public:
 
 private:
   using gone_items = std::map<std::uint16_t, log_index>;
+  using set_aside = std::pair<bot_cause, storage::invocation_row>;
   struct found_turn {
     log_index index{};
     bot_turn turn;
@@ -67,14 +76,24 @@ private:
     gone_items items;
     std::size_t first_part = 0;  ///< item of its first mail or row
     bots::text_map config;
-    bool lacks_messages = false;
+    bool lacks_messages = false, has_journals = false;
     bool lacks(std::size_t part) const { return items.contains(static_cast<std::uint16_t>(first_part + part)); }
   };
+
+  /// A later deployment of a removed bot begins without state.
+  bool forget_removed() {
+    const bool more = !newest_ || count(*std::exchange(newest_, std::nullopt));
+    memory_ = {};
+    rows_.clear();
+    settings_ = {};
+    work_ = {};
+    return more;
+  }
 
   /// Of several entries for one turn the last one counted: an entry that apply has refused was made anew, and one that came
   /// twice says the same. So a turn counts when the next one is there.
   bool take(found_turn found) {
-    const auto number = newest_ ? newest_->turn.number : 0;
+    const auto number = newest_ ? newest_->turn.number : counted_;
     const bool may_follow_folded = (newest_ ? newest_->index : log_index{}) < front_;
     if ((found.turn.number > number + 1 && !may_follow_folded) || found.turn.number < number)
       return true;
@@ -95,11 +114,11 @@ private:
     out.index = found.index;
     out.release = found.turn.release;
     out.attempts = found.turn.attempt;
-    out.request = request_of(found.turn);
+    out.request = request_of(found);
     out.result = result_of(found.turn);
     if (const auto txn = store_.read(); found.turn.messages > 0 && !storage::is_folded(txn, found.index))
       out.result.messages = messages_of(storage::load_batch(txn, found.index).batch, found.first_message, found.turn.messages);
-    const bool whole = add_actor_parts(found, out) && is_whole(found, out);
+    const bool whole = add_actor_parts(found, out) && add_journal(found.turn, out.request) && is_whole(found, out);
     remember(found);
     return !whole || visit_(out);
   }
@@ -114,7 +133,7 @@ private:
     for (const auto& read : turn.reads) {
       auto& range = out.request.rows.emplace_back(bots::row_range{read.from, read.before});
       for (auto row = rows_.lower_bound(read.from); row != rows_.end() && row->first < read.before; ++row)
-        if (!storage::is_erased(txn, row->second.about))
+        if (!is_key_of_node(row->first) && !storage::is_erased(txn, row->second.about))
           range.rows.push_back(row->second);
       whole = whole && range.rows.size() == read.rows;
     }
@@ -124,7 +143,8 @@ private:
     for (const auto& mail : turn.mail)
       out.result.mail.push_back(sent_mail(txn, bot_, mail));
     for (const auto& row : turn.rows)
-      out.result.rows.push_back(seen_row(row));
+      if (!is_key_of_node(row.key))
+        out.result.rows.push_back(seen_row(row));
     for (std::size_t part = 0; part < turn.mail.size() + turn.rows.size(); ++part)
       whole = whole && !found.lacks(part);
     if (turn.cause.what != bot_cause::kind::mail)
@@ -137,21 +157,51 @@ private:
           if (item == turn.cause.mail.item)
             came = {user_, sent->bot, from.user, part.head, part.content};
       });
-    out.request.cause = arrived_mail(txn, {bot_, turn.cause.mail}, came);
-    return whole && !came.content.empty() && !storage::is_erased(txn, came.head.about);
+    const auto content = decode_mail(came.content);
+    out.request.cause = arrived_mail(txn, {bot_, turn.cause.mail}, came, content);
+    return whole && !came.content.empty() && !storage::is_erased(txn, content.personal ? came.head.about : content.person);
+  }
+
+  /// Of the dead letter that this turn tries again.
+  std::optional<storage::invocation_row> retried_by(const bot_turn& turn) const {
+    auto cause = turn.cause;
+    const auto found = std::exchange(cause.letter, 0) == 0 ? letters_.end() : std::ranges::find(letters_, cause, &set_aside::first);
+    return found == letters_.end() ? std::nullopt : std::optional{found->second};
+  }
+
+  /// False: a step is gone.
+  bool add_journal(const bot_turn& turn, bots::turn_request& to) const {
+    const auto txn = store_.read();
+    const row_scan rows = [&](const std::string& from, const auto& visit) {
+      for (auto next = rows_.lower_bound(from); next != rows_.end(); ++next)
+        if (const auto& row = next->second; !storage::is_erased(txn, row.about) && !visit({row.key, row.about, {row.value.json, row.value.data}}))
+          return;
+    };
+    to.timer_id = find_timer_origin(turn.cause.timer, turn.cause.due, rows).value_or(timer_origin{}).id;
+    bots::waive_deadline(to, turn.cause.letter != 0);
+    if (!turn.marks.resumes)
+      return true;
+    const auto retried = retried_by(turn);
+    auto resumed = load_journal((retried && retried->steps > 0 ? retried : work_.suspended).value_or(storage::invocation_row{}), rows);
+    name_resumption(resumed, to.cause, to.timer_id);
+    to.journal = std::move(resumed.steps);
+    return !to.journal.empty() && std::ranges::none_of(to.journal, &bots::journal_step::lacks_rows);
   }
 
   /// A turn of which anything is gone could not be run again to the same end. Nor is a replay lent files.
   bool is_whole(const found_turn& found, const past_turn& read) const {
     const auto* came = std::get_if<bots::message_arrived>(&read.request.cause);
     const bool seal_gone = found.turn.cause.what == bot_cause::kind::sealed && found.turn.cause.seal.index <= front_;  // it has another tree head now
-    return !found.gone && !seal_gone && !memory_gone_ && !(came && (came->type == gone_type || came->type == file_type)) &&
+    return !found.gone && !seal_gone && !bots::is_rejection(found.turn.error) && !memory_gone_ && !(came && (came->type == gone_type || came->type == file_type)) &&
            read.result.messages.size() == found.turn.messages &&
            !timers_gone_.contains({found.turn.cause.timer, found.turn.cause.due});
   }
 
-  bots::turn_request request_of(const bot_turn& turn) {
+  bots::turn_request request_of(const found_turn& found) {
+    const auto& turn = found.turn;
     run_bot_turn order;
+    order.contract = found.has_journals ? bots::contract_of_journals : bots::contract_of_actors;
+    order.marks = turn.marks;
     order.id = turn.number;
     order.user = turn.user;
     order.number = turn.number;
@@ -164,7 +214,7 @@ private:
     order.with_signature = with_signatures_.contains(turn.release);
     auto out = stored_.request_for(order);
     if (auto* timer = std::get_if<bots::timer_fired>(&out.cause))  // its row is gone
-      timer->payload = payloads_[{timer->name, timer->due}];
+      timer->payload = payloads_[{turn.cause.timer, timer->due}];
     return out;
   }
 
@@ -176,7 +226,8 @@ private:
     if (turn.state)
       out.state = bots::state_value{turn.state->json, turn.state->data};
     for (const auto& timer : turn.timers)
-      out.timers.push_back({timer.name, value(timer.due) == 0 ? std::nullopt : std::optional{timer.due}, timer.payload});
+      if (timer.name != deadline_timer)
+        out.timers.push_back({timer.name, value(timer.due) == 0 ? std::nullopt : std::optional{timer.due}, timer.payload});
     for (const auto& call : turn.outside)
       out.outside.push_back({call.name, std::string{as_text(call.answer)}});
     out.seals = turn.seals;
@@ -206,6 +257,9 @@ private:
 
   void remember(const found_turn& found) {
     const auto& turn = found.turn;
+    const auto kept = storage::follow_turn(work_, turn, retried_by(turn));
+    if (turn.what == bot_turn::outcome::set_aside && turn.cause.letter == 0)
+      letters_.emplace_back(turn.cause, kept);
     for (std::size_t i = 0; i < turn.rows.size(); ++i)
       if (found.lacks(turn.mail.size() + i) || turn.rows[i].value.data.empty())
         rows_.erase(turn.rows[i].key);
@@ -235,6 +289,10 @@ private:
   bool memory_gone_ = false;
   std::map<std::string, bots::table_row> rows_;
   bot_settings settings_;
+  std::uint32_t level_ = level_first;
+  bool has_journals_ = false;  // in this epoch
+  storage::open_work work_;
+  std::vector<set_aside> letters_;
   std::set<log_index> with_signatures_;  // releases
 };
 

@@ -1,3 +1,4 @@
+#include "actor_rules.hpp"
 #include "actors/bots/http_fetcher.hpp"
 
 #include <curl/curl.h>
@@ -10,7 +11,6 @@ namespace signet {
 namespace {
 
 constexpr std::size_t requests_at_once = 64;
-constexpr int redirects_max = 5;
 using fetch_end = bot_fetched::kind;
 
 std::string in_lower_case(std::string text) {
@@ -18,8 +18,16 @@ std::string in_lower_case(std::string text) {
   return text;
 }
 
-bool is_http_word(std::string_view text) {
-  return !text.empty() && std::ranges::all_of(text, [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '_'; });
+/// Fields that describe the content, which a redirect to GET drops (RFC 9110, section 15.4).
+bool describes_content(const std::string& name) {
+  const auto lower = in_lower_case(name);
+  return lower.starts_with("content-") || lower == "digest" || lower == "last-modified";
+}
+
+bool is_form_encoded(std::string_view body) {
+  return body.find('=') != std::string_view::npos && std::ranges::all_of(body, [](unsigned char c) {
+    return c > ' ' && std::string_view{"{}<>\""}.find(static_cast<char>(c)) == std::string_view::npos;
+  });
 }
 
 /// One request, through its redirects.
@@ -27,24 +35,31 @@ class transfer {
 public:
   transfer(fetch_for_bot order, http_grants grants, const std::string& bot)
     : order_{std::move(order)}, grants_{std::move(grants)}, command_{"signet bot config " + bot} {
-    auto& headers = order_.wanted.request.headers;
-    if (std::ranges::none_of(headers, [](const auto& each) { return in_lower_case(each.first) == "idempotency-key"; }))
-      headers.emplace("Idempotency-Key", order_.wanted.key);
+    auto& request = order_.wanted.request;
+    origin_ = host_of_url(request.url).value_or("");
+    add_header("Idempotency-Key", order_.wanted.key);
+    if (is_form_encoded(request.body))
+      add_header("Content-Type", "application/x-www-form-urlencoded");
+    progress_ = order_.progress.value_or(request_progress{request.method});
+    if (progress_.url.empty())
+      progress_.method = request.method;
   }
   CURL* handle() const { return easy_.get(); }
 
   /// Nothing: handle() is ready to be sent.
   std::optional<bot_fetched> prepare() {
     auto& request = order_.wanted.request;
+    if (!progress_.url.empty())
+      follow_redirect();
     const auto host = host_of_url(request.url);
     if (!host)
       return end(fetch_end::refused, "a request, or its redirect, names no URL of the form https://HOST/PATH");
-    if (!grants_.hosts.contains(*host))
-      return end(fetch_end::refused, *host + " is not granted; if it shall be: " + command_ + " --allow-host " + *host);
-    if (const auto before = std::exchange(host_, *host); !before.empty() && before != host_)  // passwords are for the first one
-      std::erase_if(request.headers, [](const auto& each) { return each.first != "Idempotency-Key" && in_lower_case(each.first) != "content-type"; });
-    if (std::ranges::count(std::array{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"}, request.method) == 0 || !write_headers())
-      return end(fetch_end::refused, "a request has an unknown method, a header that is not one line, or one that the node sets itself");
+    host_ = *host;
+    if (!grants_.hosts.contains(host_))
+      return end(fetch_end::refused, host_ + " is not granted; if it shall be: " + command_ + " --allow-host " + host_);
+    if (auto wrong = bots::judge_request(request))
+      return end(fetch_end::refused, std::move(*wrong));
+    write_headers();
     set_options();
     return std::nullopt;
   }
@@ -53,45 +68,79 @@ public:
   std::optional<bot_fetched> finish(CURLcode code) {
     if (code != CURLE_OK && !barred_.empty() && !tried_)
       return end(fetch_end::refused, host_ + " is at " + barred_ + ", which is private; if that is meant: " + command_ + " --allow-address " + barred_);
-    if (size_bytes_ > bots::turn_outside_bytes_max)
-      return end(fetch_end::refused, host_ + " answers with more than " + std::to_string(bots::turn_outside_bytes_max) + " bytes");
-    if (code != CURLE_OK)
-      return end(fetch_end::away, host_ + ": " + curl_easy_strerror(code));
     long status = 0;
     const char* next = nullptr;
     curl_easy_getinfo(handle(), CURLINFO_RESPONSE_CODE, &status);
     curl_easy_getinfo(handle(), CURLINFO_REDIRECT_URL, &next);
-    if (status == 429 || (status >= 502 && status <= 504))
-      return end(fetch_end::away, host_ + " answers with " + std::to_string(status));
-    if (next == nullptr)
+    if (bots::is_outage_status(status))
+      return outage(status);
+    if (size_bytes_ > bots::turn_outside_bytes_max)
+      return reject_answer(host_ + " answers with more than " + std::to_string(bots::turn_outside_bytes_max) + " bytes");
+    if (code != CURLE_OK)
+      return end(fetch_end::away, host_ + ": " + curl_easy_strerror(code));
+    const auto next_method = bots::method_after_redirect(status, progress_.method);
+    if (next == nullptr || !next_method)
       return end(fetch_end::answered, bots::to_answer(response(static_cast<int>(status))));
-    if (++redirects_ > redirects_max)
-      return end(fetch_end::refused, host_ + " redirects more than " + std::to_string(redirects_max) + " times");
-    auto& request = order_.wanted.request;
-    request.url = next;
-    if ((status == 303 && request.method != "HEAD") || (status < 303 && request.method == "POST"))
-      request.method = "GET";
+    progress_.url = next;
+    progress_.has_left_origin = progress_.has_left_origin || host_of_url(next) != origin_;
+    progress_.method = *next_method;
+    if (++progress_.redirects > bots::redirects_max)
+      return reject_answer(host_ + " redirects more than " + std::to_string(bots::redirects_max) + " times");
     return std::nullopt;
   }
 
 private:
-  bot_fetched end(fetch_end how, std::string text) const { return {order_.id, how, std::move(text)}; }
+  bot_fetched end(fetch_end how, std::string text) const { return {order_.id, how, std::move(text), progress_}; }
 
-  bool write_headers() {
-    headers_.reset();
-    for (const auto& [name, text] : order_.wanted.request.headers) {
-      if (!is_http_word(name) || std::ranges::any_of(text, [](unsigned char c) { return c < ' ' && c != '\t'; }) ||
-          std::ranges::count(std::array{"host", "content-length", "transfer-encoding", "connection", "upgrade"}, in_lower_case(name)) > 0)
-        return false;
-      headers_.reset(curl_slist_append(headers_.release(), std::string{name}.append(text.empty() ? ";" : ": ").append(text).c_str()));
+  /// The service has acted, so no later attempt may send this request again.
+  bot_fetched reject_answer(const std::string& why) {
+    progress_.error = why;
+    return end(fetch_end::refused, why);
+  }
+
+  bot_fetched outage(long status) const {
+    curl_off_t wait_s = 0;
+    curl_easy_getinfo(handle(), CURLINFO_RETRY_AFTER, &wait_s);
+    auto out = end(fetch_end::away, host_ + " answers with " + std::to_string(status));
+    out.retry_after_ms = static_cast<std::uint64_t>(std::clamp<curl_off_t>(wait_s, 0, UINT32_MAX)) * 1'000;
+    return out;
+  }
+
+  bool has_header(const std::string& name) const {
+    return std::ranges::any_of(order_.wanted.request.headers, [&](const auto& each) { return in_lower_case(each.first) == in_lower_case(name); });
+  }
+
+  /// Unless the program has set it.
+  void add_header(const std::string& name, const std::string& text) {
+    if (!has_header(name))
+      order_.wanted.request.headers.emplace(name, text);
+  }
+
+  void follow_redirect() {
+    auto& request = order_.wanted.request;
+    request.url = progress_.url;
+    if (std::exchange(request.method, progress_.method) != progress_.method) {
+      request.body.clear();
+      std::erase_if(request.headers, [](const auto& each) { return describes_content(each.first); });
     }
-    return true;
+    if (progress_.has_left_origin)  // credentials are for the first host
+      std::erase_if(request.headers, [](const auto& each) { return !describes_content(each.first) && in_lower_case(each.first) != "idempotency-key"; });
+  }
+
+  void write_headers() {
+    headers_.reset();
+    const auto add = [&](const std::string& line) { headers_.reset(curl_slist_append(headers_.release(), line.c_str())); };
+    add_header("Accept-Encoding", "identity");  // without it a server may use any content coding
+    for (const auto& [name, text] : order_.wanted.request.headers)
+      add(text.find_first_not_of(" \t") == std::string::npos ? name + ";" : std::string{name}.append(": ").append(text));
+    if (!has_header("Content-Type"))
+      add("Content-Type:");  // libcurl would call every body a form
   }
 
   void set_options() {
     const auto& request = order_.wanted.request;
     const auto now = std::chrono::steady_clock::now();
-    if (redirects_ == 0)
+    if (!easy_)
       until_ = now + std::chrono::milliseconds{request.timeout_ms};
     easy_.reset(curl_easy_init());
     body_ = barred_ = {};
@@ -109,10 +158,12 @@ private:
     set(CURLOPT_HTTPHEADER, headers_.get());
     if (const char* authorities = std::getenv("SSL_CERT_FILE"))
       set(CURLOPT_CAINFO, authorities);
-    if (request.method == "HEAD") {
+    if (request.method == "HEAD")
       set(CURLOPT_NOBODY, 1L);
-    } else if (request.method != "GET") {
+    else
       set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
+    // Content-Length is sent with content, and where the method expects some (RFC 9110, section 8.6).
+    if (!request.body.empty() || request.method == "POST" || request.method == "PUT" || request.method == "PATCH") {
       set(CURLOPT_POSTFIELDSIZE, static_cast<long>(request.body.size()));
       set(CURLOPT_POSTFIELDS, request.body.data());
     }
@@ -148,19 +199,23 @@ private:
   bots::http_response response(int status) {
     bots::http_response out{status, std::move(body_)};
     for (curl_header* each = nullptr; (each = curl_easy_nextheader(handle(), CURLH_HEADER, -1, each)) != nullptr;) {
-      auto& text = out.headers[in_lower_case(each->name)];
-      text.append(text.empty() ? "" : ", ").append(each->value);
-      std::ranges::replace(text, '\n', ' ');
+      const auto name = in_lower_case(each->name);
+      std::string line{each->value};
+      std::ranges::replace(line, '\n', ' ');
+      auto& text = out.headers[name];
+      text.append(text.empty() ? "" : ", ").append(line);
+      if (name == "set-cookie" && each->amount > 1)  // these cannot be told apart in a list (RFC 9110, section 5.3)
+        out.headers[name + " " + std::to_string(each->index + 1)] = line;
     }
     return out;
   }
 
   fetch_for_bot order_;
   http_grants grants_;
-  std::string command_, host_, body_, barred_;
+  std::string command_, origin_, host_, body_, barred_;
   std::size_t size_bytes_ = 0;
   bool tried_ = false;  // an address that is allowed
-  int redirects_ = 0;
+  request_progress progress_;
   std::chrono::steady_clock::time_point until_;
   std::unique_ptr<curl_slist, void (*)(curl_slist*)> headers_{nullptr, curl_slist_free_all};
   std::unique_ptr<CURL, void (*)(CURL*)> easy_{nullptr, curl_easy_cleanup};

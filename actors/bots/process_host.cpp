@@ -362,7 +362,7 @@ private:
       result = bots::read_result(line, found->second.request);
     } catch (const std::invalid_argument& why) {
       result.error = why.what();
-      result.outside = found->second.request.outside;
+      result.outside = bots::find_outside_calls(line, found->second.request);
     }
     result.id = *id;
     open_.erase(found);

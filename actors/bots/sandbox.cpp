@@ -275,7 +275,8 @@ int enter_sandbox(int argc, char** argv) {
   (void)memory_mib;
 #endif
   char path[] = "PATH=/usr/bin:/bin", locale[] = "LANG=C.UTF-8", no_pyc[] = "PYTHONDONTWRITEBYTECODE=1";
-  std::vector<char*> variables{path, locale, no_pyc};
+  char hash_seed[] = "PYTHONHASHSEED=0";  // a handler that iterates over a set must do the same in every process
+  std::vector<char*> variables{path, locale, no_pyc, hash_seed};
   const auto own = variables_of(bot);
   for (char** each = environ; *each != nullptr; ++each)
     if (std::string_view{*each}.starts_with(own))

@@ -1,13 +1,18 @@
 #include "actors/bots/stored_bot.hpp"
 
 #include "actors/bots/actor_turns.hpp"
+#include "actors/bots/mail_content.hpp"
+#include "invocation_rules.hpp"
 #include "messages/envelope/delivery.hpp"
+#include "messages/hooks.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/folding/folded.hpp"
 #include "storage/forgetting/erasure.hpp"
+#include "storage/forgetting/husking.hpp"
 #include "storage/seals/seal_json.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/views/actors.hpp"
+#include "storage/views/bot_removal.hpp"
 #include "storage/views/cargo.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
@@ -32,12 +37,45 @@ bot_standing stored_bot::bot() { return standing_of(store_.read(), who_); }
 std::optional<bot_standing> stored_bot::bot_named(const std::string& name) {
   const auto txn = store_.read();
   const auto who = storage::find_bot_named(txn, name);
-  return who ? std::optional{standing_of(txn, *who)} : std::nullopt;
+  return who && !storage::is_removed_bot(txn, *who) ? std::optional{standing_of(txn, *who)} : std::nullopt;
 }
 
 bot_party stored_bot::party(const permalink& bot, const permalink& user) { return read_party(store_.read(), bot, user); }
 
-bool stored_bot::knows_actors() { return storage::find_level(store_.read()) > level_first; }
+std::uint32_t stored_bot::level() { return storage::find_level(store_.read()); }
+
+bool stored_bot::is_erased(const permalink& user) { return storage::is_erased(store_.read(), user); }
+
+std::optional<storage::invocation_row> stored_bot::invocation_of(const permalink& user, std::uint64_t letter) {
+  return letter == 0 ? std::nullopt : storage::find_invocation_of_letter(store_.read(), who_, user, letter);
+}
+
+std::optional<bots::program_manifest> stored_bot::program_of(log_index release) {
+  const auto found = storage::find_release(store_.read(), who_, release);
+  return found ? std::optional{bots::read_manifest(found->manifest)} : std::nullopt;
+}
+
+wall_ms stored_bot::arrival_of(const bot_cause& cause) {
+  const auto txn = store_.read();
+  auto index = cause.mail.index;
+  if (cause.what == bot_cause::kind::message)
+    for (const auto& slice : storage::read_inbox(txn, who_, cause.position, 1, 1))
+      index = slice.index;
+  if (value(index) != 0 && index != last_arrival_.first)
+    last_arrival_ = {index, storage::read_past(txn, index).entry.time};
+  return last_arrival_.second;
+}
+
+std::vector<bot_reads::due> stored_bot::timers_of(const permalink& user, wall_ms until) {
+  std::vector<due> out;
+  storage::scan<storage::table::bot_timer_names>(store_.read(), storage::encode_key(storage::bot_user_key{who_, user}), [&](const auto& key, const auto& timer) {
+    const bool is_ours = key.bot == who_ && key.user == user;
+    if (is_ours && timer.due <= until)
+      out.push_back({user, key.name, timer.due});
+    return is_ours;
+  });
+  return out;
+}
 
 std::vector<mail_place> stored_bot::mailbox(const permalink& user, const mail_place& after, std::size_t max) {
   return storage::read_mailbox(store_.read(), who_, user, after, max);
@@ -206,8 +244,38 @@ bots::message_sealed stored_bot::sealed(const storage::read_txn& txn, const seal
   return {seal->message, storage::to_text(*seal)};
 }
 
+cause_content stored_bot::content_of(const permalink& user, const bot_cause& cause, bool with_signature) {
+  const auto txn = store_.read();
+  cause_content out{.what = {}, .is_user_erased = storage::is_erased(txn, user)};
+  switch (cause.what) {
+    case bot_cause::kind::message: out.what = message(txn, cause.position, with_signature); break;
+    case bot_cause::kind::timer: {
+      bots::timer_fired timer{cause.timer == deadline_timer ? std::string{bots::call_timer} : cause.timer, cause.due, {}};
+      if (cause.letter != 0) {
+        if (auto letter = storage::find_dead_letter(txn, who_, cause.letter))
+          timer.payload = std::move(letter->payload);
+      } else if (auto payload = storage::get<storage::table::bot_timers>(txn, {who_, cause.due, user, cause.timer})) {
+        timer.payload = to_bytes(payload->raw);
+      }
+      out.what = std::move(timer);
+      const auto stored_rows = [&](const std::string& from, const auto& visit) { storage::scan_actor_rows(txn, {who_, user, from}, visit); };
+      out.timer_id = find_timer_origin(cause.timer, cause.due, stored_rows).value_or(timer_origin{}).id;
+      break;
+    }
+    case bot_cause::kind::online: out.what = bots::presence_changed{true}; break;
+    case bot_cause::kind::offline: out.what = bots::presence_changed{false}; break;
+    case bot_cause::kind::sealed: out.what = sealed(txn, cause.seal); break;
+    case bot_cause::kind::mail: {
+      const auto mail = storage::get<storage::table::mail>(txn, {who_, cause.mail}).value_or(storage::mail_row{});
+      auto content = decode_mail(mail.content);
+      out.follows_retry = content.follows_retry;
+      out.what = arrived_mail(txn, {who_, cause.mail}, mail, std::move(content));
+    }
+  }
+  return out;
+}
+
 bots::turn_request stored_bot::request_for(const run_bot_turn& order) {
-  auto txn = store_.read();
   bots::turn_request out;
   out.id = order.id;
   out.bot = who_;
@@ -216,34 +284,22 @@ bots::turn_request stored_bot::request_for(const run_bot_turn& order) {
   out.attempt = order.attempt;
   out.now = order.now;
   out.seed = order.seed.raw;
-  out.contract = bots::contract_of_actors;
+  out.contract = order.contract;
   out.actor = order.actor;
   out.rows = order.rows;
   out.given_up = order.given_up;
-  if (const auto memory = order.memory ? order.memory : storage::find_bot_memory(txn, who_, order.user))
+  out.journal = order.journal;
+  out.begun = order.marks.begun;
+  out.moved = order.marks.moved;
+  if (const auto memory = order.memory ? order.memory : storage::find_bot_memory(store_.read(), who_, order.user))
     out.state = {memory->json, memory->data};
   for (const auto& call : order.outside)
     out.outside.push_back({call.name, std::string{as_text(call.answer)}});
-  const auto& cause = order.cause;
-  switch (cause.what) {
-    case bot_cause::kind::message: out.cause = message(txn, cause.position, order.with_signature); break;
-    case bot_cause::kind::timer: {
-      bots::timer_fired timer{cause.timer, cause.due, {}};
-      if (cause.letter != 0) {
-        if (auto letter = storage::find_dead_letter(txn, who_, cause.letter))
-          timer.payload = std::move(letter->payload);
-      } else if (auto payload = storage::get<storage::table::bot_timers>(txn, {who_, cause.due, order.user, cause.timer})) {
-        timer.payload = to_bytes(payload->raw);
-      }
-      out.cause = std::move(timer);
-      break;
-    }
-    case bot_cause::kind::online: out.cause = bots::presence_changed{true}; break;
-    case bot_cause::kind::offline: out.cause = bots::presence_changed{false}; break;
-    case bot_cause::kind::sealed: out.cause = sealed(txn, cause.seal); break;
-    case bot_cause::kind::mail:
-      out.cause = arrived_mail(txn, {who_, cause.mail}, storage::get<storage::table::mail>(txn, {who_, cause.mail}).value_or(storage::mail_row{}));
-  }
+  auto content = order.content ? *order.content : content_of(order.user, order.cause, order.with_signature);
+  out.cause = std::move(content.what);
+  out.timer_id = std::move(content.timer_id);
+  if (!SIGNET_BUG("DEADLINE_ABANDONS"))
+    bots::waive_deadline(out, order.cause.letter != 0);
   return out;
 }
 

@@ -32,15 +32,20 @@ public:
   std::vector<bot_outside_call> outside_of(std::uint64_t letter) override;
   std::optional<bot_standing> bot_named(const std::string& name) override;
   bot_party party(const permalink& bot, const permalink& user) override;
-  bool knows_actors() override;
+  std::uint32_t level() override;
+  bool is_erased(const permalink& user) override;
+  std::optional<storage::invocation_row> invocation_of(const permalink& user, std::uint64_t letter) override;
+  cause_content content_of(const permalink& user, const bot_cause& cause, bool with_signature) override;
+  wall_ms arrival_of(const bot_cause& cause) override;
+  std::vector<due> timers_of(const permalink& user, wall_ms until) override;
+  std::optional<bots::program_manifest> program_of(log_index release) override;
   std::vector<mail_place> mailbox(const permalink& user, const mail_place& after, std::size_t max) override;
   std::vector<std::pair<permalink, bool>> mail_arrivals(mail_place& seen, std::size_t max) override;
   std::string object(const permalink& which) override;
   void rows(const permalink& user, const std::string& from, const std::function<bool(bot_row_change)>& visit) override;
   lane_tail lane(const permalink& recipient) override;
 
-  /// What the program is asked.
-  bots::turn_request request_for(const run_bot_turn& order);
+  bots::turn_request request_for(const run_bot_turn& order) override;
 
 private:
   const loaded_batch& batch(const storage::read_txn& txn, log_index index);
@@ -56,6 +61,7 @@ private:
   std::size_t batches_bytes_ = 0;
   log_index batches_as_of_{};  // the newest entry that has let contents go
   storage::stored_tree tree_;
+  std::pair<log_index, wall_ms> last_arrival_{};
 };
 
 } // namespace signet

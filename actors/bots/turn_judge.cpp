@@ -14,6 +14,16 @@ constexpr std::size_t message_overhead_bytes = 512;
 
 bool is_text(std::string_view text, std::size_t size_bytes_max) { return is_clean_text(as_bytes(text), size_bytes_max); }
 
+bool calls_fit(const auto& calls) {
+  std::size_t size = 0;
+  for (const auto& call : calls) {
+    if (!is_text(call.name, 256))
+      return false;
+    size += call.name.size() + call.answer.size();
+  }
+  return size <= bot_outside_bytes_max;
+}
+
 /// Whether a message of it can be made.
 std::optional<std::string> judge_message(const bots::outgoing& message) {
   if (message.to.is_zero())
@@ -65,15 +75,8 @@ std::optional<std::string> judge_size(const bot_turn& turn, const std::vector<bo
   return std::nullopt;
 }
 
-bool outside_fits(const bots::turn_result& result) {
-  std::size_t size = 0;
-  for (const auto& call : result.outside) {
-    if (!is_text(call.name, 256))
-      return false;
-    size += call.name.size() + call.answer.size();
-  }
-  return size <= bot_outside_bytes_max;
-}
+bool outside_fits(const bots::turn_result& result) { return calls_fit(result.outside); }
+bool outside_fits(const std::vector<bot_outside_call>& calls) { return calls_fit(calls); }
 
 std::vector<bot_outside_call> outside_of(const bots::turn_result& result) {
   std::vector<bot_outside_call> out;

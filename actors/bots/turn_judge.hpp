@@ -11,6 +11,7 @@ std::optional<std::string> judge_result(const bots::turn_result& result);
 std::optional<std::string> judge_size(const bot_turn& turn, const std::vector<bots::outgoing>& messages);
 /// Whether the outside calls alone are within theirs: they count also for a failed turn.
 bool outside_fits(const bots::turn_result& result);
+bool outside_fits(const std::vector<bot_outside_call>& calls);
 std::vector<bot_outside_call> outside_of(const bots::turn_result& result);
 
 /// What a turn takes in an entry, never less.

@@ -21,6 +21,7 @@ import base64
 import collections
 import hashlib
 import json
+import math
 import os
 import random
 import re
@@ -29,6 +30,7 @@ import traceback
 import types
 
 CALL_TIMER = "signet:call"
+CONTRACT_OF_JOURNALS = 3
 HOUR_MS = 3_600_000
 Response = collections.namedtuple("Response", "status body headers")
 
@@ -46,28 +48,37 @@ class _Lacking(BaseException):
 
 
 class CallFailed(Exception):
-    """The actor has refused, has given the call up, or is `late`. A handler that does not catch it refuses with its sentence."""
+    """The actor has refused, has given the call up, or is `late`; or the call would deadlock. A handler that does not catch it refuses with its sentence."""
 
     def __init__(self, sentence, late=False):
         super().__init__(sentence)
         self.late = late
 
 
-def encode_key(key):
-    """A text, a whole number, or a tuple of them, as the node orders it."""
+def encode_key(key, is_stored=False):
+    """A text, a whole number, or a tuple of them, as the node orders it. A key that is stored must come back as it is."""
     if isinstance(key, (tuple, list)):
-        return "\t".join(map(encode_key, key))
+        return "\t".join(encode_key(part, is_stored) for part in key)
     if isinstance(key, int) and -2**63 <= key < 2**64:
         return f"{'-' * (key < 0)}{key % 2**64:020}"
+    if isinstance(key, (int, float)):
+        raise CallFailed("A number in a name must be whole and fit 64 bits.")
     if not isinstance(key, str) or re.search("[\0-\x1f\x7f\ud800-\udfff]", key) or len(key.encode()) > 128:
         raise CallFailed("A name must be one line of at most 128 bytes.")
+    if is_stored and _decode_part(key) != key:
+        raise CallFailed("A name must not be a text of twenty digits that reads as a 64-bit number.")
     return key
 
 
 def decode_key(text):
-    """A text of twenty digits comes back as a number."""
-    parts = [int(part[-20:]) - 2**64 * (part[0] == "-") if re.fullmatch("-?[0-9]{20}", part) else part for part in text.split("\t")]
+    parts = [_decode_part(part) for part in text.split("\t")]
     return parts[0] if len(parts) == 1 else tuple(parts)
+
+
+def _decode_part(part):
+    if re.fullmatch("-?[0-9]{20}", part) and 2**63 * (part[0] == "-") <= (bits := int(part[-20:])) < 2**64:
+        return bits - 2**64 * (part[0] == "-")
+    return part
 
 
 class Table:
@@ -83,7 +94,8 @@ class Table:
 
     def put(self, key, value, about=None):
         """The row is erased with the person whom it is `about`; say it each time."""
-        key, about = f"{self._name}/{encode_key(key)}", about if self._c.actor else self._c.user
+        _check_stored(value, "a row")
+        key, about = f"{self._name}/{encode_key(key, value is not None)}", about if self._c.actor else self._c.user
         self._c._changed[key] = {"key": key, "value": _copy(value), **({"about": about} if about else {})}
 
     def erase(self, key):
@@ -119,6 +131,9 @@ class Context:
 
     def __init__(self, request, name="", now=None):
         self._name, self._now, self._answered = name, now or request, None
+        self._known_state = None                       # as JSON: how the step before has left it
+        self._earlier_states, self._earlier_parts = [], []
+        self._has_read_settings = self._has_lacked_rows = False
         self.message, self.timer, self.mail = request.get("message"), request.get("timer"), request.get("mail")
         self.sealed = request.get("sealed")            #: {"message": its link, "seal": what anybody can check}
         self.bot, self.actor = request["bot"], request.get("actor")
@@ -130,16 +145,27 @@ class Context:
     def _begin(self, request):
         self.request = request
         self.now_ms = request["now_ms"]                #: when this turn began, in ms since 1970
-        self.random = random.Random(request["seed"])   #: the same numbers again when the turn runs again
-        self._outside, self._asked = list(request.get("outside", [])), set()
+        self._random = None
+        self._outside, self._asked, self._requests = list(request.get("outside", [])), set(), []
+        self._state_before = json.dumps(_split(request)[0]) if request.get("has_state", True) else self._known_state or "null"
         self._failed_outside = self._lacking = None
         self._undo()
 
     def _undo(self):
-        self.state = _copy(_split(self.request)[0])    #: any JSON value, at most 64 KiB; None: nothing is remembered
+        self.state = json.loads(self._state_before)    #: any JSON value, at most 64 KiB; None: nothing is remembered
         self._sent, self._timers, self._seals, self._mail, self._changed, self._calling = [], [], [], [], {}, None
         if self._answered is self.request:
             self._answered = None
+
+    @property
+    def random(self):
+        """The same numbers again when the turn runs again."""
+        self._random = self._random or random.Random(self.request["seed"])
+        return self._random
+
+    @random.setter
+    def random(self, source):
+        self._random = source
 
     @property
     def body(self):
@@ -173,6 +199,8 @@ class Context:
         """To the user: text, or bytes. `more`: type, content_type, thread, reply_to. If an actor was called: the answer."""
         if "to" in more or not self._answer("answer", text, more.get("type", "text")):
             if self.actor and not more.setdefault("to", self.user):
+                if self.mail and not self.mail.get("personal", True):  # its person was erased
+                    return
                 raise Error("no person is behind this turn of an actor")
             if self.message and "message" not in self.request and more.get("to", self.user) == self.user:  # behind a call
                 more = {"reply_to": self.message["link"], "thread": self.message.get("thread", ""), **more}
@@ -184,21 +212,25 @@ class Context:
         if audience := sorted(people):
             self._sent.append({"audience": audience, "type": type, **body})
 
-    def tell(self, kind, key, what, type="text"):
-        """To an actor of this program, or of "BOT/KIND": a text, or with a `type` any JSON value."""
+    def tell(self, kind, key, what, type="text", personal=True):
+        """To an actor of this program, or of "BOT/KIND": a text, or with a `type` any JSON value. Mail that is not `personal`, and
+        the answer to it, is delivered even if its person is erased meanwhile."""
         bot, _, kind = kind.rpartition("/")
-        self._mail.append({"bot": "" if bot == self._name else bot, "actor": f"{kind}/{encode_key(key)}", "about": self.user or "", "type": type,
-                           **_write_bytes(what if type == "text" else json.dumps(what), "text")})
+        if type != "text":
+            _check_value(what, "a tell or a call", False)
+        self._mail.append({"bot": "" if bot == self._name else bot, "actor": f"{kind}/{encode_key(key, True)}", "about": self.user or "", "type": type,
+                           **_write_bytes(what if type == "text" else json.dumps(what), "text"), **({} if personal else {"personal": False})})
 
-    def call(self, kind, key, what, type="text", within_ms=24 * HOUR_MS):
+    def call(self, kind, key, what, type="text", within_ms=24 * HOUR_MS, personal=True):
         """The same in an `async def`: `await` gives what the actor replies, or raises CallFailed. Waiting ends the turn; with the
         answer the handler runs again from its beginning, and what it does again has no effect."""
         if self._calling:
             raise Error("one call at a time: await each at once")
-        self.tell(kind, key, what, type)
-        self._mail[-1].update(kind="call", call=self.request["number"], deadline_ms=self.now_ms + int(within_ms))
+        self.tell(kind, key, what, type, personal)
+        self._mail[-1].update(kind="call", call=self.request["number"], deadline_ms=self.now_ms + max(1, int(within_ms)))
         self._calling = _sender(self._mail[-1])
-        self.remind(CALL_TIMER, within_ms, self._calling)
+        if not self._uses_journal:
+            self.remind(CALL_TIMER, max(1, within_ms), self._calling)
         return self._wait()
 
     @types.coroutine
@@ -218,7 +250,7 @@ class Context:
         if self._answered:
             raise Error("a call has one answer; to write to the person, use c.send(c.user, …)")
         self._answered = self.request
-        self._mail.append({**{name: self.mail[name] for name in ("bot", "actor", "call", "about") if name in self.mail},
+        self._mail.append({**{name: self.mail[name] for name in ("bot", "actor", "call", "about", "personal") if name in self.mail},
                            "kind": kind, "type": type, **_write_bytes(text, "text")})
         return True
 
@@ -227,6 +259,7 @@ class Context:
 
     def config(self, name, usual=None):
         """What `signet bot config` has set."""
+        self._has_read_settings = True
         if name not in self._now.get("config", {}) and usual is None:
             raise Error(f"a setting is missing: signet bot config {self._name} {name}=VALUE")
         return self._now.get("config", {}).get(name, usual)
@@ -234,7 +267,9 @@ class Context:
     def http(self, name, url, method="GET", headers=None, body="", timeout_ms=10_000):
         """An effect that the node makes, to a host that the operator has granted. Gives a Response, whose body is bytes."""
         made = next((made for made in self._outside if made["name"] == name), None)
+        self._requests.append([method, url, _write_bytes(body, "text")])
         if not made:
+            self._need_recorded_calls()
             self._ask_node(http={"name": name, "key": self._key(name), "url": url, "method": method, "headers": headers or {},
                                  "timeout_ms": timeout_ms, **_write_bytes(body, "text")})
         self.effect(name, None)
@@ -256,7 +291,7 @@ class Context:
     def _lent(self, name):
         if "signet:files" not in self._now.get("config", {}):
             raise Error("there are no files here: all nodes must run a release that has them")
-        return os.path.join(self.config("signet:files"), name)
+        return os.path.join(self._now["config"]["signet:files"], name)
 
     def file_name(self):
         """What its author calls the file of this message. Text, never a path. A message without one is refused."""
@@ -304,8 +339,9 @@ class Context:
             self.refuse(sentence)
 
     def remind(self, name, after_ms, text=""):
-        """Later, once: the handler of "timer:NAME". In place of the timer of that name, if one stands."""
-        self._timers.append({"name": name, "after_ms": int(after_ms), **_write_bytes(text, "text")})
+        """Later, once: the handler of "timer:NAME". In place of the timer of that name, if one stands. In the past: at once."""
+        when = {"after_ms": int(after_ms)} if after_ms >= 0 else {"due_ms": max(1, self.now_ms + int(after_ms))}
+        self._timers.append({"name": name, **when, **_write_bytes(text, "text")})
 
     def cancel(self, name):
         self._timers.append({"name": name})
@@ -340,6 +376,9 @@ class Context:
         if not made:
             if self._lacking or self.request is not self._now:
                 raise _Lacking()
+            self._need_recorded_calls()
+            if self.request.get("contract", 1) >= CONTRACT_OF_JOURNALS and not self.request.get("begun"):
+                self._ask_node(begin=True)
             try:
                 answer = call(self._key(name))
                 made = {"name": name, **_write_bytes(answer, "answer")}
@@ -357,6 +396,8 @@ class Context:
         came = self.request
         if "message" in came:
             return bytes.fromhex(came["message"]["link"])
+        if "id" in came.get("timer", {}):
+            return came["timer"]["id"].encode()
         if "timer" in came:
             name = came["timer"]["name"].encode()
             return came["timer"]["due_ms"].to_bytes(8, "big") + len(name).to_bytes(8, "big") + name
@@ -364,35 +405,91 @@ class Context:
             return bytes.fromhex(came["sealed"]["message"]) + b"sealed"
         return came["mail"]["id"].encode() if "mail" in came else came["number"].to_bytes(8, "big")
 
+    def _need_recorded_calls(self):
+        """A release must not pass over what another one has done outside in this turn."""
+        if self._now.get("moved") and self.failure is None:
+            for made in self.request.get("outside", ()):
+                if made["name"] not in self._asked and not made["name"].startswith("signet:"):
+                    raise Error(f'another release has made the outside call "{made["name"]}" in this turn, and this one does not ask for it first')
+
+    def _fingerprint(self):
+        """What this turn has asked for, the contents of its mail, and those of its requests."""
+        mail = [each for each in self._mail if each.get("kind") in (None, "call")]
+        asked = [sorted(name for name in self._asked if not name.startswith("signet:")), [(each.get("kind"), _sender(each), each["type"]) for each in mail]]
+        parts = [asked, [each.get("text", each.get("base64")) for each in mail]]
+        if self._requests and not self._has_read_settings:  # a request may hold a secret, and a hash of it would allow guessing
+            parts.append(self._requests)
+        return " ".join(hashlib.blake2b(repr(part).encode(), digest_size=6).hexdigest() for part in parts)
+
+    def _check_step(self, then):
+        """Raises Error if this turn asks for something else than it did then."""
+        if self._calling != then["calls"]:
+            raise Error(f"it has called {then['calls'].lstrip('/')}, and now does not")
+        if "fingerprint" not in then:
+            return
+        self._has_lacked_rows |= then.get("lacks_rows", False)
+        was, now = then["fingerprint"].split(), self._fingerprint().split()
+        may_differ = self._has_lacked_rows or self._has_read_settings and not self._now.get("moved")
+        sentences = ("it makes other calls, tells or outside calls", "it sends other contents in a call or a tell",
+                     "it makes another HTTP request under the same name")
+        for before, again, sentence in zip(was, now, sentences[:1] if may_differ else sentences):
+            if before != again:
+                raise Error(sentence)
+
     def _play(self, handler, past):
         """Leads a handler through the turns in which it has called, up to now."""
         try:
             running = handler(self)
             waits = isinstance(running, types.CoroutineType) and _goes_on(running)
             for then, request in zip(past, [*past[1:], self._now]):
-                if not waits or self._calling != then["calls"]:
-                    raise Error("this version of the bot does not go on with a call that has begun")
+                if not waits:
+                    raise Error("it ends")
+                self._check_step(then)
+                self._known_state = json.dumps(self.state)
+                self._earlier_states.append(self.state)
+                if request is self._now:
+                    self._earlier_parts = [(part, part.copy()) for part in _containers(self._earlier_states).values()]
                 self._begin(request)
                 waits = _goes_on(running)
             if waits != bool(self._calling):
                 raise Error("await every c.call(), and nothing else")
+            self._check_earlier_states()
         except (_Refused, CallFailed) as why:
             self._undo()
             if self._answered or not self._answer("refusal", str(why)):
+                if not self.user:
+                    raise Error("it was refused, or its call has failed, and there is nobody to tell") from None
                 self.reply_object("Refusal", {"sentence": str(why)}, **({"to": self.user} if self.actor else {}))
+        self._need_recorded_calls()
+
+    def _check_earlier_states(self):
+        changed = [part for part, before in self._earlier_parts if part != before]
+        if changed and not {id(part) for part in changed} <= _containers(self.state).keys():
+            raise Error("what c.state gave before an await was written to after it; read c.state again")
+
+    @property
+    def _uses_journal(self):
+        """False: the node has none, or this handler was suspended in its state by an earlier release."""
+        return self._now.get("contract", 1) >= CONTRACT_OF_JOURNALS and ("journal" in self._now or not _find_past(self._now))
 
     def _result(self, past):
-        state, waiting = self.state, [] if past else _split(self.request)[1]
-        if self._calling:
-            this = {name: value for name, value in self.request.items() if name not in ("id", "config", "contract")}
+        state, waiting, journal = self.state, [] if past or self._calling else _split(self.request)[1], None
+        if state != json.loads(self._state_before):
+            _check_stored(state, "the state")
+        if self._calling and self._uses_journal:
+            journal = {"awaits": self._calling, "fingerprint": self._fingerprint(), "keeps_state": self._state_before != self._known_state}
+        elif self._calling:
+            this = {name: value for name, value in self.request.items() if name not in ("id", "config", "contract", "begun", "moved")}
             waiting = [*past, {**this, "state": _split(this)[0], "outside": self._outside, "calls": self._calling}]
-        elif not self._answered:
+        elif past and self._uses_journal:
+            journal = "end"
+        if not self._calling and not self._answered:
             self._answer(*(("answer", "") if self.failure is None else ("refusal", "This could not be done.")))
         if waiting:
             state = {"$state": state, "$past": waiting}
-        out = {"send": self._sent, "timers": [{"name": CALL_TIMER}] * bool(past) + self._timers, "seal": self._seals, "mail": self._mail,
-               "rows": list(self._changed.values())}
-        changed = json.dumps(state, allow_nan=False) != json.dumps(self.request.get("state"))
+        timers = [{"name": CALL_TIMER}] * bool(past and not self._uses_journal) + self._timers
+        out = {"send": self._sent, "timers": timers, "seal": self._seals, "mail": self._mail, "rows": list(self._changed.values()), "journal": journal}
+        changed = json.dumps(state) != json.dumps(self.request.get("state"))
         return {**({"state": state} if changed else {}), **{name: value for name, value in out.items() if value}}
 
 
@@ -472,8 +569,9 @@ class Bot(Kind):
         except (Exception, _Lacking) as why:
             out = _describe(why)
         if c.request is not request:
+            why = "it asks for something that it did not ask for then" if c._lacking or out.get("error") == "_Lacking" else out.get("error", "it ends")
             c._begin(request)
-            out = {"error": "this version of the bot does not go on with a call that has begun"}
+            out = {**({"trace": out["trace"]} if "trace" in out else {}), "error": f"this version of the bot does not go on with a call that has begun: {why}"}
         elif c._lacking:
             out = c._lacking
         elif c._failed_outside:
@@ -489,6 +587,24 @@ class Bot(Kind):
             out["outside"] = c._outside
         return {"id": request["id"], **out}
 
+    def _witness(self, request):
+        """A turn for a replay: it fails if the handler asks a clock or a source of randomness other than its context."""
+        asked = []
+
+        def watch(frame, event, function):
+            if event == "c_call" and (advice := _advice_for(function)):
+                callers = [each for each, _ in traceback.walk_stack(frame)]
+                if not any(each.f_globals.get("__name__") == "logging" or each.f_code.co_name == "effect" for each in callers):
+                    own = next((each for each in callers if each.f_globals.get("__name__") not in sys.stdlib_module_names), frame)
+                    asked.append(f"{advice}; who asks: {own.f_code.co_filename}:{own.f_lineno}")
+        before = sys.getprofile()
+        sys.setprofile(watch)
+        try:
+            result = self.turn(request)
+        finally:
+            sys.setprofile(before)
+        return {"id": request["id"], "error": "it is not deterministic", "trace": asked[0]} if asked else result
+
     def run(self):
         if sys.argv[1:] == ["--describe"]:
             print(json.dumps(self.describe()))
@@ -500,7 +616,8 @@ class Bot(Kind):
         os.dup2(2, 1)
         os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
         for line in requests:
-            result = self.turn(json.loads(line))
+            request = json.loads(line)
+            result = self._witness(request) if sys.argv[1:2] == ["--witness"] and sys.argv[2:] != ["0"] else self.turn(request)
             results.write(json.dumps(result).encode() + b"\n")
             results.flush()
             if result.get("error") == "MemoryError":  # what was leaked is gone until this process is
@@ -509,6 +626,56 @@ class Bot(Kind):
 
 def _copy(value):
     return json.loads(json.dumps(value, allow_nan=False))
+
+
+def _check_value(value, where, limits_numbers):
+    """Raises Error for what JSON would not give back as it is. Tuples come back as lists."""
+    if isinstance(value, dict):
+        for key, item in value.items():
+            if not isinstance(key, str):
+                raise Error(f"{where} has a dict with a key of type {type(key).__name__}, which would come back as text; use str(key)")
+            _check_value(key, where, limits_numbers)
+            _check_value(item, where, limits_numbers)
+    elif isinstance(value, (list, tuple)):
+        for item in value:
+            _check_value(item, where, limits_numbers)
+    elif isinstance(value, str):
+        if not value.isascii() and re.search("[\ud800-\udfff]", value):
+            raise Error(f"{where} has a text with a lone surrogate, which is not Unicode")
+    elif isinstance(value, float):
+        if limits_numbers and not math.isfinite(value):
+            raise Error(f"{where} has a float that is infinite or not a number")
+    elif isinstance(value, int):
+        if limits_numbers and not -2**63 <= value < 2**64:
+            raise Error(f"{where} has a whole number that does not fit 64 bits; keep it as text")
+    elif value is not None:
+        raise Error(f"{where} has a value of type {type(value).__name__}, which JSON cannot hold")
+
+
+def _check_stored(value, where):
+    _check_value(value, where, True)
+    if isinstance(value, dict) and value.keys() == {"$state", "$past"}:
+        raise Error(f'{where} has just the keys "$state" and "$past", which the SDK uses; add another key')
+
+
+def _containers(value):
+    """All dicts and lists in a value, by their ids."""
+    out, left = {}, [value]
+    while left:
+        if isinstance(part := left.pop(), (dict, list)) and id(part) not in out:
+            out[id(part)] = part
+            left.extend(part.values() if isinstance(part, dict) else part)
+    return out
+
+
+def _advice_for(function):
+    """For a built-in function that a handler must not call."""
+    owner, name = getattr(function, "__self__", None), function.__name__
+    if getattr(owner, "__name__", "") in ("time", "datetime", "date") and re.fullmatch("(time|monotonic|perf_counter)(_ns)?|(utc)?now|today", name):
+        return "it asks the system clock: use c.now_ms"
+    if owner is random.random.__self__ or name in ("urandom", "getrandom"):
+        return "it asks a source of randomness: use c.random"
+    return None
 
 
 def _pass_over(c):
@@ -540,12 +707,25 @@ def _sender(mail):
     return f"{mail.get('bot', '')}/{mail['actor']}"
 
 
+def _read_step(step):
+    """The request of that turn, with what the journal says about it."""
+    then = {**json.loads(step["request"]), "calls": step["awaits"], "fingerprint": step["fingerprint"],
+            "has_state": step.get("has_state", False), "lacks_rows": step.get("lacks_rows", False)}
+    for known in then.get("ranges", ()):
+        known["rows"] = [row for row in step.get("rows", ()) if known["from"] <= row["key"] < known["before"]]
+    return then
+
+
 def _find_past(request):
     """The turns that have waited for this answer or deadline. None: nobody waits for it any more."""
-    mail, past = request.get("mail", {}), _split(request)[1]
+    if "journal" in request:
+        return [_read_step(step) for step in request["journal"]]
+    mail, timer, past = request.get("mail", {}), request.get("timer", {}), _split(request)[1]
     if mail.get("kind") in ("answer", "refusal"):
         return past if past and (past[-1]["number"], past[-1]["calls"]) == (mail.get("call"), _sender(mail)) else None
-    return (past or None) if request.get("timer", {}).get("name") == CALL_TIMER else []
+    if timer.get("name") != CALL_TIMER or not re.match("[a-z0-9_-]*/[a-z0-9_-]+/", timer.get("text", "")):
+        return []
+    return past if past and past[-1]["calls"] == timer["text"] else None if request.get("contract") == 2 else []
 
 
 def _read_bytes(fields, as_text):

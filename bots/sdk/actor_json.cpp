@@ -23,28 +23,6 @@ text_map texts_in(json_fields& fields, const char* name) {
   return out;
 }
 
-json rows_to_json(const std::vector<table_row>& rows) {
-  auto out = json::array();
-  for (const auto& row : rows) {
-    out.push_back({{"key", row.key}, {"value", state_to_json(row.value)}});
-    if (!row.about.is_zero())
-      out.back()["about"] = row.about.hex();
-  }
-  return out;
-}
-
-std::vector<table_row> rows_from_json(const json* list) {
-  std::vector<table_row> out;
-  each(list, "rows", [&](const json& item) {
-    json_fields fields{item, "rows"};
-    auto held = state_from_json(fields.get("value"));
-    const auto about = fields.find_id<permalink>("about").value_or(permalink{});
-    out.push_back({fields.get_text("key"), about, std::move(held)});
-    fields.end();
-  });
-  return out;
-}
-
 json http_to_json(const http_wanted& wanted) {
   const auto& request = wanted.request;
   json out{{"name", wanted.name}, {"key", wanted.key}, {"url", request.url}, {"method", request.method},
@@ -102,6 +80,28 @@ state_value state_from_json(const json& value) {
   return {true, to_bytes(as_bytes(value.dump()))};
 }
 
+json rows_to_json(const std::vector<table_row>& rows) {
+  auto out = json::array();
+  for (const auto& row : rows) {
+    out.push_back({{"key", row.key}, {"value", state_to_json(row.value)}});
+    if (!row.about.is_zero())
+      out.back()["about"] = row.about.hex();
+  }
+  return out;
+}
+
+std::vector<table_row> rows_from_json(const json* list) {
+  std::vector<table_row> out;
+  each(list, "rows", [&](const json& item) {
+    json_fields fields{item, "rows"};
+    auto held = state_from_json(fields.get("value"));
+    const auto about = fields.find_id<permalink>("about").value_or(permalink{});
+    out.push_back({fields.get_text("key"), about, std::move(held)});
+    fields.end();
+  });
+  return out;
+}
+
 json mail_to_json(const actor_mail& mail) {
   json out{{"kind", mail_kinds.at(static_cast<std::size_t>(mail.kind))}, {"actor", mail.actor}, {"type", mail.type}};
   if (!mail.bot.empty())
@@ -114,6 +114,8 @@ json mail_to_json(const actor_mail& mail) {
     out["about"] = mail.about.hex();
   if (!mail.id.empty())
     out["id"] = mail.id;
+  if (!mail.personal)
+    out["personal"] = false;
   write_body(out, mail.body);
   return out;
 }
@@ -132,6 +134,7 @@ actor_mail mail_from_json(const json& value) {
   out.type = text_or(fields, "type", "text");
   out.body = fields.body();
   out.id = text_or(fields, "id");
+  out.personal = fields.find_bool("personal").value_or(true);
   return out;
 }
 

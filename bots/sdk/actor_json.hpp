@@ -19,6 +19,8 @@ void each(const json* list, const char* name, F&& take) {
 json state_to_json(const state_value& state);
 state_value state_from_json(const json& value);
 
+json rows_to_json(const std::vector<table_row>& rows);
+std::vector<table_row> rows_from_json(const json* list);
 json mail_to_json(const actor_mail& mail);
 actor_mail mail_from_json(const json& value);
 

@@ -16,6 +16,14 @@ bool is_key(std::string_view key) {
 }
 bool is_bound(std::string_view key) { return !key.empty() && key.size() <= key_bytes_max + 1 && is_utf8(key) && key.find('\0') == std::string_view::npos; }
 
+/// RFC 9110, section 5.6.2.
+bool is_http_token(std::string_view text) {
+  constexpr std::string_view marks = "!#$%&'*+-.^_`|~";
+  return !text.empty() && std::ranges::all_of(text, [&](char c) {
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 || marks.find(c) != std::string_view::npos;
+  });
+}
+
 std::string more_than(std::size_t max, const char* what) { return "more than " + std::to_string(max) + " " + what; }
 std::string bad_key(const char* of) {
   return std::string{"the key of "} + of + " is no text of one line, or has " + more_than(key_bytes_max, "bytes with the name before it");
@@ -62,6 +70,31 @@ bool is_last_attempt(const failure_rule& rule, const program_manifest& manifest,
   return (std::uint64_t{100} << doubling) + (waits - doubling) * 30'000 >= rule.retry_ms;
 }
 
+std::optional<std::string> method_after_redirect(long status, const std::string& method) {
+  if (status == 303)
+    return method == "HEAD" ? method : "GET";
+  if (status == 301 || status == 302)
+    return method == "POST" ? "GET" : method;
+  return status == 307 || status == 308 ? std::optional{method} : std::nullopt;
+}
+
+std::optional<std::string> judge_request(const http_request& request) {
+  if (!is_http_token(request.method) || request.method == "CONNECT" || request.method == "TRACE" ||
+      std::ranges::any_of(request.method, [](unsigned char c) { return std::islower(c) != 0; }))
+    return "a request has an unknown method; methods are written in capitals, and CONNECT and TRACE are not allowed";
+  if (!request.body.empty() && (request.method == "GET" || request.method == "HEAD"))
+    return "a " + request.method + " request has a body; use POST, or put the values into the URL";
+  for (const auto& [name, text] : request.headers) {
+    auto lower = name;
+    std::ranges::transform(lower, lower.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+    if (!is_http_token(name) || std::ranges::any_of(text, [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7F; }))
+      return "a request has a header that is not one line, or whose name is no token";
+    if (std::ranges::count(std::array{"host", "content-length", "transfer-encoding", "connection", "upgrade"}, lower) > 0)
+      return "a request has the header " + name + ", which the node sets itself";
+  }
+  return std::nullopt;
+}
+
 std::optional<std::string> judge_address(const actor_mail& mail, const std::vector<std::string>* kinds) {
   const auto kind = mail.actor.substr(0, mail.actor.find('/'));
   if (kinds == nullptr)
@@ -69,6 +102,15 @@ std::optional<std::string> judge_address(const actor_mail& mail, const std::vect
   if (!mail.answers() && std::ranges::count(*kinds, kind) == 0)
     return (mail.bot.empty() ? "this bot" : "bot " + mail.bot) + " has no actor_kind(\"" + kind + "\")";
   return std::nullopt;
+}
+
+bool names_callee(std::string_view payload) {
+  constexpr std::string_view of_names = "abcdefghijklmnopqrstuvwxyz0123456789-_";
+  const auto bot_end = payload.find_first_not_of(of_names);
+  if (bot_end == std::string_view::npos || payload[bot_end] != '/')
+    return false;
+  const auto kind_end = payload.find_first_not_of(of_names, bot_end + 1);
+  return kind_end != std::string_view::npos && kind_end > bot_end + 1 && payload[kind_end] == '/';
 }
 
 actor_address read_callee(std::string_view payload, const std::string& own_bot) {
@@ -85,7 +127,7 @@ std::optional<std::string> find_ring(const actor_address& self, const turn_resul
   for (std::size_t steps = 0; next && steps < ring_max; ++steps, next = waits_for(*next)) {
     ring += " calls " + (next->bot == self.bot ? "" : next->bot + "/") + next->actor;
     if (*next == self)
-      return "a ring of calls, of which one must be a tell: " + ring;
+      return "This call would deadlock: " + ring;
     if (std::ranges::any_of(result.mail, [&](const actor_mail& mail) { return mail.answers() && address(mail) == *next; }))
       break;
   }

@@ -13,7 +13,8 @@ actor_mail mail_to(const context::parts& from, std::string_view kind, const type
           .actor = std::string{kind.substr(end + 1)} + "/" + key.encoded(),
           .about = from.person(),
           .type = what.type,
-          .body = what.body};
+          .body = what.body,
+          .personal = what.personal};
 }
 
 void post(turn_result& result, actor_mail mail) {
@@ -26,19 +27,20 @@ void post(turn_result& result, actor_mail mail) {
 
 } // namespace
 
-bool ends_a_call(const turn_cause& cause) {
-  const auto* mail = std::get_if<actor_mail>(&cause);
-  const auto* timer = std::get_if<timer_fired>(&cause);
-  return (mail && mail->answers()) || (timer && timer->name == call_timer);
+bool is_unawaited(const turn_request& request) {
+  const auto* mail = std::get_if<actor_mail>(&request.cause);
+  const auto* timer = std::get_if<timer_fired>(&request.cause);
+  return (mail && mail->answers()) ||
+         (timer && timer->name == call_timer && request.contract == contract_of_actors && names_callee(as_text(timer->payload)));
 }
 
 std::string awaiting(const actor_mail& call) { return call.bot + "/" + call.actor; }
 
-const turn_cause& context::parts::cause() const {
-  auto at = course.at;
-  while (at > 0 && ends_a_call(course.request(at).cause))
-    --at;
-  return course.request(at).cause;
+const turn_cause& context::parts::cause() const { return course.request(course.caused_at).cause; }
+
+bool context::parts::is_detached() const {
+  const auto* mail = std::get_if<actor_mail>(&cause());
+  return mail && !mail->personal && mail->about.is_zero();
 }
 
 const permalink& context::parts::person() const {
@@ -58,13 +60,13 @@ bool context::parts::answer(mail_kind kind, const parcel& what) {
     return false;
   if (course.answered)
     throw error{"a call has one answer; to write to the person, use c.send(c.user(), …)"};
-  post(result, {kind, came->bot, came->actor, came->call, {}, came->about, what.type, what.body});
+  post(result, {kind, came->bot, came->actor, came->call, {}, came->about, what.type, what.body, {}, came->personal});
   course.answered = true;
   return true;
 }
 
 const permalink& context::user() const {
-  if (!parts_.request.actor.empty() && parts_.person().is_zero())
+  if (!parts_.request.actor.empty() && parts_.person().is_zero() && !parts_.is_detached())
     throw error{"no person is behind this turn of an actor"};
   return parts_.person();
 }
@@ -88,7 +90,8 @@ void context::prepare_call(std::string_view kind, const typed_key& key, const pa
 bool context::is_answered() {
   const auto call = parts_.call.value();
   post(parts_.result, call);
-  parts_.result.timers.push_back({std::string{call_timer}, call.deadline, to_bytes(as_bytes(awaiting(call)))});
+  if (!parts_.course.uses_journal)
+    parts_.result.timers.push_back({std::string{call_timer}, call.deadline, to_bytes(as_bytes(awaiting(call)))});
   return goes_on(awaiting(call));
 }
 

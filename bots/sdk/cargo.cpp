@@ -70,6 +70,8 @@ void context::reply_file(std::string_view name, std::string_view content, std::s
   const auto id = digest::parse(card["file"].get<std::string>()).value();
   card.erase("file");
   card["name"] = name;
+  if (parts_.is_detached())
+    return;
   send(user(), card.dump(-1, ' ', false, json::error_handler_t::replace));
   auto& sent = parts_.result.messages.back();
   sent.type = "signet.file";

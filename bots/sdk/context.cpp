@@ -74,6 +74,8 @@ void context::send(const permalink& to, std::string_view text) {
 }
 
 void context::send(outgoing message) {
+  if (message.to.is_zero() && parts_.is_detached())
+    return;
   if (message.to.is_zero())
     throw error{"a message to nobody"};
   add(parts_.result, parts_.result.messages, std::move(message));
@@ -122,9 +124,9 @@ void context::send_seal(const permalink& to) {
 }
 
 void context::remind(std::string_view name, time_point at, std::string_view payload) {
-  if (!parts_.declared.find_timer(name) || name == call_timer)
+  if (!parts_.declared.find_timer(name))
     throw error{"this bot has no on_timer for \"" + std::string{name} + "\""};
-  const auto due = std::max<std::int64_t>(at.time_since_epoch().count(), 0);
+  const auto due = std::max<std::int64_t>(at.time_since_epoch().count(), 1);
   add(parts_.result, parts_.result.timers,
       timer_change{std::string{name}, wall_ms{static_cast<std::uint64_t>(due)}, to_bytes(as_bytes(payload))});
 }
@@ -146,6 +148,11 @@ std::string context::outside(std::string_view name, const std::function<std::str
     return made->answer;
   if (!parts_.course.is_now())
     throw error{"it makes an outside call that was not made then"};
+  parts_.need_recorded_calls();
+  if (parts_.request.contract >= contract_of_journals && !parts_.request.begun) {
+    parts_.result.begin = true;
+    throw input_lacking{};
+  }
   try {
     const unwitnessed allowed;
     const auto key = repetition_key(parts_.request, name);
@@ -162,17 +169,20 @@ std::string context::outside(std::string_view name, const std::function<std::str
 
 http_response context::http(std::string_view name, const http_request& request) {
   parts_.need_actors();
+  parts_.requests_asked.append(request.method).append(1, '\0').append(request.url).append(1, '\0').append(request.body);
   if (parts_.lacks_input() || !parts_.course.is_now() || std::ranges::count(parts_.result.outside, name, &outside_call::name) > 0)
     return read_http_answer(outside(name, {}));
   if (!is_utf8(name) || !is_utf8(request.url) || !is_utf8(request.method) ||
       !std::ranges::all_of(request.headers, [](const auto& header) { return is_utf8(header.first) && is_utf8(header.second); }))
     throw error{"name, address, method or a header of a request is not UTF-8"};
+  parts_.need_recorded_calls();
   parts_.result.http = {std::string{name}, repetition_key(parts_.request, name), request};
   throw input_lacking{};
 }
 
 std::string context::config(std::string_view name, std::optional<std::string_view> usual) const {
   const auto& all = parts_.course.now.config;
+  parts_.course.has_read_settings = true;
   if (const auto found = all.find(name); found != all.end())
     return found->second;
   if (!usual)

@@ -58,6 +58,7 @@ struct context::parts {
   bool refused = false;
   std::exception_ptr outside_failed;    ///< whatever the handler does about it, the run has failed
   std::vector<std::string> outside_asked;
+  std::string requests_asked;           ///< method, URL and body of each c.http
 
   std::vector<std::pair<object_type, any_object>> received;  ///< the message as an object, by type
   std::optional<any_object> state;          ///< as the handler sees it; nothing: not looked at
@@ -71,13 +72,17 @@ struct context::parts {
   std::vector<table_row> changed_rows() const;
   /// The newest cause that is not the end of a call.
   const turn_cause& cause() const;
+  /// Whether that cause is impersonal mail without a person.
+  bool is_detached() const;
   /// For whom this is done; zero: nobody.
   const permalink& person() const;
   /// To who has called. False: nobody has.
   bool answer(mail_kind kind, const parcel& what);
   /// The turn cannot go on, whatever the handler has caught.
-  bool lacks_input() const { return result.read || result.http; }
+  bool lacks_input() const { return result.read || result.http || result.begin; }
   void need_actors() const;
+  /// Before an outside call that is not recorded, and at the end of the turn. Throws error if another release has made calls that this one skips.
+  void need_recorded_calls() const;
 
   /// What the handler has done to the state, if anything, and what it waits for.
   void save_state();
@@ -88,10 +93,19 @@ struct past_turn {
   turn_request request;    ///< with all outside calls of the turn, and its state if the handler looked at that
   bool saw_state = false;
   std::string awaited;     ///< the type of the message that the handler came to wait for
+  std::string fingerprint{};  ///< only in a journal
+  bool lacks_rows = false;
 };
 
-/// The dialogue that has waited for what has happened now; else nothing.
+/// The dialogue in the state that has waited for what has happened now; else nothing. Programs keep it there if the node has no journals.
 std::vector<past_turn> find_past(const turn_request& now);
+std::vector<past_turn> read_journal(const turn_request& now);
+/// Of the calls, tells, effects and requests of this turn. Empty: the handler has only spoken to people.
+std::string fingerprint_of(const context::parts& turn);
+/// Throws error if the turn asks for something else than it did then.
+void check_fingerprint(const context::parts& turn, const past_turn& then);
+/// What the node is to do with the journal, when the handler has ended or waits.
+std::optional<journal_update> journal_update_of(const context::parts& turn);
 
 /// The course of a turn: what the handler of a dialogue does again, then what has happened now.
 struct course {
@@ -100,9 +114,16 @@ struct course {
   bool is_now() const { return at == past.size(); }
   const turn_request& request(std::size_t of) const { return of == past.size() ? now : past[of].request; }
 
+  /// Whether a step is the answer to a call or its deadline. Only these and messages resume a handler.
+  bool ends_call(std::size_t of) const { return of > 0 && !std::holds_alternative<message_arrived>(request(of).cause); }
+
   const turn_request& now;
   std::vector<past_turn> past;
+  bool uses_journal = false;        ///< false: the past is kept in the state
+  std::optional<state_value> known_state;  ///< as the steps before have left it; a journal does not record that again
+  bool has_read_settings = false, has_lacked_rows = false;  ///< then the same code may ask for other values than before
   std::size_t at = 0;               ///< of [0, past.size()]
+  std::size_t caused_at = 0;        ///< the newest step up to `at` that does not end a call
   std::string awaited;              ///< what the handler waits for at last; empty: nothing
 
   bool answered = false;            ///< who has called
@@ -119,8 +140,8 @@ struct course {
   bool wrote_too_late() const;
 };
 
-/// An answer, or a deadline.
-bool ends_a_call(const turn_cause& cause);
+/// An answer, or a deadline, for which no handler waits.
+bool is_unawaited(const turn_request& request);
 /// In `awaited`.
 std::string awaiting(const actor_mail& call);
 

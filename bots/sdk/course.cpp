@@ -7,7 +7,23 @@
 
 namespace signet::bots {
 
-course::course(const turn_request& request) : now{request}, past{find_past(request)}, at{request.given_up ? past.size() : 0} {}
+namespace {
+
+/// The state at the end of a turn that makes a call. No other handler runs before the answer, so the next turn begins with it.
+std::optional<state_value> state_after(const context::parts& turn, bool had_state) {
+  if (turn.state)
+    return keep(*turn.state, turn.state_type);
+  return turn.forgot ? state_value{} : had_state ? std::optional{turn.request.state} : std::nullopt;
+}
+
+} // namespace
+
+course::course(const turn_request& request)
+  : now{request}, past{request.journal.empty() ? find_past(request) : read_journal(request)},
+    uses_journal{request.contract >= contract_of_journals && past.size() == request.journal.size()}, at{request.given_up ? past.size() : 0} {
+  for (caused_at = at; ends_call(caused_at);)
+    --caused_at;
+}
 
 bool context::goes_on(std::string_view awaited) {
   auto& course = parts_.course;
@@ -19,11 +35,21 @@ bool context::goes_on(std::string_view awaited) {
   }
   if (course.past[course.at].awaited != awaited)
     throw error{"it asks for " + std::string{awaited}};
+  if (course.uses_journal) {
+    course.has_lacked_rows = course.has_lacked_rows || course.past[course.at].lacks_rows;
+    check_fingerprint(parts_, course.past[course.at]);
+    course.known_state = parts_.call ? state_after(parts_, course.past[course.at].saw_state) : std::nullopt;
+    if (const auto after = course.at + 1; after < course.past.size() && !course.past[after].saw_state && course.known_state) {
+      course.past[after].request.state = *course.known_state;
+      course.past[after].saw_state = true;
+    }
+  }
   parts next{parts_.declared, course.request(course.at + 1), course, parts_.outside};
   auto state = parts_.state ? to_canonical(*parts_.state) : bytes{};
   auto rows = parts_.changed_rows();
   course.done.push_back({std::move(parts_), std::move(state), std::move(rows)});
-  ++course.at;
+  if (!course.ends_call(++course.at))
+    course.caused_at = course.at;
   static_assert(std::is_nothrow_move_constructible_v<parts>);
   std::destroy_at(&parts_);
   std::construct_at(&parts_, std::move(next));

@@ -8,6 +8,15 @@ namespace {
 
 constexpr int nesting_max = 64, names_max = 2'048, values_max = 100'000;
 
+/// The parser would round such a number. `text` begins with it.
+bool is_oversized_integer(std::string_view text) {
+  const auto number = text.substr(0, text.find_first_not_of("-+.eE0123456789"));
+  if (number.size() < 20 || number.find_first_of(".eE") != std::string_view::npos)
+    return false;
+  const std::string_view limit = number.front() == '-' ? "-9223372036854775808" : "18446744073709551615";
+  return number.size() > limit.size() || number > limit;
+}
+
 /// What would cost too much to parse, looked at before: a million brackets overflow the stack, names of an object are compared
 /// with one another, and each value takes far more memory than text.
 std::optional<std::string> find_excess_shape(std::string_view text) {
@@ -33,6 +42,9 @@ std::optional<std::string> find_excess_shape(std::string_view text) {
       return "an object with more than " + std::to_string(names_max) + " names";
     } else if (c == ',' && ++values > values_max) {
       return "more than " + std::to_string(values_max) + " values";
+    } else if ((c == '-' || (c >= '0' && c <= '9')) && i > 0 && std::string_view{":,[ \t\r\n"}.find(text[i - 1]) != std::string_view::npos &&
+               is_oversized_integer(text.substr(i))) {
+      return "a whole number that does not fit 64 bits; keep it as text";
     }
   }
   return std::nullopt;

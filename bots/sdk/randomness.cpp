@@ -36,6 +36,8 @@ namespace {
 void append_cause(bytes& to, const turn_request& request) {
   if (const auto* message = std::get_if<message_arrived>(&request.cause)) {
     append(to, message->link.view());
+  } else if (!request.timer_id.empty()) {
+    append(to, as_bytes(request.timer_id));
   } else if (const auto* timer = std::get_if<timer_fired>(&request.cause)) {
     append_u64(to, value(timer->due));
     append_u64(to, timer->name.size());

@@ -84,6 +84,7 @@ turn_result ask_node(context::parts& parts) {
   result.error.reset();
   result.read = std::move(parts.result.read);
   result.http = std::move(parts.result.http);
+  result.begin = parts.result.begin;
   result.error = find_excess(result);
   return result;
 }
@@ -92,10 +93,12 @@ turn_result ask_node(context::parts& parts) {
 turn_result lost_dialogue(const context::parts& parts, const std::exception_ptr& failed) {
   const auto& course = parts.course;
   const auto how = parts.refused ? "it refuses what was taken" : failed ? describe_failure(failed) : "it ends";
-  return failure(course.now,
-                 "this version of the bot does not go on with a dialogue that has begun: where " +
-                   course.past[course.at].awaited + " was asked for, " + how,
-                 course.now.outside);
+  auto result = failure(course.now,
+                        "this version of the bot does not go on with a dialogue that has begun: where " +
+                          course.past[course.at].awaited + " was asked for, " + how,
+                        course.now.outside);
+  result.rule = rule_of(parts);
+  return result;
 }
 
 /// Of all that the handler has done, the refusal alone stays, and the answers from outside.
@@ -108,7 +111,7 @@ void keep_refusal_only(context::parts& parts, context& c) {
   result.mail.clear();
   result.state.reset();
   parts.state.reset();
-  if (ends_a_call(parts.request.cause)) {  // no other answer will come: the dialogue is over
+  if (parts.course.ends_call(parts.course.at)) {  // no other answer will come: the dialogue is over
     parts.forgot = false;
     parts.course.awaited.clear();
     parts.save_state();
@@ -152,7 +155,7 @@ std::exception_ptr run_handler(context::parts& parts, context& c) {
   try {
     if (parts.request.given_up)
       call(parts.declared.last_word, c);
-    else if (!ends_a_call(parts.request.cause))  // else nobody waits for it any more
+    else if (!parts.course.past.empty() || !is_unawaited(parts.request))
       std::visit([&](const auto& cause) { dispatch(parts.declared, cause, c); }, parts.request.cause);
   } catch (const call_failed& why) {
     parts.refused = true;
@@ -200,16 +203,18 @@ turn_result run_turn(const program& of, const turn_request& request, const outsi
     }
     if (parts.outside_failed)
       return failure(parts, describe_failure(parts.outside_failed));
+    if (failed && !parts.refused)
+      return failure(parts, describe_failure(failed));
+    parts.need_recorded_calls();
     if (parts.refused)
       keep_refusal_only(parts, c);
-    else if (failed)
-      return failure(parts, describe_failure(failed));
     else
       keep_all(parts);
+    parts.result.journal = journal_update_of(parts);
   } catch (...) {
     return failure(parts, describe_failure(std::current_exception()));
   }
-  if (!course.past.empty() && ends_a_call(request.cause))
+  if (!course.uses_journal && course.ends_call(course.at))
     parts.result.timers.insert(parts.result.timers.begin(), {std::string{call_timer}, std::nullopt, {}});
   if (const auto excess = find_excess(parts.result))
     return failure(parts, *excess);

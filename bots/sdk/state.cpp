@@ -41,9 +41,18 @@ state_value without_past(const state_value& state) {
   return close(kept);
 }
 
+bool holds_dialogue(const state_value& state) {
+  try {
+    return !state.data.empty() && open(state).read<Kept>().hasPast();
+  } catch (...) {  // not our writing; a handler that looks at it will hear so
+    return false;
+  }
+}
+
 void write(PastTurn::Builder into, past_turn turn) {
   turn.request.id = 0;
   turn.request.contract = 1;
+  turn.request.begun = turn.request.moved = false;
   turn.request.config.clear();  // it holds secrets
   into.setRequest(to_line(turn.request));
   into.setSawState(turn.saw_state);
@@ -100,14 +109,15 @@ std::string show_state(bytes_view state) {
 std::vector<past_turn> find_past(const turn_request& now) {
   const auto* message = std::get_if<message_arrived>(&now.cause);
   const auto* mail = std::get_if<actor_mail>(&now.cause);
-  if (!(message || ends_a_call(now.cause)) || now.state.json || now.state.data.empty())
+  const auto* timer = std::get_if<timer_fired>(&now.cause);
+  if (!(message || (mail && mail->answers()) || (timer && timer->name == call_timer)) || now.state.json || now.state.data.empty())
     return {};
   std::vector<past_turn> past;
   try {
     auto kept = from_segment(now.state.data, nesting_max);
     const auto turns = kept.read<Kept>().getPast();
-    const auto came = message ? message->type : mail ? awaiting(*mail) : std::string{as_text(std::get<timer_fired>(now.cause).payload)};
-    if (turns.size() == 0 || turns[turns.size() - 1].getAwaited() != came || (message && came.find('/') != std::string::npos))
+    const auto came = message ? message->type : mail ? awaiting(*mail) : std::string{as_text(timer->payload)};
+    if (turns.size() == 0 || turns[turns.size() - 1].getAwaited() != came || (message != nullptr) == (came.find('/') != std::string::npos))
       return {};
     for (const auto turn : turns)
       past.push_back({read_request(turn.getRequest().cStr()), turn.getSawState(), turn.getAwaited()});
@@ -183,7 +193,9 @@ void context::forget() {
 }
 
 void context::parts::save_state() {
-  const bool waits = !course.awaited.empty(), has_ended = !waits && !course.past.empty();
+  // A handler that waits in a journal replaces a dialogue that an older program has left in the state.
+  const bool waits = !course.awaited.empty() && !course.uses_journal;
+  const bool has_ended = course.uses_journal ? !course.awaited.empty() && course.past.empty() && holds_dialogue(request.state) : !waits && !course.past.empty();
   if (!state && !waits && !has_ended)
     return;
   auto kept = forgot ? any_object{} : open(request.state);

@@ -1,4 +1,5 @@
 #include "actor_json.hpp"
+#include "journal_json.hpp"
 #include "signet/turn_json.hpp"
 
 #include "json_fields.hpp"
@@ -209,7 +210,9 @@ timer_change timer_change_from_json(const json& value, wall_ms now) {
   json_fields fields{value, "timers"};
   timer_change timer;
   timer.name = fields.get_text("name");
-  const auto after = fields.find_number("after_ms", 0, after_ms_max);
+  const auto* delay = fields.find("after_ms");
+  const auto overdue_ms = delay && delay->is_number_integer() && *delay < 0 ? 0 - delay->get<std::uint64_t>() : 0;
+  const auto after = overdue_ms > 0 ? std::optional<std::uint64_t>{0} : fields.find_number("after_ms", 0, after_ms_max);
   const auto due = fields.find_number("due_ms");
   timer.payload = fields.body();
   fields.end();
@@ -218,9 +221,11 @@ timer_change timer_change_from_json(const json& value, wall_ms now) {
   if (!after && !due && !timer.payload.empty())
     fields.refuse("name", "has a payload and no time: a timer that is taken away carries nothing");
   if (after)
-    timer.due = wall_ms{signet::value(now) + *after};
+    timer.due = wall_ms{signet::value(now) + *after - std::min(overdue_ms, signet::value(now))};
   if (due)
     timer.due = wall_ms{*due};
+  if (timer.due)
+    timer.due = std::max(*timer.due, wall_ms{1});  // in the log, 0 cancels a timer
   return timer;
 }
 
@@ -286,11 +291,12 @@ std::string to_line(const turn_request& request) {
     out["outside"] = outside_to_json(request.outside);
   out[name_of(request.cause)] = std::visit([](const auto& cause) { return cause_to_json(cause); }, request.cause);
   write_actor_fields(out, request);
+  write_journal_fields(out, request);
   return out.dump();
 }
 
 turn_request read_request(std::string_view line) {
-  const auto object = parse_object(line, line_bytes_max);
+  const auto object = parse_object(line, request_bytes_max);
   json_fields fields{object, "request"};
   turn_request request;
   request.id = fields.get_number("id");
@@ -306,6 +312,7 @@ turn_request read_request(std::string_view line) {
     request.outside = outside_from_json(*outside);
   request.cause = cause_from_json(fields);
   read_actor_fields(fields, request);
+  read_journal_fields(fields, request);
   return request;
 }
 
@@ -320,6 +327,7 @@ std::string to_line(const turn_result& result, const turn_request& of) {
   write_actor_fields(out, result);
   if (result.error)
     return out.dump();
+  write_journal_fields(out, result);
   if (result.state)
     out["state"] = state_to_json(*result.state);
   for (const auto& message : result.messages)
@@ -339,6 +347,21 @@ std::optional<std::uint64_t> find_id(std::string_view line) {
   return finder.id;
 }
 
+std::vector<outside_call> find_outside_calls(std::string_view line, const turn_request& of) {
+  const auto only_outside = [is_wanted = false](int depth, json::parse_event_t event, const json& parsed) mutable {
+    if (depth == 1 && event == json::parse_event_t::key)
+      is_wanted = parsed == "outside";
+    return depth == 0 || (is_wanted && depth <= 3);
+  };
+  try {
+    turn_result found;
+    found.outside = outside_from_json(json::parse(line, only_outside).at("outside"));
+    return find_excess(found) ? of.outside : found.outside;
+  } catch (const std::exception&) {
+    return of.outside;
+  }
+}
+
 turn_result read_result(std::string_view line, const turn_request& of) {
   const auto object = parse_object(line, line_bytes_max);
   json_fields fields{object, "result"};
@@ -356,6 +379,7 @@ turn_result read_result(std::string_view line, const turn_request& of) {
   const auto* timers = fields.find("timers");
   const auto* seals = fields.find("seal");
   read_actor_fields(fields, error != nullptr, result);
+  read_journal_fields(fields, error != nullptr, result);
   fields.end();
   if (error) {
     result.error = tidy(*error, error_bytes_max, ' ');

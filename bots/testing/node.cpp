@@ -10,7 +10,7 @@ namespace {
 constexpr std::uint64_t a_monday_morning_ms = 1'704'099'600'000;  // 2024-01-01 09:00 UTC
 constexpr std::uint64_t wait_first_ms = 200, wait_max_ms = 60'000;
 constexpr std::uint64_t sealed_after_ms = 2'000;
-constexpr std::uint32_t depth_max = 1'000;
+constexpr std::uint32_t depth_max = 20'000;  // more than the turns of a handler that fills its journal
 constexpr std::uint32_t reordered_max = 8;
 
 bool comes_before(const waiting& a, const waiting& b) { return std::pair{a.at_ms, a.order} < std::pair{b.at_ms, b.order}; }
@@ -20,8 +20,10 @@ bool comes_before(const waiting& a, const waiting& b) { return std::pair{a.at_ms
 std::vector<const waiting*> candidates(const conversation& where) {
   if (where.failed)
     return {&*where.failed};
-  if (const auto call = where.timers.find(bots::call_timer); where.stopped_by == 0 && (call != where.timers.end() || !where.answers.empty()))
-    return {where.answers.empty() ? &call->second : &where.answers.front()};
+  if (where.begun)
+    return {&where.begun->first};
+  if (where.deadline || (where.stopped_by == 0 && !where.answers.empty()))
+    return {where.answers.empty() ? &*where.deadline : &where.answers.front()};
   if (!where.letters.empty())
     return {&where.letters.front()};
   std::vector<const waiting*> out;
@@ -37,6 +39,8 @@ std::vector<const waiting*> candidates(const conversation& where) {
   std::sort(out.begin(), out.end(), [](const auto* a, const auto* b) { return comes_before(*a, *b); });
   return out;
 }
+
+bool has_handler(const turn_plan& plan) { return plan.start.what <= bots::turn_start::kind::resumes; }
 
 } // namespace
 
@@ -101,6 +105,11 @@ conversation& node::talk(bot_at_work& bot, const permalink& user) {
 link node::send(const permalink& from, const permalink& to, bots::outgoing message, std::uint32_t depth) {
   const auto name = draw_id<link>();
   cargo.note(message);
+  if (erased_.contains(from))
+    throw failure{name_of(from) + " was erased, and can send nothing"};
+  if (erased_.contains(to))
+    return name;
+  std::erase_if(message.audience, [&](const permalink& who) { return erased_.contains(who); });
   for (const auto& who : message.audience)
     inboxes_[{who, from}].push_back({name, message.thread, message.reply_to, message.type, message.content_type, message.body});
   auto* bot = find_bot(to);
@@ -197,8 +206,12 @@ void node::crash() {
     if (when.first <= now_ms_)
       due.push_back(where);
   for (auto* where : due) {
-    auto request = request_for(*where, *candidates(*where).front());
-    call(*find_bot(where->bot), request, false);
+    const auto cause = *candidates(*where).front();
+    const auto plan = plan_turn(*find_bot(where->bot), *where, cause);
+    if (!has_handler(plan))
+      continue;
+    auto request = request_for(*where, cause, plan);
+    call(*where, cause, plan, request, false);
   }
 }
 
@@ -207,10 +220,17 @@ void node::crash() {
 waiting node::choose_cause(const conversation& where) {
   auto due = candidates(where);
   std::erase_if(due, [&](const auto* each) { return each->at_ms > now_ms_; });
+  // Of messages and timers only the earlier one may be next.
+  const auto is_ordered = [](const waiting* each) {
+    return !std::holds_alternative<bots::presence_changed>(each->what) && !std::holds_alternative<bots::message_sealed>(each->what);
+  };
+  if (const auto first = std::ranges::find_if(due, is_ordered); first != due.end())
+    due.erase(std::remove_if(first + 1, due.end(), is_ordered), due.end());
   return *due[fate_.choose(static_cast<std::uint32_t>(due.size()), 30)];
 }
 
-bots::turn_request node::request_for(const conversation& where, const waiting& cause) {
+bots::turn_request node::request_for(const conversation& where, const waiting& cause, const turn_plan& plan) {
+  const auto& bot = *find_bot(where.bot);
   bots::turn_request out;
   out.id = out.number = where.turns + 1;
   out.bot = where.bot;
@@ -219,12 +239,17 @@ bots::turn_request node::request_for(const conversation& where, const waiting& c
   out.now = wall_ms{now_ms_};
   out.seed = draw_id<digest>().raw;
   out.state = where.state;
-  out.outside = where.outside;
+  out.outside = cause.letter != 0 && where.attempts == 0 ? bot.parts_of_letters.at(cause.letter).outside : where.outside;
   out.cause = cause.what;
-  out.contract = bots::contract_of_actors;
+  out.contract = bots::contract_of_journals;
   out.actor = where.actor;
-  out.config = find_bot(where.bot)->config;
+  out.config = bot.config;
   out.config.emplace(bots::files_setting, cargo.directory());
+  out.begun = plan.begun;
+  out.moved = plan.release.moved;
+  if (plan.start.what == bots::turn_start::kind::resumes)
+    out.journal = *plan.resumed->steps;
+  bots::waive_deadline(out, cause.letter != 0);
   return out;
 }
 
@@ -233,54 +258,62 @@ void node::run(conversation& where) {
   const auto cause = choose_cause(where);
   if (cause.depth > depth_max)
     throw failure{"this never ends: " + bot.name + " and " + name_of(where.user) + " go on and on, and no time passes"};
+  const auto plan = plan_turn(bot, where, cause);
+  if (!has_handler(plan)) {
+    reject(bot, where, cause, plan);
+    return list(where);
+  }
   // One failure for each cause at most, and never the last attempt: dead letters are the test's business.
-  const bool may_fail = where.attempts == 0 && bot.program->manifest().attempts_max > 1;
-  auto request = request_for(where, cause);
-  if (cause.letter != 0 && where.attempts == 0)
-    request.outside = bot.letters_outside[cause.letter];
-  auto result = call(bot, request, may_fail);
+  const bool may_fail = where.attempts == 0 && plan.release.program->manifest().attempts_max > 1;
+  auto request = request_for(where, cause, plan);
+  auto result = call(where, cause, plan, request, may_fail);
 
   enum : std::uint32_t { all_is_well, node_dies, two_nodes, endings };
   const auto ending = fate_.choose(endings, 15);
   if (ending == node_dies) {
     fate_.tell("the node dies when " + name_of(request) + " has run, before the log has it");
-    return;  // the cause still waits
+    return list(where);  // the cause still waits
   }
   if (ending == two_nodes) {
     fate_.tell(name_of(request) + " runs on another node too, which does not know yet that it no longer counts");
     auto late = request;
     late.seed = draw_id<digest>().raw;
-    call(bot, late, false);
+    call(where, cause, plan, late, false);
   }
-  commit(bot, where, cause, std::move(request), std::move(result));
+  commit(bot, where, cause, plan, std::move(request), std::move(result));
   list(where);
 }
 
-void node::commit(bot_at_work& bot, conversation& where, const waiting& cause, bots::turn_request request,
+void node::commit(bot_at_work& bot, conversation& where, const waiting& cause, const turn_plan& plan, bots::turn_request request,
                   bots::turn_result result) {
   if (!result.error)
-    result.error = judge(bot, where, result);
+    result.error = judge(bot, result);
+  if (!result.error)
+    result.error = follow_journal(where, cause, plan, request, result);
   if (result.error)
-    return fail(bot, where, cause, request, std::move(result));
+    return fail(bot, where, cause, plan, request, std::move(result));
   end_cause(where, cause);
   if (cause.letter != 0) {
     std::erase_if(bot.letters, [&](const auto& letter) { return letter.number == cause.letter; });
+    bot.parts_of_letters.erase(cause.letter);
     if (where.stopped_by == cause.letter)
       where.stopped_by = 0;
   }
-  const auto sent = take_effect(bot, where, cause, result);
+  const auto sent = take_effect(bot, where, cause, result, cause.letter != 0 || (plan.resumed && plan.resumed->retried));
   for (const auto which : result.seals)
     wait_for_seal(where, which == 0 ? std::get<bots::message_arrived>(request.cause).link : sent[which - 1]);
-  journal_.push_back({bot.program, std::move(request), std::move(result)});
+  const auto step_count = std::exchange(request.journal, {}).size();
+  journal_.push_back({plan.release.program, std::move(request), std::move(result), plan.resumed ? plan.resumed->steps : nullptr, step_count});
 }
 
-std::vector<link> node::take_effect(bot_at_work& bot, conversation& where, const waiting& cause, const bots::turn_result& result) {
+std::vector<link> node::take_effect(bot_at_work& bot, conversation& where, const waiting& cause, const bots::turn_result& result,
+                                    bool follows_retry) {
   if (result.state)
     where.state = *result.state;
   for (const auto& timer : result.timers) {
     where.timers.erase(timer.name);
     if (timer.due) {
-      const auto due_ms = value(*timer.due);
+      const auto due_ms = std::max(value(*timer.due), now_ms_);  // a timer in the past becomes due now
       const auto depth = due_ms <= now_ms_ ? cause.depth + 1 : 0;
       where.timers.emplace(
         timer.name, waiting{due_ms, ++last_order_, bots::timer_fired{timer.name, *timer.due, timer.payload}, 0, depth});
@@ -290,12 +323,16 @@ std::vector<link> node::take_effect(bot_at_work& bot, conversation& where, const
   for (const auto& message : result.messages)
     sent.push_back(send(bot.id, message.to, message, cause.depth + 1));
   for (const auto& row : result.rows)
-    if (row.value.data.empty())
+    if (row.value.data.empty() || erased_.contains(row.about))
       where.rows.erase(row.key);
     else
       where.rows[row.key] = row;
+  const auto deadlock = find_deadlock(bot, where, result);
   for (const auto& mail : result.mail)
-    post(bot, where, mail, cause.depth + 1);
+    if (deadlock && mail.kind == bots::mail_kind::call)
+      bounce(where, mail, *deadlock, cause.depth + 1);
+    else
+      post(bot, where, mail, cause.depth + 1, follows_retry);
   return sent;
 }
 
@@ -310,6 +347,7 @@ void node::end_cause(conversation& where, const waiting& cause) {
   where.attempts = where.excused = 0;
   where.outside.clear();
   where.failed.reset();
+  where.begun.reset();
   const auto is_it = [&](const waiting& each) { return each.order == cause.order; };
   for (auto* queue : {&where.messages, &where.presence, &where.seals, &where.letters, &where.answers})
     std::erase_if(*queue, is_it);
@@ -321,12 +359,13 @@ std::uint64_t node::wait_ms(std::uint32_t attempt) {
   return wait_first_ms + draw_.below(most - wait_first_ms + 1);
 }
 
-void node::fail(bot_at_work& bot, conversation& where, const waiting& cause, const bots::turn_request& request,
+void node::fail(bot_at_work& bot, conversation& where, const waiting& cause, const turn_plan& plan, const bots::turn_request& request,
                 bots::turn_result result) {
-  if (const auto effect = effects.find(result.rule.outage); effect == effects.end() || effect->second.away_until_ms <= now_ms_)
+  const auto effect = effects.find(result.rule.outage);
+  if (effect == effects.end() || (effect->second.away_until_ms <= now_ms_ && !effect->second.reports_outage))
     result.rule.outage.clear();  // see world::fails
-  if (is_last_attempt(result.rule, bot.program->manifest(), request.attempt, where.excused))
-    return set_aside(bot, where, cause, request, std::move(result));
+  if (is_last_attempt(result.rule, plan.release.program->manifest(), request.attempt, where.excused))
+    return set_aside(bot, where, cause, plan, request, std::move(result));
   where.in_outage = result.rule.is_outage();
   where.excused += where.in_outage;
   where.attempts = request.attempt;
@@ -336,75 +375,23 @@ void node::fail(bot_at_work& bot, conversation& where, const waiting& cause, con
   where.failed = std::move(again);
 }
 
-void node::set_aside(bot_at_work& bot, conversation& where, const waiting& cause, const bots::turn_request& request,
+void node::set_aside(bot_at_work& bot, conversation& where, const waiting& cause, const turn_plan& plan, const bots::turn_request& request,
                      bots::turn_result result) {
-  end_cause(where, cause);
-  if (const auto* mail = std::get_if<bots::actor_mail>(&cause.what); mail && mail->answers())
-    where.timers.erase(std::string{bots::call_timer});
-  auto pause = bot.program->manifest().pause_on_dead_letter;
-  if (bot.program->manifest().last_word) {
-    auto last = request;
-    last.given_up = result.error;
-    last.outside = result.outside;
-    if (const auto word = call(bot, last, false); !word.error && !judge(bot, where, word)) {
-      take_effect(bot, where, cause, word);
+  const auto& manifest = plan.release.program->manifest();
+  auto last = request;
+  last.given_up = result.error;
+  last.outside = result.outside;
+  last.begun = true;
+  const auto number = add_letter(bot, where, cause, plan, std::move(result), request.attempt);
+  auto pause = manifest.pause_on_dead_letter;
+  if (manifest.last_word)
+    if (const auto word = call(where, cause, plan, last, false); !word.error && !judge(bot, word)) {
+      take_effect(bot, where, cause, word, cause.letter != 0);
+      bot.parts_of_letters.at(number).outside = word.outside;
       pause = word.rule.pause.value_or(pause);
     }
-  }
-  auto number = cause.letter;
-  if (number == 0) {
-    number = ++bot.letters_ever;
-    bot.letters.push_back({number, bot.name, name_of(where.user), cause.what, {}, 0});
-  }
-  for (auto& letter : bot.letters)
-    if (letter.number == number) {
-      letter.error = std::move(*result.error);
-      letter.attempts += request.attempt;
-    }
-  bot.letters_outside[number] = std::move(result.outside);
-  if (pause)
+  if (pause && where.stopped_by == 0)
     where.stopped_by = number;
-}
-
-// ---- operator --------------------------------------------------------------------------------------------------------
-
-bot_at_work& node::bot(std::string_view name) {
-  for (auto& bot : bots_)
-    if (name.empty() || bot.name == name)
-      return bot;
-  throw failure{"this world has no bot called " + std::string{name}};
-}
-
-bot_at_work* node::find_bot(const permalink& id) {
-  const auto found = std::find_if(bots_.begin(), bots_.end(), [&](const auto& bot) { return bot.id == id; });
-  return found == bots_.end() ? nullptr : &*found;
-}
-
-void node::retry(bot_at_work& at, std::uint64_t number) {
-  for (const auto& letter : at.letters)
-    if (letter.number == number)
-      for (auto& [user, where] : at.conversations)
-        if (name_of(user) == letter.user) {
-          where.letters.push_back({now_ms_, ++last_order_, letter.cause, number, 0});
-          return list(where);
-        }
-  throw failure{at.name + " has no dead letter " + std::to_string(number)};
-}
-
-void node::drop(bot_at_work& at, std::uint64_t number) {
-  if (std::erase_if(at.letters, [&](const auto& letter) { return letter.number == number; }) == 0)
-    throw failure{at.name + " has no dead letter " + std::to_string(number)};
-  for (auto& [user, where] : at.conversations) {
-    std::erase_if(where.letters, [&](const auto& each) { return each.letter == number; });
-    if (where.failed && where.failed->letter == number) {
-      where.failed.reset();
-      where.attempts = 0;
-      where.outside.clear();
-    }
-    if (where.stopped_by == number)
-      where.stopped_by = 0;
-    list(where);
-  }
 }
 
 // ---- for failures ----------------------------------------------------------------------------------------------------
@@ -424,8 +411,8 @@ std::string node::trouble_of(const permalink& user, const permalink& id) {
     if (const bool is_own = letter->user == name_of(user); is_own || letter->user.find('/') != std::string::npos)
       return (is_own ? bot->name : letter->user) + " has failed " + std::to_string(letter->attempts) + " times: " + letter->error;
   if (const auto own = bot->conversations.find(user); own != bot->conversations.end()) {
-    if (const auto call = own->second.timers.find(bots::call_timer); call != own->second.timers.end())
-      return "it waits for " + bots::read_callee(as_text(std::get<bots::timer_fired>(call->second.what).payload), bot->name).actor;
+    if (const auto& deadline = own->second.deadline)
+      return "it waits for " + bots::read_callee(as_text(std::get<bots::timer_fired>(deadline->what).payload), bot->name).actor;
     if (own->second.failed)
       return "it waits for a service that is away";
   }

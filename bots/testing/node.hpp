@@ -8,8 +8,10 @@
 //  5. Each coming and going waits for its turn like a message, from the first turn with a user on.
 //  6. A message that a turn wants sealed is sealed after two seconds, and that is told once.
 //  7. Who has called handles nothing but the answer or the deadline.
+//  8. A handler that waits has a journal. Once it has called or acted outside, it continues on the program that began it.
 
 #include "fate.hpp"
+#include "invocation_rules.hpp"
 #include "shelf.hpp"
 #include "signet/testing.hpp"
 
@@ -26,6 +28,41 @@ struct waiting {
   bots::turn_cause what;
   std::uint64_t letter = 0;  ///< not 0: a dead letter that is tried again
   std::uint32_t depth = 0;   ///< how many turns have led to it without time moving on
+  bool is_deadline = false;
+  bool follows_retry = false;  ///< see bots::turn_situation
+};
+
+/// Which program a turn or an invocation stays on.
+struct pin {
+  const bots::program* program = nullptr;
+  bool moved = false;
+};
+
+using shared_steps = std::shared_ptr<std::vector<bots::journal_step>>;
+
+struct invocation {
+  pin release;
+  shared_steps steps{};  ///< null: it has none, or they were erased. Turns that counted share them, so steps are only added
+  std::uint64_t last_number = 0;
+  std::size_t size_bytes = 0;
+  permalink about{};
+  std::optional<bots::actor_mail> call{};  ///< that has begun it
+  bool has_journal = false, pinned = false, retried = false;
+};
+
+/// What a dead letter keeps for its retry.
+struct letter_parts {
+  permalink user;
+  waiting cause;
+  std::vector<bots::outside_call> outside;
+  invocation stopped;
+};
+
+struct turn_plan {
+  bots::turn_start start;
+  pin release;
+  bool begun = false;
+  std::optional<invocation> resumed{};
 };
 
 struct conversation {
@@ -36,6 +73,9 @@ struct conversation {
   bots::state_value state;
   std::deque<waiting> messages, presence, seals, letters, answers;
   std::map<std::string, waiting, std::less<>> timers;
+  std::optional<waiting> deadline;           ///< of the call for which it waits
+  std::optional<invocation> suspended;
+  std::optional<std::pair<waiting, pin>> begun;  ///< a turn that may have acted outside
   std::optional<waiting> failed;             ///< to be tried again
   std::uint32_t attempts = 0;                ///< of it
   std::uint32_t excused = 0;                 ///< of these: outages
@@ -51,7 +91,7 @@ struct bot_at_work {
   const bots::program* program = nullptr;
   std::map<permalink, conversation> conversations;
   std::vector<dead_letter> letters;
-  std::map<std::uint64_t, std::vector<bots::outside_call>> letters_outside;  ///< what their attempts have done
+  std::map<std::uint64_t, letter_parts> parts_of_letters;
   std::uint64_t letters_ever = 0;
   std::uint64_t inbox_end = 0;
   bots::text_map config{};
@@ -60,11 +100,19 @@ struct bot_at_work {
 /// Ids follow from names, so that they are the same in each run.
 permalink id_of(std::string_view kind, std::string_view name);
 
+/// The names under which a request is recorded whose answer was rejected. A retry may send a GET or a HEAD again.
+inline constexpr std::string_view rejected_request = "signet:rejected/", rejected_safe_request = "signet:rejected-safe/";
+
+/// Personal mail loses its content, other mail its person.
+void erase_person_of(bots::actor_mail& mail);
+
 /// A turn that counted.
 struct turn_done {
   const bots::program* program = nullptr;
-  bots::turn_request request;
+  bots::turn_request request;  ///< without its journal, which is the first `step_count` of `steps`
   bots::turn_result result;
+  shared_steps steps{};
+  std::size_t step_count = 0;
 };
 
 class node {
@@ -93,6 +141,8 @@ public:
   std::deque<bot_at_work>& bots() { return bots_; }
   void retry(bot_at_work& at, std::uint64_t letter);
   void drop(bot_at_work& at, std::uint64_t letter);
+  void move_invocations(bot_at_work& at);
+  void erase(const permalink& who);
 
   // The world outside.
   struct effect {
@@ -101,6 +151,7 @@ public:
     std::vector<std::string> keys;                            ///< of the calls that were made
     std::uint64_t away_until_ms = 0;
     std::function<bots::http_response(const bots::http_request&)> server{};
+    bool reports_outage = false;                              ///< the last answer of `server` has
   };
   std::map<std::string, effect, std::less<>> effects;
   shelf cargo;
@@ -118,22 +169,35 @@ private:
   bool run_next(std::uint64_t until_ms);
   void run(conversation& where);
   waiting choose_cause(const conversation& where);
-  bots::turn_request request_for(const conversation& where, const waiting& cause);
-  /// `request` gains the rows that are read.
-  bots::turn_result call(const bot_at_work& bot, bots::turn_request& request, bool may_fail);
+  turn_plan plan_turn(const bot_at_work& bot, const conversation& where, const waiting& cause) const;
+  bots::turn_request request_for(const conversation& where, const waiting& cause, const turn_plan& plan);
+  /// `request` gains the rows that are read, and is `begun` once the handler acts outside.
+  bots::turn_result call(conversation& where, const waiting& cause, const turn_plan& plan, bots::turn_request& request, bool may_fail);
+  void fetch(bots::turn_result& asked, bool may_fail);
   std::string call_server(const bots::http_wanted& wanted, bool may_fail);
-  std::optional<std::string> judge(bot_at_work& bot, const conversation& where, const bots::turn_result& result);
-  void post(bot_at_work& from, const conversation& sender, bots::actor_mail mail, std::uint32_t depth);
+  std::optional<std::string> find_deadlock(const bot_at_work& bot, const conversation& where, const bots::turn_result& result);
+  /// Why the turn has failed; nothing: the journal and the deadline are as the result says.
+  std::optional<std::string> follow_journal(conversation& where, const waiting& cause, const turn_plan& plan, const bots::turn_request& request,
+                                            const bots::turn_result& result);
+  void reject(bot_at_work& bot, conversation& where, const waiting& cause, const turn_plan& plan);
+  /// Its number.
+  std::uint64_t add_letter(bot_at_work& bot, conversation& where, const waiting& cause, const turn_plan& plan, bots::turn_result result,
+                           std::uint32_t attempts);
+  void erase_from(conversation& where, const permalink& who);
+  std::optional<std::string> judge(bot_at_work& bot, const bots::turn_result& result);
+  void post(bot_at_work& from, const conversation& sender, bots::actor_mail mail, std::uint32_t depth, bool follows_retry = false);
+  void bounce(conversation& caller, const bots::actor_mail& call, const std::string& sentence, std::uint32_t depth);
   bot_at_work* find_bot(std::string_view name);
   /// The links of the messages.
-  std::vector<link> take_effect(bot_at_work& bot, conversation& where, const waiting& cause, const bots::turn_result& result);
+  std::vector<link> take_effect(bot_at_work& bot, conversation& where, const waiting& cause, const bots::turn_result& result,
+                                bool follows_retry);
   std::string call_outside(std::string_view name, const std::string& key,
                            const std::function<std::string(const std::string&)>& call, bool may_fail);
-  void commit(bot_at_work& bot, conversation& where, const waiting& cause, bots::turn_request request,
+  void commit(bot_at_work& bot, conversation& where, const waiting& cause, const turn_plan& plan, bots::turn_request request,
               bots::turn_result result);
-  void fail(bot_at_work& bot, conversation& where, const waiting& cause, const bots::turn_request& request,
+  void fail(bot_at_work& bot, conversation& where, const waiting& cause, const turn_plan& plan, const bots::turn_request& request,
             bots::turn_result result);
-  void set_aside(bot_at_work& bot, conversation& where, const waiting& cause, const bots::turn_request& request,
+  void set_aside(bot_at_work& bot, conversation& where, const waiting& cause, const turn_plan& plan, const bots::turn_request& request,
                  bots::turn_result result);
   void wait_for_seal(conversation& where, const link& message);
   void end_cause(conversation& where, const waiting& cause);
@@ -153,6 +217,7 @@ private:
   std::deque<bot_at_work> bots_;
   std::map<permalink, std::string> names_;
   std::map<permalink, int> devices_;
+  std::set<permalink> erased_;
   std::map<std::pair<permalink, permalink>, std::deque<received>> inboxes_;  ///< of whom, from whom
   std::map<std::pair<std::uint64_t, std::uint64_t>, conversation*> agenda_;  ///< the next thing of each, by time and order
   std::set<std::pair<std::uint64_t, std::uint64_t>> retries_;                ///< those of them that have failed before

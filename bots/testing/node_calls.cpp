@@ -2,46 +2,113 @@
 #include "actor_rules.hpp"
 #include "node.hpp"
 
-namespace signet::testing {
+#include <algorithm>
 
-bots::turn_result node::call(const bot_at_work& bot, bots::turn_request& request, bool may_fail) {
-  const auto& rows = bot.conversations.at(request.user).rows;
+namespace signet::testing {
+namespace {
+
+/// The answer of a server that no handler is given, and that no attempt asks for again.
+struct rejected_answer {
+  std::string why;
+  bool is_safe = false;
+};
+
+bool is_safe(const std::string& method) { return method == "GET" || method == "HEAD"; }
+
+bots::http_response with_lower_case_names(bots::http_response response) {
+  for (auto& [name, text] : std::exchange(response.headers, {})) {
+    auto lower = name;
+    std::ranges::transform(lower, lower.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+    response.headers.emplace(lower, text);
+  }
+  return response;
+}
+
+/// Absolute URLs and absolute paths, which is what the servers of tests give.
+std::string resolve_location(const std::string& url, const std::string& location) {
+  return location.starts_with('/') ? url.substr(0, url.find('/', url.find("//") + 2)) + location : location;
+}
+
+bots::http_response follow_redirects(const std::function<bots::http_response(const bots::http_request&)>& server, bots::http_request request) {
+  for (std::uint32_t redirects = 0;; ++redirects) {
+    auto response = with_lower_case_names(server(request));
+    const auto method = bots::method_after_redirect(response.status, request.method);
+    if (response.body.size() > bots::turn_outside_bytes_max)
+      throw rejected_answer{"the service answers with more than " + std::to_string(bots::turn_outside_bytes_max) + " bytes", is_safe(request.method)};
+    if (!method || !response.headers.contains("location"))
+      return response;
+    if (redirects == bots::redirects_max)
+      throw rejected_answer{"the service redirects more than " + std::to_string(bots::redirects_max) + " times", is_safe(*method)};
+    request.url = resolve_location(request.url, response.headers["location"]);
+    if (std::exchange(request.method, *method) != *method)
+      request.body.clear();
+  }
+}
+
+} // namespace
+
+bots::turn_result node::call(conversation& where, const waiting& cause, const turn_plan& plan, bots::turn_request& request, bool may_fail) {
   const auto outside_before = request.outside;
   bots::turn_result result;
   do {
-    result = bots::run_turn(*bot.program, request, [&](std::string_view name, const std::string& key, const auto& call) {
+    result = bots::run_turn(*plan.release.program, request, [&](std::string_view name, const std::string& key, const auto& call) {
       return call_outside(name, key, call, may_fail);
     });
     if (result.read && !result.error) {
       bots::range_reader range{*result.read, request.rows};
-      for (auto row = rows.lower_bound(result.read->from); row != rows.end() && range.take(row->second);)
+      for (auto row = where.rows.lower_bound(result.read->from); row != where.rows.end() && range.take(row->second);)
         ++row;
       result.error = range.finish(request.rows);
     }
-    try {
-      const bool is_own = result.http && result.http->request.url.starts_with("signet:");
-      if (result.http)
-        result.outside.push_back({result.http->name, is_own ? cargo.answer(result.http->request) : call_server(*result.http, may_fail)});
-      if (is_own && result.http->name.empty())
-        result.outside.pop_back();
-    } catch (const bots::error& why) {
-      result.error = why.what();
-      result.rule.outage = result.http->name;
+    if (!request.begun && (result.begin || (result.http && bots::is_external(result.http->request.url)))) {
+      request.begun = true;
+      where.begun = {cause, plan.release};
     }
+    if (result.http && !result.error)
+      fetch(result, may_fail);
     request.outside = result.outside;
-  } while (!result.error && (result.read || result.http));
+  } while (!result.error && (result.read || result.http || result.begin));
   request.outside = outside_before;
   return result;
 }
 
+void node::fetch(bots::turn_result& asked, bool may_fail) {
+  const auto& [name, key, request] = *asked.http;
+  if (!bots::is_external(request.url)) {
+    if (auto answer = cargo.answer(request); !name.empty())
+      asked.outside.push_back({name, std::move(answer)});
+    return;
+  }
+  asked.error = bots::judge_request(request);
+  for (const auto prefix : {rejected_request, rejected_safe_request})
+    if (const auto earlier = std::ranges::find(asked.outside, std::string{prefix} + name, &bots::outside_call::name); earlier != asked.outside.end())
+      asked.error = earlier->answer;
+  try {
+    if (!asked.error)
+      asked.outside.push_back({name, call_server(*asked.http, may_fail)});
+  } catch (const bots::error& why) {
+    asked.error = why.what();
+    asked.rule.outage = name;
+  } catch (const rejected_answer& answer) {
+    asked.error = answer.why;
+    asked.rule.attempts = 1;
+    asked.outside.push_back({std::string{answer.is_safe ? rejected_safe_request : rejected_request} + name, answer.why});
+  }
+}
+
 std::string node::call_server(const bots::http_wanted& wanted, bool may_fail) {
-  const auto& effect = effects[wanted.name];
+  auto& effect = effects[wanted.name];
+  effect.reports_outage = false;
   const auto answer = call_outside(wanted.name, wanted.key, [&](const std::string& key) {
     if (!effect.server)
       throw failure{"a world makes no requests: say answers(\"" + wanted.name + "\", …) or serves(…)"};
     auto request = wanted.request;
     request.headers.emplace("Idempotency-Key", key);
-    return to_answer(effect.server(request));
+    const auto response = follow_redirects(effect.server, std::move(request));
+    effect.reports_outage = bots::is_outage_status(response.status);
+    if (effect.reports_outage)
+      throw bots::error{wanted.name + " answers with " + std::to_string(response.status)};
+    return to_answer(response);
   }, may_fail);
   return effect.service ? bots::to_answer({.body = answer}) : answer;
 }

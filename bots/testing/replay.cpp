@@ -23,6 +23,8 @@ std::string no_call(std::string_view name, const std::string&, const std::functi
 bots::turn_request with_all_answers(const turn_done& turn) {
   auto out = turn.request;
   out.outside = turn.result.outside;
+  if (turn.step_count > 0)
+    out.journal.assign(turn.steps->begin(), turn.steps->begin() + static_cast<std::ptrdiff_t>(turn.step_count));
   return out;
 }
 

@@ -34,8 +34,25 @@ std::string shelf::content_of(bytes_view card) const {
 }
 
 void shelf::note(const bots::outgoing& message) {
-  if (message.version.number != 0)
-    objects_[message.version.object.hex()] = bots::object_answer(message.version, message.type, message.body);
+  if (message.version.number == 0)
+    return;
+  objects_[message.version.object.hex()] = bots::object_answer(message.version, message.type, message.body);
+  newest_[message.version.object] = message.version;
+}
+
+std::optional<std::string> shelf::judge(const std::vector<bots::outgoing>& messages) const {
+  std::map<permalink, bots::version_mark> written;
+  for (const auto& message : messages) {
+    const auto& version = message.version;
+    if (version.number == 0)
+      continue;
+    const auto stored = newest_.find(version.object);
+    auto& newest = written.try_emplace(version.object, stored == newest_.end() ? bots::version_mark{} : stored->second).first->second;
+    if (version != newest && (version.number != newest.number + 1 || version.previous != newest.link))
+      return "a message was refused: object_fork";
+    newest = version;
+  }
+  return std::nullopt;
 }
 
 std::string shelf::answer(const bots::http_request& request) {

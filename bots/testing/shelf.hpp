@@ -19,6 +19,8 @@ public:
   bots::outgoing put(std::string_view name, std::string_view content);
   /// Of the file whose message has this body.
   std::string content_of(bytes_view card) const;
+  /// Why a node would refuse these messages; nothing: each version in them follows the newest one of its object.
+  std::optional<std::string> judge(const std::vector<bots::outgoing>& messages) const;
   void note(const bots::outgoing& message);
   /// To a request that a node answers itself.
   std::string answer(const bots::http_request& request);
@@ -28,6 +30,7 @@ private:
 
   std::filesystem::path directory_;
   bots::text_map objects_;
+  std::map<permalink, bots::version_mark> newest_;
 };
 
 } // namespace signet::testing

@@ -129,6 +129,8 @@ void world::settle() { node_->settle(); }
 
 void world::crash_everything() { node_->crash(); }
 void world::deploys(const bots::program& next, std::string_view in_place_of) { node_->bot(in_place_of).program = &next; }
+void world::moves(std::string_view bot) { node_->move_invocations(node_->bot(bot)); }
+void world::erases(const person& who) { node_->erase(who.id()); }
 
 void world::answers(std::string_view effect, std::string answer) {
   answers(effect, [answer = std::move(answer)](const std::string&) { return answer; });

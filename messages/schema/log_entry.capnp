@@ -184,6 +184,12 @@ struct TurnOfActor {
   messages @3 :UInt32;       # Of a turn that is set aside: its last word, as in `done`.
   timers @4 :List(BotTimer);
   audiences @5 :List(Audience);
+  # From level 3 on; see turn_marks in messages/invocation.hpp. These fields use padding. Redacted records are encoded again
+  # by every node, so BotCommitted and the structs in it must never grow.
+  journal @6 :UInt8;         # unchanged, begins, suspends, ends
+  resumes @7 :Bool;
+  begun @8 :Bool;
+  moved @9 :Bool;
 
   struct Audience {
     message @0 :UInt32;      # Of this turn's share, from 0. Its recipient has all bits set.
@@ -200,7 +206,7 @@ struct TurnOfActor {
     content @6 :Data;        # type · 0x00 · body. Empty: gone.
   }
   struct Row {
-    key @0 :Text;            # TABLE/KEY
+    key @0 :Text;            # TABLE/KEY. A key without a slash belongs to the node: messages/invocation.hpp.
     about @1 :Identity.Permalink;
     json @2 :Bool;
     value @3 :Data;          # Empty: the row is erased.
@@ -253,9 +259,11 @@ struct BotOrdered {
                               # bot has an owner.
     handOver @7 :Void;        # From here on it belongs to the user, or, without one, to those who run the cluster.
     configure @11 :List(BotSetting);  # From level 2 on.
+    move @12 :UInt64;         # From level 3 on. Pinned invocations continue on this release: those of the user, or all.
+    remove @13 :Void;         # From level 3 on. Deletes a part of the bot's data; repeated until its releases are gone.
   }
   user @6 :Identity.Permalink;  # pause, resume; empty: the whole bot.
-  step @8 :UInt64;              # release: as in BotDeployed.
+  step @8 :UInt64;              # release: as in BotDeployed. move: only from this release; 0: from any.
   signer @9 :Identity.PublicKey;
   signature @10 :Identity.Signature;  # Label "deployment", over cluster id · bot name · 0x00 · step · release.
 }

@@ -64,7 +64,7 @@ copy_deletion release_item(applying& at, const past_record& record, std::uint16_
       out = copy_deletion::done;
     } else if constexpr (std::is_same_v<Part, bot_mail>) {
       out = copy_deletion::later;
-    } else if (is_post && by_retention && has_overdue_timer(at.txn, entry.bot, turn.user, at.now)) {
+    } else if (is_key_of_node(part.key) || (is_post && by_retention && has_overdue_timer(at.txn, entry.bot, turn.user, at.now))) {
       out = copy_deletion::later;
     } else if (is_post) {
       erase_actor_row(at.txn, {entry.bot, turn.user, part.key});

@@ -6,7 +6,7 @@
 //   copy                           is deleted by
 //   a message of the bot           expiry, unsend, erasure of the author. Retention treats it like any other message
 //   a row written with a post      the same, and the rule for read messages. This is the history of a room
-//   any other row, and mail        the same as a message, once no table holds it. A bot may need it as evidence
+//   any other row, mail, a step    the same as a message, once no table holds it. A bot may need it as evidence
 //
 // A post is a message that a bot has sent on to many. Its author may unsend it at any time.
 

@@ -73,7 +73,7 @@ std::vector<message_copy> find_copies_in(const past_record& record, const commit
     } else {
       const auto first = out.size();
       add_copies(part.value.data, entry.bot, {record.index, item, true}, out);
-      if (out.size() == first + 1)  // a row of several messages is not deleted with one of them
+      if (out.size() == first + 1 && !is_key_of_node(part.key))  // a row of several messages is not deleted with one of them
         out.back().is_post = posted.contains(out.back().link);
     }
   });

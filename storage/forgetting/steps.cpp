@@ -9,6 +9,7 @@
 #include "storage/seals/stored_tree.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/audiences.hpp"
+#include "storage/views/invocations.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/runs.hpp"
 
@@ -68,6 +69,10 @@ public:
     }
     for (const auto& [who, position] : gone)
       count_read(txn_, who, position);
+    if (const auto* entry = std::get_if<committed_content>(&record.entry.what))
+      for (const auto& turn : entry->turns)
+        if (turn.what == bot_turn::outcome::set_aside)
+          erase_journals_set_aside_by(txn_, entry->bot, turn.user, record.index);
   }
 
   void pass_events(const past_record& record) {

@@ -120,6 +120,17 @@ void end_seal(write_txn& txn, const permalink& bot, const permalink& user, const
   erase<table::bot_seals>(txn, key_of(bot, user, seal));
 }
 
+void cancel_seals(write_txn& txn, const permalink& bot, const permalink& user) {
+  std::vector<bot_seal_key> pending;
+  scan<table::bot_seals>(txn, bot.view(), [&](const bot_seal_key& key, empty_value) {
+    if (key.bot == bot && key.user == user)
+      pending.push_back(key);
+    return key.bot == bot;
+  });
+  for (const auto& key : pending)
+    erase<table::bot_seals>(txn, key);
+}
+
 // ---- questions -------------------------------------------------------------------------------------------------------
 
 std::optional<tree_head> find_tree_head(const read_txn& txn) {

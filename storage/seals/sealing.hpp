@@ -35,6 +35,8 @@ void ask_for_seals(write_txn& txn, log_index index, const permalink& bot, const 
 /// Whether this conversation still waits to be told of that seal, and it is there.
 bool waits_for_seal(const read_txn& txn, const permalink& bot, const permalink& user, const sealed_place& seal);
 void end_seal(write_txn& txn, const permalink& bot, const permalink& user, const sealed_place& seal);
+/// All that this conversation still waits for.
+void cancel_seals(write_txn& txn, const permalink& bot, const permalink& user);
 
 // ---- questions -------------------------------------------------------------------------------------------------------
 

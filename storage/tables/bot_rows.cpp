@@ -69,7 +69,7 @@ std::vector<bot_outside_call> outside_field(reader& in) {
   return out;
 }
 
-bool is_timer_name(std::string_view name) { return !name.empty() && name.size() <= bot_timer_name_bytes_max; }
+bool is_timer_name(std::string_view name) { return !name.empty() && (name.size() <= bot_timer_name_bytes_max || name == deadline_timer); }
 
 } // namespace
 

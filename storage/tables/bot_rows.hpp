@@ -66,7 +66,7 @@ struct program_part_key {
 /// epoch u64 ‖ release u64 ‖ turns u64 ‖ failures u64 ‖ letters u64 ‖ dead letters u64 ‖ paused u8 ‖ name
 struct bot_row {
   std::uint64_t epoch = 0;         ///< index of the newest BotStarted; 0: no node has run it yet
-  log_index release{};             ///< the BotDeployed whose program runs
+  log_index release{};             ///< the BotDeployed whose program runs; 0: the bot was removed
   std::uint64_t turns = 0;         ///< done, of all conversations
   std::uint64_t failures = 0;      ///< attempts that failed
   std::uint64_t letters = 0;       ///< number of the newest dead letter
@@ -145,7 +145,7 @@ struct conversation_row {
   std::uint32_t attempts = 0;   ///< that have failed, at `cause`
   conversation_status status = conversation_status::running;
   std::uint64_t letter = 0;     ///< it stands at this dead letter; 0: at none
-  bot_cause cause;              ///< means something if attempts > 0: no other may be tried before it
+  bot_cause cause;              ///< means something if attempts > 0, or the turn has begun: no other may be tried before it
   std::vector<bot_outside_call> outside;  ///< made by the failed attempts
   bool operator==(const conversation_row&) const = default;
   void encode(bytes& out) const;

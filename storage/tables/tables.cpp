@@ -184,6 +184,7 @@ std::span<const table_ref> all_tables() {
     table::bot_settings::ref, table::holders::ref,      table::readers::ref,        table::reader_changes::ref,
     table::files::ref,        table::objects::ref,      table::carriers::ref,       table::cargo::ref,
     table::copies::ref,       table::originals::ref,    table::tombstones::ref,     table::released::ref,
+    table::invocations::ref,  table::begun_turns::ref,
   };
   static_assert([] {
     for (std::size_t i = 0; i < std::size(all); ++i)

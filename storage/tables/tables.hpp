@@ -20,6 +20,7 @@
 #include "storage/tables/file_tables.hpp"
 #include "storage/tables/folding_tables.hpp"
 #include "storage/tables/forgetting_rows.hpp"
+#include "storage/tables/invocation_tables.hpp"
 #include "storage/tables/reader_tables.hpp"
 #include "storage/tables/roster_rows.hpp"
 #include "storage/tables/rows.hpp"

@@ -99,7 +99,11 @@ json describe_turn(const bot_turn& turn, const describe_options& options) {
   static constexpr std::string_view outcomes[] = {"done", "failed", "set_aside"};
   json out{{"user", turn.user.hex()}, {"number", turn.number}, {"attempt", turn.attempt},
            {"cause", causes[static_cast<std::size_t>(turn.cause.what)]},
-           {"outcome", outcomes[static_cast<std::size_t>(turn.what)]}};
+           {"outcome", turn.is_begin_record() ? "begun" : outcomes[static_cast<std::size_t>(turn.what)]}};
+  if (turn.marks.resumes)
+    out["resumes"] = true;
+  if (turn.marks.journal == journal_change::suspends)
+    out["suspends"] = true;
   if (turn.cause.what == bot_cause::kind::message)
     out["input"] = value(turn.cause.position);
   if (turn.cause.what == bot_cause::kind::timer)
@@ -116,8 +120,8 @@ json describe_turn(const bot_turn& turn, const describe_options& options) {
     out["mail_to"].push_back(mail.actor);
   for (const auto& audience : turn.audiences)
     out["audiences"].push_back(audience.people.size());
-  if (!turn.rows.empty())
-    out["rows"] = turn.rows.size();
+  if (const auto rows = std::ranges::count_if(turn.rows, [](const bot_row_change& row) { return !is_key_of_node(row.key); }); rows > 0)
+    out["rows"] = rows;
   if (!turn.seals.empty())
     out["seals"] = turn.seals;
   out["outside_calls"] = turn.outside.size();
@@ -199,7 +203,7 @@ struct describer {
       out["batch"] = describe_batch(what.batch, entry, options);
   }
   void operator()(const bot_order_given& what) const {
-    static constexpr std::string_view orders[] = {"pause", "resume", "retry", "drop", "release", "hand_over", "configure"};
+    static constexpr std::string_view orders[] = {"pause", "resume", "retry", "drop", "release", "hand_over", "configure", "move", "remove"};
     out["bot"] = what.bot.hex();
     out["order"] = orders[static_cast<std::size_t>(what.what)];
     if (what.number != 0)

@@ -1,6 +1,7 @@
 #include "storage/views/actors.hpp"
 
 #include "storage/forgetting/erasure.hpp"
+#include "storage/views/bot_removal.hpp"
 
 namespace signet::storage {
 namespace {
@@ -10,6 +11,8 @@ mailbox_key box_of(const permalink& bot, const permalink& actor, const mail_plac
 }
 
 void write_part(write_txn& txn, const mail_key& item, const bot_turn& turn, const bot_mail& mail) {
+  if (mail.bot != item.bot && is_removed_bot(txn, mail.bot))  // an answer; apply has refused other mail
+    return;
   const auto to = id_of_actor(mail.actor);
   const mail_place place{item.place.index, item.place.item, mail.head.answers()};
   if (!place.answers && !get<table::actors>(txn, {mail.bot, to}))
@@ -34,8 +37,11 @@ void write_part(write_txn& txn, const mail_key& item, const bot_turn& turn, cons
 
 } // namespace
 
-void write_actor_parts(write_txn& txn, log_index index, const permalink& bot, std::span<const bot_turn> turns) {
-  each_actor_part(turns, [&](std::uint16_t item, const bot_turn& turn, const auto& part) { write_part(txn, {bot, {index, item}}, turn, part); });
+void write_actor_parts(write_txn& txn, log_index index, const permalink& bot, const bot_turn& turn, std::size_t& item) {
+  const std::span alone{&turn, 1};
+  each_actor_part(alone, [&](std::uint16_t, const bot_turn&, const auto& part) {
+    write_part(txn, {bot, {index, static_cast<std::uint16_t>(item++)}}, turn, part);
+  });
 }
 
 void take_mail(write_txn& txn, const permalink& bot, const bot_turn& turn) {

@@ -8,8 +8,8 @@
 
 namespace signet::storage {
 
-/// Mail and rows of turns that count.
-void write_actor_parts(write_txn& txn, log_index index, const permalink& bot, std::span<const bot_turn> turns);
+/// Mail and rows of a turn that counts. `item`: the place of the first one in the entry; it is advanced.
+void write_actor_parts(write_txn& txn, log_index index, const permalink& bot, const bot_turn& turn, std::size_t& item);
 /// Its content stays if it becomes a dead letter.
 void take_mail(write_txn& txn, const permalink& bot, const bot_turn& turn);
 void erase_actor_row(write_txn& txn, const actor_row_key& key);
@@ -24,7 +24,7 @@ bool is_in_use(const read_txn& txn, const mail_key& item, const bot_turn& turn, 
 std::vector<mail_place> read_mailbox(const read_txn& txn, const permalink& bot, const permalink& actor, const mail_place& after, std::size_t max);
 /// Empty: it is a person, or was never spoken to.
 std::string find_actor_name(const read_txn& txn, const permalink& bot, const permalink& actor);
-/// From this key on, until `visit` returns false.
+/// From this key on, until `visit` returns false. The rows of the node are included (messages/invocation.hpp).
 void scan_actor_rows(const read_txn& txn, const actor_row_key& from, const std::function<bool(bot_row_change)>& visit);
 
 void write_settings(write_txn& txn, const permalink& bot, const std::vector<bot_setting>& settings);

@@ -9,6 +9,7 @@
 #include "storage/seals/sealing.hpp"
 #include "storage/views/batch_plan.hpp"
 #include "storage/views/files.hpp"
+#include "storage/views/invocations.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/member_orders.hpp"
 #include "storage/views/readers.hpp"
@@ -141,6 +142,8 @@ void take_entry(applying& at, const level_content& what, entry_result& out) {
     first.began = at.now;
     put_folding(at.txn, first);
   }
+  if (at.level < level_of_journals && what.level >= level_of_journals)
+    pin_waiting_calls(at.txn);
 }
 void take_entry(applying&, std::monostate, entry_result&) {}
 

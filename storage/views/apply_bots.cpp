@@ -2,7 +2,9 @@
 
 #include "messages/hooks.hpp"
 #include "storage/views/batch_plan.hpp"
+#include "storage/views/bot_removal.hpp"
 #include "storage/views/bots.hpp"
+#include "storage/views/level.hpp"
 
 #include <algorithm>
 
@@ -34,6 +36,12 @@ static void refuse_all(entry_result& out) {
       each = {};
 }
 
+/// The runner then runs the turn again, and it fails visibly.
+static bool writes_to_removed_bot(const read_txn& txn, const committed_content& what) {
+  const auto is_lost = [&](const bot_mail& mail) { return mail.bot != what.bot && !mail.head.answers() && is_removed_bot(txn, mail.bot); };
+  return std::ranges::any_of(what.turns, [&](const bot_turn& turn) { return std::ranges::any_of(turn.mail, is_lost); });
+}
+
 void take_entry(applying& at, const program_content& what, entry_result& out) {
   out.code = store_program_part(at.txn, what.program, what.size_bytes, what.part, what.data);
 }
@@ -54,8 +62,8 @@ void take_entry(applying& at, const bot_deployment& what, entry_result& out) {
 void take_entry(applying& at, const started_content& what, entry_result& out) {
   out.identity = what.bot;
   auto bot = find_bot(at.txn, what.bot);
-  out.code = bot ? ec::ok : ec::not_found;
-  if (!bot)
+  out.code = bot && value(bot->release) != 0 ? ec::ok : ec::not_found;
+  if (out.code != ec::ok)
     return;
   bot->epoch = out.epoch = value(at.index);
   put<table::bots>(at.txn, {what.bot}, *bot);
@@ -67,6 +75,8 @@ void take_entry(applying& at, const bot_order_given& what, entry_result& out) {
   out.identity = what.bot;
   if (at.level == level_first && what.what == bot_order_given::kind::configure)
     return;
+  if (at.level < level_of_journals && what.what >= bot_order_given::kind::move)
+    return;
   out.code = obey_order(at.txn, what);
   watch_presence(at.txn, at.index, what.bot);
 }
@@ -77,6 +87,8 @@ void take_entry(applying& at, const committed_content& what, entry_result& out) 
   out.epoch = bot ? bot->epoch : 0;
   out.code = !bot ? ec::not_found : bot->epoch != what.epoch && !SIGNET_BUG("BOT_EPOCH") ? ec::taken_over : ec::malformed;
   if (out.code != ec::malformed || (at.level == level_first && std::ranges::any_of(what.turns, &bot_turn::has_more)))
+    return;
+  if (at.level < level_of_journals && std::ranges::any_of(what.turns, [](const bot_turn& turn) { return turn.marks != turn_marks{}; }))
     return;
   std::optional<stored_batch> batch;
   if (!what.batch.empty()) {
@@ -104,7 +116,7 @@ void take_entry(applying& at, const committed_content& what, entry_result& out) 
   const auto bad = std::find_if(out.outcomes.begin(), out.outcomes.end(),
                                 [](const outcome& each) { return each.code != outcome_code::accepted; });
   const auto signer = batch ? find_key(at.txn, batch->signer()) : std::nullopt;
-  if (turns != turns_verdict::fine)
+  if (turns != turns_verdict::fine || writes_to_removed_bot(at.txn, what))
     out.code = ec::version_conflict;
   else if (bad != out.outcomes.end())
     out.code = bad->code == outcome_code::duplicate ? ec::version_conflict : code_of(bad->code);

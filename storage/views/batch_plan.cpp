@@ -3,6 +3,7 @@
 #include "messages/hooks.hpp"
 #include "storage/forgetting/erasure.hpp"
 #include "storage/views/audiences.hpp"
+#include "storage/views/bot_removal.hpp"
 #include "storage/views/bots.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/proven_links.hpp"
@@ -85,6 +86,8 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
           !at.txn.get(table::identities::ref, plan.recipient.view()))
         plan.barred = outcome_code::not_for_here;
       if (!barred && may && is_erased(at.txn, plan.recipient))
+        plan.barred = outcome_code::not_for_here;
+      if (!barred && at.txn.count(table::bots::ref) > 0 && is_removed_bot(at.txn, plan.recipient))
         plan.barred = outcome_code::not_for_here;
     }
     // A batch that a ban has overtaken is put off like this, too: its client keeps it, and hears of the ban when it is closed.

@@ -4,7 +4,11 @@
 
 #include "messages/envelope/keys.hpp"
 #include "messages/envelope/labels.hpp"
+#include "storage/forgetting/erasure.hpp"
 #include "storage/views/actors.hpp"
+#include "storage/views/bot_removal.hpp"
+#include "storage/views/invocations.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 #include "storage/seals/sealing.hpp"
 
@@ -15,6 +19,9 @@ namespace signet::storage {
 namespace {
 
 using kind = bot_cause::kind;
+
+constexpr std::string_view answer_for_erased_error =
+  "a call has succeeded after its caller was erased, so the rest of the calling handler did not run; check the result, then drop this letter";
 
 /// The first messages of this user that the bot has not dealt with.
 std::optional<std::pair<bot_queue_key, bot_queue_row>> first_queued(const read_txn& txn, const permalink& bot,
@@ -82,6 +89,10 @@ bool waits(const read_txn& txn, const permalink& bot, const standing& now, const
   return false;
 }
 
+bool has_begun(const read_txn& txn, const permalink& bot, const bot_turn& turn) {
+  return get<table::begun_turns>(txn, {bot, turn.user}).value_or(begun_row{}).turn == turn.number;
+}
+
 void add_presence(write_txn& txn, log_index index, const permalink& bot, log_index since, const permalink& user, bool online) {
   auto row = get<table::presence_changes>(txn, {bot, user});
   if (!row || row->since != since)  // an entry changes a user once at most: no number from an index on has been used before
@@ -103,9 +114,19 @@ void told_presence(write_txn& txn, const permalink& bot, const permalink& user, 
     put<table::presence_changes>(txn, {bot, user}, *row);
 }
 
-void erase_timer(write_txn& txn, const permalink& bot, const permalink& user, const std::string& name) {
+void erase_timer_origin(write_txn& txn, const permalink& bot, const permalink& user, const std::string& name, wall_ms due) {
+  if (name == deadline_timer)
+    return;
+  if (const actor_row_key key{bot, user, timer_origin_key(name, due)}; get<table::actor_rows>(txn, key))
+    erase_actor_row(txn, key);
+}
+
+/// `becomes_letter`: a retry will need the origin of the timer.
+void erase_timer(write_txn& txn, const permalink& bot, const permalink& user, const std::string& name, bool becomes_letter = false) {
   const bot_timer_name_key key{bot, user, name};
   if (auto due = get<table::bot_timer_names>(txn, key)) {
+    if (!becomes_letter)
+      erase_timer_origin(txn, bot, user, name, due->due);
     erase<table::bot_timers>(txn, {bot, due->due, user, name});
     erase<table::bot_timer_names>(txn, key);
   }
@@ -126,8 +147,13 @@ void write_effects(write_txn& txn, const permalink& bot, const bot_turn& turn) {
 }
 
 void forget_letter(write_txn& txn, const permalink& bot, bot_row& row, std::uint64_t number) {
-  if (const auto letter = get<table::dead_letters>(txn, {bot, number}); letter && letter->cause.what == kind::mail)
-    erase<table::mail>(txn, {bot, letter->cause.mail});
+  if (const auto letter = get<table::dead_letters>(txn, {bot, number})) {
+    if (letter->cause.what == kind::mail)
+      erase<table::mail>(txn, {bot, letter->cause.mail});
+    if (letter->cause.what == kind::timer)
+      erase_timer_origin(txn, bot, letter->user, letter->cause.timer, letter->cause.due);
+    erase_invocation(txn, {bot, letter->user, number});
+  }
   erase<table::letter_retries>(txn, {bot, number});
   if (erase<table::dead_letters>(txn, {bot, number}))
     --row.dead_letters;
@@ -180,17 +206,12 @@ void forget_program(write_txn& txn, const digest& program, std::uint64_t size_by
 
 void forget_old_releases(write_txn& txn, const permalink& bot) {
   const auto all = read_releases(txn, bot);
-  for (std::size_t i = 0; i + bot_releases_kept < all.size() && i < bot_releases_forgotten_max; ++i) {
-    const auto& program = all[i].row.program;
-    erase<table::bot_releases>(txn, {bot, value(all[i].index)});
-    bool runs_elsewhere = false;  // or in a newer release
-    scan<table::bot_releases>(txn, {}, [&](const bot_number_key&, const release_row& row) {
-      runs_elsewhere = row.program == program;
-      return !runs_elsewhere;
-    });
-    if (const auto stored = get<table::programs>(txn, {program}); stored && !runs_elsewhere)
-      forget_program(txn, program, stored->size_bytes);
-  }
+  const auto pins = all.size() > bot_releases_kept ? read_pins(txn, bot) : std::map<log_index, std::vector<permalink>>{};
+  for (std::size_t i = 0, forgotten = 0; i + bot_releases_kept < all.size() && forgotten < bot_releases_forgotten_max; ++i)
+    if (!pins.contains(all[i].index)) {
+      forget_release(txn, bot, all[i].index);
+      ++forgotten;
+    }
 }
 
 /// Whose sign key this is. `fresh`: published with the same entry.
@@ -243,6 +264,8 @@ ec judge_deployment(const read_txn& txn, const cluster_id& cluster, const bot_de
   if (auto standing = get<table::bots>(txn, {what.bot})) {
     if (standing->name != what.name)
       return ec::already_exists;
+    if (is_removal_unfinished(txn, what.bot))
+      return ec::version_conflict;
   } else {
     bool taken = false;
     scan<table::bots>(txn, {}, [&](const id_key<permalink>&, const bot_row& row) {
@@ -286,6 +309,18 @@ log_index write_deployment(write_txn& txn, log_index index, wall_ms now, const b
   return index;
 }
 
+void forget_release(write_txn& txn, const permalink& bot, log_index release) {
+  const auto program = get<table::bot_releases>(txn, {bot, value(release)}).value_or(release_row{}).program;
+  erase<table::bot_releases>(txn, {bot, value(release)});
+  bool runs_elsewhere = false;  // or in a newer release
+  scan<table::bot_releases>(txn, {}, [&](const bot_number_key&, const release_row& row) {
+    runs_elsewhere = row.program == program;
+    return !runs_elsewhere;
+  });
+  if (const auto stored = get<table::programs>(txn, {program}); stored && !runs_elsewhere)
+    forget_program(txn, program, stored->size_bytes);
+}
+
 // ---- conversations ---------------------------------------------------------------------------------------------------
 
 void queue_for_bot(write_txn& txn, const permalink& bot, const permalink& user, inbox_position last, const bot_queue_row& run) {
@@ -299,6 +334,9 @@ void forget_user(write_txn& txn, const permalink& bot, const permalink& user) {
   for (const auto where : {table::bot_queue::ref, table::bot_states::ref, table::memory_sources::ref, table::presence_changes::ref})
     while (const auto last = txn.last_with_prefix(where, prefix))
       txn.erase(where, last->key);
+  erase_invocations_of(txn, bot, user);
+  if (find_level(txn) >= level_of_journals)
+    cancel_seals(txn, bot, user);
   if (const auto stood = get<table::conversations>(txn, {bot, user})) {
     conversation_row bare;
     bare.turn = stood->turn;
@@ -317,6 +355,10 @@ void forget_user(write_txn& txn, const permalink& bot, const permalink& user) {
 }
 
 void move_on(conversation_row& row, const bot_turn& turn, std::uint64_t new_letter) {
+  if (turn.is_begin_record()) {
+    row.cause = turn.cause;
+    return;
+  }
   if (turn.what == bot_turn::outcome::failed) {
     row.attempts = turn.attempt;
     row.cause = turn.cause;
@@ -345,6 +387,7 @@ turns_verdict judge_turns(const read_txn& txn, const permalink& bot, const bot_r
   const auto charter = read_charter(txn, bot);
   std::vector<standing> all;  // few, or each once: found from the end
   std::size_t happened = 0;
+  const bool has_journals = find_level(txn) >= level_of_journals;
   for (const auto& turn : turns) {
     auto now = std::find_if(all.rbegin(), all.rend(), [&](const auto& each) { return each.user == turn.user; });
     if (now == all.rend()) {
@@ -353,15 +396,19 @@ turns_verdict judge_turns(const read_txn& txn, const permalink& bot, const bot_r
     }
     auto& conversation = now->row;
     // One proposal of an epoch is open at a time, so what has this number already is this very turn.
-    if (turn.number <= conversation.turn ||
+    if (turn.number <= conversation.turn || (turn.is_begin_record() && has_begun(txn, bot, turn)) ||
         (turn.what == bot_turn::outcome::failed && turn.number == conversation.turn + 1 && turn.attempt <= conversation.attempts)) {
       ++happened;
       continue;
     }
     const bool paused = charter.rules == 0 && (row.paused || conversation.status == conversation_status::paused);
-    const bool may_run = !paused && (conversation.letter == 0 || turn.cause.letter != 0);
+    // The retry of one dead letter may wait for a call while the conversation stands at another.
+    const bool ends_call = has_journals && (turn.cause.mail.answers || turn.cause.timer == deadline_timer || turn.cause.timer == legacy_deadline_timer);
+    const bool may_run = !paused && (conversation.letter == 0 || turn.cause.letter != 0 || ends_call);
+    // A deployment may end the watch for presence while a pinned turn handles a change.
+    const bool is_pinned_presence = has_journals && turn.cause.change != 0 && turn.cause.letter == 0 && turn.cause == conversation.cause;
     if (happened > 0 || !may_run || turn.number != conversation.turn + 1 || turn.attempt != conversation.attempts + 1 ||
-        (conversation.attempts > 0 && turn.cause != conversation.cause) || !waits(txn, bot, *now, turn.cause))
+        (conversation.attempts > 0 && turn.cause != conversation.cause) || !(is_pinned_presence || waits(txn, bot, *now, turn.cause)))
       return turns_verdict::refused;
     move_on(conversation, turn);
     if (turn.what == bot_turn::outcome::failed)
@@ -384,15 +431,19 @@ turns_verdict judge_turns(const read_txn& txn, const permalink& bot, const bot_r
 void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& bot, bot_row& row, std::span<const bot_turn> turns) {
   auto charter = read_charter(txn, bot);
   std::uint32_t sent = 0;  // by the turns before
+  auto item = turns.size();
+  const bool has_journals = find_level(txn) >= level_of_journals;
   for (const auto& turn : turns) {
     const bot_user_key who{bot, turn.user};
     auto conversation = get<table::conversations>(txn, who).value_or(conversation_row{});
     const auto attempts = conversation.attempts;
     auto outside = turn.outside;
     if (turn.what == bot_turn::outcome::failed) {
-      ++row.failures;
+      row.failures += turn.is_begin_record() ? 0 : 1;
       move_on(conversation, turn);
       put<table::conversations>(txn, who, conversation);
+      if (has_journals)
+        write_invocation(txn, bot, turn, 0);
       continue;
     }
     // The cause is dealt with, one way or the other.
@@ -405,7 +456,7 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
     } else if (turn.cause.what == kind::timer) {
       if (auto timer = get<table::bot_timers>(txn, {bot, turn.cause.due, turn.user, turn.cause.timer}))
         payload = to_bytes(timer->raw);
-      erase_timer(txn, bot, turn.user, turn.cause.timer);
+      erase_timer(txn, bot, turn.user, turn.cause.timer, turn.what == bot_turn::outcome::set_aside);
     } else if (turn.cause.change != 0) {
       told_presence(txn, bot, turn.user, turn.cause.change);
     } else if (turn.cause.what == kind::sealed) {
@@ -418,6 +469,10 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
     write_effects(txn, bot, turn);
     ask_for_seals(txn, index, bot, turn, sent);
     sent += turn.messages;
+    if (has_journals) {  // turn by turn, because a later turn of this entry may delete the journal or the timer
+      write_actor_parts(txn, index, bot, turn, item);
+      write_invocation(txn, bot, turn, number != 0 ? number : row.letters + 1);
+    }
     if (turn.what == bot_turn::outcome::done) {
       ++row.turns;
       if (number != 0)
@@ -435,6 +490,8 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
       const auto before = letter.attempts;
       letter = {turn.user, index, now, before + attempts + 1, turn.cause, std::move(payload), turn.error, turn.trace, std::move(outside)};
       letter.cause.letter = 0;
+      if (has_journals && turn.cause.mail.answers && is_erased(txn, turn.user))  // the letters of an erased person are deleted
+        letter = {id_of_actor("erased person"), index, now, 1, letter.cause, {}, std::string{answer_for_erased_error}, {}, {}};
       put<table::dead_letters>(txn, {bot, number}, letter);
     }
     move_on(conversation, turn, number);
@@ -446,7 +503,8 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
           watch && !is_online(txn, turn.user) && !txn.get(table::bots::ref, turn.user.view()))
         add_presence(txn, index, bot, watch->since, turn.user, false);
   }
-  write_actor_parts(txn, index, bot, turns);
+  for (const auto& turn : has_journals ? std::span<const bot_turn>{} : turns)
+    write_actor_parts(txn, index, bot, turn, item);
   put<table::bots>(txn, {bot}, row);
   write_charter(txn, bot, charter);
 }
@@ -505,7 +563,7 @@ void judge_by(write_txn& txn, const permalink& bot, std::uint16_t rules) {
 ec obey_order(write_txn& txn, const bot_order_given& order) {
   using todo = bot_order_given::kind;
   auto bot = get<table::bots>(txn, {order.bot});
-  if (!bot)
+  if (!bot || (value(bot->release) == 0 && order.what != todo::remove && order.what != todo::hand_over))
     return ec::not_found;
   auto charter = read_charter(txn, order.bot);
   const bot_user_key who{order.bot, order.user};
@@ -553,8 +611,10 @@ ec obey_order(write_txn& txn, const bot_order_given& order) {
       const bot_user_key whose{order.bot, letter->user};
       if (auto conversation = get<table::conversations>(txn, whose)) {
         go_on_behind(*conversation, order.number);
-        if (conversation->attempts > 0 && conversation->cause.letter == order.number) {
-          conversation->attempts = 0;  // it was being tried again
+        if (conversation->cause.letter == order.number) {  // it was being tried again
+          if (get<table::begun_turns>(txn, whose))
+            erase<table::begun_turns>(txn, whose);
+          conversation->attempts = 0;
           conversation->cause = {};
           conversation->outside.clear();
         }
@@ -576,6 +636,11 @@ ec obey_order(write_txn& txn, const bot_order_given& order) {
       break;
     }
     case todo::configure: write_settings(txn, order.bot, order.settings); return ec::ok;
+    case todo::move: return move_invocations(txn, order);
+    case todo::remove:
+      remove_bot(txn, order.bot, *bot);
+      charter.resting_letters = charter.letters_dropped = 0;
+      break;
     case todo::hand_over:
       charter.owner = order.user.is_zero() ? order.bot : order.user;
       if (!find_identity(txn, charter.owner))

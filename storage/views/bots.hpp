@@ -31,17 +31,21 @@ ec store_program_part(write_txn& txn, const digest& program, std::uint64_t size_
 
 /// `bot`: the version of its identity that comes with the deployment, and is not published yet. ok, already_exists, not_found,
 /// bad_signature; not_authorized (somebody else owns it), unknown_identity, revoked_key, wrong_key_purpose (of the signer);
-/// version_conflict (another step is the next one).
+/// version_conflict (another step is the next one, or a removal of the bot is unfinished).
 ec judge_deployment(const read_txn& txn, const cluster_id& cluster, const bot_deployment& what, const identity_version& bot);
 /// Of each bot: the newest ones, which can be run again. A deployment forgets what is older, and the programs that no bot has a
-/// release of any more; the log still holds them. At most so many releases at once: one more than comes.
+/// release of any more; the log still holds them. At most so many releases at once: one more than comes. A release to which an
+/// invocation is pinned stays.
 inline constexpr std::size_t bot_releases_kept = 5, bot_releases_forgotten_max = 2;
 /// Its identity is published. Which release it is: `index`, or the one that runs if that is the very same.
 log_index write_deployment(write_txn& txn, log_index index, wall_ms now, const bot_deployment& what);
 
+/// The release, and its program unless another release has the same.
+void forget_release(write_txn& txn, const permalink& bot, log_index release);
+
 /// A run of messages from `user` has come into the inbox of this bot.
 void queue_for_bot(write_txn& txn, const permalink& bot, const permalink& user, inbox_position last, const bot_queue_row& run);
-/// Memory, timers, waiting messages and dead letters of one conversation go. Its numbers stay, so no turn of it counts twice.
+/// Memory, timers, waiting messages, seals, invocations and dead letters of one conversation go. Its numbers stay, so no turn of it counts twice.
 void forget_user(write_txn& txn, const permalink& bot, const permalink& user);
 
 /// Of one bot: dead letters at which no conversation stands, and which nobody tries again. One more, and the oldest goes.

@@ -2,6 +2,7 @@
 
 #include "storage/forgetting/erasure.hpp"
 #include "storage/views/files.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/runs.hpp"
 
 namespace signet::storage {
@@ -24,6 +25,16 @@ void each_carrier(const read_txn& txn, const digest& what, std::uint32_t from, c
 std::uint32_t highest_carried(const read_txn& txn, const digest& object) {
   const auto last = txn.last_with_prefix(table::carriers::ref, object.view());
   return last ? decode_key<table::carriers>(*last).version : 0;
+}
+
+/// Whether this version follows the newest one that still exists, after later ones were deleted. Its author can have read no other.
+bool follows_deleted_head(const read_txn& txn, const message_header& message, const object_row& head) {
+  const digest object{message.version.object.raw};
+  const auto highest = highest_carried(txn, object);
+  if (highest == 0 || highest >= head.version || message.version.number != highest + 1 || find_level(txn) < level_of_journals)
+    return false;
+  const auto carrier = find_carrier(txn, {object, highest}, message.author);
+  return carrier && load_batch(txn, carrier->index).batch.message(carrier->ordinal).header.version.own == message.version.previous;
 }
 
 } // namespace
@@ -71,6 +82,8 @@ std::optional<outcome_code> cargo_plan::judge(const read_txn& txn, const message
   const auto newest = here != newest_.end() ? here->second : get<table::objects>(txn, {object}).value_or(object_row{});
   if (newest == object_row{version.number, version.own, version.previous, message.author})
     return std::nullopt;  // the same, to one more recipient
+  if (here == newest_.end() && follows_deleted_head(txn, message, newest))
+    return std::nullopt;
   const bool may = newest.version == 0 || newest.author == message.author || find_carrier(txn, {object, highest_carried(txn, object)}, message.author);
   return may && version.number - 1 == newest.version && version.previous == newest.own ? std::nullopt : std::optional{outcome_code::object_fork};
 }

@@ -13,7 +13,8 @@
 //   2       c218285                        levels; vitals between members; clock_set; member_ordered; roster_changed and quotas; node_vouched;
 //                                          forgetting and husks; folded runs; a state hash without contents; a beginning that moves;
 //                                          mail, rows and last words in turns; settings of bots; reader records; equal devices; files; objects
-//   3       the release after c218285      deletion reaches copies and quotas; restored erasures; lost files; a pruned number is no proof of a duplicate
+//   3       the release after c218285      deletion reaches copies and quotas; restored erasures; lost files; a pruned number is no proof of a duplicate;
+//                                          journals and pinned releases of invocations; removal of bots; objects stay writable after erasure
 //
 // A store whose log is at level n has format n + 1 (tables.hpp), so an older program refuses it, and its backups, by name.
 
@@ -23,7 +24,7 @@
 namespace signet::storage {
 
 /// The level from which apply follows the rules that the table above lists for level 3.
-inline constexpr std::uint32_t level_of_copies = 3;
+inline constexpr std::uint32_t level_of_copies = 3, level_of_journals = 3;
 
 /// From which level on entries of this kind may be written.
 std::uint32_t level_of(entry_kind kind);

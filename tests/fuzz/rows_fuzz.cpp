@@ -49,7 +49,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
            table::clearing, table::cleared, table::aged_cursors, table::memory_sources, table::folded, table::stirred, table::old_cursors,
            table::lane_edges, table::inbox_edges, table::doomed, table::actors, table::mail, table::mailboxes, table::actor_rows,
            table::rows_about, table::bot_settings, table::holders, table::readers, table::reader_changes, table::files, table::objects,
-           table::carriers, table::cargo, table::copies, table::originals, table::tombstones, table::released>(data[0], key, value);
+           table::carriers, table::cargo, table::copies, table::originals, table::tombstones, table::released,
+           table::invocations, table::begun_turns>(data[0], key, value);
   if (data[0] == table::state::ref.slot)
     if (auto applied = applied_row::decode(value)) {
       bytes again;

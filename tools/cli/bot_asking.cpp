@@ -129,6 +129,8 @@ void show_conversation(const json& what) {
     std::cout << "  waits for the answer of " << harmless(readable_key(what.value("calls", ""))) << "\n";
   else if (const auto awaited = text(what, "waits_for"); !awaited.empty())
     std::cout << "  waits for an answer of type " << awaited << "\n";
+  if (const auto release = what.value("invocation", json::object()).value("pinned_to", json()); !release.is_null())
+    std::cout << "  pinned to release " << release << "\n";
   const auto type = text(what, "state_type"), unreadable = text(what, "unreadable");
   std::cout << "  state " << type << (type.empty() ? "" : " ") << harmless(what.value("state", json()).dump())
             << (unreadable.empty() ? "" : "  not readable: " + unreadable) << "\n";
@@ -144,6 +146,8 @@ int show_one(const bot_flags& flags, const permalink& who, const common_flags& c
     return report(said.error(), common);
   result<bytes> program;
   show_fields(flags, *said, program);
+  if (const auto awaited = said->value("invocation", json::object()).value("waits_for", json()); !awaited.is_null())
+    (*said)["waits_for"] = awaited;
   if (said->contains("rows"))
     for (auto& row : (*said)["rows"]) {
       row["key"] = readable_key(row.value("key", ""));

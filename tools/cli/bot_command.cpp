@@ -71,6 +71,8 @@ void show_letters(const json& letters) {
               << (text(each, "actor").empty() ? "  user " + text(each, "user") : "  actor " + harmless(readable_key(each.value("actor", "")))) << "\n  after "
               << number(each, "attempts") << " attempts: " << text(each, "error") << "\n  cause "
               << harmless(each.value("cause", json()).dump()) << "\n";
+    if (const auto steps = number(each, "steps"); steps > 0)
+      std::cout << "  steps in its journal: " << steps << "; a retry continues after them\n";
     if (const auto trace = each.value("trace", ""); !trace.empty())
       std::cout << paint(colour::dim, harmless_lines(trace)) << "\n";
   }
@@ -82,6 +84,11 @@ void show_releases(const json& releases) {
     std::cout << (each.value("runs", false) ? paint(colour::green, "* ") : "  ") << number(each, "release") << "  "
               << utc_text(number(each, "time_ms")) << "  " << text(each.value("manifest", json::object()), "version") << "  "
               << (program.empty() ? "built in" : "program " + program.substr(0, 16)) << "\n";
+    const auto actors = each.value("pinned_actors", std::vector<std::string>{});
+    if (!actors.empty())
+      std::cout << "    pinned invocations: " << number(each, "pinned") << "\n";
+    for (const auto& actor : actors)
+      std::cout << "      " << harmless(readable_key(actor)) << "\n";
   }
 }
 
@@ -358,6 +365,7 @@ void add_bot_commands(CLI::App& app, invocation& call) {
                               "signet bot deploy build/greeter --as alice", [=, &call] { return deploy(*flags, call.flags); });
   add_bot_run(*bot, call);
   add_bot_config(*bot, call);
+  add_bot_lifecycle(*bot, call);
   add_actor_commands(app, call);
   deployed->add_option("FILE", flags->file, "an executable that was built with the SDK, or a script that speaks its protocol")->required();
   const auto signed_as = [&](CLI::App* command) {
@@ -378,7 +386,7 @@ void add_bot_commands(CLI::App& app, invocation& call) {
   given->add_option("--to", flags->user, "a name that this home knows, or a permalink; without: those who run the cluster")->check(not_empty())->check(not_empty())
     ->option_text("WHO");
   add_home(*given, call);
-  named(subcommand("releases", "what was deployed under this name, and what runs", "signet bot releases greeter",
+  named(subcommand("releases", "what was deployed under this name, what runs, and which invocations are pinned", "signet bot releases greeter",
                    [=, &call] { return answer(*flags, call.flags, {{"do", "releases"}}, show_releases); }));
   subcommand("list", "all bots of the cluster", "signet bot list", [=, &call] {
     return answer(*flags, call.flags, {{"do", "list"}}, [](const json& all) { std::for_each(all.begin(), all.end(), show_line); });
@@ -397,7 +405,7 @@ void add_bot_commands(CLI::App& app, invocation& call) {
                    "signet bot dead-letters greeter",
                    [=, &call] { return answer(*flags, call.flags, {{"do", "dead-letters"}, {"from", flags->letter}}, show_letters); }))
     ->add_option("--from", flags->letter, "from this number on; 100 at a time")->option_text("N");
-  for_letter(subcommand("retry", "handle a dead letter again, after the program was mended", "signet bot retry greeter 3",
+  for_letter(subcommand("retry", "resume a dead letter where it stopped, on the release that runs", "signet bot retry greeter 3",
                         [=, &call] { return order_letters(*flags, call.flags, "retry", "it is tried again; look at signet bot dead-letters " + flags->bot); }));
   for_letter(subcommand("drop", "give a dead letter up; its conversation goes on", "signet bot drop greeter 3",
                         [=, &call] { return order_letters(*flags, call.flags, "drop", "dropped; the conversation goes on"); }));

@@ -16,6 +16,7 @@ status print_bot_log(const std::filesystem::path& data, const std::string& bot, 
 /// Adds `run` to `signet bot`.
 void add_bot_run(CLI::App& bot, invocation& call);
 void add_bot_config(CLI::App& bot, invocation& call);
+void add_bot_lifecycle(CLI::App& bot, invocation& call);
 void add_actor_commands(CLI::App& app, invocation& call);
 
 } // namespace signet::cli

@@ -44,8 +44,8 @@ public:
         return line;
       }
       looked_at_ = text_.size();
-      if (text_.size() > line_bytes_max)
-        throw std::invalid_argument{"this line is longer than " + std::to_string(line_bytes_max) + " bytes"};
+      if (text_.size() > request_bytes_max)
+        throw std::invalid_argument{"this line is longer than " + std::to_string(request_bytes_max) + " bytes"};
       if (!read_more())
         return text_.empty() ? std::nullopt : std::optional{std::exchange(text_, {})};
     }

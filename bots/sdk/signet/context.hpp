@@ -91,9 +91,9 @@ private:
 /// - c.state() is that of the turn: ask for it again after a co_await. Writing to an older one fails the run.
 /// - A user has one dialogue at a time; another that waits takes its place. Messages of other types go to their handlers.
 ///   If an answer is refused, it is waited for again.
-/// - Its turns are kept with the state, some 600 bytes and the message for each, and count as state: for dozens of answers, not
-///   for thousands. A new version of a bot must ask running dialogues the same in the same order; if not, the run fails
-///   and says where they part.
+/// - Each turn adds about 600 bytes and its message to a journal of at most 2 MiB. A handler that has called an actor or acted
+///   outside continues on its release. Other dialogues continue on the newest release, which must ask the same in the same
+///   order; if it does not, the run fails and says where they differ.
 class [[nodiscard]] dialogue {
 public:
   struct promise_type {
@@ -140,7 +140,8 @@ public:
 
   // What has happened.
   const permalink& bot() const;
-  /// In an actor: the person for whom it was told or called; throws error if there is none.
+  /// In an actor: the person for whom it was told or called; throws error if there is none. For impersonal mail without a
+  /// person it is zero, and messages to it are skipped.
   const permalink& user() const;
   /// Of this actor; of a conversation it is the user.
   typed_key key() const;
@@ -215,6 +216,11 @@ public:
   call_answer<T> call(std::string_view kind, const typed_key& key, const parcel& what, milliseconds within = std::chrono::hours{24}) {
     prepare_call(kind, key, what, within);
     return call_answer<T>{*this};
+  }
+  /// Marks mail, and the answer to it, as holding no personal data: it is delivered even if its person is erased meanwhile.
+  static parcel impersonal(parcel what) {
+    what.personal = false;
+    return what;
   }
   /// c.tell("day", day, c.make<Book>([&](auto wish) { wish.setHour(9); }))
   template <class T, class Fill>

@@ -25,10 +25,11 @@ struct parcel {
 
   std::string type = "text";
   bytes body;
+  bool personal = true;  ///< see context::impersonal
 };
 
-/// Thrown by co_await c.call(…): the actor has refused, has given the call up, or the deadline has passed. A handler that does not
-/// catch it refuses with the same sentence.
+/// Thrown by co_await c.call(…): the actor has refused or has given the call up, the call would deadlock, or the deadline has passed.
+/// A handler that does not catch it refuses with the same sentence.
 class call_failed : public std::runtime_error {
 public:
   call_failed(const std::string& sentence, bool too_late) : runtime_error{sentence}, late{too_late} {}

@@ -42,11 +42,14 @@ inline constexpr std::size_t row_bytes_max = 64 * 1024;
 inline constexpr std::size_t turn_rows_max = 1024;              ///< that are written or erased
 inline constexpr std::size_t turn_reads_max = 256;
 inline constexpr std::size_t turn_read_bytes_max = 768 * 1024;  ///< see size_of(table_row)
+inline constexpr std::size_t journal_bytes_max = 2 * 1024 * 1024;  ///< of one invocation: about 3,000 awaits with short messages
 
 /// From this one on a node knows actors, tables, rules for failures, settings and HTTP.
 inline constexpr std::uint32_t contract_of_actors = 2;
-/// While this timer stands, its conversation waits for an answer and handles nothing else. Its payload names who was called:
-/// BOT/KIND/KEY, with an empty BOT for the same one.
+/// From this one on a node keeps journals, and pins invocations to their release.
+inline constexpr std::uint32_t contract_of_journals = 3;
+/// The name under which the deadline of a call reaches a program. Its payload names who was called: BOT/KIND/KEY, with an empty BOT for the
+/// same one. A program without a journal sets this timer itself, together with the call. Without a call it is a timer like any other.
 inline constexpr std::string_view call_timer = "signet:call";
 
 /// Requests that the node answers itself, and the setting that names the directory of files: docs/files.md.
@@ -115,8 +118,15 @@ struct actor_mail {
   std::string type{};      ///< "text", or that of an object in JSON; empty: erased with its person
   bytes body{};
   std::string id{};        ///< of mail that has come: names it for ever
+  bool personal = true;    ///< false: erasing `about` removes the person and leaves the content
   bool answers() const { return kind >= mail_kind::answer; }
   bool operator==(const actor_mail&) const = default;
+
+  /// Visitors of turn_cause that have no case for mail see it as a message without a link. The next conversion on this thread replaces it.
+  operator message_arrived&() const {
+    thread_local message_arrived copy;
+    return copy = {{}, {}, {}, {}, {}, {}, type, {}, body};
+  }
 };
 using turn_cause = std::variant<message_arrived, timer_fired, presence_changed, message_sealed, actor_mail>;
 
@@ -179,6 +189,25 @@ struct outside_call {
   bool operator==(const outside_call&) const = default;
 };
 
+/// A turn in which a handler came to wait. The node keeps it until the invocation ends.
+struct journal_step {
+  std::string request;            ///< of that turn, as turn_json.hpp writes it: with all outside calls, and with ranges that have no rows
+  std::string awaits;             ///< as in journal_update
+  std::string fingerprint;
+  bool has_state = false;         ///< false: `request` was recorded without it
+  bool lacks_rows = false;        ///< some were erased with a person
+  std::vector<table_row> rows{};  ///< of all ranges, rising
+};
+/// What becomes of the suspended invocation. A turn that is given a journal must say it.
+struct journal_update {
+  enum class kind : std::uint8_t { keep, end, suspend };
+  kind what = kind::keep;
+  std::string awaits{};       ///< suspend: BOT/KIND/KEY of the call that this turn makes, or else the type of a message
+  std::string fingerprint{};  ///< suspend: of what the handler has asked for. Only the program reads it
+  bool keeps_state = false;   ///< suspend: a replay needs the state of this request
+  bool operator==(const journal_update&) const = default;
+};
+
 struct turn_request {
   std::uint64_t id = 0;       ///< names this request on its way; means nothing else
   permalink bot, user;
@@ -194,6 +223,10 @@ struct turn_request {
   std::vector<row_range> rows{};        ///< what the turn has asked for so far
   text_map config{};
   std::optional<std::string> given_up{};  ///< the last attempt has failed with this: the program may say a last word
+  std::vector<journal_step> journal{};    ///< of the invocation that this turn resumes
+  bool begun = false;                     ///< the log has recorded that this turn may act outside
+  bool moved = false;                     ///< another release has made the journal or the outside calls
+  std::string timer_id{};                 ///< names a timer by the turn that has set it; may be empty
 };
 
 /// A message that the bot wants to send. Number, signature and place in the lane are the node's business.
@@ -235,6 +268,8 @@ struct turn_result {
   std::optional<rows_wanted> read{};
   std::optional<http_wanted> http{};
   failure_rule rule{};
+  std::optional<journal_update> journal{};
+  bool begin = false;  ///< as `read`: the handler is about to act outside, and the request was not `begun`
   bool operator==(const turn_result&) const = default;
 };
 /// Which of the limits above a result breaks, as a sentence for the author of the program. Nothing: none.

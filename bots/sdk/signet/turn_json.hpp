@@ -24,7 +24,7 @@
 //                          "seal"     [0,1]: messages to be sealed: 0 is the one that came, 1 the first of "send"
 //                          "outside"  [{"name","answer"|"base64"}]: everything done outside, those of the request included
 //                          "error"    one line; with "trace" if there is more to say. Nothing else counts then but "outside"
-// Actors, tables, rules for failures, settings and HTTP add fields: docs/actors.md.
+// Actors, tables, rules for failures, settings, HTTP and journals add fields: docs/actors.md.
 // Unknown fields of a request are to be ignored; unknown fields of a result are an error of the program. Numbers are whole
 // and written without point or exponent; values nest at most 64 deep, and no object has more than 2048 names.
 
@@ -41,16 +41,20 @@ std::string to_line(const turn_request& request);
 std::string to_line(const turn_result& result, const turn_request& of);
 
 /// Throw std::invalid_argument with a sentence for the author of the program. Caps before allocation are the caller's:
-/// no line is longer than line_bytes_max.
+/// no result is longer than line_bytes_max.
 turn_request read_request(std::string_view line);
 /// Which request a result line answers, without judging the rest. Nothing: the line is no result at all.
 std::optional<std::uint64_t> find_id(std::string_view line);
 turn_result read_result(std::string_view line, const turn_request& of);
+/// Of a result that read_result refuses: the outside calls that it reports, so that they are not made again. Those of the request if they are unreadable.
+std::vector<outside_call> find_outside_calls(std::string_view line, const turn_request& of);
 
 std::string to_text(const program_manifest& manifest);
 /// Unknown keys are errors, and so are values out of range.
 program_manifest read_manifest(std::string_view json);
 
 inline constexpr std::size_t line_bytes_max = 2 * 1024 * 1024;
+/// Of a request with a journal.
+inline constexpr std::size_t request_bytes_max = line_bytes_max + 3 * journal_bytes_max;
 
 } // namespace signet::bots

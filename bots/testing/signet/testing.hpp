@@ -130,8 +130,13 @@ public:
 
   /// The node dies at the worst moment: handlers have run for everything that waits, and nothing of it is in the log.
   void crash_everything();
-  /// Another version takes over, between two turns: of the first bot, or of the one that is named.
+  /// Another version takes over, between two turns: of the first bot, or of the one that is named. Invocations that have called
+  /// an actor or acted outside continue on the version that began them.
   void deploys(const bots::program& next, std::string_view in_place_of = {});
+  /// They continue on the newest version instead, as after `signet bot move --all`.
+  void moves(std::string_view bot = {});
+  /// As `signet member erase` does, at once: bots do not finish first.
+  void erases(const person& who);
 
   // Actors. Both let the bots finish first. `kind` may be BOT/KIND; "user" with a person's id is that conversation.
   template <class T>
@@ -155,7 +160,7 @@ public:
   void fails(std::string_view effect, std::uint32_t times = 1);
   /// An outage from now on, as a node sees it: turns wait, by the rule of retry_for(). Only advance() moves time for them.
   void away(std::string_view effect, milliseconds time);
-  /// For c.http, in place of answers(), which gives a body and 200.
+  /// For c.http, in place of answers(), which gives a body and 200. Redirects are followed, and 429, 502, 503 and 504 are an outage.
   void serves(std::string_view effect, std::function<bots::http_response(const bots::http_request&)> server);
   void configures(std::string_view name, std::string_view text, std::string_view bot = {});
   /// The keys of all calls that were made. The same one twice: a crash has come between the call and the log.

@@ -9,6 +9,8 @@ from cluster import Cluster, wait_for  # noqa: E402
 from juggling import COULD_NOT, PROGRAMS, Juggling  # noqa: E402
 from node import Node, binary  # noqa: E402
 
+DEADLOCK = '{"sentence":"This call would deadlock: box/b calls box/a calls box/b"}'
+
 
 class ThreeNodes(Juggling):
     def test_rows_outlive_their_turns_and_reach_a_new_disk_and_go_with_their_person(self):
@@ -46,8 +48,8 @@ class OneNode(Juggling):
             says = self.person(bot)
             self.assertEqual(says("tell a put x 1", "tell a put y 2", "tell a erase x", "call a list 5", "call a call b add 3", "call a call b refuse no",
                                   "call a call b call a add 1", "call c fail bug", "call c add 1", answers=6),
-                             ["y=2 .", "3", '{"sentence":"no"}', COULD_NOT, COULD_NOT, "1"])
-            self.assertIn("box/b calls box/a calls box/b", self.shown("bot", "dead-letters", bot))
+                             ["y=2 .", "3", '{"sentence":"no"}', DEADLOCK, COULD_NOT, "1"])
+            self.assertIn("box/b calls box/a calls box/b", self.shown("bot", "tail", bot))
             self.assertIn("10 turns, 0 differ", self.shown("replay", "--bot", bot, "--actor", "box/a"))
             self.assertIn("15 turns, 0 differ", self.shown("replay", "--bot", bot, "--user", says.who))
         changed = self.node.directory / "changed.py"

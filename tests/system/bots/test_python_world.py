@@ -1,6 +1,7 @@
 """signet_testing, and the actors of signet_bot in it."""
 import pathlib
 import sys
+import time
 import unittest
 import unittest.mock
 
@@ -39,9 +40,27 @@ class PythonWorld(unittest.TestCase):
 
     def test_it_says_what_came_instead_and_why(self):
         alice = World(bot).user("alice")
-        alice.sends("call a call a add 1")
-        with self.assertRaisesRegex(AssertionError, "could not be done.*box/a calls box/a"):
+        alice.sends("call a fail bug")
+        with self.assertRaisesRegex(AssertionError, "could not be done.*box/a has failed: bug"):
             alice.got("1")
+
+    def test_stale_state_and_foreign_clocks_are_named(self):
+        careless = signet_bot.Bot("careless", attempts_max=1)
+        careless.actor_kind("box").on("text")(lambda c: None)
+        careless.on("Clock")(lambda c: c.reply(str(int(time.time()) // 10**9)))
+
+        @careless.on("text")
+        async def late(c):
+            mine = c.state = {"balance": 1000}
+            await c.call("box", "a", "")
+            mine["balance"] -= 300
+        world = World(careless)
+        world.user("alice").sends("pay")
+        self.assertIn("read c.state again", world.dead_letters()[0]["error"])
+        world.check_replay()
+        world.user("bob").sends(None, "Clock")
+        with self.assertRaisesRegex(AssertionError, r"asks the system clock: use c.now_ms; who asks: .*test_python_world.py:\d+"):
+            world.check_replay()
 
     def test_files_and_objects(self):
         alice = World(bot).user("alice")

@@ -84,6 +84,10 @@ class Requests(Juggling):
         self.assertIn("changed;", self.shown("bot", "config", "juggler", "--secret", "token=-", input=SECRET + "-staple"))
         self.assertEqual(self.person()(f"{self.ask} {SECRET}", self.ask + "quote", answers=2), ["200 POST(secret)", "200 (secret)"])
 
+    def test_the_lines_of_a_secret_change_no_answer(self):
+        self.assertIn("changed;", self.shown("bot", "config", "juggler", "--secret", "file=-", input='{\n  "type": "service_account"\n}'))
+        self.assertEqual(self.person()(self.ask + ' {"type": "service_account"}'), ['200 POST{"type": "service_account"}'])
+
     def test_requests_stay_within_what_is_granted(self):
         elsewhere = f"https://{self.other.host}/quote"
         for text, why in ((f"http {elsewhere}", "--allow-host " + self.other.host), (f"{self.ask}302?{elsewhere}", "is not granted"),

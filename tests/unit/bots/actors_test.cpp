@@ -22,7 +22,7 @@ const std::string could_not = R"({"sentence":"This could not be done."})";
 
 struct juggling : stage {
   bool is_away = false;
-  explicit juggling(std::uint64_t seed = 1, std::uint32_t level = 2)
+  explicit juggling(std::uint64_t seed = 1, std::uint32_t level = 3)
     : stage{[this](const auto& request) { return run(request); }, juggler_program().manifest(), seed} {
     if (level > 1)
       must_apply(level_raised_entry(level));
@@ -64,7 +64,7 @@ BOOST_AUTO_TEST_SUITE(keyed_actors)
 
 BOOST_AUTO_TEST_CASE(calls_count_once_and_tables_are_a_map_whatever_crashes_and_all_replays) {
   for (std::uint32_t seed = 1; seed <= 20; ++seed) {
-    juggling it{seed};
+    juggling it{seed, 2 + seed % 2};
     std::mt19937 draw{seed};
     std::map<std::string, std::string> model;
     lines listed, sums;
@@ -100,7 +100,7 @@ BOOST_AUTO_TEST_CASE(calls_count_once_and_tables_are_a_map_whatever_crashes_and_
 }
 
 BOOST_AUTO_TEST_CASE(a_call_that_fails_is_answered_and_the_actor_goes_on) {
-  for (const std::string how : {"fail bug", "die", "misdirect", "call b call a add 1", "list 9999"}) {
+  for (const std::string how : {"fail bug", "die", "misdirect", "list 9999"}) {
     juggling it;
     it.says(0, {"tell a fill 0 390", "tell a fill 390 390", "call a " + how, "call a add 1"});
     BOOST_TEST(it.texts(0) == (lines{could_not, "1"}), how);
@@ -112,7 +112,64 @@ BOOST_AUTO_TEST_CASE(a_call_that_fails_is_answered_and_the_actor_goes_on) {
 
 BOOST_FIXTURE_TEST_CASE(two_that_call_each_other_at_once_are_a_ring, juggling) {
   says(0, {"tell a call b add 1", "tell b call a add 1"});
-  BOOST_TEST(dead_letters().at(0).row.error.ends_with("box/b calls box/a calls box/b"));
+  BOOST_TEST(texts(0) == (lines{R"({"sentence":"This call would deadlock: box/b calls box/a calls box/b"})", "1"}));
+  BOOST_TEST((dead_letters().empty() && count_told("deadlock") == 1));
+}
+
+BOOST_AUTO_TEST_CASE(a_call_from_before_journals_is_pinned_when_the_level_rises_and_ends_once) {
+  juggling it{1, 2};
+  it.says(0, {"call b add 0"});
+  it.order(todo::pause, 0, id_of_actor("box/b"));
+  it.says(0, {"call a call b add 1"});
+  const auto first = it.row().release;
+  it.must_apply(level_raised_entry(3));
+  it.manifest.version = "next";
+  it.deploy();
+  BOOST_TEST(storage::read_pins(it.world.env->read(), it.bot()).at(first).size() == 2U);
+  it.order(todo::resume, 0, id_of_actor("box/b"));
+  it.says(0, {"call b add 1"});
+  BOOST_TEST(it.texts(0) == (lines{"0", "1", "2"}));
+  BOOST_TEST((it.world.env->read().count(storage::table::invocations::ref) == 0 && it.row().failures == 0));
+}
+
+BOOST_FIXTURE_TEST_CASE(erasing_a_person_repeats_no_turn_of_another, juggling) {
+  settle();
+  say(0, "add 1");
+  say(1, "add 2");
+  while (run_one(hosts.begin()->first)) {}
+  const auto runs = ran;
+  must_apply(forgetting_entry({.what = forgetting::kind::person, .node = "a", .who = people[0].id()}));
+  advance(5'000);
+  BOOST_TEST((texts(1) == lines{"2"} && ran == runs));
+}
+
+BOOST_FIXTURE_TEST_CASE(retention_deletes_the_journal_of_a_dead_letter, juggling) {
+  says(0, {"call b add 0"});
+  order(todo::pause, 0, id_of_actor("box/b"));
+  says(0, {"tell a call b add 1"});
+  must_apply(forgetting_entry({.what = forgetting::kind::rules, .node = "a", .rules = {.unread = 1}}));
+  const auto working = program;
+  program = [&](const bots::turn_request& request) { return request.journal.empty() ? working(request) : fails("bug"); };
+  order(todo::resume, 0, id_of_actor("box/b"));
+  advance(5'000);
+  BOOST_TEST((dead_letters().size() == 1 && world.env->read().count(storage::table::actor_rows::ref) == 1));
+  world.now = wall_ms{value(world.now) + 5'000};
+  must_apply(forgetting_entry({.what = forgetting::kind::step, .place = 4'096, .until = world.now}));
+  BOOST_TEST(world.env->read().count(storage::table::actor_rows::ref) == 0U);
+  order(todo::retry, 1);
+  settle();
+  BOOST_TEST(dead_letters().at(0).row.error.starts_with("the journal of this handler was deleted"));
+}
+
+BOOST_AUTO_TEST_CASE(a_visitor_with_the_four_causes_of_the_first_release_still_compiles) {
+  struct visitor {
+    std::string operator()(const bots::message_arrived& message) const { return message.type; }
+    std::string operator()(const bots::timer_fired&) const { return "timer"; }
+    std::string operator()(const bots::presence_changed&) const { return "presence"; }
+    std::string operator()(const bots::message_sealed&) const { return "seal"; }
+  };
+  bots::turn_cause cause = bots::actor_mail{.type = "Book"};
+  BOOST_TEST((std::visit(visitor{}, cause) == "Book" && std::visit(visitor{}, std::as_const(cause)) == "Book"));
 }
 
 BOOST_FIXTURE_TEST_CASE(who_was_just_answered_may_be_called, juggling) {

@@ -139,7 +139,7 @@ struct stage {
       hosts.erase(host);
       feed(bot_host_ended{host, "it died"});
     } catch (const hangs&) {
-      found->second.waiting.push_front(order);
+      found->second.waiting.front() = order;
       return false;
     }
     return true;

@@ -156,7 +156,9 @@ BOOST_AUTO_TEST_CASE(a_refusal_tells_the_author_of_the_program_what_is_wrong_and
   BOOST_TEST(refused(R"({"id":7,"send":[{"base64":"*"}]})") == "send: \"base64\" is not base64url without padding");
   BOOST_TEST(refused(R"({"id":7,"send":[{"text":"","base64":""}]})").find("stands beside \"text\"") != std::string::npos);
   BOOST_TEST(refused(R"({"id":7,"timers":[{"name":"a","after_ms":1.5}]})").find("whole number") != std::string::npos);
-  BOOST_TEST(refused(R"({"id":7,"timers":[{"name":"a","after_ms":-1}]})").find("whole number") != std::string::npos);
+  BOOST_TEST(refused(R"({"id":7,"timers":[{"name":"a","due_ms":-1}]})").find("whole number") != std::string::npos);
+  BOOST_TEST(refused(R"({"id":7,"state":{"a":[18446744073709551616]}})").find("does not fit 64 bits") != std::string::npos);
+  BOOST_TEST(refused(R"({"id":7,"state":-9223372036854775809})").find("does not fit 64 bits") != std::string::npos);
   BOOST_TEST(refused(R"({"id":7,"timers":[{"name":"a","after_ms":1,"due_ms":1}]})").find("beside") != std::string::npos);
   BOOST_TEST(refused(R"({"id":7,"timers":[{"name":"","after_ms":1}]})") == "a timer without a name");
   BOOST_TEST(refused(R"({"id":7,"outside":[{"name":"a"},{"name":"a"}]})") == "two outside calls of one name");

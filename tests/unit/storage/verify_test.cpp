@@ -161,6 +161,14 @@ struct sample {
     const auto at = world.apply(batch_entry(two.serialised)).index;
     world.apply(copies_found_entry({at, {{.index = at, .original = at, .link = two.links[1], .author = alice.id()}}}));
     world.apply(erasures_restored_entry(std::array{erasure{erasure::kind::message, alice.id(), two.links[0], value(at)}}));
+    world.apply(batch_entry(world.batch(guest, bot.id(), 2).serialised));
+    const auto head = value(read_inbox_head(world.txn(), bot.id()));
+    std::array turns{testing::turn_of(guest.id(), 2, testing::message_at(inbox_position{head - 1})),
+                     testing::turn_of(guest.id(), 3, testing::message_at(inbox_position{head}))};
+    turns[0].marks.journal = journal_change::suspends;
+    turns[1].what = bot_turn::outcome::failed;
+    turns[1].marks = {.journal = journal_change::begins, .begun = true};
+    world.apply(bot_committed_entry(bot.id(), find_bot(world.txn(), bot.id())->epoch, turns, {}));
   }
 
   /// Rows of records that are folded, and still lie in the log.

@@ -126,7 +126,7 @@ BOOST_AUTO_TEST_CASE(strangers_unknown_kinds_and_rings_are_named) {
   const auto letters = w.dead_letters();
   BOOST_TEST(has(letters.at(0).error, "no actor_kind(\"bag\")"));
   BOOST_TEST(has(letters.at(1).error, "open_to(\"stranger\")"));
-  BOOST_TEST(has(letters.at(2).error, "box/b calls box/a calls box/b"));
+  BOOST_TEST(has(std::string{w.user("bob", "juggler").got_message().text()}, "box/b calls box/a calls box/b"));
 }
 
 BOOST_AUTO_TEST_CASE(files_and_objects) {

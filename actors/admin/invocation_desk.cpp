@@ -1,0 +1,49 @@
+#include "actors/admin/invocation_desk.hpp"
+
+#include "actors/bots/actor_turns.hpp"
+#include "storage/views/actors.hpp"
+#include "storage/views/bot_removal.hpp"
+
+namespace signet {
+
+void show_pins(const storage::read_txn& txn, const permalink& bot, nlohmann::json& releases) {
+  constexpr std::size_t names_max = 10;
+  auto pins = storage::read_pins(txn, bot);
+  for (auto& release : releases) {
+    const auto& users = pins[log_index{release["release"].get<std::uint64_t>()}];
+    release["pinned"] = users.size();
+    auto& names = release["pinned_actors"] = nlohmann::json::array();
+    for (const auto& user : std::span{users}.first(std::min(users.size(), names_max)))
+      names.push_back(name_as_actor(storage::find_actor_name(txn, bot, user), user));
+  }
+}
+
+std::size_t count_movable(const storage::read_txn& txn, const permalink& bot, const permalink& user, log_index from, log_index target) {
+  std::size_t out = 0;
+  for (const auto& [release, users] : storage::read_pins(txn, bot))
+    if (release != target && (value(from) == 0 || release == from))
+      out += user.is_zero() ? users.size() : static_cast<std::size_t>(std::ranges::count(users, user));
+  return out;
+}
+
+void show_invocation(const storage::read_txn& txn, const permalink& bot, const permalink& user, nlohmann::json& conversation) {
+  const auto [suspended, begun] = storage::read_open_work(txn, bot, user);
+  if (!suspended && !begun)
+    return;
+  auto& out = conversation["invocation"] = {{"steps", suspended ? suspended->steps : 0}, {"pinned_to", nullptr}};
+  if (begun || suspended->pinned)
+    out["pinned_to"] = value(begun ? begun->release : suspended->release);
+  if (!suspended)
+    return;
+  const auto rows = [&](const std::string& from, const auto& visit) { storage::scan_actor_rows(txn, {bot, user, from}, visit); };
+  if (const auto steps = load_journal(*suspended, rows).steps; !steps.empty())
+    out["waits_for"] = steps.back().awaits;
+}
+
+nlohmann::json show_holdings(const storage::read_txn& txn, const permalink& bot) {
+  const auto all = storage::count_holdings(txn, bot);
+  return {{"messages", all.messages}, {"mail", all.mail}, {"timers", all.timers},     {"invocations", all.invocations}, {"dead_letters", all.dead_letters},
+          {"states", all.states},     {"rows", all.rows}, {"settings", all.settings}, {"releases", all.releases}};
+}
+
+} // namespace signet

@@ -1,0 +1,112 @@
+#include "actors/bots/turn_inputs.hpp"
+
+#include "actors/bots/actor_turns.hpp"
+#include "messages/hooks.hpp"
+
+namespace signet {
+namespace {
+
+/// The invocation whose journal this cause might resume.
+std::optional<storage::invocation_row> find_resumable(const bot_party& party, const bot_cause& cause, const std::optional<storage::invocation_row>& retried) {
+  const bool ends_call = cause.mail.answers || cause.timer == deadline_timer;
+  const auto& candidate = ends_call && cause.letter != 0 ? retried : party.work.suspended;
+  const bool fits = candidate && candidate->steps > 0 && (candidate->calls ? ends_call : cause.what == bot_cause::kind::message);
+  return fits ? candidate : std::nullopt;
+}
+
+struct pin {
+  log_index release{};
+  bool moved = false;
+};
+
+std::optional<pin> find_pin(const bot_party& party, const bot_turn& turn) {
+  const auto& [suspended, begun] = party.work;
+  if (begun)
+    return pin{begun->release, begun->moved};
+  // A conversation that calls handles nothing but the end of the call.
+  if (turn.cause.letter == 0 && suspended && suspended->pinned && (turn.marks.resumes || party.calling))
+    return pin{suspended->release, suspended->moved};
+  return std::nullopt;
+}
+
+/// Whether the retry of a dead letter runs on another release than its recorded calls have.
+bool is_retried_elsewhere(const turn_inputs& inputs, const bot_turn& turn) {
+  const auto is_elsewhere = [&](const storage::invocation_row& row) { return row.moved || row.release != turn.release; };
+  return !inputs.retried || is_elsewhere(*inputs.retried) || (turn.marks.resumes && is_elsewhere(*inputs.invocation));
+}
+
+} // namespace
+
+bots::turn_start load_inputs(bot_scene& scene, const conversation_queue& queue, const conversation_queue::conversation& where, turn_so_far& what) {
+  auto& turn = what.turn;
+  const auto& cause = turn.cause;
+  const auto pinned = find_pin(where.party, turn);
+  const bool with_signature = pinned && cause.what == bot_cause::kind::message ? scene.program_of(pinned->release).wants_signatures
+                                                                               : scene.standing.program.wants_signatures;
+  turn_inputs inputs{scene.reads.content_of(turn.user, cause, with_signature), scene.reads.invocation_of(turn.user, cause.letter)};
+  const bool is_erased = inputs.content.is_user_erased;
+  inputs.invocation = is_erased ? std::nullopt : find_resumable(where.party, cause, inputs.retried);
+  if (inputs.invocation)
+    inputs.journal = load_journal(*inputs.invocation, queue.rows_of(turn.user));
+  const auto& steps = inputs.journal.steps;
+  auto start = bots::judge_start(inputs.content.what, {.has_journals = scene.has_journals,
+                                                       .is_retry = cause.letter != 0,
+                                                       .is_calling = where.party.calling && !is_erased,
+                                                       .is_deadline = cause.timer == deadline_timer,
+                                                       .follows_retry = inputs.content.follows_retry,
+                                                       .has_journal = inputs.invocation.has_value(),
+                                                       .last_step = steps.empty() ? nullptr : &steps.back(),
+                                                       .last_number = inputs.journal.last_number});
+  if (is_erased && start.what != bots::turn_start::kind::is_late)
+    start = {bots::turn_start::kind::is_skipped};
+  turn.marks.resumes = start.what == bots::turn_start::kind::resumes;
+  if (turn.marks.resumes)
+    name_resumption(inputs.journal, inputs.content.what, inputs.content.timer_id);
+  what.inputs = std::make_shared<const turn_inputs>(std::move(inputs));
+  return start;
+}
+
+void choose_release(bot_scene& scene, const conversation_queue::conversation& where, turn_so_far& what) {
+  auto& turn = what.turn;
+  const auto newest = scene.standing.row.release;
+  if (!scene.has_journals) {
+    turn.release = newest;
+    return;
+  }
+  if (const auto pinned = find_pin(where.party, turn); pinned && !SIGNET_BUG("PIN_IGNORED")) {
+    turn.release = pinned->release;
+    turn.marks.moved = pinned->moved;
+    turn.marks.begun = true;
+  } else {
+    if (value(what.fallback_release) != 0)
+      turn.release = what.fallback_release;
+    else if (!has_acted_outside(turn))  // else it stays where it has made its effects
+      turn.release = newest;
+    turn.marks.moved = turn.cause.letter != 0 && is_retried_elsewhere(*what.inputs, turn);
+    turn.marks.begun = turn.marks.begun || what.is_given_up();
+  }
+  if (turn.release != newest && !scene.reads.program_of(turn.release)) {
+    turn.release = newest;
+    turn.marks.moved = true;
+  }
+}
+
+run_bot_turn order_for(const bot_scene& scene, const conversation_queue::conversation& where, const turn_so_far& what) {
+  const auto& turn = what.turn;
+  return {.user = turn.user,
+          .number = turn.number,
+          .attempt = turn.attempt,
+          .cause = turn.cause,
+          .now = turn.now,
+          .seed = turn.seed,
+          .outside = turn.outside,
+          .memory = where.memory,
+          .actor = where.party.actor,
+          .rows = what.rows,
+          .given_up = what.is_given_up() ? std::optional{turn.error} : std::nullopt,
+          .contract = scene.has_journals ? bots::contract_of_journals : bots::contract_of_actors,
+          .marks = turn.marks,
+          .content = what.inputs->content};
+}
+
+} // namespace signet

@@ -1,0 +1,89 @@
+#include "journal_json.hpp"
+
+#include "actor_json.hpp"
+
+namespace signet::bots {
+namespace {
+
+constexpr std::size_t awaits_bytes_max = 512, fingerprint_bytes_max = 256;
+
+void write_flag(json& into, const char* name, bool is_set) {
+  if (is_set)
+    into[name] = true;
+}
+
+std::string fingerprint_in(json_fields& fields) {
+  const auto* found = fields.find_text("fingerprint");
+  return found ? *found : "";
+}
+
+journal_update update_from_json(const json& value) {
+  if (value == "keep" || value == "end")
+    return {value == "keep" ? journal_update::kind::keep : journal_update::kind::end};
+  json_fields fields{value, "journal"};
+  journal_update out{journal_update::kind::suspend, fields.get_text("awaits"), fingerprint_in(fields), fields.find_bool("keeps_state").value_or(false)};
+  fields.end();
+  if (out.awaits.empty() || out.awaits.size() > awaits_bytes_max)
+    fields.refuse("awaits", "does not have 1 to " + std::to_string(awaits_bytes_max) + " bytes");
+  if (out.fingerprint.size() > fingerprint_bytes_max)
+    fields.refuse("fingerprint", "is longer than " + std::to_string(fingerprint_bytes_max) + " bytes");
+  return out;
+}
+
+} // namespace
+
+void write_journal_fields(json& into, const turn_request& request) {
+  write_flag(into, "begun", request.begun);
+  write_flag(into, "moved", request.moved);
+  if (!request.timer_id.empty() && into.contains("timer"))
+    into["timer"]["id"] = request.timer_id;
+  if (request.journal.empty())
+    return;
+  auto& steps = into["journal"];
+  for (const auto& step : request.journal) {
+    auto& out = steps.emplace_back();
+    out["request"] = step.request;
+    out["awaits"] = step.awaits;
+    out["fingerprint"] = step.fingerprint;
+    write_flag(out, "has_state", step.has_state);
+    write_flag(out, "lacks_rows", step.lacks_rows);
+    if (!step.rows.empty())
+      out["rows"] = rows_to_json(step.rows);
+  }
+}
+
+void read_journal_fields(json_fields& from, turn_request& request) {
+  request.begun = from.find_bool("begun").value_or(false);
+  request.moved = from.find_bool("moved").value_or(false);
+  if (const auto* timer = from.find("timer"))
+    if (const auto* id = json_fields{*timer, "timer"}.find_text("id"))
+      request.timer_id = *id;
+  each(from.find("journal"), "journal", [&](const json& item) {
+    json_fields fields{item, "journal"};
+    auto rows = rows_from_json(fields.find("rows"));
+    request.journal.push_back({fields.get_text("request"), fields.get_text("awaits"), fingerprint_in(fields), fields.find_bool("has_state").value_or(false),
+                               fields.find_bool("lacks_rows").value_or(false), std::move(rows)});
+  });
+}
+
+void write_journal_fields(json& into, const turn_result& result) {
+  write_flag(into, "begin", result.begin);
+  if (!result.journal)
+    return;
+  auto& out = into["journal"];
+  if (result.journal->what != journal_update::kind::suspend) {
+    out = result.journal->what == journal_update::kind::keep ? "keep" : "end";
+    return;
+  }
+  out["awaits"] = result.journal->awaits;
+  out["fingerprint"] = result.journal->fingerprint;
+  write_flag(out, "keeps_state", result.journal->keeps_state);
+}
+
+void read_journal_fields(json_fields& from, bool failed, turn_result& result) {
+  result.begin = from.find_bool("begin").value_or(false) && !failed;
+  if (const auto* update = from.find("journal"); update && !failed)
+    result.journal = update_from_json(*update);
+}
+
+} // namespace signet::bots

@@ -1,0 +1,15 @@
+#pragma once
+// The fields that contract_of_journals adds to requests and results.
+
+#include "json_fields.hpp"
+#include "signet/turn.hpp"
+
+namespace signet::bots {
+
+/// After the cause has been written.
+void write_journal_fields(json& into, const turn_request& request);
+void read_journal_fields(json_fields& from, turn_request& request);
+void write_journal_fields(json& into, const turn_result& result);
+void read_journal_fields(json_fields& from, bool failed, turn_result& result);
+
+} // namespace signet::bots

@@ -1,0 +1,42 @@
+#pragma once
+// INVOCATIONS in the views: which handlers are suspended or have begun, on which release, and when their journals are deleted.
+//
+// Apply never reads a journal. It follows the marks of the turns (messages/invocation.hpp).
+
+#include "storage/tables/tables.hpp"
+
+#include <map>
+
+namespace signet::storage {
+
+/// The unfinished work of one conversation.
+struct open_work {
+  std::optional<invocation_row> suspended{};
+  std::optional<begun_row> begun{};
+};
+open_work read_open_work(const read_txn& txn, const permalink& bot, const permalink& user);
+/// Nothing: the letter is from before feature level 3, or `letter` is 0.
+std::optional<invocation_row> find_invocation_of_letter(const read_txn& txn, const permalink& bot, const permalink& user, std::uint64_t letter);
+
+/// Also true of a call that would deadlock, which is in the log as a refusal that keeps its deadline.
+bool makes_call(const bot_turn& turn);
+/// The effect of a turn on the unfinished work, for apply and for the runner, which is ahead of it. `retried`: of the dead letter that the turn
+/// tries again. Returns what the dead letter keeps, if the turn is set aside.
+invocation_row follow_turn(open_work& work, const bot_turn& turn, const std::optional<invocation_row>& retried);
+/// `letter`: what the turn has become, if it is set aside. Call it before the letter of a successful retry is deleted.
+void write_invocation(write_txn& txn, const permalink& bot, const bot_turn& turn, std::uint64_t letter);
+
+void erase_invocation(write_txn& txn, const invocation_key& key);
+/// All invocations of a conversation, with their journals.
+void erase_invocations_of(write_txn& txn, const permalink& bot, const permalink& user);
+/// Deletes the journals of this user's dead letters that the entry `index` has set aside. The letters remain.
+void erase_journals_set_aside_by(write_txn& txn, const permalink& bot, const permalink& user, log_index index);
+
+/// When the feature level rises: pins every call that is waiting to the release that runs.
+void pin_waiting_calls(write_txn& txn);
+/// Release → the conversations that are pinned to it.
+std::map<log_index, std::vector<permalink>> read_pins(const read_txn& txn, const permalink& bot);
+/// ok; not_found: there is no such release, or nothing to move.
+ec move_invocations(write_txn& txn, const bot_order_given& order);
+
+} // namespace signet::storage
