@@ -47,6 +47,7 @@ function(signet_deployed_bot_test name seconds)
 endfunction()
 signet_deployed_bot_test(deploy 300)
 signet_deployed_bot_test(actors 300)
+signet_deployed_bot_test(invocations 900)
 signet_deployed_bot_test(cargo 180)
 signet_deployed_bot_test(room 180)
 signet_deployed_bot_test(room_deletion 300)
@@ -62,3 +63,4 @@ add_test(NAME system_bot_kill COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_S
 add_test(NAME system_bot_clinic COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/run" --cycles 8 --clinic)
 set_tests_properties(system_bot_kill system_bot_clinic PROPERTIES LABELS system TIMEOUT 300 ENVIRONMENT
   "SIGNET_BINARY=$<TARGET_FILE:signet>;SIGNET_BOTS=${PROJECT_BINARY_DIR}/bots;PYTHONDONTWRITEBYTECODE=1")
+add_subdirectory(conformance)

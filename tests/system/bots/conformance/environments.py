@@ -1,0 +1,220 @@
+"""The places where the conformance suite runs. Each offers the same operations."""
+import http.server
+import json
+import os
+import pathlib
+import ssl
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import types
+import unittest.mock
+import urllib.parse
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path[:0] = [str(HERE.parents[1] / "support"), str(HERE.parents[3] / "bots/python")]
+import conformer  # noqa: E402
+import signet_bot  # noqa: E402
+import signet_testing  # noqa: E402
+from cluster import wait_for  # noqa: E402
+from node import Node, make_certificate  # noqa: E402
+from visitors import ROLES, Client, batch, envelope  # noqa: E402
+
+BUILD = pathlib.Path(os.environ.get("SIGNET_BUILD", "."), "tests/system/bots/conformance")
+
+
+class Service:
+    """/gate is away until it is opened, /large answers too much, /NNN gives that status and names /ok, and /loop redirects to itself."""
+
+    def __init__(self):
+        self.is_open, self.seen = False, []
+
+    def answer(self, method, url, key, body):
+        path = urllib.parse.urlsplit(url).path[1:]
+        self.seen.append((method, path, key))
+        status = 503 if path == "gate" and not self.is_open else 307 if path == "loop" else int(path) if path.isdigit() else 200
+        return status, "x" * 70_000 if path == "large" else method + body, {"Location": "/loop" if path == "loop" else "/ok"}
+
+
+class PythonWorld:
+    def __init__(self):
+        self.service = Service()
+        self.releases = {name: conformer.make(name) for name in "12"}
+        self.world = signet_testing.World(self.releases["1"])
+        self.world.config["service"] = "https://service.invalid/"
+        self.world.services = dict.fromkeys(("pay", "charge", "ship"), self.serve)
+        self.retry, self.drop, self.move, self.wait = self.world.retry, self.world.drop, self.world.moves, self.world.advance
+        self.configure, self.replay = self.world.config.__setitem__, self.world.check_replay
+
+    def serve(self, asked):
+        status, body, headers = self.service.answer(asked["method"], asked["url"], asked["key"], asked.get("text", ""))
+        return signet_bot.Response(status, body.encode(), headers)
+
+    def person(self, name):
+        self.connect(name, True)
+        return self.world.user(name).id
+
+    def send(self, name, text):
+        self.world.user(name).sends(text)
+
+    def take(self, name):
+        self.world.settle()
+        inbox = self.world.user(name)._inbox
+        return [inbox.popleft()["text"] for _ in range(len(inbox))]
+
+    def letters(self):
+        return [(each["letter"], each["actor"], each["error"]) for each in self.world.dead_letters()]
+
+    def connect(self, name, is_online):
+        self.world.user(name).connects() if is_online else self.world.user(name).disconnects()
+
+    def erase(self, name):
+        self.world.erases(self.world.user(name))
+
+    def deploy(self, release):
+        self.world.deploys(self.releases[release])
+
+    def close(self):
+        pass
+
+
+class CppWorld:
+    def __init__(self):
+        self.service = Service()
+        self.driver = subprocess.Popen([BUILD / "world_driver"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.configure("service", "https://service.invalid/")
+
+    def __getattr__(self, verb):
+        def command(*words):
+            said = [verb, *words]
+            while True:
+                print(json.dumps(said), file=self.driver.stdin, flush=True)
+                answer = json.loads(self.driver.stdout.readline())
+                if "request" not in answer:
+                    assert "failure" not in answer, answer["failure"]
+                    return answer["answer"]
+                said = self.service.answer(*answer["request"])
+        return command
+
+    def person(self, name):
+        self.connect(name, True)
+        return self.__getattr__("person")(name)
+
+    def close(self):
+        self.driver.communicate()
+
+
+class RealNode:
+    """One node for all cases. Each begins with release 1, without dead letters, and with new people."""
+
+    def __init__(self, program, enter):
+        self.node = enter(self.start_node(enter))
+        wait_for("the feature level", lambda: self.node.status()["replica"]["level"] >= 3)
+        self.releases, self.people = {}, {}
+        for release in "21":
+            copy = self.node.directory / f"release{release}{program.suffix}"
+            copy.write_bytes(program.read_bytes().replace(b"conformer release 1", b"conformer release " + release.encode()))
+            copy.chmod(0o755)
+            deployed = self.order("bot", "deploy", copy)
+            self.releases[release], self.bot, self.release = deployed["release"], bytes.fromhex(deployed["identity"]), release
+        self.order("bot", "config", "conformer", f"service=https://{self.host}/", "--allow-host", self.host, "--allow-address", "127.0.0.1")
+
+    def start_node(self, enter):
+        environment = self
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                sent = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
+                status, body, headers = environment.service.answer(self.command, self.path, self.headers["Idempotency-Key"], sent)
+                self.send_response(status)
+                for name, text in {**headers, "Content-Length": len(body.encode())}.items():
+                    self.send_header(name, text)
+                self.end_headers()
+                self.wfile.write(body.encode())
+            do_POST = do_OPTIONS = do_GET
+
+            def log_message(self, *_):
+                pass
+
+        files = make_certificate(pathlib.Path(enter(tempfile.TemporaryDirectory())))
+        server = enter(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+        server.handle_error = lambda *_: None  # the node hangs up on an answer that is too long
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(files["certificate"], files["key"])
+        server.socket = tls.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.host, self.stop_service = f"127.0.0.1:{server.server_port}", server.shutdown
+        enter(unittest.mock.patch.dict(os.environ, SSL_CERT_FILE=files["certificate"]))
+        return Node()
+
+    def begin(self):
+        self.service = Service()
+        self.deploy("1")
+        return self
+
+    def order(self, *words):
+        return json.loads(self.node.signet(*words, "--data", self.node.data, "--json").stdout.splitlines()[-1])
+
+    def person(self, name):
+        self.people[name] = types.SimpleNamespace(identity=envelope.Identity(), lane=None, is_erased=False)
+        self.connect(name, True)
+        return self.people[name].identity.permalink.hex()
+
+    def connect(self, name, is_online):
+        who = self.people[name]
+        if not is_online:
+            return who.client.disconnect()
+        who.client = Client(self.node.address, who.identity)
+        who.client.login()
+        who.client.subscribe(ROLES)
+        who.lane = who.lane or who.client.lane(self.bot)
+
+    def send(self, name, text):
+        who = self.people[name]
+        assert who.client.send(batch(who.client, who.lane, text.encode()))[0]["outcomes"][0]["code"] == "accepted"
+
+    def take(self, name):
+        client = self.people[name].client
+        client.drain(0.05)
+        return [each["content"].decode() for each in client.messages()]
+
+    def letters(self):
+        return [(each["letter"], each["actor"], each["error"]) for each in self.order("bot", "dead-letters", "conformer")]
+
+    def retry(self, letter):
+        self.order("bot", "retry", "conformer", letter)
+
+    def drop(self, letter):
+        self.order("bot", "drop", "conformer", letter)
+
+    def erase(self, name):
+        self.people[name].is_erased = True
+        self.order("member", "erase", self.people[name].identity.permalink.hex())
+
+    def deploy(self, release):
+        if self.release != release:
+            self.order("bot", "rollback", "conformer", "--release", self.releases[release])
+        self.release = release
+
+    def move(self):
+        self.order("bot", "move", "conformer", "--all")
+
+    def configure(self, name, text):
+        self.order("bot", "config", "conformer", f"{name}={text}")
+
+    def wait(self, ms):
+        time.sleep(ms / 1000)
+
+    def replay(self):
+        whose = [("--user", each.identity.permalink.hex()) for each in self.people.values() if not each.is_erased]
+        for how in whose + [("--actor", each) for each in self.actors]:
+            done = self.node.signet("replay", "--bot", "conformer", *how, "--data", self.node.data, check=False)
+            assert "differs" not in done.stdout and (done.returncode == 0 or "have not spoken" in done.stderr), done.stdout + done.stderr
+
+    def close(self):
+        for each in self.people.values():
+            each.client.close()
+        self.people = {}
+        self.order("bot", "drop", "conformer", "--all")

@@ -1,0 +1,153 @@
+"""Invocations on a real node, where the test environments have no counterpart: the log, restores, pinned releases, and removal."""
+import json
+import pathlib
+import sys
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from cluster import wait_for  # noqa: E402
+from operating import Operating  # noqa: E402
+
+LOOP = """
+@bot.on("text")
+async def loop(c):
+    c.state = {"notes": "n" * 2000}
+    for n in range(int(c.text)):
+        await c.call("cell", "x", "ping")
+    c.reply("done " + c.text)
+bot.actor_kind("cell").on("text")(lambda c: c.reply("pong"))
+"""
+KEYS = """
+@bot.on("text")
+def order(c):
+    c.tell("till", 1, c.text)
+@bot.actor_kind("till").on("text")
+async def pay(c):
+    await c.call("cell", "x", "check")
+    c.reply(c.effect("pay", lambda key: key))
+    c.remind("later", 100, c.user)
+@bot.actor_kind("till").on("timer:later")
+def later(c):
+    c.send(c.text, c.effect("pay", lambda key: key))
+bot.actor_kind("cell").on("text")(lambda c: None)
+"""
+WAITS = """
+@bot.on("text")
+async def order(c):
+    c.state = (c.state or 0) + 1
+    c.table("seen").put(c.text, 1)
+    c.remind("later", 3_600_000)
+    await c.call("cell", "x", "check")
+    c.reply(f"RELEASE {c.state}")
+bot.actor_kind("cell").on("text")(lambda c: None)
+"""
+
+
+class Invocations(Operating):
+    def setUp(self):
+        self.found("a")
+
+    def deploy(self, source, **manifest):
+        program = self.here / "bot.py"
+        program.write_text(f"import signet_bot\nbot = signet_bot.Bot('shop', **{manifest!r})\n{source}\nbot.run()\n")
+        return self.order("bot", "deploy", program)[0]
+
+    def replies(self, count, who="alice"):
+        return wait_for(f"{count} replies", lambda: len(got := self.inbox(who)) >= count and got, 600)
+
+    def letters(self):
+        return self.order("bot", "dead-letters", "shop")[0]
+
+    def suspend(self, source=WAITS.replace("RELEASE", "first")):
+        """Alice has had one reply, and her second message waits for a call."""
+        deployed = self.deploy(source)
+        self.send("alice", "shop", "one")
+        self.replies(1)
+        self.order("actor", "stop", "shop", "cell/x")
+        self.send("alice", "shop", "two")
+        wait_for("the call", lambda: "calls" in self.order("bot", "state", "shop", "--user", "alice")[0])
+        return deployed
+
+    def test_the_log_grows_linearly_with_the_calls_of_one_handler(self):
+        self.deploy(LOOP)
+        sizes = [self.node.status()["store"]["live_bytes"]]
+        for number, calls in enumerate((100, 1000), 1):
+            self.send("alice", "shop", calls)
+            self.assertEqual(self.replies(number)[-1], f"done {calls}")
+            sizes.append(self.node.status()["store"]["live_bytes"])
+        small, large = sizes[1] - sizes[0], sizes[2] - sizes[1]
+        print(f"100 calls add {small} bytes, and 1000 calls add {large}", file=sys.stderr)
+        self.assertLess(large, 13 * small)
+        self.assertLess(large, 1000 * 4000)  # so the state is not recorded again
+
+    def test_idempotency_keys_survive_a_restore(self):
+        self.deploy(KEYS)
+        self.order("bot", "pause", "shop")
+        self.send("alice", "shop", "order")
+        self.order("backup", self.here / "old")
+        self.order("bot", "resume", "shop")
+        keys = self.replies(2)
+        self.restore(self.here / "old")
+        self.serving(self.node)
+        self.send("bob", "alice", "this moves every later log index")
+        self.order("bot", "resume", "shop")
+        self.assertEqual(self.replies(3)[1:], keys)
+        self.assertEqual(len(set(keys)), 2)
+
+    def test_a_pinned_release_is_shown_kept_and_then_forgotten(self):
+        first = self.suspend()["release"]
+        for number in range(6):
+            self.deploy(WAITS.replace("RELEASE", str(number)))
+        shown = self.order("bot", "releases", "shop")[0]
+        self.assertEqual([(each["release"] == first, each["pinned"]) for each in shown], [(True, 1)] + [(False, 0)] * 5)
+        self.assertIn("no such invocation", self.try_order("bot", "move", "shop", "--user", "bob").stderr)
+        self.node.kill()
+        self.serving(self.node)
+        self.order("actor", "resume", "shop", "cell/x")
+        self.assertEqual(self.replies(2), ["first 1", "first 2"])
+        self.deploy(WAITS)
+        self.assertNotIn(first, [each["release"] for each in self.order("bot", "releases", "shop")[0]])
+        self.node.stop()
+        self.node.verify()
+
+    def test_a_removed_bot_takes_nothing_and_its_name_begins_empty(self):
+        before = self.suspend()
+        self.send("alice", "shop", "three")
+        asked = self.try_order("bot", "remove", "shop")
+        self.assertEqual((asked.returncode, "suspended handlers: 1" in asked.stderr, "--yes" in asked.stderr), (73, True, True))
+        self.assertEqual(self.order("bot", "remove", "shop", "--yes")[0]["deleted"], {
+            "messages": 1, "mail": 1, "invocations": 1, "timers": 1, "dead_letters": 0, "states": 1, "rows": 2, "settings": 0, "releases": 1})
+        self.assertEqual(self.order("bot", "list"), [[]])
+        self.assertIn("not_for_here", self.try_talk("send", "--as", "bob", "--to", "shop", "lost?").stderr)
+        self.assertIn("no bot shop", self.try_order("bot", "remove", "shop", "--yes").stderr)
+        self.assertEqual(self.deploy(WAITS.replace("RELEASE", "again"))["identity"], before["identity"])
+        self.send("alice", "shop", "four")
+        self.assertEqual(self.replies(2), ["first 1", "again 1"])
+        self.node.stop()
+        self.node.verify()
+
+    def test_values_that_would_change_are_refused_by_name(self):
+        self.deploy('@bot.on("text")\ndef keep(c):\n    c.state = eval(c.text)\n    c.reply("kept")', attempts_max=1, pause_on_dead_letter=False)
+        refused = {"2**64": "does not fit 64 bits", "{1: 2}": "key of type int", "float('nan')": "not a number", "{3}": "type set", "'\\ud800'": "surrogate"}
+        for text in (*refused, "[2**64 - 1, -2**63, 0.1, {'b': 1, 'a': '\\0'}]"):
+            self.send("alice", "shop", text)
+        self.replies(1)
+        for letter, why in zip(self.letters(), refused.values(), strict=True):
+            self.assertIn(why, letter["error"])
+        self.assertEqual(json.dumps(self.order("bot", "state", "shop", "--user", "alice")[0]["state"][:3]), json.dumps([2**64 - 1, -2**63, 0.1]))
+
+    def test_erasure_cancels_seals_and_leaves_objects_writable(self):
+        self.deploy('@bot.on("text")\ndef write(c):\n    c.seal(c.message["link"])\n    c.send_version(c.user, c.object("ab" * 32), c.text)\n'
+                    'bot.on("sealed")(lambda c: c.user)')
+        for who in "alice", "him":
+            self.send(who, "shop", "by " + who)
+            self.replies(1, who)
+        self.order("member", "erase", "him")
+        self.send("alice", "shop", "after the erasure")
+        self.assertEqual((self.replies(2)[-1], self.letters()), ("after the erasure", []))
+        self.node.stop()
+        self.node.verify()
+
+
+if __name__ == "__main__":
+    unittest.main()
