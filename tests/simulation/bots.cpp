@@ -1,5 +1,8 @@
 #include "tests/simulation/bots.hpp"
 
+#include "signet/turn_json.hpp"
+#include "tests/simulation/bank.hpp"
+#include "tests/simulation/bank_program.hpp"
 #include "tests/simulation/cast.hpp"
 
 namespace signet::simulation {
@@ -20,26 +23,37 @@ bot_rules quick_rules() {
   return out;
 }
 
-const character& the_bot() { return cast::get().who(cast::bot); }
-
 } // namespace
 
-bot_seat::bot_seat(world& in, std::size_t node, std::uint64_t life)
-  : world_{in}, node_{node}, how_{in.seed(), 63, node * 1'000 + life}, reads_{in.store(node), the_bot().id(), the_bot().device()},
-    core_{the_bot().id(), the_cluster, the_bot().sign, reads_, how_, quick_rules()} {}
+bot_seat::bot_seat(world& in, std::size_t node, std::uint64_t life, bank* runs)
+  : world_{in}, node_{node}, bank_{runs}, who_{runs != nullptr ? bank::identity() : cast::get().who(cast::bot)},
+    how_{in.seed(), runs != nullptr ? 64U : 63U, node * 1'000 + life}, reads_{in.store(node), who_.id(), who_.device()},
+    core_{who_.id(), the_cluster, who_.sign, reads_, how_, quick_rules()} {}
 
 void bot_seat::turned(const shown& now, bool leads_surely) {
   const bool moved = std::exchange(applied_, now.applied) != now.applied;
   if (term_ == 0) {
-    if (!moved || !find_bot(world_.store(node_).read(), the_bot().id()))
+    if (!moved || !find_bot(world_.store(node_).read(), who_.id()))
       return;
     tick();
   }
   leads_ = leads_surely;
   term_ = value(now.term);
   tell_who_leads();
+  if (moved && bank_ != nullptr && (leads_ || believes_))
+    look_for_orders();
   if (moved && (leads_ || believes_))
     feed(bot_woken{});
+}
+
+void bot_seat::look_for_orders() {
+  const auto seen = [&] {
+    const auto txn = world_.store(node_).read();
+    const auto row = find_bot(txn, who_.id()).value_or(bot_row{});
+    return std::array{value(row.release), row.dead_letters, row.letters, txn.count(table::letter_retries::ref)};
+  }();
+  if (std::exchange(orders_seen_, seen) != seen)
+    feed(bot_changed{});
 }
 
 void bot_seat::tell_who_leads() {
@@ -86,7 +100,7 @@ void bot_seat::carry_out(const propose_for_bot& order) {
 }
 
 void bot_seat::carry_out(const start_bot_host& order) {
-  hosts_.insert(order.host);
+  hosts_[order.host] = order.release;
   feed_later(how_.between(500, 5'000), bot_host_ready{order.host});
 }
 
@@ -94,13 +108,26 @@ void bot_seat::carry_out(const run_bot_turn& order) {
   if (!hosts_.contains(order.host))
     return;
   const auto after = how_.between(50, 2'000);
-  if (!world_.quiet() && order.attempt == 1 && how_.percent(2)) {
+  if (!world_.quiet() && order.attempt == 1 && !order.given_up && how_.percent(2)) {
     hosts_.erase(order.host);
     return feed_later(after, bot_host_ended{order.host, "it died"});
   }
-  auto did = run(reads_.request_for(order));
+  const auto asked = reads_.request_for(order);
+  auto did = bank_ != nullptr ? run_bank(asked, hosts_.at(order.host)) : run(asked);
   did.id = order.id;
   feed_later(after, bot_turn_ended{order.host, std::move(did)});
+}
+
+void bot_seat::carry_out(const fetch_for_bot& order) {
+  const auto answer = bank_->pay(order.wanted);
+  feed_later(how_.between(1, 80) * ms, answer ? bot_fetched{order.id, bot_fetched::kind::answered, bots::to_answer(*answer)}
+                                              : bot_fetched{order.id, bot_fetched::kind::away, "the service is away"});
+}
+
+bots::turn_result bot_seat::run_bank(const bots::turn_request& asked, log_index release) {
+  return bots::run_turn(bank_release(reads_.program_of(release).value().version), asked, [&](auto, const auto& key, const auto& call) {
+    return bank_->is_printer_away() ? throw bots::error{"the printer is away"} : call(key);
+  });
 }
 
 void bot_seat::carry_out(const wake_bot_at& order) {

@@ -297,6 +297,8 @@ std::string_view name(happening what) {
     case happening::lost_disk_while_down: return "lost_disk_while_down";
     case happening::member_added: return "member_added";
     case happening::member_removed: return "member_removed";
+    case happening::transfer_made: return "transfer_made";
+    case happening::letter_retried: return "letter_retried";
     case happening::grown: return "grown";
     case happening::restored: return "restored";
     case happening::log_forgotten: return "log_forgotten";

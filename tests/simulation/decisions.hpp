@@ -65,6 +65,8 @@ enum class happening : std::uint8_t {
   order_inherited,        ///< a new leader has found one in the log
   session_expired,        ///< apply has refused one for its time, or it was closed for that
   token_expired,          ///< the same of a token
+  transfer_made,          ///< the bank has paid its fee and booked its debit
+  letter_retried,
   husk_left,              ///< a record of which contents have gone
   beginning_moved,        ///< on one node
   beginning_taken,        ///< by a blank node

@@ -1,6 +1,7 @@
 #include "tests/simulation/judge.hpp"
 
 #include "messages/envelope/identity.hpp"
+#include "tests/simulation/cast.hpp"
 #include "tests/support/surveyed.hpp"
 
 #include <algorithm>
@@ -181,7 +182,8 @@ void model::take(log_index index, const log_record& record) {
     }
   } else if (auto* deployed = std::get_if<bot_deployment>(&entry->what)) {
     take_identity(identity_version::open_stored(deployed->identity).value());
-    bots_.try_emplace(deployed->bot);
+    if (deployed->bot == cast::get().who(cast::bot).id())  // the bank has checks of its own
+      bots_.try_emplace(deployed->bot);
   } else if (auto* started = std::get_if<started_content>(&entry->what)) {
     if (auto bot = bots_.find(started->bot); bot != bots_.end())
       bot->second.epoch = value(index);

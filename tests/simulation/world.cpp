@@ -3,6 +3,7 @@
 #include "messages/failpoints.hpp"
 #include "storage/folding/folded.hpp"
 #include "storage/upkeep/verify.hpp"
+#include "tests/simulation/bank.hpp"
 #include "tests/simulation/bots.hpp"
 #include "tests/simulation/client.hpp"
 #include "tests/simulation/front.hpp"
@@ -237,6 +238,8 @@ void world::insist_again(std::shared_ptr<errand> what) {
 // ---- the run ---------------------------------------------------------------------------------------------------------
 
 void world::run() {
+  if (frame_.seed % 3 == 0)
+    bank_ = std::make_unique<bank>(*this);
   for (const auto& d : decisions_)
     at(d.at, [this, &d] { do_deed(d); });
   for (std::size_t i = 0; i < frame_.nodes; ++i)
@@ -285,6 +288,8 @@ bool world::all_well(std::string* why_not) {
     return no("the beginning does not move");
   if (!read_users_waiting(nodes_[*leader].software->store().read(), cast::get().who(cast::bot).id(), {}, 1).empty())
     return no("the bot has not answered everybody");
+  if (auto unfinished = bank_ ? bank_->find_unfinished(store(*leader).read()) : std::nullopt)
+    return no(std::move(*unfinished));
   if (!frame_.begins_older && !clock_of_log_is_right())
     return no("a clock has led the time of the log away");
   if (!risen_ && std::none_of(nodes_.begin(), nodes_.end(), [](const node& x) { return x.older || x.stays_down; }))
@@ -363,6 +368,8 @@ void world::heal_and_settle() {
       judge_.check_acknowledged(x.software->store());
       for (const auto& each : phones_)
         each->check(x.software->store());
+      if (bank_)
+        bank_->check(x.software->store().read());
     } else {
       judge_.check_views(x.software->store());
     }
@@ -380,6 +387,7 @@ void world::verify_stores() {
       continue;
     x.people.reset();
     x.bot.reset();
+    x.bank.reset();
     x.software.reset();
     verify_options how;
     how.scratch = scratch_;

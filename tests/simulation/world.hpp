@@ -13,6 +13,7 @@
 //   operators take nodes in and out, let a cluster of one grow, recover lost disks, move all of it to new machines from a backup,
 //             upgrade. What stands in the log they never say again
 //   a bot     runs where somebody leads; others believe at times that they run it too, and what was said is said again
+//   a bank    of keyed actors runs in the same way (bank.hpp)
 //
 // Two phases: faults until frame.faults_end; then everything heals at once, and within 10 seconds all nodes must be equal,
 // every client answered, the bot done, and a new entry committed through every node. A node that lost its disk may take a
@@ -50,6 +51,7 @@ class client;
 class phone;
 class front;
 class bot_seat;
+class bank;
 
 class world {
 public:
@@ -179,7 +181,7 @@ private:
     std::vector<std::function<void()>> held;  ///< by a pause
     std::map<storage::proposal_ticket, asked> waiting;
     std::shared_ptr<front> people;  ///< of this life
-    std::shared_ptr<bot_seat> bot;
+    std::shared_ptr<bot_seat> bot, bank;
   };
 
   // time
@@ -275,6 +277,7 @@ private:
   std::set<std::size_t> equivocators_;
   std::vector<std::unique_ptr<client>> clients_;
   std::vector<std::unique_ptr<phone>> phones_;
+  std::unique_ptr<bank> bank_;  ///< in every third seed
   std::uint64_t connections_ = 0;
 };
 
