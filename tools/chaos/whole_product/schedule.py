@@ -92,6 +92,8 @@ class Schedule:
     def run(self, rounds: int, allowed: collections.abc.Collection[str]) -> Finding | None:
         try:
             self.world.open()
+            for name in self.workloads:
+                getattr(WORKLOADS[name], "prepare", lambda _: None)(self.world)
             self.step_every_workload()
             for _ in range(rounds):
                 self.play(self.next_operation(allowed))

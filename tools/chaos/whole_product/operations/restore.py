@@ -34,6 +34,7 @@ def run(world: World, draw: random.Random) -> None:
         if done.returncode != 0:
             raise Finding("restore-fails", done.stderr)
     world.model.restore(*world.memory["restore"])  # clients have handled answers that were under way
+    world.memory["restored_at"] = world.now()
     world.model.deletes_unread = True              # the backup may be from a time with any rule
     for node in world.cluster.nodes:
         node.start()

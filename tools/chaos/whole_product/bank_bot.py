@@ -1,0 +1,74 @@
+"""The bank of the whole-product test. A teller debits one account, which pays a fee to a service outside, and credits another.
+
+Sequence 2 makes one more call before the debit. A broken release fails after the debit of an amount of 13.
+"""
+import json
+import socket
+import typing
+
+import signet_bot
+
+SEQUENCE, IS_BROKEN, SERVICE = json.loads('''SETTINGS''')
+ACCOUNTS, TELLERS = 4, 3
+# The previous release has neither journals nor impersonal mail, and its deadlines abandon a callee.
+HAS_JOURNALS = hasattr(signet_bot, "CONTRACT_OF_JOURNALS")
+MAIL: dict[str, typing.Any] = {"personal": False} if HAS_JOURNALS else {}
+
+bot = signet_bot.Bot("bank", version="VERSION", network=True)
+teller, account = bot.actor_kind("teller", attempts=2, pause=False), bot.actor_kind("account")
+
+
+@bot.on("Transfer")
+def order(c: signet_bot.Context) -> None:
+    c.tell("teller", c.object()["id"] % TELLERS, c.object(), type="Transfer", **MAIL)
+
+
+@bot.on("text")
+async def audit(c: signet_bot.Context) -> None:
+    for key in range(TELLERS):
+        await c.call("teller", key, "wait")
+    books = [json.loads(await c.call("account", key, "books")) for key in range(ACCOUNTS)]
+    c.reply(c.text + " " + json.dumps({"gained": sum(each["gained"] for each in books), "debits": [id for each in books for id in each["debits"]]}))
+
+
+@teller.on("Transfer")
+async def transfer(c: signet_bot.Context) -> None:
+    wish = {**c.object(), "path": SEQUENCE if HAS_JOURNALS else 0}
+    if SEQUENCE == 2:
+        await c.call("account", wish["from"], "check", **MAIL)
+    try:
+        await c.call("account", wish["from"], wish, type="Debit", within_ms=wish["within_ms"] if HAS_JOURNALS else 24 * signet_bot.HOUR_MS, **MAIL)
+    except signet_bot.CallFailed:  # a debit that is late may still count
+        c.tell("account", wish["from"], wish, type="Undo", **MAIL)
+        return
+    if IS_BROKEN and wish["amount"] == 13:
+        raise signet_bot.Error("a bug")
+    await c.call("account", wish["to"], wish, type="Credit", **MAIL)
+
+
+def pay_fee(wish: dict[str, int], key: str) -> str:
+    with socket.create_connection(tuple(SERVICE), 5) as connection:
+        connection.sendall(f"{wish['id']} {wish['path']} {key}\n".encode())
+        if connection.recv(1) != b"+":
+            raise signet_bot.Error("the service is away")
+    return "paid"
+
+
+def book(c: signet_bot.Context, amount: int, *debits: int) -> None:
+    before = c.state or {"gained": 0, "debits": []}
+    c.state = {"gained": before["gained"] + amount, "debits": before["debits"] + list(debits)}
+
+
+@account.on("Debit")
+def debit(c: signet_bot.Context) -> None:
+    c.effect("fee", lambda key: pay_fee(c.object(), key))
+    book(c, -c.object()["amount"], c.object()["id"])
+
+
+teller.on("text")(lambda c: None)
+account.on("text")(lambda c: c.reply(json.dumps(c.state or {"gained": 0, "debits": []}) if c.text == "books" else "fine"))
+account.on("Credit")(lambda c: book(c, c.object()["amount"]))
+account.on("Undo")(lambda c: book(c, c.object()["amount"] * (c.object()["id"] in (c.state or {}).get("debits", ()))))
+
+if __name__ == "__main__":
+    bot.run()

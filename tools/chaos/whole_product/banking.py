@@ -1,0 +1,68 @@
+"""What the workload and the operations of the bank in bank_bot.py share: its releases, its orders, and the service that takes its fees."""
+import collections
+import itertools
+import json
+import pathlib
+import socket
+import socketserver
+import threading
+import time
+
+from .people import Json, Person
+from .world import World
+
+
+class Bank:
+    def __init__(self, world: World) -> None:
+        self.world = world
+        self.ids = itertools.count(1)
+        self.keys: dict[int, set[tuple[str, str]]] = collections.defaultdict(set)  # transfer -> its call paths, with their idempotency keys
+        self.paid_at: dict[int, float] = {}
+        self.is_of_older_release = False
+        bank = self
+
+        class Fees(socketserver.StreamRequestHandler):
+            def handle(self) -> None:
+                if len(words := self.rfile.readline().decode().split()) == 3:
+                    self.wfile.write(b"+" if bank.take_fee(int(words[0]), words[1], words[2]) else b"-")
+
+        with socket.socket(type=socket.SOCK_DGRAM) as probe:  # sends nothing; it finds the address at which the nodes reach this process
+            probe.connect(world.cluster.nodes[0].address)
+            self.service = socketserver.ThreadingTCPServer((probe.getsockname()[0], 0), Fees)
+        self.service.daemon_threads = True
+        threading.Thread(target=self.service.serve_forever, daemon=True).start()
+        self.deploy(1)
+
+    def take_fee(self, transfer: int, path: str, key: str) -> bool:
+        """The answer to the first payment of every third transfer is lost."""
+        is_first = transfer not in self.paid_at
+        self.keys[transfer].add((path, key))
+        self.paid_at[transfer] = time.time()
+        return not (is_first and transfer % 3 == 0)
+
+    def deploy(self, sequence: int, is_broken: bool = False) -> None:
+        source = pathlib.Path(__file__).with_name("bank_bot.py").read_text().replace("VERSION", str(time.time_ns()))
+        program = self.world.cluster.directory / "bank.py"
+        program.write_text(source.replace("SETTINGS", json.dumps([sequence, is_broken, self.service.server_address])))
+        self.world.bots["bank"] = self.world.command("bot", "deploy", program, "--allow-network")["identity"]
+        self.is_of_older_release = self.world.newer is not None
+
+    def order(self, clerk: Person, source: int, target: int, amount: int, within_ms: int = 3_600_000) -> bool:
+        wish = {"id": next(self.ids), "from": source, "to": target, "amount": amount, "within_ms": within_ms}
+        return clerk.send(self.world.bots["bank"], json.dumps(wish), type="Transfer") is not None
+
+    def letters(self) -> list[Json]:
+        """Those that a handler has caused. The others report a late answer, and are dropped."""
+        done = self.world.try_command("bot", "dead-letters", "bank")
+        letters: list[Json] = json.loads(done.stdout) if done.returncode == 0 else []
+        for letter in letters:
+            if "after the caller's deadline" in letter["error"]:
+                self.world.try_command("bot", "drop", "bank", letter["letter"])
+        return [each for each in letters if "after the caller's deadline" not in each["error"]]
+
+
+def bank_of(world: World) -> Bank:
+    if "bank" not in world.memory:
+        world.memory["bank"] = Bank(world)
+    bank: Bank = world.memory["bank"]
+    return bank

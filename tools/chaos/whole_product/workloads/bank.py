@@ -1,0 +1,44 @@
+"""A bank of keyed actors. Its total never changes, and each fee is paid under one idempotency key."""
+import json
+import random
+
+from ..banking import bank_of
+from ..model import Finding
+from ..world import World
+
+
+def prepare(world: World) -> None:
+    bank_of(world)
+
+
+def step(world: World, draw: random.Random) -> bool:
+    clerk = draw.choice((world.alice, world.guest))
+    return bank_of(world).order(clerk, draw.randrange(4), draw.randrange(4), draw.randrange(20, 100), draw.choice((150, 3_600_000)))
+
+
+def check_books(world: World) -> None:
+    bank, question = bank_of(world), f"audit{random.getrandbits(32)}"
+    if letters := bank.letters():
+        raise Finding("bank-letter", f"the bank has a dead letter: {letters[0]}")
+    restored_at = world.memory.get("restored_at", 0)
+    paid = {transfer for transfer, at in list(bank.paid_at.items()) if at > restored_at}
+    books = json.loads(next(each for each in world.ask_bot(world.alice, "bank", question, question) if each.startswith(question)).split(" ", 1)[1])
+    if books["gained"] != 0:
+        raise Finding("bank-total", f"the accounts have gained {books['gained']} in total")
+    if len(set(books["debits"])) != len(books["debits"]) or not paid <= set(books["debits"]) <= set(bank.paid_at):
+        raise Finding("bank-debits", f"the fees of {sorted(paid)} were paid, and these debits are booked: {sorted(books['debits'])}")
+
+
+def check(world: World) -> None:
+    bank = bank_of(world)
+    if bank.is_of_older_release:
+        bank.deploy(2)
+    world.eventually(lambda: check_books(world), 60)
+    for transfer, keys in list(bank.keys.items()):
+        # A restore may repeat a transfer on a release with another call path. Path 0 is the previous release, whose keys hold a log index.
+        paths = [path for path, _ in keys if path != "0"]
+        if len(keys) > 1 and ("restored_at" not in world.memory or len(set(paths)) < len(paths)):
+            raise Finding("bank-keys", f"the fee of transfer {transfer} was paid under several keys: {keys}")
+    owners = [key for keys in list(bank.keys.values()) for path, key in keys if path != "0"]
+    if len(set(owners)) < len(owners):
+        raise Finding("bank-keys", "two fees were paid under one key")
