@@ -111,7 +111,7 @@ class _Task:
 class _Invocation:
     program: signet_bot.Bot        # on which it continues
     moved: bool = False
-    steps: list[Json] | None = dataclasses.field(default_factory=list)  # None: they were erased
+    steps: list[Json] | None = dataclasses.field(default_factory=list[Json])  # None: they were erased
     last_number: int = 0
     size: int = 0
     about: str | None = None
@@ -162,10 +162,13 @@ class _Conversation:
         """When, and what."""
         if self.attempts:
             return self.attempts.next_ms, self.attempts.task
-        task = self.answer() or self.deadline if self.deadline else next((each for each in self.waiting if each.letter), None)
-        if not task and not self.stopped_by:
-            task = min([*self.waiting, *self.timers.values()], key=lambda each: (each.due_ms, each.order), default=None)
-        return task.due_ms if task else NEVER, task
+        if self.deadline:
+            ready = [self.answer() or self.deadline]
+        else:
+            ready = [each for each in self.waiting if each.letter]
+        if not ready and not self.stopped_by:
+            ready = sorted([*self.waiting, *self.timers.values()], key=lambda each: (each.due_ms, each.order))
+        return (ready[0].due_ms, ready[0]) if ready else (NEVER, None)
 
 
 class Person:

@@ -47,7 +47,7 @@ async def transfer(c: signet_bot.Context) -> None:
 
 
 def pay_fee(wish: dict[str, int], key: str) -> str:
-    with socket.create_connection(tuple(SERVICE), 5) as connection:
+    with socket.create_connection((SERVICE[0], SERVICE[1]), 5) as connection:
         connection.sendall(f"{wish['id']} {wish['path']} {key}\n".encode())
         if connection.recv(1) != b"+":
             raise signet_bot.Error("the service is away")
