@@ -4,6 +4,7 @@
 #include "storage/beginning/earlier_rows.hpp"
 #include "storage/folding/folded.hpp"
 #include "storage/forgetting/copies.hpp"
+#include "storage/forgetting/earlier_deletions.hpp"
 #include "storage/forgetting/erasure.hpp"
 #include "storage/log/times.hpp"
 #include "storage/seals/sealing.hpp"
@@ -144,6 +145,8 @@ void take_entry(applying& at, const level_content& what, entry_result& out) {
   }
   if (at.level < level_of_journals && what.level >= level_of_journals)
     pin_waiting_calls(at.txn);
+  if (at.level < level_of_copies && what.level >= level_of_copies)
+    release_earlier_deletions(at);
 }
 void take_entry(applying&, std::monostate, entry_result&) {}
 

@@ -6,6 +6,7 @@
 #include "storage/forgetting/steps.hpp"
 #include "storage/lmdb/packing.hpp"
 #include "storage/upkeep/verify.hpp"
+#include "storage/views/quota.hpp"
 #include "tests/support/forgetting_world.hpp"
 #include "tests/support/living_keys.hpp"
 #include "tests/support/view_world.hpp"
@@ -18,6 +19,23 @@ using namespace signet::storage;
 using testing::forgetting_world;
 
 BOOST_FIXTURE_TEST_SUITE(letting_go, forgetting_world)
+
+BOOST_AUTO_TEST_CASE(raising_the_level_releases_the_quota_of_messages_that_were_deleted_before) {
+  const auto waiting = [&] { return read_person(txn(), bob.id()).waiting_bytes; };
+  const auto single = send(), pair = send(2);
+  const auto kept_bytes = load_batch(txn(), pair).batch.size_of(1);
+  BOOST_TEST(erase_as(alice, single) == "ok");
+  BOOST_TEST(erase_as(alice, pair) == "ok");
+  wait(1);
+  BOOST_TEST(inbox() == "--m");
+  BOOST_TEST(waiting() > kept_bytes);
+  apply(level_raised_entry(3));
+  BOOST_TEST(waiting() == kept_bytes);
+  BOOST_TEST(erase_as(alice, pair, 1) == "ok");
+  wait(1);
+  BOOST_TEST(waiting() == 0U);
+  BOOST_TEST(verified() == "clean");
+}
 
 BOOST_AUTO_TEST_CASE(a_life_begins_with_the_acknowledgement_and_unread_ones_have_their_own) {
   send(3);
