@@ -224,6 +224,9 @@ void world::insist_again(std::shared_ptr<errand> what) {
       what->then(from, *outcome);
       return;
     }
+    // A node that is catching up refuses entries above the feature level that it has applied so far.
+    if (outcome.error().code == ec::wrong_format && outcome.error().context.find(" needs level ") != std::string::npos)
+      return again(what->how.between(5, 40) * ms);
     switch (outcome.error().code) {
       case ec::io:
       case ec::not_leader:
