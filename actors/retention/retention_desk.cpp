@@ -47,7 +47,8 @@ std::string unread_at_stake(const storage::read_txn& txn, std::uint32_t life_s, 
     }
     return true;
   });
-  return fmt::format("messages will be deleted unread after {}: {} at once, of {} that wait in {} {} of people, and likewise what waits for a bot",
+  return fmt::format("messages will be deleted unread after {}: {} at once, of {} that wait in {} {} of people, and likewise what waits for a bot"
+                     "; older dead letters lose their journals and cannot be resumed",
                      span_text(life_s), over, waiting, people, people == 1 ? "inbox" : "inboxes");
 }
 

@@ -429,12 +429,14 @@ class Context:
             return
         self._has_lacked_rows |= then.get("lacks_rows", False)
         was, now = then["fingerprint"].split(), self._fingerprint().split()
-        may_differ = self._has_lacked_rows or self._has_read_settings and not self._now.get("moved")
+        cause = "; if a setting has changed, set it back and retry" if self._has_read_settings else ""
+        if self._has_lacked_rows:
+            cause = "; rows that it read were erased"
         sentences = ("it makes other calls, tells or outside calls", "it sends other contents in a call or a tell",
                      "it makes another HTTP request under the same name")
-        for before, again, sentence in zip(was, now, sentences[:1] if may_differ else sentences):
+        for before, again, sentence in zip(was, now, sentences):
             if before != again:
-                raise Error(sentence)
+                raise Error(sentence + cause)
 
     def _play(self, handler, past):
         """Leads a handler through the turns in which it has called, up to now."""

@@ -56,15 +56,15 @@ std::string fingerprint_of(const context::parts& turn) {
 void check_fingerprint(const context::parts& turn, const past_turn& then) {
   const auto now = fingerprint_of(turn);
   const auto differs = [&](std::size_t part) { return part_of(now, part) != part_of(then.fingerprint, part); };
+  const std::string cause = turn.course.has_lacked_rows     ? "; rows that it read were erased"
+                            : turn.course.has_read_settings ? "; if a setting has changed, set it back and retry"
+                                                            : "";
   if (differs(0))
-    throw error{"it makes other calls, tells or outside calls"};
-  const auto& course = turn.course;
-  if (course.has_lacked_rows || (course.has_read_settings && !course.now.moved))
-    return;
+    throw error{"it makes other calls, tells or outside calls" + cause};
   if (differs(1))
-    throw error{"it sends other contents in a call or a tell"};
+    throw error{"it sends other contents in a call or a tell" + cause};
   if (now.size() == then.fingerprint.size() && differs(2))
-    throw error{"it makes another HTTP request under the same name"};
+    throw error{"it makes another HTTP request under the same name" + cause};
 }
 
 std::optional<journal_update> journal_update_of(const context::parts& turn) {

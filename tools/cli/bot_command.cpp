@@ -72,7 +72,7 @@ void show_letters(const json& letters) {
               << number(each, "attempts") << " attempts: " << text(each, "error") << "\n  cause "
               << harmless(each.value("cause", json()).dump()) << "\n";
     if (const auto steps = number(each, "steps"); steps > 0)
-      std::cout << "  steps in its journal: " << steps << "; a retry continues after them\n";
+      std::cout << "  steps in its journal: " << steps << "; they have taken effect, and a retry does not repeat them\n";
     if (const auto trace = each.value("trace", ""); !trace.empty())
       std::cout << paint(colour::dim, harmless_lines(trace)) << "\n";
   }

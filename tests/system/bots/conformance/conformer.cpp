@@ -66,6 +66,8 @@ void take_step(context& c, const json& step, const std::string& release, std::st
     last = c.user().is_zero() ? "nobody" : "somebody";
   else if (verb == "tell")
     c.tell("box", text, script_of(step));
+  else if (verb == "tell_last")
+    c.tell("box", text, json::array({json::array({"note", last})}).dump());
   else if (verb == "tell_kind")
     c.tell(text, "key", "[]");
   else if (verb == "put" || verb == "delete" || verb == "list")

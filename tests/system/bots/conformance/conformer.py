@@ -3,6 +3,7 @@
     say [TEXT], send [TEXT], note [TEXT]    reply, write to the person, append to the state; without a text: `last`
     notes, list, release, has_user          read the state, the table, the release, whether there is a person
     tell, call, try KEY SCRIPT [OPTIONS]    to the actor box/KEY; try catches a failed call
+    tell_last KEY                           has box/KEY append `last` to its state
     only RELEASE STEP, repeat COUNT STEP
 """
 import json
@@ -27,6 +28,8 @@ def take_step(c, step, release, last):
         c.state = None
     elif verb == "tell":
         c.tell("box", text, json.dumps(more[0]), personal=not (more[1:] and more[1].get("impersonal")))
+    elif verb == "tell_last":
+        c.tell("box", text, json.dumps([["note", last]]))
     elif verb == "tell_kind":
         c.tell(text, "key", "[]")
     elif verb == "put":

@@ -423,6 +423,28 @@ class Rules:
         self.open_gate()
         self.gets("", who="bob")
 
+    def test_a_handler_that_has_sent_the_rows_of_an_erased_person_fails_visibly(self):
+        self.says(["call", self.a, [["put", "k", "private"]]], ["say", "stored"])
+        self.gets("stored")
+        self.says(["call", self.a, [LIST, ["tell_last", self.b], ["call", self.b, [GATE]]]], who="bob")
+        self.waits_at_gate()
+        self.env.erase("alice")
+        self.open_gate()
+        self.letter("rows that it read were erased", self.a)
+
+    def test_a_handler_that_has_sent_a_setting_resumes_only_with_the_same_value(self):
+        self.env.configure(self.a, "five")
+        self.says(["call", self.a, [["setting", self.a], ["tell_last", self.b], ["call", self.b, [GATE]], ["note", "done"]]])
+        self.waits_at_gate()
+        self.env.configure(self.a, "nine")
+        self.open_gate()
+        letter = self.letter("set it back", self.a)
+        self.env.configure(self.a, "five")
+        self.env.retry(letter)
+        self.has_no_letters()
+        self.has_notes(self.a, "done")
+        self.has_notes(self.b, "five")
+
 
 class InPythonWorld(Rules, unittest.TestCase):
     open_environment = PythonWorld
