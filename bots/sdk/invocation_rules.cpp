@@ -80,8 +80,8 @@ journal_step make_step(turn_request request, const turn_result& result) {
   for (auto& range : request.rows)
     std::ranges::move(std::exchange(range.rows, {}), std::back_inserter(out.rows));
   std::ranges::sort(out.rows, {}, &table_row::key);
-  const auto repeated = std::ranges::unique(out.rows, {}, &table_row::key);
-  out.rows.erase(repeated.begin(), repeated.end());
+  const auto same_key = [](const table_row& a, const table_row& b) { return a.key == b.key; };
+  out.rows.erase(std::unique(out.rows.begin(), out.rows.end(), same_key), out.rows.end());
   request.id = 0;
   request.contract = 1;
   request.begun = request.moved = false;
