@@ -268,14 +268,22 @@ bool file_keeper::fetch(const storage::file_row& row) {
   return true;
 }
 
+/// Few requests to a node are open at a time. If each file waited for its own timeout, a dead node would delay them one after another.
+void file_keeper::abandon_source(const std::string& node) {
+  for (auto& [id, each] : transfers_) {
+    const bool was_asked = each.source == node && !each.asked.empty();
+    if (was_asked)
+      each.asked.clear();
+    if (!each.file.is_whole() && (each.theirs.erase(node) > 0 || was_asked))
+      tell(each, word::who);
+  }
+}
+
 void file_keeper::tick() {
   for (auto& [id, each] : transfers_) {
-    const bool is_lost = !each.asked.empty() && each.asked.front().at + lost_after_ms <= now();
-    if (is_lost) {
-      each.asked.clear();
-      each.theirs.erase(each.source);
-    }
-    if (is_lost || (!each.waiting.empty() && each.said + (each.file.is_whole() ? 0 : repeat_after_ms) <= now()))
+    if (!each.asked.empty() && each.asked.front().at + lost_after_ms <= now())
+      abandon_source(each.source);
+    if (!each.waiting.empty() && each.said + (each.file.is_whole() ? 0 : repeat_after_ms) <= now())
       tell(each, word::who);
     if (!each.waiting.empty())
       settle(each);

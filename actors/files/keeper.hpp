@@ -95,6 +95,7 @@ private:
   void tell(transfer& of, word what, const std::string& node = {});
   void pull(transfer& what);
   void pull_all();
+  void abandon_source(const std::string& node);
   void settle(transfer& what);
   void propose(transfer& of, file_change::kind what);
   void wait(transfer& at, std::function<bool(transfer&, bool)> look);
