@@ -10,6 +10,7 @@ def run(world: World, draw: random.Random) -> None:
     node, began = draw.choice(world.cluster.nodes), world.now()
     file, trial = world.cluster.directory / f"{began}.backup", world.cluster.directory / "trial"
     world.until("a backup succeeds", lambda: file.unlink(missing_ok=True) or world.try_command("backup", file, node=node).returncode == 0)
+    shutil.rmtree(trial, ignore_errors=True)
     for words in ("restore", file, "--data", trial, "--name", node.name, "--new-keys"), ("verify", trial):
         done = node.signet(*words, check=False)
         if done.returncode != 0:

@@ -11,7 +11,10 @@ def is_possible(world: World) -> bool:
 
 
 def run(world: World, draw: random.Random) -> None:
-    for earlier in backup, prune, compact:
+    if draw.random() < 0.5:
+        # Release c218285 reports success for a backup that lacks files. Only a complete backup of it is kept for a later restore.
+        world.eventually(lambda: backup.run(world, draw))
+    for earlier in prune, compact:
         if draw.random() < 0.5:
             earlier.run(world, draw)
     world.settle()
