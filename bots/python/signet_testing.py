@@ -253,6 +253,8 @@ class World:
 
     def retry(self, letter: int) -> None:
         found = self._letter(letter)
+        if found.shown["error"].endswith("drop this letter"):  # a retry cannot resolve it
+            return
         found.outside = [each for each in found.outside if not each["name"].startswith("signet:rejected-safe/")]
         if not any(each.letter is found for each in found.where.waiting):
             found.where.waiting.append(_Task(found.task.cause, self.now_ms, next(self._count), found.task.is_deadline, letter=found))
@@ -549,8 +551,10 @@ class World:
     def _judge(self, where: _Conversation, result: Json) -> str | None:
         for mail in result.get("mail", ()):
             bot, kind = mail.get("bot") or where.bot, mail["actor"].partition("/")[0]
-            if mail.get("kind") not in ("answer", "refusal") and (bot not in self._bots or kind not in self._bots[bot].describe().get("actors", ())):
-                return f"bot {bot} has no actor_kind({kind!r})"
+            if bot not in self._bots:
+                return f"there is no bot {bot}"
+            if mail.get("kind") not in ("answer", "refusal") and kind not in self._bots[bot].describe().get("actors", ()):
+                return f'{"this bot" if bot == where.bot else "bot " + bot} has no actor_kind("{kind}")'
         newest = {name: version for name, (version, _) in self._objects.items()}
         known = {person for person, _ in self._inboxes} | set(map(_id_of, self._bots))
         for message in result.get("send", ()):
@@ -569,7 +573,8 @@ class World:
         while cycle[-1] is not where and (deadline := cycle[-1].deadline) and not cycle[-1].answer():
             bot, _, name = deadline.cause["timer"]["text"].partition("/")
             cycle.append(self._at(bot or cycle[-1].bot, name))
-        return "This call would deadlock: " + " calls ".join(each.name for each in (where, *cycle)) if cycle[-1] is where else None
+        names = (each.name if each.bot == where.bot else f"{each.bot}/{each.name}" for each in (where, *cycle))
+        return "This call would deadlock: " + " calls ".join(names) if cycle[-1] is where else None
 
     def _post(self, where: _Conversation, mail: Json, follows_retry: bool) -> None:
         came = {"kind": "tell", **mail, "bot": where.bot if mail.get("bot") else "", "actor": where.name, "id": str(next(self._count))}

@@ -47,6 +47,8 @@ void node::retry(bot_at_work& at, std::uint64_t letter) {
   const auto found = at.parts_of_letters.find(letter);
   if (found == at.parts_of_letters.end())
     throw failure{at.name + " has no dead letter " + std::to_string(letter)};
+  if (bots::is_rejection(std::ranges::find(at.letters, letter, &dead_letter::number)->error))
+    return;
   auto& where = at.conversations.at(found->second.user);
   auto& outside = found->second.outside;
   std::erase_if(outside, [](const bots::outside_call& call) { return call.name.starts_with(rejected_safe_request); });

@@ -3,3 +3,4 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("conformer");
 
 struct Notes { text @0 :Text; }
+struct Length { bytes @0 :UInt32; }

@@ -2,88 +2,217 @@
 
     say [TEXT], send [TEXT], note [TEXT]    reply, write to the person, append to the state; without a text: `last`
     notes, list, release, has_user          read the state, the table, the release, whether there is a person
-    tell, call, try KEY SCRIPT [OPTIONS]    to the actor box/KEY; try catches a failed call
+    tell, call, try KEY SCRIPT [OPTIONS]    to the actor box/KEY; try catches a failed call. Options: kind, typed, impersonal, within_ms
     tell_last KEY                           has box/KEY append `last` to its state
-    only RELEASE STEP, repeat COUNT STEP
+    only RELEASE STEP, repeat COUNT STEP    in a repeated step, a first argument "#" is the number of the repetition
+
+The release "p" is a second bot, "partner". Actors of the kind "brief" have one attempt, wait a second for an outage, and skip dead letters.
+An error that is a script is run by the dead letter handler.
 """
 import json
+import pathlib
 
 import signet_bot
 
 RELEASE = "conformer release 1"[-1]
 
 
-def take_step(c, step, release, last):
-    verb, text, *more = step + [last] * (len(step) == 1)
-    notes = c.table("notes")
-    if verb in ("say", "send"):
-        c.reply(text) if verb == "say" else c.send(c.user, text)
-    elif verb == "send_to":
-        c.send(text, "hello")
-    elif verb == "send_to_many":
-        c.send_to_many([c.user, text], "to all")
-    elif verb == "note":
-        c.state = (c.state or "") + text
-    elif verb == "forget":
-        c.state = None
-    elif verb == "tell":
-        c.tell("box", text, json.dumps(more[0]), personal=not (more[1:] and more[1].get("impersonal")))
-    elif verb == "tell_last":
-        c.tell("box", text, json.dumps([["note", last]]))
-    elif verb == "tell_kind":
-        c.tell(text, "key", "[]")
-    elif verb == "put":
-        notes.put(text, more[0], about=c.user)
-    elif verb == "delete":
-        notes.erase(text)
-    elif verb == "remind":
-        c.remind(text, more[0], json.dumps(more[1]))
-    elif verb == "cancel":
-        c.cancel(text)
-    elif verb == "refuse":
-        c.refuse(text)
-    elif verb == "fail":
-        raise signet_bot.Error(text)
-    elif verb == "seal":
-        c.seal(c.message["link"])
-    elif verb == "version":
-        c.send_version(c.user, {"object": text, "number": 0, "link": ""} if more[0] else c.object(text), "new")
-    elif verb == "http":
-        answer = c.http(text, c.config("service") + more[1], more[0], body=more[2])
+class Script:
+    """One method for each verb. It is given the arguments of the step, or `last` if there are none, and may return a new `last`."""
+
+    def __init__(self, c, release, text):
+        self.c, self.version_name, self.steps, self.last, self.held = c, release, json.loads(text), "", None
+        self.table = c.table("notes")
+
+    def __iter__(self):
+        while self.steps:
+            step = self.steps.pop(0)
+            if step[0] == "repeat":
+                self.steps[:0] = [[step[2][0], str(n), *step[2][2:]] if step[2][1:2] == ["#"] else step[2] for n in range(1, step[1] + 1)]
+            elif step[0] == "only":
+                self.steps[:0] = [step[2]] * (step[1] == self.version_name)
+            else:
+                yield step
+
+    def take(self, verb, *arguments):
+        result = getattr(self, "do_" + verb)(*arguments or [self.last])
+        self.last = self.last if result is None else str(result)
+
+    async def run(self):
+        for verb, *arguments in self:
+            if verb not in ("call", "try"):
+                self.take(verb, *arguments)
+                continue
+            try:
+                answer = await self.mail(self.c.call, *arguments)
+                self.last = answer if isinstance(answer, str) else answer["text"]
+            except signet_bot.CallFailed as why:
+                if verb == "call":
+                    raise
+                self.last = f"{'late' if why.late else 'failed'}: {why}"
+
+    def mail(self, post, key, script, options=None):
+        options, text = options or {}, json.dumps(script)
+        what = ({"text": text}, "Notes") if options.get("typed") else (text,)
+        deadline = {"within_ms": options.get("within_ms", 600_000)} if post == self.c.call else {}
+        return post(options.get("kind", "box"), key, *what, personal=not options.get("impersonal"), **deadline)
+
+    # --- messages and mail
+
+    def do_say(self, text):
+        self.c.reply(text)
+
+    def do_say_typed(self, text):
+        self.c.reply_object("Notes", {"text": text})
+
+    def do_say_file(self, text):
+        self.c.reply_file("reply.txt", text)
+
+    def do_send(self, text):
+        self.c.send(self.c.user, text)
+
+    def do_send_to(self, who, script=None):
+        self.c.send(who, "hello" if script is None else json.dumps(script))
+
+    def do_send_to_many(self, who):
+        self.c.send_to_many([self.c.user, who], "to all")
+
+    def do_seal(self, link):
+        self.c.seal(link or self.c.message["link"])
+
+    def do_seal_sent(self, _):
+        self.c.seal_sent()
+
+    def do_version(self, which, forks):
+        self.c.send_version(self.c.user, {"object": which, "number": 0, "link": ""} if forks else self.c.object(which), "new")
+
+    def do_tell(self, *arguments):
+        self.mail(self.c.tell, *arguments)
+
+    def do_tell_last(self, key):
+        self.do_tell(key, [["note", self.last]])
+
+    def do_remind(self, name, after_ms, script):
+        self.c.remind(name, after_ms, json.dumps(script))
+
+    def do_cancel(self, name):
+        self.c.cancel(name)
+
+    def do_refuse(self, sentence):
+        self.c.refuse(sentence)
+
+    def do_fail(self, error):
+        raise signet_bot.Error(error)
+
+    # --- state and rows
+
+    def do_note(self, text):
+        self.c.state = self.c.state or {"text": ""}
+        self.c.state["text"] += text
+
+    def do_notes(self, _):
+        return self.c.state["text"] if self.c.state else ""
+
+    def do_forget(self, _):
+        self.c.state = None
+
+    def do_hold_state(self, _):
+        self.held = self.c.state
+
+    def do_write_held_state(self, text):
+        self.held["text"] = text
+
+    def do_put(self, key, text):
+        self.table.put(key, text, about=self.c.user)
+
+    def do_delete(self, key):
+        self.table.erase(key)
+
+    def do_find(self, key):
+        return self.table.find(key) or "none"
+
+    def do_list(self, _):
+        return "".join(f"{key}={row} " for key, row in self.table.all())
+
+    def do_range(self, start, before):
+        return values(self.table.range(start, before))
+
+    def do_after(self, key, limit):
+        return values(self.table.after(key, limit))
+
+    def do_under(self, parts):
+        return values(self.table.under(parts))
+
+    # --- inputs
+
+    def do_release(self, _):
+        return self.version_name
+
+    def do_setting(self, name):
+        return self.c.config(name, "unset")
+
+    def do_required_setting(self, name):
+        return self.c.config(name)
+
+    def do_has_user(self, _):
+        return "somebody" if self.c.user else "nobody"
+
+    def do_key(self, _):
+        return signet_bot.encode_key(self.c.key)
+
+    def do_now(self, _):
+        return self.c.now_ms
+
+    def do_draw(self, _):
+        return self.c.random.getrandbits(64)
+
+    def do_http(self, name, method, path, body, headers=None):
+        answer = self.c.http(name, self.c.config("service") + path, method, headers, body)
         return f"{answer.status} {answer.body.decode()}"
-    else:
-        return {"notes": lambda: c.state or "", "release": lambda: release, "setting": lambda: c.config(text, "unset"), "fill": lambda: "x" * text,
-                "has_user": lambda: "somebody" if c.user else "nobody", "effect": lambda: c.effect(text, lambda key: "made by " + release),
-                "list": lambda: "".join(f"{key}={row} " for key, row in notes.all())}[verb]()
-    return last
+
+    def do_effect(self, name):
+        return self.c.effect(name, lambda key: f"made by {self.version_name}{self.last}")
+
+    def do_failing_effect(self, name):
+        self.c.effect(name, lambda key: self.do_fail("away"))
+
+    def do_fill(self, size):
+        return "x" * size
+
+
+def values(rows):
+    return "".join(f"{row} " for _, row in rows)
 
 
 def make(release):
-    bot = signet_bot.Bot("conformer", version=release, attempts_max=2, retry_ms=signet_bot.HOUR_MS)
+    bot = signet_bot.Bot("partner" if release == "p" else "conformer", version=release, attempts_max=2, retry_ms=signet_bot.HOUR_MS)
 
-    async def run(c):
-        steps, last = json.loads(c.text), ""
-        while steps:
-            step = steps.pop(0)
-            if step[0] in ("only", "repeat"):
-                steps[:0] = [step[2]] * (step[1] if step[0] == "repeat" else step[1] == release)
-            elif step[0] in ("call", "try"):
-                how = step[3] if step[3:] else {}
-                try:
-                    last = await c.call("box", step[1], json.dumps(step[2]), within_ms=how.get("within_ms", 600_000), personal=not how.get("impersonal"))
-                except signet_bot.CallFailed as why:
-                    if step[0] == "call":
-                        raise
-                    last = f"{'late' if why.late else 'failed'}: {why}"
-            else:
-                last = take_step(c, step, release, last)
+    def run(c):
+        return Script(c, release, c.text).run()
 
-    for kind in bot, bot.actor_kind("box"):
-        kind.on("text")(kind.on("timer:")(run))
+    def run_typed(c):
+        return Script(c, release, c.object()["text"]).run()
+
+    def apologise(c):
+        script = Script(c, release, c.failure if c.failure.startswith("[[") else "[]")
+        for step in script:
+            script.take(*step)
+        c.reply("sorry: " + c.failure[:3])
+
+    box = bot.actor_kind("box", open_to=["conformer" if release == "p" else "partner"])
+    bot.on("text")(box.on("text")(box.on("timer:")(run)))
+    box.on("Notes")(run_typed)
+    if release == "p":
+        return bot
+    bot.actor_kind("brief", attempts=1, retry_ms=1_000, pause=False).on("text")(run)
+    bot.on("Notes")(run_typed)
+    bot.on("signet.file")(lambda c: c.reply(f"{c.file_name()}: {pathlib.Path(c.file()).read_text()}"))
+    bot.on("message")(lambda c: c.reply("other: " + c.message["type"]))
+    bot.on("timer:")(run)
     bot.on("sealed")(lambda c: c.reply("sealed"))
-    bot.on("online")(lambda c: take_step(c, ["note", "+"], release, ""))
-    bot.on("offline")(lambda c: take_step(c, ["note", "-"], release, ""))
-    bot.on_dead_letter(lambda c: c.reply("sorry: " + c.failure[:3]))
+    bot.on("online")(lambda c: Script(c, release, "[]").do_note("+"))
+    bot.on("offline")(lambda c: Script(c, release, "[]").do_note("-"))
+    bot.on_dead_letter(apologise)
     return bot
 
 

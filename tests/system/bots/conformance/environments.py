@@ -20,7 +20,8 @@ import signet_bot  # noqa: E402
 import signet_testing  # noqa: E402
 from cluster import wait_for  # noqa: E402
 from node import Node, make_certificate  # noqa: E402
-from visitors import ROLES, Client, batch, envelope  # noqa: E402
+from signet_client.files import FILE, File  # noqa: E402
+from visitors import ROLES, Client, codes, envelope  # noqa: E402
 
 BUILD = pathlib.Path(os.environ.get("SIGNET_BUILD", "."), "tests/system/bots/conformance")
 
@@ -35,14 +36,14 @@ class Service:
         path = urllib.parse.urlsplit(url).path[1:]
         self.seen.append((method, path, key))
         status = 503 if path == "gate" and not self.is_open else 307 if path == "loop" else int(path) if path.isdigit() else 200
-        return status, "x" * 70_000 if path == "large" else method + body, {"Location": "/loop" if path == "loop" else "/ok"}
+        return status, "x" * 70_000 if path == "large" else "" if method == "HEAD" else method + body, {"Location": "/loop" if path == "loop" else "/ok"}
 
 
 class PythonWorld:
     def __init__(self):
         self.service = Service()
         self.releases = {name: conformer.make(name) for name in "12"}
-        self.world = signet_testing.World(self.releases["1"])
+        self.world = signet_testing.World(self.releases["1"], conformer.make("p"))
         self.world.config["service"] = "https://service.invalid/"
         self.world.services = dict.fromkeys(("pay", "charge", "ship"), self.serve)
         self.retry, self.drop, self.move, self.wait = self.world.retry, self.world.drop, self.world.moves, self.world.advance
@@ -56,8 +57,17 @@ class PythonWorld:
         self.connect(name, True)
         return self.world.user(name).id
 
-    def send(self, name, text):
-        self.world.user(name).sends(text)
+    def partner(self):
+        return signet_testing._id_of("partner")
+
+    def send(self, name, text, kind):
+        self.world._deliver("conformer", self.world.user(name).id, {"type": kind, "text": text})
+
+    def send_file(self, name, content):
+        self.world.user(name).sends_file("scan", content.encode())
+
+    def take_file(self, name):
+        return self.world.user(name).got_file()[1].decode()
 
     def take(self, name):
         self.world.settle()
@@ -112,13 +122,14 @@ class RealNode:
     def __init__(self, program, enter):
         self.node = enter(self.start_node(enter))
         wait_for("the feature level", lambda: self.node.status()["replica"]["level"] >= 3)
-        self.releases, self.people = {}, {}
-        for release in "21":
+        self.releases, self.identities, self.people = {}, {}, {}
+        for release in "p21":
             copy = self.node.directory / f"release{release}{program.suffix}"
             copy.write_bytes(program.read_bytes().replace(b"conformer release 1", b"conformer release " + release.encode()))
             copy.chmod(0o755)
             deployed = self.order("bot", "deploy", copy)
-            self.releases[release], self.bot, self.release = deployed["release"], bytes.fromhex(deployed["identity"]), release
+            self.releases[release], self.identities[release] = deployed["release"], deployed["identity"]
+        self.bot, self.release = bytes.fromhex(self.identities["1"]), "1"
         self.order("bot", "config", "conformer", f"service=https://{self.host}/", "--allow-host", self.host, "--allow-address", "127.0.0.1")
 
     def start_node(self, enter):
@@ -132,8 +143,8 @@ class RealNode:
                 for name, text in {**headers, "Content-Length": len(body.encode())}.items():
                     self.send_header(name, text)
                 self.end_headers()
-                self.wfile.write(body.encode())
-            do_POST = do_OPTIONS = do_GET
+                self.wfile.write(b"" if self.command == "HEAD" else body.encode())
+            do_POST = do_PUT = do_HEAD = do_OPTIONS = do_GET
 
             def log_message(self, *_):
                 pass
@@ -168,12 +179,27 @@ class RealNode:
             return who.client.disconnect()
         who.client = Client(self.node.address, who.identity)
         who.client.login()
-        who.client.subscribe(ROLES)
+        who.client.subscribe([*ROLES, FILE])
         who.lane = who.lane or who.client.lane(self.bot)
 
-    def send(self, name, text):
+    def partner(self):
+        return self.identities["p"]
+
+    def send(self, name, text, kind, **fields):
         who = self.people[name]
-        assert who.client.send(batch(who.client, who.lane, text.encode()))[0]["outcomes"][0]["code"] == "accepted"
+        assert codes(who.client.send(envelope.Batch(who.client.key, [who.lane.next(text.encode(), kind=kind, **fields)]))) == ["accepted"]
+
+    def send_file(self, name, content):
+        who = self.people[name]
+        file = File(who.identity.permalink, content.encode()).upload(who.client)
+        self.send(name, file.card(), "signet.file", cargo={"file": bytes.fromhex(file.id)})
+
+    def take_file(self, name):
+        """Of one chunk, which is the third block."""
+        client = self.people[name].client
+        card = json.loads(client.messages(1)[0]["content"])
+        file = envelope.H("file", bytes.fromhex(card["owner"] + card["root"]) + int(card["size"]).to_bytes(8, "big"))
+        return client.ask_desk(FILE, get=file.hex(), first=2, count=1)["bytes"].decode()
 
     def take(self, name):
         client = self.people[name].client
@@ -184,7 +210,8 @@ class RealNode:
         return [(each["letter"], each["actor"], each["error"]) for each in self.order("bot", "dead-letters", "conformer")]
 
     def retry(self, letter):
-        self.order("bot", "retry", "conformer", letter)
+        done = self.node.signet("bot", "retry", "conformer", letter, "--data", self.node.data, check=False)
+        assert done.returncode == 0 or "cannot be retried" in done.stderr, done.stderr
 
     def drop(self, letter):
         self.order("bot", "drop", "conformer", letter)
@@ -211,7 +238,7 @@ class RealNode:
         whose = [("--user", each.identity.permalink.hex()) for each in self.people.values() if not each.is_erased]
         for how in whose + [("--actor", each) for each in self.actors]:
             done = self.node.signet("replay", "--bot", "conformer", *how, "--data", self.node.data, check=False)
-            assert "differs" not in done.stdout and (done.returncode == 0 or "have not spoken" in done.stderr), done.stdout + done.stderr
+            assert "differs" not in done.stdout and (done.returncode == 0 or "no turn to replay" in done.stderr), done.stdout + done.stderr
 
     def close(self):
         for each in self.people.values():

@@ -36,6 +36,10 @@ json obey(world& w, const std::string& verb, const json& what) {
   const auto name = what.size() > 1 && what[1].is_string() ? what[1].get<std::string>() : "";
   if (verb == "person")
     return w.user(name).id().hex();
+  if (verb == "partner")
+    return w.bot("partner").hex();
+  if (verb == "take_file")
+    return w.user(name).got_file();
   if (verb == "take")
     return take_messages(w.user(name));
   if (verb == "letters") {
@@ -45,7 +49,9 @@ json obey(world& w, const std::string& verb, const json& what) {
     return out;
   }
   if (verb == "send")
-    w.user(name).sends(what[2].get<std::string>());
+    w.user(name).sends(what[3].get<std::string>(), what[2].get<std::string>());
+  else if (verb == "send_file")
+    w.user(name).sends_file("scan", what[2].get<std::string>());
   else if (verb == "connect")
     what[2] ? w.user(name).connects() : w.user(name).disconnects();
   else if (verb == "erase")
@@ -70,7 +76,7 @@ json obey(world& w, const std::string& verb, const json& what) {
 } // namespace
 
 int main() {
-  world w{conformer_release("1")};
+  world w{{conformer_release("1"), conformer_release("p")}};
   for (const auto* name : {"pay", "charge", "ship"})
     w.serves(name, ask_service);
   for (auto command = read_line(); !command.is_null(); command = read_line())

@@ -34,10 +34,12 @@ class File:
             answer = self.put(client, answer["have"], count) if answer.get("have", len(self.blocks)) < len(self.blocks) else self.begin(client)
         return self
 
+    def card(self):
+        return json.dumps({"name": "scan", "size": self.size, "owner": self.owner.hex(), "root": self.root.hex()})
+
     def send(self, client, to):
         """As the first message of a lane. Gives its outcome."""
-        card = json.dumps({"name": "scan", "size": self.size, "owner": self.owner.hex(), "root": self.root.hex()})
-        body = client.lane(to).next(card.encode(), kind="signet.file", cargo={"file": bytes.fromhex(self.id)})
+        body = client.lane(to).next(self.card().encode(), kind="signet.file", cargo={"file": bytes.fromhex(self.id)})
         return client.send(Batch(client.key, [body]))[0]["outcomes"][0]["code"]
 
     def fetch(self, client):
