@@ -4,6 +4,7 @@
 #include "actors/admin/invocation_desk.hpp"
 #include "actors/bots/bot_runner.hpp"
 #include "actors/replica/propose_and_wait.hpp"
+#include "invocation_rules.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/setup/cluster_keys.hpp"
 #include "storage/views/actors.hpp"
@@ -196,16 +197,17 @@ private:
 
   json dead_letters() {
     auto out = json::array();
-    for (const auto& each : storage::read_dead_letters(txn_, who_, number("from"), letters_at_once))
+    for (const auto& each : storage::read_dead_letters(txn_, who_, number("from"), letters_at_once)) {
       out.push_back({{"letter", each.number},
                      {"user", each.row.user.hex()},
                      {"actor", storage::find_actor_name(txn_, who_, each.row.user)},
                      {"time_ms", value(each.row.time)},
                      {"attempts", each.row.attempts},
-                     {"steps", storage::find_invocation_of_letter(txn_, who_, each.row.user, each.number).value_or(storage::invocation_row{}).steps},
                      {"cause", describe(each.row.cause)},
                      {"error", each.row.error},
                      {"trace", each.row.trace}});
+      show_progress_of_letter(txn_, who_, each, out.back());
+    }
     return out;
   }
 
@@ -227,6 +229,8 @@ private:
       given.what = what == "retry" ? kind::retry : kind::drop;
     else
       return fail(ec::configuration, "unknown request '" + what + "', or without its letter");
+    if (const auto letter = storage::find_dead_letter(txn_, who_, given.number); what == "retry" && letter && bots::is_rejection(letter->error))
+      return fail(ec::configuration, "dead letter " + std::to_string(given.number) + " cannot be retried: " + letter->error);
     return propose(bot_ordered_entry(given), given.number != 0    ? "dead letter " + std::to_string(given.number)
                                              : given.user.is_zero() ? "the bot"
                                                                     : "this user");

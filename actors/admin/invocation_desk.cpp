@@ -1,10 +1,18 @@
 #include "actors/admin/invocation_desk.hpp"
 
 #include "actors/bots/actor_turns.hpp"
+#include "invocation_rules.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/bot_removal.hpp"
 
 namespace signet {
+namespace {
+
+journal stored_journal(const storage::read_txn& txn, const permalink& bot, const permalink& user, const storage::invocation_row& invocation) {
+  return load_journal(invocation, [&](const std::string& from, const auto& visit) { storage::scan_actor_rows(txn, {bot, user, from}, visit); });
+}
+
+} // namespace
 
 void show_pins(const storage::read_txn& txn, const permalink& bot, nlohmann::json& releases) {
   constexpr std::size_t names_max = 10;
@@ -35,9 +43,21 @@ void show_invocation(const storage::read_txn& txn, const permalink& bot, const p
     out["pinned_to"] = value(begun ? begun->release : suspended->release);
   if (!suspended)
     return;
-  const auto rows = [&](const std::string& from, const auto& visit) { storage::scan_actor_rows(txn, {bot, user, from}, visit); };
-  if (const auto steps = load_journal(*suspended, rows).steps; !steps.empty())
+  if (const auto steps = stored_journal(txn, bot, user, *suspended).steps; !steps.empty())
     out["waits_for"] = steps.back().awaits;
+}
+
+void show_progress_of_letter(const storage::read_txn& txn, const permalink& bot, const storage::dead_letter_found& found, nlohmann::json& letter) {
+  constexpr std::size_t awaits_shown_max = 20;
+  const auto invocation = storage::find_invocation_of_letter(txn, bot, found.row.user, found.number).value_or(storage::invocation_row{});
+  letter["steps"] = invocation.steps;
+  letter["can_retry"] = !bots::is_rejection(found.row.error);
+  auto& awaited = letter["awaited"] = nlohmann::json::array();
+  if (invocation.steps == 0)
+    return;
+  const auto steps = stored_journal(txn, bot, found.row.user, invocation).steps;
+  for (const auto& step : std::span{steps}.last(std::min(steps.size(), awaits_shown_max)))
+    awaited.push_back(step.awaits);
 }
 
 nlohmann::json show_holdings(const storage::read_txn& txn, const permalink& bot) {

@@ -73,6 +73,8 @@ void show_letters(const json& letters) {
               << harmless(each.value("cause", json()).dump()) << "\n";
     if (const auto steps = number(each, "steps"); steps > 0)
       std::cout << "  steps in its journal: " << steps << "; they have taken effect, and a retry does not repeat them\n";
+    for (const auto& awaited : each.value("awaited", std::vector<std::string>{}))
+      std::cout << "    awaited " << harmless(readable_key(awaited.substr(awaited.starts_with('/') ? 1 : 0))) << "\n";
     if (const auto trace = each.value("trace", ""); !trace.empty())
       std::cout << paint(colour::dim, harmless_lines(trace)) << "\n";
   }
@@ -283,12 +285,19 @@ int order_letters(const bot_flags& flags, const common_flags& common, const std:
   if (!flags.all)
     return order(flags, common, what, done);
   std::vector<std::uint64_t> letters;
-  for (std::size_t before = SIZE_MAX; std::exchange(before, letters.size()) != letters.size();) {
-    const auto page = ask(flags, {{"do", "dead-letters"}, {"from", letters.empty() ? 0 : letters.back() + 1}});
+  std::size_t skipped = 0;
+  for (std::uint64_t from = 0;;) {
+    const auto page = ask(flags, {{"do", "dead-letters"}, {"from", from}});
     if (!page)
       return report(page.error(), common);
+    if (page->empty())
+      break;
     for (const auto& each : *page)
-      letters.push_back(number(each, "letter"));
+      if (what == "retry" && !each.value("can_retry", true))
+        ++skipped;
+      else
+        letters.push_back(number(each, "letter"));
+    from = number(page->back(), "letter") + 1;
   }
   std::size_t processed = 0;
   for (const auto letter : letters) {
@@ -299,9 +308,11 @@ int order_letters(const bot_flags& flags, const common_flags& common, const std:
     processed += said ? 1 : 0;
   }
   if (common.json)
-    print({{"letters", processed}});
+    print(skipped == 0 ? json{{"letters", processed}} : json{{"letters", processed}, {"skipped", skipped}});
   else
     std::cout << "dead letters " << (what == "retry" ? "tried again: " : "dropped: ") << processed << "\n";
+  if (skipped > 0 && !common.json)
+    std::cout << "dead letters that cannot be retried: " << skipped << "; see signet bot dead-letters " << flags.bot << "\n";
   return exit_good;
 }
 

@@ -293,10 +293,10 @@ int replay(const replay_flags& flags, const common_flags& common) {
                 << (difference ? paint(colour::red, "differs") + "\n  " + harmless_lines(*difference) : paint(colour::green, "same")) << "\n";
     return flags.until == 0 || turn.request.number < flags.until;
   });
+  if (flags.gdb ? !last : turns == 0)
+    return report({ec::not_found, "there is no turn to replay: this conversation or actor has had none, or their contents were deleted"}, common);
   if (flags.gdb)
-    return last ? debug(again, *last) : report({ec::not_found, "this user and this bot have not spoken"}, common);
-  if (turns == 0)
-    return report({ec::not_found, "this user and this bot have not spoken"}, common);
+    return debug(again, *last);
   if (!common.json)
     std::cout << turns << " turns, " << differ << " differ\n";
   return differ == 0 ? exit_good : exit_refused;

@@ -41,6 +41,19 @@ async def order(c):
     c.reply(f"RELEASE {c.state}")
 bot.actor_kind("cell").on("text")(lambda c: None)
 """
+STOPS = """
+@bot.on("text")
+async def order(c):
+    if c.text == "tell":
+        c.tell("cell", "x", "personal")
+    else:
+        await c.call("cell", (-5, 2**63), "debit")
+        c.config("fee")
+    c.reply("done")
+@bot.actor_kind("cell").on("text")
+def keep(c):
+    c.state = c.text
+"""
 
 
 class Invocations(Operating):
@@ -125,6 +138,26 @@ class Invocations(Operating):
         self.assertEqual(self.replies(2), ["first 1", "again 1"])
         self.node.stop()
         self.node.verify()
+
+    def test_letters_show_their_calls_and_a_retry_leaves_those_that_it_cannot_resolve(self):
+        self.deploy(STOPS, attempts_max=1)
+        self.send("him", "shop", "tell")
+        self.replies(1, "him")
+        self.order("actor", "stop", "shop", "cell/x")
+        self.send("him", "shop", "tell")
+        self.replies(2, "him")
+        self.order("member", "erase", "him")
+        self.order("actor", "resume", "shop", "cell/x")
+        erased = wait_for("the letter of the erased mail", self.letters)[0]
+        self.send("alice", "shop", "order")
+        wait_for("the letter of the order", lambda: len(self.letters()) == 2)
+        self.assertIn(f"awaited cell/#-5,#{2**63}\n", self.try_order("bot", "dead-letters", "shop").stdout)
+        self.assertEqual(self.order("actor", "state", "shop", f"cell/#-5,#{2**63}")[0]["state"], "debit")
+        refused = self.try_order("bot", "retry", "shop", erased["letter"])
+        self.assertEqual((refused.returncode != 0, "cannot be retried: the content of this mail was erased" in refused.stderr), (True, True))
+        self.order("bot", "config", "shop", "fee=1")
+        self.assertEqual(self.order("bot", "retry", "shop", "--all"), [{"letters": 1, "skipped": 1}])
+        self.assertEqual((self.replies(1), self.letters()), (["done"], [erased]))
 
     def test_values_that_would_change_are_refused_by_name(self):
         self.deploy('@bot.on("text")\ndef keep(c):\n    c.state = eval(c.text)\n    c.reply("kept")', attempts_max=1, pause_on_dead_letter=False)
