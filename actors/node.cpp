@@ -10,7 +10,7 @@
 #include "actors/admin/reporter.hpp"
 #include "actors/bots/bots.hpp"
 #include "actors/bots/sandbox.hpp"
-#include "actors/bridge/front_door.hpp"
+#include "actors/listeners/front_door.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/delivery/cursors.hpp"
 #include "actors/fanout/fanout.hpp"
@@ -39,7 +39,7 @@
 #include "storage/replica/store.hpp"
 #include "storage/setup/founding.hpp"
 #include "storage/setup/logging.hpp"
-#include "storage/upkeep/restore_note.hpp"
+#include "storage/backup/restore_note.hpp"
 #include "storage/views/read.hpp"
 
 #include <caf/actor_system.hpp>

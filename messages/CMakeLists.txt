@@ -5,7 +5,7 @@ target_include_directories(signet_schema PUBLIC "${PROJECT_BINARY_DIR}/schema")
 target_link_libraries(signet_schema PUBLIC CapnProto::capnp)
 target_compile_options(signet_schema PRIVATE -ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)  # as signet_flags: the same bytes wherever it is built
 
-file(GLOB sources CONFIGURE_DEPENDS *.cpp envelope/*.cpp)
+file(GLOB sources CONFIGURE_DEPENDS *.cpp entries/*.cpp envelope/*.cpp util/*.cpp)
 list(REMOVE_ITEM sources "${CMAKE_CURRENT_SOURCE_DIR}/bytes.cpp")  # the SDK builds it
 add_library(signet_messages STATIC ${sources})
 target_link_libraries(signet_messages PUBLIC signet_bytes signet_schema tl::expected Sodium::Sodium PRIVATE signet_flags)

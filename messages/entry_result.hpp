@@ -45,7 +45,7 @@ struct entry_result {
   ///   sealing_key_named, tree_head_signed: see storage/seals/sealing.hpp
   ///   watch_granted: see storage/views/watchers.hpp
   ///   roster_changed, and not_invited and banned of identities and sessions: see storage/views/roster.hpp
-  ///   forgetting: see storage/forgetting/erasure.hpp
+  ///   forgetting: see storage/retention/erasure.hpp
   ///   reader_named: see storage/views/readers.hpp
   ///   file_changed: see storage/views/files.hpp
   ///   node_vouched       bad_signature

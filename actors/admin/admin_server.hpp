@@ -14,7 +14,7 @@
 //   POST /backup     a backup was taken (`signet backup`): answered when the log says so
 //   POST /clock      {"do": "accept"}: the clock of this machine is right; likewise
 //   POST /settings   JSON of actors/admin/live_settings.hpp, likewise
-//   POST /retention  JSON of actors/retention/retention_desk.hpp, likewise
+//   POST /retention  JSON of actors/admin/retention_desk.hpp, likewise
 //   POST /roster     JSON of actors/admin/roster_desk.hpp, likewise
 // / and /status are answered under an address, localhost or signet (see is_ours), orders only to who is no browser.
 // With curl: curl --unix-socket DATA/admin.sock http://signet/status

@@ -1,6 +1,6 @@
 #include "actors/admin/draining.hpp"
 
-#include "actors/bridge/front_door.hpp"
+#include "actors/listeners/front_door.hpp"
 
 #include <caf/scoped_actor.hpp>
 #include <thread>

@@ -1,11 +1,11 @@
 #include "actors/admin/files_route.hpp"
 
-#include "actors/bridge/front_door.hpp"
+#include "actors/listeners/front_door.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/files/files.hpp"
 #include "actors/files/keeper.hpp"
 #include "actors/replica/propose_and_wait.hpp"
-#include "storage/replica/rows.hpp"
+#include "storage/metadata/rows.hpp"
 #include "storage/views/files.hpp"
 #include "storage/views/level.hpp"
 

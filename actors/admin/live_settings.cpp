@@ -1,6 +1,6 @@
 #include "actors/admin/live_settings.hpp"
 
-#include "actors/bridge/front_door.hpp"
+#include "actors/listeners/front_door.hpp"
 #include "actors/links/peering.hpp"
 
 #include <spdlog/spdlog.h>

@@ -5,7 +5,7 @@
 // bots, kinds and tables of this program. No identity, key, client id, address or topic ever becomes a label, so whoever
 // may read metrics learns how much happens, and not between whom.
 
-#include "messages/histogram.hpp"
+#include "messages/util/histogram.hpp"
 
 #include <nlohmann/json.hpp>
 #include <string>

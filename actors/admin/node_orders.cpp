@@ -9,9 +9,9 @@
 #include "actors/clock/node_clock.hpp"
 #include "actors/links/peering.hpp"
 #include "actors/replica/operator_desk.hpp"
-#include "actors/retention/retention_desk.hpp"
+#include "actors/admin/retention_desk.hpp"
 #include "actors/supervision/guard.hpp"
-#include "storage/replica/rows.hpp"
+#include "storage/metadata/rows.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/vouchers.hpp"
 

@@ -1,9 +1,9 @@
 #include "actors/admin/roster_desk.hpp"
 
-#include "actors/bridge/front_door.hpp"
+#include "actors/listeners/front_door.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/replica/propose_and_wait.hpp"
-#include "storage/forgetting/erasure.hpp"
+#include "storage/retention/erasure.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/read.hpp"
 

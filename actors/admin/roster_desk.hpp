@@ -7,7 +7,7 @@
 //   {"do":"admission", "rule":"open" | "invitation" | "closed"}
 //   {"do":"invite", "invitation":HASH, "for_ms":N, "uses":N}      {"do":"withdraw", "number":N}
 //   {"do":"add" | "ban" | "unban", "who":HEX}
-//   {"do":"quota", "who":HEX?, NAME:N…}                           as in messages/roster.hpp; what is not named stays
+//   {"do":"quota", "who":HEX?, NAME:N…}                           as in messages/entries/roster.hpp; what is not named stays
 #include "actors/admin/running_node.hpp"
 
 namespace signet {

@@ -1,7 +1,7 @@
 #include "actors/admin/watch_desk.hpp"
 
 #include "actors/replica/propose_and_wait.hpp"
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "storage/views/read.hpp"
 
 #include <nlohmann/json.hpp>

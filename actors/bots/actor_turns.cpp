@@ -4,7 +4,7 @@
 #include "actors/bots/turn_inputs.hpp"
 #include "actors/bots/turn_judge.hpp"
 #include "invocation_rules.hpp"
-#include "storage/forgetting/erasure.hpp"
+#include "storage/retention/erasure.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"

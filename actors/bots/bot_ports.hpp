@@ -1,8 +1,8 @@
 #pragma once
 // What goes into bot_core and what comes out: events, orders, and the log's views as an interface of reads.
 
-#include "actors/bots/request_progress.hpp"
-#include "messages/entries.hpp"
+#include "actors/requests/request_progress.hpp"
+#include "messages/entries/entries.hpp"
 #include "messages/envelope/batch.hpp"
 #include "messages/events.hpp"
 #include "messages/seams.hpp"

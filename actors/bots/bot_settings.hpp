@@ -2,7 +2,7 @@
 // What the operator has set for a bot. Grants stand among the settings as "host NAME:PORT" and "address ADDRESS".
 
 #include "actors/bots/http_grants.hpp"
-#include "messages/actor_parts.hpp"
+#include "messages/entries/actor_parts.hpp"
 #include "messages/envelope/data_key.hpp"
 #include "signet/turn.hpp"
 

@@ -2,7 +2,7 @@
 // HISTORY: a conversation of a bot as the log tells it: each turn's request, exactly as its program got it, and what came of
 // it. For replays: the same program must do the same again.
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "signet/turn.hpp"
 #include "storage/lmdb/environment.hpp"
 

@@ -5,7 +5,7 @@
 #include "actors/bots/trusted_bots.hpp"
 
 #include "messages/bytes.hpp"
-#include "messages/descriptor.hpp"
+#include "messages/util/descriptor.hpp"
 
 #include <chrono>
 #include <functional>

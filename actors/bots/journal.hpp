@@ -8,7 +8,7 @@
 // A path names a turn by what has led to it: the link of a message, then each call, tell, timer and answer. It holds no log index, so a turn
 // that a restore repeats has the same path.
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "signet/turn.hpp"
 #include "storage/tables/invocation_tables.hpp"
 

@@ -7,7 +7,7 @@
 // Impersonal mail names its person here and not in its head, so erasure does not empty it. A call that would deadlock bounces: it is addressed
 // to its caller as a refusal, and the content keeps whom it was meant for.
 
-#include "messages/actor_parts.hpp"
+#include "messages/entries/actor_parts.hpp"
 
 namespace signet {
 

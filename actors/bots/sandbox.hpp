@@ -15,7 +15,7 @@
 // What is refused answers EPERM, so a program that probes goes on without it.
 
 #include "messages/bytes.hpp"
-#include "messages/descriptor.hpp"
+#include "messages/util/descriptor.hpp"
 
 #include <cstdint>
 #include <string>

@@ -4,7 +4,7 @@
 #include "actors/bots/bot_ports.hpp"
 #include "storage/lmdb/environment.hpp"
 #include "storage/seals/stored_tree.hpp"
-#include "messages/entry_reader.hpp"
+#include "messages/entries/entry_reader.hpp"
 
 #include <list>
 #include <unordered_map>

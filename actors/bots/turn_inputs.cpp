@@ -1,7 +1,7 @@
 #include "actors/bots/turn_inputs.hpp"
 
 #include "actors/bots/actor_turns.hpp"
-#include "messages/hooks.hpp"
+#include "messages/util/hooks.hpp"
 
 namespace signet {
 namespace {

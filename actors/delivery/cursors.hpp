@@ -2,9 +2,9 @@
 // CURSORS: gathers the positions that devices have acknowledged and writes them in batches. A crash before the write
 // costs a redelivery, never a message.
 
-#include "actors/session/unwritten.hpp"
+#include "actors/delivery/unwritten.hpp"
 #include "messages/actors.hpp"
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>

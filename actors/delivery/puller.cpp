@@ -1,8 +1,8 @@
 #include "actors/delivery/puller.hpp"
 
 #include "messages/envelope/delivery.hpp"
-#include "storage/folding/folded_runs.hpp"
-#include "storage/forgetting/erasure.hpp"
+#include "storage/retention/folded_runs.hpp"
+#include "storage/retention/erasure.hpp"
 #include "storage/views/audiences.hpp"
 #include "storage/views/read.hpp"
 

@@ -1,6 +1,6 @@
 #include "actors/fanout/news.hpp"
 
-#include "messages/entry_reader.hpp"
+#include "messages/entries/entry_reader.hpp"
 #include "messages/envelope/identity.hpp"
 
 namespace signet {

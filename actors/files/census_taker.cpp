@@ -1,6 +1,6 @@
 #include "actors/files/census_taker.hpp"
 
-#include "storage/replica/rows.hpp"
+#include "storage/metadata/rows.hpp"
 #include "storage/views/files.hpp"
 #include "storage/views/level.hpp"
 

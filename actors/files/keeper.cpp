@@ -1,7 +1,7 @@
 #include "actors/files/keeper.hpp"
 
 #include "storage/replica/disk_reserve.hpp"
-#include "storage/replica/rows.hpp"
+#include "storage/metadata/rows.hpp"
 #include "storage/views/files.hpp"
 #include "storage/views/member_orders.hpp"
 

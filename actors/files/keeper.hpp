@@ -7,7 +7,7 @@
 
 #include "actors/files/frames.hpp"
 #include "messages/events.hpp"
-#include "messages/pace.hpp"
+#include "messages/envelope/pace.hpp"
 #include "storage/files/file_store.hpp"
 #include "storage/lmdb/environment.hpp"
 

@@ -9,7 +9,7 @@
 #include "storage/lmdb/store_files.hpp"
 #include "storage/replica/disk_reserve.hpp"
 #include "storage/setup/founding.hpp"
-#include "storage/upkeep/log_repair.hpp"
+#include "storage/repair/log_repair.hpp"
 
 #include <algorithm>
 #include <csignal>

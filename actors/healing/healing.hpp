@@ -4,7 +4,7 @@
 // The problem: a bit that flips on a disk is found by a row's check, and what was read around it cannot be trusted; but this node
 // has promised votes and holds entries, so it must not simply begin with an empty store.
 // The idea: whoever meets damage notes it and the process begins anew (storage/lmdb/damage.hpp). Log records come back from the
-// others one by one, because the chain of hashes proves them (storage/upkeep/log_repair.hpp). For anything else they are asked whether they
+// others one by one, because the chain of hashes proves them (storage/repair/log_repair.hpp). For anything else they are asked whether they
 // can do without this node (replicator::grant_leave). If so the store is put aside and a blank one takes its place, as `signet
 // recover` does by hand, and the leader brings it up to date. If not, the node runs on what it has: a damaged row is never handed
 // out, and when it is met again the others are asked again.

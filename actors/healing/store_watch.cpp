@@ -1,7 +1,7 @@
 #include "actors/healing/store_watch.hpp"
 
 #include "storage/lmdb/damage.hpp"
-#include "storage/upkeep/patrol.hpp"
+#include "storage/verification/patrol.hpp"
 
 #include <spdlog/spdlog.h>
 

@@ -1,5 +1,5 @@
 #pragma once
-// STORE WATCH: a thread that looks through the store (storage/upkeep/patrol.hpp) in a small part of its time, again and again. Damage ends
+// STORE WATCH: a thread that looks through the store (storage/verification/patrol.hpp) in a small part of its time, again and again. Damage ends
 // the process, which begins anew and heals.
 
 #include "storage/lmdb/environment.hpp"

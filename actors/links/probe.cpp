@@ -1,6 +1,6 @@
 #include "actors/links/probe.hpp"
 
-#include "messages/descriptor.hpp"
+#include "messages/util/descriptor.hpp"
 
 #include <cerrno>
 #include <cstring>

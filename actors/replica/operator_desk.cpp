@@ -1,6 +1,6 @@
 #include "actors/replica/operator_desk.hpp"
 
-#include "storage/upkeep/log_repair.hpp"
+#include "storage/repair/log_repair.hpp"
 #include "storage/views/read.hpp"
 
 #include <nlohmann/json.hpp>

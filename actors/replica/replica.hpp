@@ -13,7 +13,7 @@
 #include "actors/replica/operator_desk.hpp"
 #include "messages/actors.hpp"
 #include "messages/envelope/key_folder.hpp"
-#include "messages/histogram.hpp"
+#include "messages/util/histogram.hpp"
 #include "messages/seams.hpp"
 #include "storage/cluster/replicator.hpp"
 

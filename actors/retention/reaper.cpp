@@ -1,7 +1,7 @@
 #include "actors/retention/reaper.hpp"
 
 #include "actors/supervision/guard.hpp"
-#include "storage/forgetting/steps.hpp"
+#include "storage/retention/steps.hpp"
 #include "storage/lmdb/damage.hpp"
 
 namespace signet {

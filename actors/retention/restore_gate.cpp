@@ -1,8 +1,8 @@
 #include "actors/retention/restore_gate.hpp"
 
-#include "storage/forgetting/steps.hpp"
-#include "storage/replica/rows.hpp"
-#include "storage/upkeep/restore_note.hpp"
+#include "storage/retention/steps.hpp"
+#include "storage/metadata/rows.hpp"
+#include "storage/backup/restore_note.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 

@@ -3,8 +3,8 @@
 // and runs no bot. The reaper steps the gate; any thread may ask whether it is closed.
 
 #include "actors/clock/node_clock.hpp"
-#include "storage/forgetting/copy_search.hpp"
-#include "storage/upkeep/erasure_list.hpp"
+#include "storage/retention/copy_search.hpp"
+#include "storage/backup/erasure_list.hpp"
 
 #include <mutex>
 
@@ -12,7 +12,7 @@ namespace signet {
 
 class restore_gate {
 public:
-  /// Closed if `note` has a value: see storage/upkeep/restore_note.hpp.
+  /// Closed if `note` has a value: see storage/backup/restore_note.hpp.
   restore_gate(std::filesystem::path data, std::optional<storage::erasure_list> note);
 
   bool is_closed() const { return is_closed_; }

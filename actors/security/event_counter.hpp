@@ -2,7 +2,7 @@
 // Counts security events before they are proposed, so that an unauthenticated flood becomes one small entry a second
 // instead of replicated writes. Plain C++; the SECURITY actor holds one.
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 
 #include <map>
 

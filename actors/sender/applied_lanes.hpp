@@ -2,8 +2,8 @@
 // What the lane gate asks, answered by the views.
 
 #include "actors/sender/lane_gate.hpp"
-#include "storage/forgetting/erasure.hpp"
-#include "storage/replica/rows.hpp"
+#include "storage/retention/erasure.hpp"
+#include "storage/metadata/rows.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/read.hpp"
 

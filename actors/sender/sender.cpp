@@ -3,7 +3,7 @@
 #include "actors/security/refusals.hpp"
 #include "actors/sender/applied_lanes.hpp"
 #include "actors/supervision/guard.hpp"
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "messages/envelope/receipt.hpp"
 #include "messages/security_events.hpp"
 #include "storage/views/read.hpp"

@@ -7,7 +7,7 @@
 //   * Nothing but AUTH 0x18 and one CONNACK leaves before the proof is committed and the old connection of that client
 //     id has stopped. Refusals look the same whether or not anything of what was named exists (see proof.hpp).
 //   * A PUBACK leaves after the answer of whoever made it durable, in the order of arrival (see inbound.hpp).
-//   * The cursor moves over acknowledged positions only (see actors/delivery/window.hpp).
+//   * The cursor moves over acknowledged positions only (see actors/session/window.hpp).
 //   * Rights are asked for in every step that publishes or delivers: epoch, expiry and key, as the views say now; of
 //     watchers the grant, too.
 //   * After close_link there is no further output.
@@ -19,8 +19,8 @@
 //                             checking ── proof holds ──▶ opening ── committed ──▶ attaching ── granted ──▶ attached
 //   any ── refused, lost, expired, taken over ──▶ closed
 
-#include "actors/delivery/ration.hpp"
-#include "actors/delivery/window.hpp"
+#include "actors/session/ration.hpp"
+#include "actors/session/window.hpp"
 #include "actors/session/inbound.hpp"
 #include "actors/session/life.hpp"
 #include "actors/session/login.hpp"

@@ -1,7 +1,7 @@
 // Before the client is attached: CONNECT, the proof, the entry that opens the session, the old connection.
 
 #include "actors/session/core.hpp"
-#include "actors/session/unwritten.hpp"
+#include "actors/delivery/unwritten.hpp"
 
 #include <array>
 

@@ -15,7 +15,7 @@
 #include "actors/session/signatures.hpp"
 #include "actors/session/state.hpp"
 #include "messages/actors.hpp"
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "messages/proofs.hpp"
 #include "messages/seams.hpp"
 

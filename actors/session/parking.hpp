@@ -2,7 +2,7 @@
 // Two small books of the registry, plain C++: MQTT sessions that wait for their client, and who wants to be woken when.
 
 #include "actors/session/state.hpp"
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "messages/seams.hpp"
 
 #include <map>

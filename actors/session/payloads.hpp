@@ -3,7 +3,7 @@
 
 #include "actors/session/state.hpp"
 #include "messages/errors.hpp"
-#include "messages/forgetting.hpp"
+#include "messages/entries/forgetting.hpp"
 
 #include <variant>
 

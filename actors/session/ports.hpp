@@ -6,7 +6,7 @@
 #include "actors/session/payloads.hpp"
 #include "actors/session/signatures.hpp"
 #include "actors/session/state.hpp"
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "messages/outcome.hpp"
 #include "messages/proofs.hpp"
 #include "messages/security_events.hpp"

@@ -2,12 +2,12 @@
 // SESSION: one actor for each connection. Receives, asks session_core, does what it says. Lives as long as its
 // connection: it ends after link_lost, or after it has closed the link itself.
 
-#include "actors/desks/signal_board.hpp"
+#include "actors/session/signal_board.hpp"
 #include "actors/files/files.hpp"
 #include "actors/session/counts.hpp"
 #include "actors/session/messages.hpp"
 #include "actors/session/settings.hpp"
-#include "actors/session/unwritten.hpp"
+#include "actors/delivery/unwritten.hpp"
 #include "messages/seams.hpp"
 
 #include <caf/fwd.hpp>

@@ -3,7 +3,7 @@
 // it publishes or delivers, and for the registry, which asks when the log says something of the session. Plain C++.
 
 #include "actors/session/ports.hpp"
-#include "actors/session/unwritten.hpp"
+#include "actors/delivery/unwritten.hpp"
 
 namespace signet {
 

@@ -1,7 +1,7 @@
 #include "actors/session/stored_reads.hpp"
 
 #include "actors/delivery/puller.hpp"
-#include "storage/forgetting/erasure.hpp"
+#include "storage/retention/erasure.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/roster.hpp"
 #include "storage/views/vouchers.hpp"

@@ -2,7 +2,7 @@
 // session_reads over LMDB: one short read transaction, opened when the first question comes and ended with release().
 
 #include "actors/session/ports.hpp"
-#include "actors/session/unwritten.hpp"
+#include "actors/delivery/unwritten.hpp"
 #include "storage/lmdb/environment.hpp"
 
 #include <functional>

@@ -1,7 +1,7 @@
 #include "actors/session/untimely.hpp"
 
 #include "messages/envelope/token.hpp"
-#include "storage/views/apply.hpp"
+#include "storage/apply/apply.hpp"
 
 namespace signet {
 namespace {

@@ -2,7 +2,7 @@
 // Sessions that were opened in a time that has not come yet: a wrong clock has opened them, and was set right. They would outlive their
 // proofs by as much as it was wrong, so they have ended. Looked for only when the time of the log has stepped back, and at a start.
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "storage/tables/tables.hpp"
 
 #include <optional>

@@ -1,7 +1,7 @@
 #include "messages/envelope/secret_file.hpp"
 
-#include "messages/descriptor.hpp"
-#include "messages/hooks.hpp"
+#include "messages/util/descriptor.hpp"
+#include "messages/util/hooks.hpp"
 
 #include <cerrno>
 #include <cstdlib>

@@ -184,7 +184,7 @@ struct TurnOfActor {
   messages @3 :UInt32;       # Of a turn that is set aside: its last word, as in `done`.
   timers @4 :List(BotTimer);
   audiences @5 :List(Audience);
-  # From level 3 on; see turn_marks in messages/invocation.hpp. These fields use padding. Redacted records are encoded again
+  # From level 3 on; see turn_marks in messages/entries/invocation.hpp. These fields use padding. Redacted records are encoded again
   # by every node, so BotCommitted and the structs in it must never grow.
   journal @6 :UInt8;         # unchanged, begins, suspends, ends
   resumes @7 :Bool;
@@ -206,7 +206,7 @@ struct TurnOfActor {
     content @6 :Data;        # type · 0x00 · body. Empty: gone.
   }
   struct Row {
-    key @0 :Text;            # TABLE/KEY. A key without a slash belongs to the node: messages/invocation.hpp.
+    key @0 :Text;            # TABLE/KEY. A key without a slash belongs to the node: messages/entries/invocation.hpp.
     about @1 :Identity.Permalink;
     json @2 :Bool;
     value @3 :Data;          # Empty: the row is erased.
@@ -346,7 +346,7 @@ struct NodeVouched {
 }
 
 struct Forgetting {
-  # Contents go, or get a life. Which fields count for what: messages/forgetting.hpp.
+  # Contents go, or get a life. Which fields count for what: messages/entries/forgetting.hpp.
   what @0 :What;
   node @1 :Text;
   who @2 :Identity.Permalink;
@@ -372,7 +372,7 @@ struct FileChanged {
 }
 
 struct CopiesFound {
-  # Where earlier BotCommitted entries hold signed messages of people. See storage/forgetting/copies.hpp.
+  # Where earlier BotCommitted entries hold signed messages of people. See storage/retention/copies.hpp.
   searchedUpTo @0 :UInt64;   # Log index.
   copies @1 :List(Copy);
 

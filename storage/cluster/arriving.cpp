@@ -1,5 +1,5 @@
 // A blank node becomes a member. If the log has a beginning it takes that first, from the voters that do not lead, and has no id until it is whole.
-#include "messages/hooks.hpp"
+#include "messages/util/hooks.hpp"
 #include "storage/cluster/state.hpp"
 
 namespace signet::storage {

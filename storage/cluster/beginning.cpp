@@ -1,6 +1,6 @@
 // The leader makes a cut the beginning when every member has surveyed it alike. So each of them has applied it durably, and nobody will need what goes.
 // A member that is away holds this up until it is back or removed.
-#include "messages/hooks.hpp"
+#include "messages/util/hooks.hpp"
 #include "storage/cluster/state.hpp"
 
 namespace signet::storage {

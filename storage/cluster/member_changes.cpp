@@ -1,7 +1,7 @@
 #include "storage/cluster/member_changes.hpp"
 
-#include "messages/failpoints.hpp"
-#include "messages/hooks.hpp"
+#include "messages/util/failpoints.hpp"
+#include "messages/util/hooks.hpp"
 
 #include <algorithm>
 #include <utility>

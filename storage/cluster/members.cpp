@@ -1,6 +1,6 @@
 // Changing the members, as far as it needs the store and the links.
 
-#include "messages/hooks.hpp"
+#include "messages/util/hooks.hpp"
 #include "storage/cluster/state.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "storage/cluster/proposal_desk.hpp"
 
-#include "messages/hooks.hpp"
+#include "messages/util/hooks.hpp"
 
 #include <algorithm>
 

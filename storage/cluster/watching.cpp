@@ -3,7 +3,7 @@
 #include "storage/cluster/state.hpp"
 
 #include "storage/peer/chain_check.hpp"
-#include "storage/replica/rows.hpp"
+#include "storage/metadata/rows.hpp"
 
 namespace signet::storage {
 

@@ -1,8 +1,8 @@
 #include "storage/files/file_store.hpp"
 
-#include "messages/failpoints.hpp"
-#include "messages/hooks.hpp"
-#include "messages/sync_directory.hpp"
+#include "messages/util/failpoints.hpp"
+#include "messages/util/hooks.hpp"
+#include "messages/util/sync_directory.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>

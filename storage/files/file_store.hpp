@@ -8,7 +8,7 @@
 // keys, and overwriting its salt destroys it. Nothing is read or written unchecked. One thread at a time.
 
 #include "messages/envelope/key_folder.hpp"
-#include "messages/file_io.hpp"
+#include "messages/util/file_io.hpp"
 #include "storage/tables/file_tables.hpp"
 
 namespace signet::storage {

@@ -1,7 +1,7 @@
 #include "storage/lmdb/data_file.hpp"
 
 #include "messages/bytes.hpp"
-#include "messages/descriptor.hpp"
+#include "messages/util/descriptor.hpp"
 
 #include <algorithm>
 #include <array>

@@ -2,8 +2,8 @@
 
 #include "storage/lmdb/environment.hpp"
 
-#include "messages/descriptor.hpp"
-#include "messages/hooks.hpp"
+#include "messages/util/descriptor.hpp"
+#include "messages/util/hooks.hpp"
 #include "storage/lmdb/calls.hpp"
 #include "storage/lmdb/data_file.hpp"
 #include "storage/lmdb/map_fault.hpp"

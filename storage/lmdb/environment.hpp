@@ -15,7 +15,7 @@
 #include "messages/bytes.hpp"
 #include "messages/envelope/data_key.hpp"
 #include "messages/errors.hpp"
-#include "messages/histogram.hpp"
+#include "messages/util/histogram.hpp"
 
 #include <cstdint>
 #include <filesystem>

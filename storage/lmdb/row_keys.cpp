@@ -1,7 +1,7 @@
 #include "storage/lmdb/row_keys.hpp"
 
 #include "messages/envelope/labels.hpp"
-#include "messages/hooks.hpp"
+#include "messages/util/hooks.hpp"
 #include "storage/lmdb/calls.hpp"
 #include "storage/lmdb/map_fault.hpp"
 

@@ -1,8 +1,8 @@
 #include "storage/lmdb/store_files.hpp"
 
-#include "messages/failpoints.hpp"
-#include "messages/file_io.hpp"
-#include "messages/sync_directory.hpp"
+#include "messages/util/failpoints.hpp"
+#include "messages/util/file_io.hpp"
+#include "messages/util/sync_directory.hpp"
 
 #include <cstdlib>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 #pragma once
 // The two files of a store: how large a map they want, and how both are replaced while other processes open them.
 
-#include "messages/descriptor.hpp"
+#include "messages/util/descriptor.hpp"
 #include "messages/errors.hpp"
 
 #include <filesystem>

@@ -1,7 +1,7 @@
 #include "storage/log/entry_proofs.hpp"
 
 #include "messages/envelope/identity.hpp"
-#include "messages/entry_reader.hpp"
+#include "messages/entries/entry_reader.hpp"
 
 namespace signet::storage {
 namespace {

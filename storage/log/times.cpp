@@ -1,6 +1,6 @@
 #include "storage/log/times.hpp"
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/raft/types.hpp"
 #include "storage/tables/tables.hpp"

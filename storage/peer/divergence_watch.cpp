@@ -1,6 +1,6 @@
 #include "storage/peer/divergence_watch.hpp"
 
-#include "messages/hooks.hpp"
+#include "messages/util/hooks.hpp"
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 #include "storage/peer/member_memory.hpp"
 
-#include "messages/hooks.hpp"
+#include "messages/util/hooks.hpp"
 
 #include <algorithm>
 

@@ -2,7 +2,7 @@
 
 #include "storage/raft/core.hpp"
 
-#include "messages/hooks.hpp"
+#include "messages/util/hooks.hpp"
 #include "storage/raft/shim.h"
 
 #include <algorithm>

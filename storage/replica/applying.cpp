@@ -1,6 +1,6 @@
 // The effects of committed entries, and the answers to whoever proposed them.
 
-#include "messages/entry_reader.hpp"
+#include "messages/entries/entry_reader.hpp"
 #include "storage/replica/state.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // Work that takes long and that nobody waits for: a slice in a turn, and a rest behind each.
-#include "storage/beginning/earlier_rows.hpp"
-#include "storage/beginning/survey.hpp"
-#include "storage/folding/folded.hpp"
+#include "storage/snapshot/earlier_rows.hpp"
+#include "storage/snapshot/survey.hpp"
+#include "storage/views/folded.hpp"
 #include "storage/replica/state.hpp"
 
 namespace signet::storage {

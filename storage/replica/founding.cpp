@@ -3,7 +3,7 @@
 #include "storage/lmdb/data_file.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/replica/founding.hpp"
-#include "storage/replica/rows.hpp"
+#include "storage/metadata/rows.hpp"
 
 #include <algorithm>
 

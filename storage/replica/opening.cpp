@@ -1,7 +1,7 @@
 // From a data directory to a running core.
 
-#include "storage/beginning/arrival.hpp"
-#include "storage/folding/folded.hpp"
+#include "storage/snapshot/arrival.hpp"
+#include "storage/views/folded.hpp"
 #include "storage/replica/state.hpp"
 
 #include <algorithm>

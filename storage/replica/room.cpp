@@ -5,7 +5,7 @@
 // The idea: a member that is full takes no entries. For consensus they were lost on the way, and are sent again when there is
 // room; what is left goes into terms and votes, so the member votes, answers and serves what it has.
 
-#include "messages/entry_reader.hpp"
+#include "messages/entries/entry_reader.hpp"
 #include "storage/replica/disk_reserve.hpp"
 #include "storage/replica/state.hpp"
 
@@ -24,7 +24,7 @@ constexpr std::uint64_t last_bytes = 128ULL << 10;
 /// What an entry takes with its effects, when many of them fall on pages of their own. Generous: the next turn measures again.
 constexpr std::uint64_t bytes_of_entry = 16ULL << 10, bytes_of_payload_byte = 16;
 
-/// A node does without writing these when it must: see actors/session/unwritten.hpp.
+/// A node does without writing these when it must: see actors/delivery/unwritten.hpp.
 bool is_routine(bytes_view entry) {
   using enum entry_kind;
   constexpr entry_kind routine[] = {session_opened, session_renewed, sessions_closed, inbox_taken, cursors_advanced, security_events};

@@ -1,14 +1,14 @@
 #pragma once
 // The inside of the replica store; shared by the files of this room only.
 
-#include "messages/entries.hpp"
-#include "messages/failpoints.hpp"
-#include "messages/hooks.hpp"
-#include "storage/beginning/tidying.hpp"
+#include "messages/entries/entries.hpp"
+#include "messages/util/failpoints.hpp"
+#include "messages/util/hooks.hpp"
+#include "storage/snapshot/tidying.hpp"
 #include "storage/log/event_log.hpp"
-#include "storage/replica/rows.hpp"
+#include "storage/metadata/rows.hpp"
 #include "storage/replica/store.hpp"
-#include "storage/upkeep/rewriting.hpp"
+#include "storage/compaction/rewriting.hpp"
 #include "storage/views/level.hpp"
 
 #include <deque>

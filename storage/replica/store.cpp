@@ -1,7 +1,7 @@
 #include "storage/replica/store.hpp"
 
 #include "storage/replica/state.hpp"
-#include "storage/upkeep/rewriting.hpp"
+#include "storage/compaction/rewriting.hpp"
 
 #include <algorithm>
 

@@ -17,14 +17,14 @@
 // storage_failure: the process must exit (71); a restart recovers from what is durable. Belongs to one thread.
 
 #include "messages/bytes.hpp"
-#include "messages/forgetting.hpp"
+#include "messages/entries/forgetting.hpp"
 #include "messages/seams.hpp"
 #include "storage/lmdb/environment.hpp"
 #include "storage/log/entry_proofs.hpp"
 #include "storage/peer/frame.hpp"
 #include "storage/peer/log_shipper.hpp"
 #include "storage/raft/core.hpp"
-#include "storage/views/apply.hpp"
+#include "storage/apply/apply.hpp"
 #include "storage/views/member_orders.hpp"
 
 #include <functional>
@@ -181,7 +181,7 @@ public:
 
   ~replica_store();
 
-  /// Queues a serialised LogEntry (messages/entries.hpp); the next turns take it. Its timeMs is set here.
+  /// Queues a serialised LogEntry (messages/entries/entries.hpp); the next turns take it. Its timeMs is set here.
   /// overloaded, disk_full, malformed, wrong_format (its kind is above the level of the log): nothing was queued. `from_reserve`: cursor advances, closings, security events,
   /// which go on while the disk is low, because they are small or make room.
   result<proposal_ticket> propose(bytes_view entry, bool from_reserve = false);

@@ -1,7 +1,7 @@
 // A turn of the replica: events into consensus, and what comes out of it into one transaction.
 
 #include "storage/replica/state.hpp"
-#include "messages/entry_reader.hpp"
+#include "messages/entries/entry_reader.hpp"
 
 #include <algorithm>
 

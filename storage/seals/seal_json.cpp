@@ -1,7 +1,7 @@
 #include "storage/seals/seal_json.hpp"
 
 #include "messages/envelope/batch.hpp"
-#include "messages/json_fields.hpp"
+#include "messages/util/json_fields.hpp"
 
 namespace signet::storage {
 namespace {

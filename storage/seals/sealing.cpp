@@ -1,8 +1,8 @@
 #include "storage/seals/sealing.hpp"
 
-#include "storage/folding/folded.hpp"
+#include "storage/views/folded.hpp"
 #include "storage/log/times.hpp"
-#include "messages/entry_reader.hpp"
+#include "messages/entries/entry_reader.hpp"
 #include "storage/views/read.hpp"
 
 #include <algorithm>

@@ -2,8 +2,8 @@
 // SEALING: what the log says of tree heads, sealing keys and messages to be sealed. The first half is called by apply within its
 // transaction: functions of (state, entry). The second half answers questions.
 
-#include "messages/entry_reader.hpp"
-#include "messages/entries.hpp"
+#include "messages/entries/entry_reader.hpp"
+#include "messages/entries/entries.hpp"
 #include "messages/envelope/seal.hpp"
 #include "messages/outcome.hpp"
 #include "storage/seals/stored_tree.hpp"

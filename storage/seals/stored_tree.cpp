@@ -1,8 +1,8 @@
 #include "storage/seals/stored_tree.hpp"
 
-#include "storage/folding/folded.hpp"
+#include "storage/views/folded.hpp"
 #include "storage/tables/tables.hpp"
-#include "messages/entry_reader.hpp"
+#include "messages/entries/entry_reader.hpp"
 #include "storage/views/runs.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "storage/setup/addresses.hpp"
 
-#include "messages/descriptor.hpp"
+#include "messages/util/descriptor.hpp"
 
 #include <algorithm>
 #include <charconv>

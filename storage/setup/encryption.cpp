@@ -1,7 +1,7 @@
 #include "storage/setup/encryption.hpp"
 
-#include "messages/failpoints.hpp"
-#include "messages/sync_directory.hpp"
+#include "messages/util/failpoints.hpp"
+#include "messages/util/sync_directory.hpp"
 #include "storage/setup/founding.hpp"
 #include "storage/setup/kept_keys.hpp"
 #include "storage/tables/tables.hpp"

@@ -8,7 +8,7 @@
 // between, a data.key stands beside a store in the clear: no node starts there, and either command goes on.
 
 #include "messages/envelope/operator_key.hpp"
-#include "storage/upkeep/rewriting.hpp"
+#include "storage/compaction/rewriting.hpp"
 
 namespace signet {
 

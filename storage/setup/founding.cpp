@@ -3,7 +3,7 @@
 #include "storage/setup/cluster_keys.hpp"
 
 #include "messages/seams.hpp"
-#include "messages/sync_directory.hpp"
+#include "messages/util/sync_directory.hpp"
 #include "storage/replica/founding.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #pragma once
 // Keys and values of the tables that bots need; the tables themselves stand in tables.hpp. Integers are big-endian.
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "storage/tables/row_parts.hpp"
 
 #include <vector>

@@ -42,7 +42,7 @@ struct inbox_edges {
   using value = edge_row;
 };
 
-/// Local. Rows as they were at a cut: storage/beginning/earlier_rows.hpp.
+/// Local. Rows as they were at a cut: storage/snapshot/earlier_rows.hpp.
 struct earlier {
   static constexpr table_ref ref{54, "earlier", true};  // read and written as bytes
 };

@@ -1,6 +1,6 @@
 #pragma once
 // Keys and values of who is in, and of the keys of nodes. The order of a struct's fields is its format (row_codec.hpp).
-#include "messages/roster.hpp"
+#include "messages/entries/roster.hpp"
 #include "storage/tables/row_parts.hpp"
 
 namespace signet::storage {

@@ -3,7 +3,7 @@
 
 #include "messages/envelope/identity.hpp"
 #include "messages/envelope/token.hpp"
-#include "messages/member_order.hpp"
+#include "messages/entries/member_order.hpp"
 #include "storage/tables/row_parts.hpp"
 
 namespace signet::storage {

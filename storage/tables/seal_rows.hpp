@@ -1,7 +1,7 @@
 #pragma once
 // Keys and values of the tables that seals need; the tables themselves stand in tables.hpp. Integers are big-endian.
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "storage/tables/row_parts.hpp"
 
 namespace signet::storage {

@@ -1,7 +1,7 @@
 #include "storage/tables/tables.hpp"
 
 #include "messages/envelope/labels.hpp"
-#include "messages/husk.hpp"
+#include "messages/entries/husk.hpp"
 #include "storage/tables/deletion_tables.hpp"
 #include "storage/tables/row_codec.hpp"
 

@@ -24,7 +24,7 @@ bool is_in_use(const read_txn& txn, const mail_key& item, const bot_turn& turn, 
 std::vector<mail_place> read_mailbox(const read_txn& txn, const permalink& bot, const permalink& actor, const mail_place& after, std::size_t max);
 /// Empty: it is a person, or was never spoken to.
 std::string find_actor_name(const read_txn& txn, const permalink& bot, const permalink& actor);
-/// From this key on, until `visit` returns false. The rows of the node are included (messages/invocation.hpp).
+/// From this key on, until `visit` returns false. The rows of the node are included (messages/entries/invocation.hpp).
 void scan_actor_rows(const read_txn& txn, const actor_row_key& from, const std::function<bool(bot_row_change)>& visit);
 
 void write_settings(write_txn& txn, const permalink& bot, const std::vector<bot_setting>& settings);

@@ -1,6 +1,6 @@
 // Entries of bots, where they touch identities and lanes. What they do to the tables of bots: bots.hpp.
 
-#include "messages/hooks.hpp"
+#include "messages/util/hooks.hpp"
 #include "storage/views/batch_plan.hpp"
 #include "storage/views/bot_removal.hpp"
 #include "storage/views/bots.hpp"

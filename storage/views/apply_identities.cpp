@@ -1,6 +1,6 @@
 // Versions of identities, and their keys.
 
-#include "storage/forgetting/erasure.hpp"
+#include "storage/retention/erasure.hpp"
 #include "storage/views/applying.hpp"
 #include "storage/views/readers.hpp"
 #include "storage/views/roster.hpp"

@@ -1,7 +1,7 @@
 #pragma once
-// One entry while it is applied, and what each subject does with it. For the files of apply and of storage/forgetting alone.
+// One entry while it is applied, and what each subject does with it. For the files of apply and of storage/retention alone.
 
-#include "messages/entry_reader.hpp"
+#include "messages/entries/entry_reader.hpp"
 #include "messages/security_events.hpp"
 #include "storage/views/read.hpp"
 

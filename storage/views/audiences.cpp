@@ -1,6 +1,6 @@
 #include "storage/views/audiences.hpp"
 
-#include "storage/forgetting/erasure.hpp"
+#include "storage/retention/erasure.hpp"
 
 namespace signet::storage {
 

@@ -2,7 +2,7 @@
 // MESSAGES TO MANY: a bot signs one, the log holds it once, and each inbox of its audience gets a position for it. It counts for no quota.
 // Its contents go when the last of these inboxes has let go of it.
 
-#include "messages/entry_reader.hpp"
+#include "messages/entries/entry_reader.hpp"
 #include "storage/tables/tables.hpp"
 
 #include <map>

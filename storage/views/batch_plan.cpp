@@ -1,7 +1,7 @@
 #include "storage/views/batch_plan.hpp"
 
-#include "messages/hooks.hpp"
-#include "storage/forgetting/erasure.hpp"
+#include "messages/util/hooks.hpp"
+#include "storage/retention/erasure.hpp"
 #include "storage/views/audiences.hpp"
 #include "storage/views/bot_removal.hpp"
 #include "storage/views/bots.hpp"

@@ -1,6 +1,6 @@
 #include "storage/views/bot_removal.hpp"
 
-#include "storage/forgetting/erasure.hpp"
+#include "storage/retention/erasure.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/bots.hpp"
 

@@ -4,7 +4,7 @@
 
 #include "messages/envelope/keys.hpp"
 #include "messages/envelope/labels.hpp"
-#include "storage/forgetting/erasure.hpp"
+#include "storage/retention/erasure.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/bot_removal.hpp"
 #include "storage/views/invocations.hpp"

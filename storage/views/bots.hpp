@@ -13,7 +13,7 @@
 //       dead letter. Of dead letters at which nobody waits the newest dead_letters_at_rest_max are kept; in 0 all. Presence is
 //       counted here; in 0 a runner says whatever it has heard.
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "messages/envelope/identity.hpp"
 #include "messages/errors.hpp"
 #include "storage/tables/tables.hpp"

@@ -1,6 +1,6 @@
 #include "storage/views/files.hpp"
 
-#include "storage/forgetting/erasure.hpp"
+#include "storage/retention/erasure.hpp"
 #include "storage/views/cargo.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/quota.hpp"

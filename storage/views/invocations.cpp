@@ -1,6 +1,6 @@
 #include "storage/views/invocations.hpp"
 
-#include "messages/hooks.hpp"
+#include "messages/util/hooks.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/read.hpp"
 

@@ -1,7 +1,7 @@
 #pragma once
 // INVOCATIONS in the views: which handlers are suspended or have begun, on which release, and when their journals are deleted.
 //
-// Apply never reads a journal. It follows the marks of the turns (messages/invocation.hpp).
+// Apply never reads a journal. It follows the marks of the turns (messages/entries/invocation.hpp).
 
 #include "storage/tables/tables.hpp"
 

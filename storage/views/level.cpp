@@ -1,9 +1,9 @@
 #include "storage/views/level.hpp"
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "messages/envelope/aligned.hpp"
 #include "storage/tables/tables.hpp"
-#include "messages/entry_reader.hpp"
+#include "messages/entries/entry_reader.hpp"
 
 namespace signet::storage {
 

@@ -18,7 +18,7 @@
 //
 // A store whose log is at level n has format n + 1 (tables.hpp), so an older program refuses it, and its backups, by name.
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "storage/lmdb/environment.hpp"
 
 namespace signet::storage {

@@ -4,7 +4,7 @@
 // Rows "order NODE" of table state: kind u8 ‖ votes u8 ‖ store 16 ‖ since u64.
 
 #include "messages/errors.hpp"
-#include "messages/member_order.hpp"
+#include "messages/entries/member_order.hpp"
 #include "storage/lmdb/environment.hpp"
 
 #include <map>

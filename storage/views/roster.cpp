@@ -1,6 +1,6 @@
 #include "storage/views/roster.hpp"
 
-#include "storage/forgetting/erasure.hpp"
+#include "storage/retention/erasure.hpp"
 #include "storage/views/read.hpp"
 
 namespace signet::storage {

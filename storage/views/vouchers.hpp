@@ -1,6 +1,6 @@
 #pragma once
 // What the nodes of a cluster say of each other's keys. Each tells its own, and vouches for those of the others as long as they are members.
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "storage/tables/tables.hpp"
 
 namespace signet::storage {

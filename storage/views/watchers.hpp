@@ -1,7 +1,7 @@
 #pragma once
 // WATCHERS: what apply makes of a grant. Called within its transaction: a function of (state, entry).
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "storage/lmdb/environment.hpp"
 
 namespace signet::storage {

@@ -1,7 +1,7 @@
 // Backups that somebody hands on: what can be read comes back the same when it is written, and nothing is believed that is not whole.
-#include "storage/beginning/survey.hpp"
-#include "storage/upkeep/archive.hpp"
-#include "storage/upkeep/backup_archive.hpp"
+#include "storage/snapshot/survey.hpp"
+#include "storage/backup/archive.hpp"
+#include "storage/backup/backup_archive.hpp"
 
 #include <algorithm>
 #include <cstdlib>

@@ -1,5 +1,5 @@
 // An erasure list, as signet restore reads it from a file: what is read is written and read again unchanged.
-#include "storage/upkeep/erasure_list.hpp"
+#include "storage/backup/erasure_list.hpp"
 
 #include <cstdlib>
 

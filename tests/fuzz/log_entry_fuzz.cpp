@@ -1,7 +1,7 @@
 // Payloads of log records: as plain data, as a batch, and as JSON for `signet log`. The turns of a bot come back the same
 // when they are written again.
-#include "storage/upkeep/describe.hpp"
-#include "messages/entry_reader.hpp"
+#include "storage/inspection/describe.hpp"
+#include "messages/entries/entry_reader.hpp"
 
 #include <cstdlib>
 #include <nlohmann/json.hpp>

@@ -3,7 +3,7 @@
 // becomes of it is an entry that can be read: a bot must never stop its node.
 #include "actors/bots/turn_judge.hpp"
 #include "signet/turn_json.hpp"
-#include "messages/entry_reader.hpp"
+#include "messages/entries/entry_reader.hpp"
 
 #include <algorithm>
 #include <cstdlib>

@@ -93,7 +93,7 @@ if not statements or len(set(statements)) != len(statements):
     problems.append("docs/mqtt-conformance.md: a statement stands twice, or none at all")
 
 # 6. Every source is built by a target: sources live where a CMakeLists.txt globs them.
-built = re.compile(r"^(messages/(envelope/|mqtt/)?[^/]+|storage/[^/]+/[^/]+|actors/.+|bots/.+|tools/(cli|bench)/.+"
+built = re.compile(r"^(messages/([^/]+/)?[^/]+|storage/[^/]+/[^/]+|actors/.+|bots/.+|tools/(cli|bench)/.+"
                    r"|tests/(unit/[^/]+|fuzz|simulation|support|vectors|system/.+)/[^/]+)\.(cpp|c)$")
 for f in code:
     if f.endswith((".cpp", ".c")) and not built.match(f):

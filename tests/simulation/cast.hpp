@@ -2,7 +2,7 @@
 // CAST: who appears in every run, and everything they may ever sign. Really signed, once a process: batches are functions of
 // (author, recipient, first n, count), so that ten thousand runs do not wait for signatures.
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/identity.hpp"
 

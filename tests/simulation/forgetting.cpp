@@ -1,8 +1,8 @@
 // Contents that go while everything else happens, and what must hold of what is left.
 
-#include "storage/forgetting/erasure.hpp"
-#include "storage/forgetting/husking.hpp"
-#include "storage/forgetting/steps.hpp"
+#include "storage/retention/erasure.hpp"
+#include "storage/retention/husking.hpp"
+#include "storage/retention/steps.hpp"
 #include "tests/simulation/world.hpp"
 #include "tests/support/living_keys.hpp"
 #include "tests/support/test_sealer.hpp"

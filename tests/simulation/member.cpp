@@ -1,7 +1,7 @@
 #include "tests/simulation/member.hpp"
 
 #include "storage/replica/founding.hpp"
-#include "storage/upkeep/backup.hpp"
+#include "storage/backup/backup.hpp"
 #include "tests/simulation/cast.hpp"
 #include "tests/simulation/chance.hpp"
 

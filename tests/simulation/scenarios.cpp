@@ -1,5 +1,5 @@
-#include "storage/forgetting/erasure.hpp"
-#include "storage/forgetting/steps.hpp"
+#include "storage/retention/erasure.hpp"
+#include "storage/retention/steps.hpp"
 #include "tests/simulation/campaign.hpp"
 #include "tests/simulation/chance.hpp"
 #include "tests/support/surveyed.hpp"

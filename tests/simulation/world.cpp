@@ -1,8 +1,8 @@
 #include "tests/simulation/world.hpp"
 
-#include "messages/failpoints.hpp"
-#include "storage/folding/folded.hpp"
-#include "storage/upkeep/verify.hpp"
+#include "messages/util/failpoints.hpp"
+#include "storage/views/folded.hpp"
+#include "storage/verification/verify.hpp"
 #include "tests/simulation/bank.hpp"
 #include "tests/simulation/bots.hpp"
 #include "tests/simulation/client.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // What the log says of bots, for tests: a deployment, a cause, a turn.
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "messages/envelope/identity.hpp"
 #include "messages/envelope/keys.hpp"
 

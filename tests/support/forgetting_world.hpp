@@ -1,9 +1,9 @@
 #pragma once
 // A store at level 2 in which Alice writes to Bob, and time passes.
 
-#include "storage/forgetting/erasure.hpp"
-#include "storage/forgetting/steps.hpp"
-#include "storage/upkeep/verify.hpp"
+#include "storage/retention/erasure.hpp"
+#include "storage/retention/steps.hpp"
+#include "storage/verification/verify.hpp"
 #include "tests/support/view_world.hpp"
 
 #include <boost/test/unit_test.hpp>

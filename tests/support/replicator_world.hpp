@@ -2,11 +2,11 @@
 // REPLICATOR WORLD: replicators in one thread on virtual time. Frames travel 1 to 5 ms and may overtake one another; links
 // can be cut, nodes killed and started again from what is durable. Everything random comes from one seed.
 
-#include "messages/entries.hpp"
-#include "messages/failpoints.hpp"
+#include "messages/entries/entries.hpp"
+#include "messages/util/failpoints.hpp"
 #include "storage/cluster/replicator.hpp"
 #include "storage/log/event_log.hpp"
-#include "storage/replica/rows.hpp"
+#include "storage/metadata/rows.hpp"
 #include "storage/views/read.hpp"
 #include "tests/support/scratch_directory.hpp"
 #include "tests/support/walk_log.hpp"

@@ -1,9 +1,9 @@
 #pragma once
 // A whole survey at once.
 
-#include "storage/beginning/earlier_rows.hpp"
-#include "storage/beginning/survey.hpp"
-#include "storage/folding/folded.hpp"
+#include "storage/snapshot/earlier_rows.hpp"
+#include "storage/snapshot/survey.hpp"
+#include "storage/views/folded.hpp"
 
 namespace signet::testing {
 

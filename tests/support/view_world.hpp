@@ -2,12 +2,12 @@
 // A store with its log and its views, and people who write to it: for tests and benchmarks of apply. Everything happens
 // in one write transaction until commit() is called.
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/identity.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/tables/tables.hpp"
-#include "storage/views/apply.hpp"
+#include "storage/apply/apply.hpp"
 #include "storage/views/read.hpp"
 #include "tests/support/scratch_directory.hpp"
 

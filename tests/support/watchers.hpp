@@ -1,7 +1,7 @@
 #pragma once
 // What an operator says of watchers, signed as a node does.
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "messages/envelope/keys.hpp"
 
 namespace signet::testing {

@@ -1,5 +1,5 @@
 // signet actor: looks into the keyed actors of a bot, stops one, lets it go on.
-#include "messages/actor_parts.hpp"
+#include "messages/entries/actor_parts.hpp"
 #include "tools/cli/bot_asking.hpp"
 #include "tools/cli/bot_commands.hpp"
 

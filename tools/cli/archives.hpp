@@ -1,7 +1,7 @@
 #pragma once
 // Files of `signet archive`, for the commands that read them.
 
-#include "storage/upkeep/archive.hpp"
+#include "storage/backup/archive.hpp"
 #include "tools/cli/commands.hpp"
 
 namespace signet::cli {

@@ -1,7 +1,7 @@
 #pragma once
 // What signet backup and signet restore both print.
 
-#include "storage/upkeep/backup.hpp"
+#include "storage/backup/backup.hpp"
 #include "tools/cli/output.hpp"
 
 namespace signet::cli {

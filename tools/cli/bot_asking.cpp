@@ -1,6 +1,6 @@
 #include "tools/cli/bot_asking.hpp"
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "signet/table.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/bot_program.hpp"

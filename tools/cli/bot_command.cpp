@@ -1,6 +1,6 @@
 // signet bot: deploys bots to a running node and operates them. For those who write one see bot_run_command.cpp.
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "signet/turn_json.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/bot_asking.hpp"

@@ -1,5 +1,5 @@
 // signet bot move, signet bot remove.
-#include "messages/actor_parts.hpp"
+#include "messages/entries/actor_parts.hpp"
 #include "tools/cli/bot_asking.hpp"
 #include "tools/cli/bot_commands.hpp"
 #include "tools/cli/home.hpp"

@@ -2,7 +2,7 @@
 
 #include "actors/bots/sandbox.hpp"
 #include "json_fields.hpp"
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/setup/saved_text.hpp"
 #include "tools/cli/commands.hpp"

@@ -5,7 +5,7 @@
 #include "storage/lmdb/store_files.hpp"
 #include "storage/setup/encryption.hpp"
 #include "storage/tables/tables.hpp"
-#include "storage/upkeep/rewriting.hpp"
+#include "storage/compaction/rewriting.hpp"
 #include "storage/views/level.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"

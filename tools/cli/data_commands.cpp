@@ -1,14 +1,14 @@
 // signet log, signet verify, signet status
 
 #include "actors/admin/admin_server.hpp"
-#include "storage/folding/folded.hpp"
+#include "storage/views/folded.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/seals/seal_json.hpp"
 #include "storage/tables/tables.hpp"
-#include "storage/upkeep/describe.hpp"
-#include "storage/upkeep/file_upkeep.hpp"
-#include "storage/upkeep/verify.hpp"
+#include "storage/inspection/describe.hpp"
+#include "storage/backup/file_upkeep.hpp"
+#include "storage/verification/verify.hpp"
 #include "tools/cli/archives.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/heads.hpp"

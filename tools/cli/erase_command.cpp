@@ -1,7 +1,7 @@
 // signet erase: a person lets one message go, or an inbox.
 
 #include "messages/envelope/canonical.hpp"
-#include "messages/forgetting.hpp"
+#include "messages/entries/forgetting.hpp"
 #include "messages/schema/session.capnp.h"
 #include "tools/cli/messages.hpp"
 #include "tools/cli/unsent.hpp"

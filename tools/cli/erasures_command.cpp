@@ -2,7 +2,7 @@
 
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/tables/tables.hpp"
-#include "storage/upkeep/erasure_list.hpp"
+#include "storage/backup/erasure_list.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/unlocking.hpp"
 

@@ -1,6 +1,6 @@
 #include "tools/cli/file_card.hpp"
 
-#include "messages/json_fields.hpp"
+#include "messages/util/json_fields.hpp"
 
 #include <sodium.h>
 

@@ -1,7 +1,7 @@
 #include "tools/cli/file_transfer.hpp"
 
-#include "messages/pace.hpp"
-#include "messages/sync_directory.hpp"
+#include "messages/envelope/pace.hpp"
+#include "messages/util/sync_directory.hpp"
 
 #include <fcntl.h>
 #include <fstream>

@@ -4,7 +4,7 @@
 //   HOME/identities/NAME/uploads/HASH   the card of a private file, for a day: with the same key it is the same file to the cluster
 //   DIRECTORY/.HASH.part                a download
 
-#include "messages/file_io.hpp"
+#include "messages/util/file_io.hpp"
 #include "tools/cli/client.hpp"
 #include "tools/cli/file_card.hpp"
 

@@ -2,7 +2,7 @@
 // Heads that somebody has kept: --head of signet verify and signet restore, --checkpoint of signet verify, --since of signet seal.
 
 #include "messages/envelope/tree_heads.hpp"
-#include "storage/upkeep/verify.hpp"
+#include "storage/verification/verify.hpp"
 
 namespace signet::cli {
 

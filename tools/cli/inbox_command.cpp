@@ -2,7 +2,7 @@
 
 #include "messages/envelope/canonical.hpp"
 #include "messages/envelope/receipt.hpp"
-#include "messages/file_io.hpp"
+#include "messages/util/file_io.hpp"
 #include "messages/schema/identity.capnp.h"
 #include "messages/schema/message.capnp.h"
 #include "messages/schema/session.capnp.h"

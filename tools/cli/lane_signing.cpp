@@ -1,6 +1,6 @@
 #include "tools/cli/lane_signing.hpp"
 
-#include "messages/spans.hpp"
+#include "messages/util/spans.hpp"
 #include "tools/cli/unsent.hpp"
 
 #include <nlohmann/json.hpp>

@@ -1,6 +1,6 @@
 // signet member: who is in, and how much each may store.
 #include "messages/envelope/invitation.hpp"
-#include "messages/roster.hpp"
+#include "messages/entries/roster.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/invitation_link.hpp"

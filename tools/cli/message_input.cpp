@@ -1,6 +1,6 @@
 #include "tools/cli/message_input.hpp"
 
-#include "messages/file_io.hpp"
+#include "messages/util/file_io.hpp"
 
 #include <array>
 #include <poll.h>

@@ -1,6 +1,6 @@
 #include "tools/cli/printing.hpp"
 
-#include "messages/forgetting.hpp"
+#include "messages/entries/forgetting.hpp"
 #include "tools/cli/readable_body.hpp"
 #include "tools/cli/reading_keys.hpp"
 

@@ -3,7 +3,7 @@
 #include "storage/setup/encryption.hpp"
 #include "storage/setup/founding.hpp"
 #include "storage/setup/kept_keys.hpp"
-#include "storage/upkeep/erasure_list.hpp"
+#include "storage/backup/erasure_list.hpp"
 #include "tools/cli/backup_output.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/heads.hpp"

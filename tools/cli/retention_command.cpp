@@ -1,7 +1,7 @@
 // signet retention, signet member erase: how long contents are kept, and forgetting a person.
 
-#include "messages/forgetting.hpp"
-#include "messages/spans.hpp"
+#include "messages/entries/forgetting.hpp"
+#include "messages/util/spans.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/home.hpp"

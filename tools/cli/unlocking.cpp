@@ -1,6 +1,6 @@
 #include "tools/cli/unlocking.hpp"
 
-#include "messages/descriptor.hpp"
+#include "messages/util/descriptor.hpp"
 #include "storage/setup/encryption.hpp"
 #include "storage/setup/saved_text.hpp"
 #include "storage/tables/tables.hpp"

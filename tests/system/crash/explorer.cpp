@@ -296,7 +296,7 @@ int main(int argc, char** argv) {
   app.add_option("--keep", how.keep, "a directory for the image of the last state that failed");
   app.add_option("--tear", how.tear_bytes, "block of a torn write; below 512 the 120-byte meta write stays whole")
     ->capture_default_str();
-  app.add_option("--bug", how.bug, "a control: the workload has this bug (messages/hooks.hpp); succeed as soon as a state "
+  app.add_option("--bug", how.bug, "a control: the workload has this bug (messages/util/hooks.hpp); succeed as soon as a state "
                                    "fails, and fail if none does");
   CLI11_PARSE(app, argc, argv);
 #ifndef SIGNET_TEST_HOOKS

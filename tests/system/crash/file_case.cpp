@@ -4,7 +4,7 @@
 //   D number    it may be deleted from now on
 
 #include "messages/envelope/keys.hpp"
-#include "messages/sync_directory.hpp"
+#include "messages/util/sync_directory.hpp"
 #include "storage/files/inventory.hpp"
 #include "tests/system/crash/crash_store.hpp"
 

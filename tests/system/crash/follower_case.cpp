@@ -4,7 +4,7 @@
 // It says V, D, A and T (promises.hpp): V when the vote leaves, D when the answer to an append leaves, A when an applied
 // index becomes visible, T before a newer leader may replace records.
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/tables/tables.hpp"
 #include "storage/views/read.hpp"

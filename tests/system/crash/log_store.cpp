@@ -4,7 +4,7 @@
 // It says V, D, A and T (promises.hpp).
 
 #include "messages/envelope/labels.hpp"
-#include "messages/hooks.hpp"
+#include "messages/util/hooks.hpp"
 #include "storage/log/event_log.hpp"
 #include "tests/support/walk_log.hpp"
 #include "tests/system/crash/crash_store.hpp"

@@ -6,13 +6,13 @@
 // It says E (promises.hpp). A restart must show every such record, an unbroken chain, and views that are those of the log up
 // to the applied index: all replicated rows are computed again from the log and compared one by one.
 
-#include "messages/entries.hpp"
-#include "messages/hooks.hpp"
-#include "storage/beginning/arrival.hpp"
-#include "storage/forgetting/erasure.hpp"
-#include "storage/forgetting/steps.hpp"
+#include "messages/entries/entries.hpp"
+#include "messages/util/hooks.hpp"
+#include "storage/snapshot/arrival.hpp"
+#include "storage/retention/erasure.hpp"
+#include "storage/retention/steps.hpp"
 #include "storage/log/event_log.hpp"
-#include "storage/upkeep/verify.hpp"
+#include "storage/verification/verify.hpp"
 #include "storage/views/read.hpp"
 #include "tests/support/bot_turns.hpp"
 #include "tests/support/living_keys.hpp"

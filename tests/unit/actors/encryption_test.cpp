@@ -1,7 +1,7 @@
 // A data directory is encrypted, gets another lock, and is decrypted again, killed at every step on the way.
 #include "storage/setup/encryption.hpp"
 
-#include "messages/failpoints.hpp"
+#include "messages/util/failpoints.hpp"
 #include "storage/setup/founding.hpp"
 #include "storage/setup/kept_keys.hpp"
 #include "storage/tables/tables.hpp"

@@ -1,6 +1,6 @@
 #include "actors/fanout/news.hpp"
 
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/identity.hpp"
 #include "tests/support/bot_turns.hpp"

@@ -3,7 +3,7 @@
 #include "actors/fanout/fanout.hpp"
 #include "actors/replica/replica.hpp"
 #include "actors/supervision/guard.hpp"
-#include "messages/entries.hpp"
+#include "messages/entries/entries.hpp"
 #include "signet/bot.hpp"
 #include "storage/views/read.hpp"
 #include "tests/support/deterministic_system.hpp"

@@ -1,5 +1,5 @@
 // Backups of stores, what is refused of damaged and forged ones, and clusters that begin again from one.
-#include "storage/upkeep/backup.hpp"
+#include "storage/backup/backup.hpp"
 
 #include "messages/envelope/batch.hpp"
 #include "storage/replica/founding.hpp"

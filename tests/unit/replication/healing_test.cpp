@@ -1,6 +1,6 @@
 // A member whose store is damaged asks before it puts it aside.
 
-#include "storage/upkeep/log_repair.hpp"
+#include "storage/repair/log_repair.hpp"
 #include "tests/support/records_on_disk.hpp"
 #include "tests/support/replicator_world.hpp"
 

@@ -1,4 +1,4 @@
-#include "storage/views/apply.hpp"
+#include "storage/apply/apply.hpp"
 
 #include "tests/support/view_world.hpp"
 

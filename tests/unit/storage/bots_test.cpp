@@ -1,6 +1,6 @@
 // What the log may say of bots. A turn counts only if it is the next one of its conversation, for a cause that still waits,
 // under the newest epoch; all turns and messages of an entry count, or none. What is refused leaves no trace in any table.
-#include "storage/views/apply.hpp"
+#include "storage/apply/apply.hpp"
 #include "storage/views/bots.hpp"
 
 #include "tests/support/bot_turns.hpp"

@@ -1,6 +1,6 @@
 // Which records are folded, what is still proved and served then, and what `signet verify` makes of a beginning.
-#include "storage/beginning/tidying.hpp"
-#include "storage/folding/folded_runs.hpp"
+#include "storage/snapshot/tidying.hpp"
+#include "storage/retention/folded_runs.hpp"
 #include "storage/seals/proofs.hpp"
 #include "storage/views/quota.hpp"
 #include "tests/support/bot_turns.hpp"

@@ -1,5 +1,5 @@
 // Stores that are larger than the map that a command would take by itself.
-#include "storage/upkeep/verify.hpp"
+#include "storage/verification/verify.hpp"
 #include "tests/support/view_world.hpp"
 
 #include <boost/test/unit_test.hpp>

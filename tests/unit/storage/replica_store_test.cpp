@@ -1,7 +1,7 @@
 #include "storage/replica/store.hpp"
 
-#include "messages/entries.hpp"
-#include "messages/entry_reader.hpp"
+#include "messages/entries/entries.hpp"
+#include "messages/entries/entry_reader.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/tables/tables.hpp"
 #include "storage/views/read.hpp"

@@ -3,7 +3,7 @@
 
 #include "storage/seals/proofs.hpp"
 #include "storage/seals/seal_json.hpp"
-#include "storage/upkeep/verify.hpp"
+#include "storage/verification/verify.hpp"
 #include "tests/support/bot_turns.hpp"
 #include "tests/support/test_sealer.hpp"
 #include "tests/support/view_world.hpp"

@@ -1,8 +1,8 @@
 // Damage of every kind, and whether verify finds it. SIGNET_DAMAGES sets how many random damages of each kind are tried.
-#include "storage/upkeep/verify.hpp"
+#include "storage/verification/verify.hpp"
 
 #include "storage/replica/store.hpp"
-#include "storage/upkeep/describe.hpp"
+#include "storage/inspection/describe.hpp"
 #include "tests/support/bot_turns.hpp"
 #include "tests/support/records_on_disk.hpp"
 #include "tests/support/test_sealer.hpp"

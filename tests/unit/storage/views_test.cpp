@@ -1,7 +1,7 @@
 // Lanes and inboxes against a model that is slow and obvious; the read side of the views.
 #include "storage/views/read.hpp"
 
-#include "storage/upkeep/describe.hpp"
+#include "storage/inspection/describe.hpp"
 #include "tests/support/view_world.hpp"
 
 #include <boost/test/unit_test.hpp>

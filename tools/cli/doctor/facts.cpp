@@ -2,7 +2,7 @@
 
 #include "actors/admin/admin_server.hpp"
 #include "actors/bridge/stream.hpp"
-#include "messages/descriptor.hpp"
+#include "messages/util/descriptor.hpp"
 #include "storage/lmdb/data_file.hpp"
 #include "storage/setup/encryption.hpp"
 #include "storage/setup/founding.hpp"

@@ -1,0 +1,12 @@
+#pragma once
+// Uploads and downloads of attached clients (docs/protocol.md, 18.3).
+
+#include "actors/requests/question.hpp"
+#include "actors/files/files.hpp"
+
+namespace signet {
+
+/// On the keeper's thread.
+void attend_to_file(file_keeper& keeper, const file_door& door, const question& asked);
+
+} // namespace signet

@@ -1,0 +1,11 @@
+#pragma once
+// Versions of objects (docs/protocol.md, 19).
+
+#include "actors/requests/question.hpp"
+#include "storage/lmdb/environment.hpp"
+
+namespace signet {
+
+void attend_to_object(const storage::read_txn& txn, const question& asked);
+
+} // namespace signet

@@ -1,0 +1,12 @@
+#pragma once
+// Reads the entries of deletions.hpp, for entry_reader.cpp.
+
+#include "messages/entries/deletions.hpp"
+#include "messages/entries/field_reader.hpp"
+
+namespace signet {
+
+found_copies read_found_copies(field_reader& fields, schema::CopiesFound::Reader in);
+std::vector<erasure> read_restored_erasures(field_reader& fields, capnp::List<schema::Erasure>::Reader in);
+
+} // namespace signet

@@ -1,0 +1,248 @@
+#include "storage/backup/backup.hpp"
+
+#include "storage/snapshot/earlier_rows.hpp"
+#include "storage/snapshot/survey.hpp"
+#include "storage/views/folded.hpp"
+#include "storage/retention/husking.hpp"
+#include "storage/lmdb/data_file.hpp"
+#include "storage/log/event_log.hpp"
+#include "storage/metadata/rows.hpp"
+#include "storage/backup/file_upkeep.hpp"
+#include "storage/views/files.hpp"
+#include "storage/views/read.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <cstring>
+#include <fcntl.h>
+#include <sys/file.h>
+#include <thread>
+
+namespace signet::storage {
+namespace {
+
+namespace fs = std::filesystem;
+
+/// Payloads of one part, which is read in one transaction and written with one sync.
+constexpr std::size_t part_payload_bytes = 4U << 20;
+
+bool runs(const fs::path& data) {
+  const descriptor lock{::open((data / "writer.lock").c_str(), O_RDONLY | O_CLOEXEC)};
+  return lock && ::flock(lock.get(), LOCK_SH | LOCK_NB) != 0;
+}
+
+/// A stopped node may hold the entry that names the next beginning without having applied it. Replaying it needs that beginning as it was surveyed.
+beginning_mark beginning_until(const read_txn& txn, log_index end) {
+  const auto round = read_folding(txn);
+  for (auto index = next(read_applied(txn).index); round.waits() && index <= end; index = next(index)) {
+    const auto record = read_past(txn, index);
+    if (const auto* said = std::get_if<forgetting>(&record.entry.what); said && said->mark.index == round.cut)
+      return said->what == forgetting::kind::beginning ? said->mark : read_beginning(txn);
+  }
+  return read_beginning(txn);
+}
+
+/// The node had agreed to it before it was asked to wait.
+struct beginning_moved {};
+
+log_index let_go_by(const log_record& record) { return record.type == 1 ? remains_of(record.payload).value_or(remains{}).by : log_index{}; }
+
+/// Records from `behind` on, as many as fit; `behind` moves on, and `needed` to the newest entry that has let go of any of them.
+bytes read_part(const read_txn& txn, event_log::head& behind, log_index end, log_index& needed) {
+  bytes out;
+  const auto records = event_log::range(txn, next(behind.index), end, part_payload_bytes);
+  if (records.empty())
+    throw storage_failure(ec::corrupt, "log record " + to_string(next(behind.index)) + " is missing");
+  if (records.front().record.previous != behind.hash)
+    throw storage_failure(ec::corrupt, "log record " + to_string(next(behind.index)) + " does not name the hash of the one before it");
+  for (const auto& each : records) {
+    append_to_log_part(out, each.record);
+    needed = std::max(needed, let_go_by(each.record));
+  }
+  behind = {records.back().index, records.back().record.term, records.back().hash};
+  return out;
+}
+
+/// A transaction for each part: a long reader would make the node's file grow.
+class backup_run {
+public:
+  backup_run(const environment& store, const backup_options& options) : store_{store}, options_{options}, stood_{read_beginning(store.read())} {}
+
+  result<backup_manifest> write() {
+    if (auto begun = reach_the_end(); !begun)
+      return tl::make_unexpected(begun.error());
+    auto out = backup_writer::create(options_.file, options_.locked_with);
+    if (!out)
+      return tl::make_unexpected(out.error());
+    return write_beginning(*out)
+      .and_then([&] { return write_log(*out); })
+      .and_then([&] { return options_.with_files ? write_files(*out) : status{}; })
+      .and_then([&] { return options_.keys != nullptr ? out->add(backup_part_kind::keys, options_.keys->view()) : status{}; })
+      .and_then([&] { return out->finish(manifest_); })
+      .map([&] { return manifest_; });
+  }
+
+private:
+  read_txn read() const {
+    auto txn = store_.read();
+    if (read_beginning(txn) != stood_)
+      throw beginning_moved{};
+    return txn;
+  }
+
+  /// Contents go meanwhile: it must hold the entries that say why.
+  status reach_the_end() {
+    const auto txn = read();
+    auto now = begin_manifest(txn, options_);
+    if (!now)
+      return tl::make_unexpected(now.error());
+    if (value(manifest_.index) != 0 && now->beginning != manifest_.beginning)
+      throw beginning_moved{};
+    manifest_ = std::move(*now);
+    if (options_.with_files)
+      files_ = files_of_backup(txn, manifest_.index);
+    if (manifest_.index < needed_ || read_folding(txn).beginning.index < stood_.index || lacks_contents(txn))
+      return fail(ec::overloaded, "this node has not caught up with its cluster; wait, or take the backup on another one");
+    return {};
+  }
+
+  status add(backup_writer& out, backup_part_kind kind, bytes_view part, log_index done) {
+    auto added = out.add(kind, part);
+    if (options_.progress)
+      options_.progress(value(done), value(manifest_.index));
+    if (runs(options_.data))
+      std::this_thread::sleep_for(std::chrono::steady_clock::now() - rested_);
+    rested_ = std::chrono::steady_clock::now();
+    return added;
+  }
+
+  status write_beginning(backup_writer& out) {
+    beginning_mark found{manifest_.beginning.index};
+    if (value(found.index) == 0)
+      return {};
+    piece part;
+    log_index done{};
+    do {
+      part = read_piece(read(), found.index, part.next, part_payload_bytes);
+      if (!survey(found, part.rows))
+        break;
+      each_piece_row(part.rows, [&](const piece_row& one) {
+        if (one.where.slot != table::log::ref.slot)
+          return false;
+        done = decode_key<table::log>(one.what).index;
+        needed_ = std::max(needed_, let_go_by(decode_value<table::log>(one.what)));
+        return true;
+      });
+      if (auto added = add(out, backup_part_kind::rows, part.rows, done); !added)
+        return added;
+    } while (!part.next.empty());
+    if (found != manifest_.beginning)
+      throw storage_failure(ec::corrupt, "the rows with which the log begins do not have the digest that it names");
+    return reach_the_end();
+  }
+
+  /// A file that is missing may have been deleted since: then the backup goes on to the entry that says so. Else the node gets time to fetch it.
+  status write_files(backup_writer& out) {
+    constexpr int rounds_max = 20;
+    constexpr std::chrono::milliseconds fetch_time{500};
+    file_store files{options_.data, options_.encrypted_by};
+    std::set<digest> packed;
+    for (int round = 1;; ++round) {
+      std::erase_if(files_, [&](const file_row& row) { return !packed.insert(row.name.id()).second; });
+      const auto missing = pack_files(files_, files, [&](bytes_view part) { return add(out, backup_part_kind::files, part, manifest_.index); });
+      if (!missing)
+        return tl::make_unexpected(missing.error());
+      manifest_.files_missing = missing->size();
+      const bool is_last = missing->empty() || round == rounds_max || !runs(options_.data);
+      const bool may_come = options_.on_missing_files && options_.on_missing_files(*missing);
+      const auto is_deleted = [&](const file_row& row) { return !find_file(read(), row.name.id()); };
+      if (is_last || (!may_come && std::ranges::none_of(*missing, is_deleted)))
+        return {};
+      std::this_thread::sleep_for(std::ranges::all_of(*missing, is_deleted) ? std::chrono::milliseconds{} : fetch_time);
+      for (const auto& row : *missing)
+        packed.erase(row.name.id());
+      if (auto longer = reach_the_end().and_then([&] { return write_log(out); }); !longer)
+        return longer;
+    }
+  }
+
+  status write_log(backup_writer& out) {
+    auto& behind = written_;
+    if (const auto first = value(behind.index) == 0 ? event_log::find_linked(read(), manifest_.beginning.index) : std::nullopt)
+      behind = {first->index, first->record.term, first->hash};
+    status good;
+    while (good && behind.index < manifest_.index) {
+      const auto part = read_part(read(), behind, next(manifest_.index), needed_);
+      good = add(out, backup_part_kind::log, part, behind.index);
+      if (behind.index == manifest_.index && behind.hash != manifest_.head)
+        return fail(ec::corrupt, "log record " + to_string(behind.index) + " has changed while it was read");
+      if (good && behind.index == manifest_.index && needed_ > behind.index)
+        good = reach_the_end();
+    }
+    return good;
+  }
+
+  const environment& store_;
+  const backup_options& options_;
+  const beginning_mark stood_;
+  backup_manifest manifest_;
+  log_index needed_{};
+  event_log::head written_;
+  std::vector<file_row> files_;  // that the log up to the manifest's index names
+  std::chrono::steady_clock::time_point rested_ = std::chrono::steady_clock::now();
+};
+
+} // namespace
+
+result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options& options) {
+  const auto format = find_format(txn);
+  if (format && format->min_reader > format_version)
+    return fail(ec::wrong_format, options.data.string() + " was written by a newer version of signet");
+  const auto whose = find_identity(txn);
+  const auto members = find_members(txn);
+  const auto applied = read_applied(txn);
+  const auto end = runs(options.data) ? applied.index : event_log::find_head(txn).index;
+  const auto last = applied.index == log_index{} ? std::nullopt : event_log::find_linked(txn, end);
+  if (!format || !whose || !members || !last)
+    return fail(ec::not_found, options.data.string() + " holds no store that has ever run");
+  backup_manifest out;
+  out.written_by = SIGNET_VERSION;
+  out.store = *format;
+  out.encrypted_store = options.encrypted_by != nullptr;
+  out.cluster = whose->cluster;
+  out.members = members->members;
+  for (const auto& each : out.members)
+    if (each.id == whose->self)
+      out.node = each.address;
+  out.time = system_clock().wall();
+  out.index = end;
+  out.head = last->hash;
+  out.term = last->record.term;
+  out.applied = applied.index;
+  out.state_hash = applied.state_hash;
+  out.beginning = beginning_until(txn, end);
+  return out;
+}
+
+result<backup_manifest> take_backup(const backup_options& options) {
+  if (options.keys != nullptr && options.locked_with == nullptr)
+    return fail(ec::configuration, "keys are only kept in a backup that is locked");
+  if (auto whole = check_length_at_rest(options.data); !whole)
+    return tl::make_unexpected(whole.error());
+  auto store = environment::open({.directory = options.data, .read_only = true, .encrypted_by = options.encrypted_by}, all_tables());
+  if (!store)
+    return tl::make_unexpected(store.error());
+  (*store)->hold_beginning();
+  for (;;) {
+    try {
+      return backup_run{**store, options}.write();
+    } catch (const beginning_moved&) {
+      continue;
+    } catch (const storage_failure& failure) {
+      return fail(failure.code(), failure.why().context + ". Next: stop the node, signet verify " + options.data.string());
+    }
+  }
+}
+
+} // namespace signet::storage

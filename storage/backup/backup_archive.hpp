@@ -1,0 +1,120 @@
+#pragma once
+// BACKUP ARCHIVE: the event log up to one index in one file, and what it takes to know that it is whole.
+//
+// The log and its beginning are all there is to keep: views are computed from them. Records never change, so they can be read from a running node a
+// few MiB at a time, and all of them together are the state at one index.
+//
+// Grammar (integers big-endian; hash: BLAKE2b-256, label "backup"):
+//   archive  = version ‖ parts ‖ manifest ‖ size of the manifest u32 ‖ hash of the manifest 32
+//   version  = "signet-backup-1\n": in the clear | "signet-backup-2\n": locked
+//   part     = as many bytes as the manifest says of it, and of the hash that it says
+//   log      = records { size u32 ‖ value }: the values of table log (storage/log/event_log.hpp), from behind the beginning on, over all parts
+//   rows     = of the beginning (storage/snapshot/pieces.hpp), before the log
+//   tree     = only in files of `signet archive`, which hold nothing else: archive.hpp
+//   files    = behind the log: file_upkeep.hpp
+//   keys     = secrets of the node (storage/setup/kept_keys.hpp); only in a locked archive
+//   manifest = JSON, see backup_manifest. `tail -c 2000 FILE | strings` shows its end
+// The manifest stands last because it names the hashes of what is in front of it: an archive that broke off has none.
+//
+// In a locked archive every part is a box (messages/envelope/data_key.hpp) of what it would be, about "backup part " ‖ its number from 0
+// on, under a key of this archive alone; the manifest holds that key's lock. It stands in the clear itself, so that anybody can tell whose
+// backup this is and how far it goes: it names nodes, hashes and times, and nothing that people have said.
+
+#include "messages/util/descriptor.hpp"
+#include "messages/envelope/operator_key.hpp"
+#include "storage/raft/types.hpp"
+#include "storage/tables/tables.hpp"
+
+#include <filesystem>
+#include <functional>
+
+namespace signet::storage {
+
+enum class backup_part_kind : std::uint8_t { log, keys, rows, tree, files };
+struct backup_part {
+  backup_part_kind kind = backup_part_kind::log;
+  std::uint64_t size_bytes = 0;
+  digest hash;
+  bool operator==(const backup_part&) const = default;
+};
+/// What reading one takes in memory. A record alone has about 1 MiB at most.
+inline constexpr std::uint64_t backup_part_bytes_max = 64U << 20;
+
+struct backup_manifest {
+  std::string written_by;       ///< version of signet
+  format_row store;             ///< of the store whose log it is
+  cluster_id cluster;
+  std::string node;             ///< from whose store it was taken
+  wall_ms time{};               ///< when it was begun
+  log_index index{};            ///< of the last record
+  digest head;                  ///< hash of that record, and so of the whole log
+  signet::term term{};          ///< of that record
+  log_index applied{};          ///< what the node had applied: `index`, or less if it was stopped with entries behind
+  digest state_hash;            ///< of its views then
+  raft::configuration members;  ///< likewise
+  beginning_mark beginning;     ///< of the log; none in an archive
+  bool encrypted_store = false; ///< whether the node's own disk was encrypted
+  std::uint64_t files_missing = 0;  ///< that it should hold, and its node did not have
+  std::string lock;             ///< of the key of the parts; empty: they are in the clear
+  std::vector<backup_part> parts;
+  bool operator==(const backup_manifest&) const = default;
+
+  std::uint64_t size_bytes(backup_part_kind kind) const;
+  bool holds_keys() const { return size_bytes(backup_part_kind::keys) > 0; }
+};
+std::string to_text(const backup_manifest& what);
+/// malformed: names the field. wrong_format: a newer version of the archive or of the store. Fields that are not known are passed over.
+result<backup_manifest> read_backup_manifest(std::string_view text);
+
+/// The record goes behind `part`.
+void append_to_log_part(bytes& part, const log_record& record);
+/// Calls visit(record) for each, until it says false; then, or when the part ends within a record or holds none: false.
+bool read_log_part(bytes_view part, const std::function<bool(const log_record&)>& visit);
+
+/// Writes FILE.partial, and gives it its name when it is whole and synced. Without finish() nothing is left behind, but by a kill.
+class backup_writer {
+public:
+  /// already_exists; locked (another backup writes there); io, disk_full: with the file's name and what to do. `locked_with`: null: in
+  /// the clear; errors of operator_key::lock.
+  static result<backup_writer> create(const std::filesystem::path& file, const operator_key* locked_with = nullptr);
+  backup_writer(backup_writer&& other) noexcept;
+  backup_writer& operator=(backup_writer&&) = delete;
+  ~backup_writer();
+
+  /// Synced when it returns: what waits to be written stays little, so that the node's own syncs do not wait for it.
+  status add(backup_part_kind kind, bytes_view content);
+  /// `manifest` gets its parts here.
+  status finish(backup_manifest& manifest);
+
+private:
+  backup_writer() = default;
+  status write(bytes_view content);
+
+  std::filesystem::path file_, partial_;
+  descriptor out_;
+  std::vector<backup_part> parts_;
+  std::optional<data_key> key_;
+  std::string lock_;
+};
+
+class backup_reader {
+public:
+  /// Reads the manifest. not_found, io; malformed (no archive, or cut short), corrupt, wrong_format.
+  static result<backup_reader> open(const std::filesystem::path& file);
+  const backup_manifest& manifest() const { return manifest_; }
+  bool locked() const { return !manifest_.lock.empty(); }
+  /// For locked ones, before read(). Errors of operator_key::unlock.
+  status unlock(const operator_key& with);
+  /// The part at this place of manifest().parts. corrupt: it is not what the manifest says. configuration: it is locked.
+  result<bytes> read(std::size_t part) const;
+
+private:
+  backup_reader() = default;
+  std::filesystem::path file_;
+  descriptor in_;
+  backup_manifest manifest_;
+  std::vector<std::uint64_t> offsets_;
+  std::optional<data_key> key_;
+};
+
+} // namespace signet::storage

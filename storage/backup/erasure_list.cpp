@@ -1,0 +1,158 @@
+#include "storage/backup/erasure_list.hpp"
+
+#include "storage/views/folded.hpp"
+#include "storage/retention/copies.hpp"
+#include "storage/retention/erasure.hpp"
+#include "storage/retention/husking.hpp"
+#include "storage/views/read.hpp"
+
+#include <set>
+
+namespace signet::storage {
+namespace {
+
+constexpr std::string_view erasure_list_format = "signet-erasures-1";
+
+/// Every record that is not pruned, up to `end`.
+void each_kept_record(const environment& store, log_index end, const std::function<void(const read_txn&, const past_record&)>& visit) {
+  constexpr int records_per_transaction = 1'000;
+  for (log_index index{}; index < end;) {
+    const auto txn = store.read();
+    for (int i = 0; i < records_per_transaction && (index = next_kept(txn, index)) <= end; ++i)
+      visit(txn, read_past(txn, index));
+  }
+}
+
+/// An entry may have been refused: an unsend, because the recipient acknowledged the message in between.
+bool took_effect(const read_txn& txn, const forgetting& what) {
+  if (what.what == forgetting::kind::person)
+    return is_erased(txn, what.who);
+  if (what.what == forgetting::kind::inbox)
+    return inbox_position{what.place} <= inbox_gone(txn, what.who);
+  if (has_tombstone(txn, what.message))
+    return true;
+  const auto wish = settle_wish(txn, what);
+  if (wish)
+    return !*wish;
+  if (wish.error() != ec::acknowledged)
+    return false;
+  const auto record = read_past(txn, log_index{what.place});
+  return record.entry.left && std::ranges::count(record.entry.left->messages, what.message, &gone_message::link) > 0;
+}
+
+std::optional<erasure::kind> erasure_kind_of(forgetting::kind what) {
+  switch (what) {
+    case forgetting::kind::person: return erasure::kind::person;
+    case forgetting::kind::inbox: return erasure::kind::inbox;
+    case forgetting::kind::message: return erasure::kind::message;
+    default: return std::nullopt;
+  }
+}
+
+template <class Id>
+Id id_in(const nlohmann::json& from, const char* field) {
+  const auto id = Id::parse(from.at(field).get<std::string>());
+  if (!id || id->is_zero())
+    throw std::invalid_argument{std::string{"the field "} + field + " is not a hexadecimal identifier"};
+  return *id;
+}
+
+erasure erasure_in(const nlohmann::json& from) {
+  const auto* name = std::ranges::find(erasure_names, from.at("what").get<std::string>());
+  if (name == erasure_names.end())
+    throw std::invalid_argument{"the field what is not person, inbox or message"};
+  erasure out{static_cast<erasure::kind>(name - erasure_names.begin()), id_in<permalink>(from, "who")};
+  out.time = wall_ms{from.at("time_ms").get<std::uint64_t>()};
+  if (out.what != erasure::kind::person)
+    out.place = from.at("place").get<std::uint64_t>();
+  if (out.what == erasure::kind::message)
+    out.message = id_in<link>(from, "link");
+  return out;
+}
+
+} // namespace
+
+erasure_list export_erasures(const environment& store) {
+  const auto applied = read_applied(store.read());
+  const auto backups_ms = std::uint64_t{read_lives(store.read()).rules.backups} * 1'000;
+  erasure_list out{find_cluster(store.read()).value_or(cluster_id{}), {}, applied.last_time};
+  if (backups_ms != 0 && has_folded(store.read()))
+    out.since = wall_ms{value(out.time) - std::min(value(out.time), backups_ms)};
+  std::set<permalink> people;
+  const auto add = [&](const erasure& each) {
+    if (each.what != erasure::kind::person || people.insert(each.who).second)
+      out.erasures.push_back(each);
+  };
+  each_kept_record(store, applied.index, [&](const read_txn& txn, const past_record& record) {
+    if (const auto* restored = std::get_if<std::vector<erasure>>(&record.entry.what))
+      std::ranges::for_each(*restored, add);
+    const auto* said = std::get_if<forgetting>(&record.entry.what);
+    if (const auto kind = said ? erasure_kind_of(said->what) : std::nullopt; kind && took_effect(txn, *said))
+      add({*kind, said->who, said->message, said->place, record.entry.time});
+  });
+  // A person stays on the list when the record of their erasure is pruned.
+  scan<table::erased>(store.read(), {}, [&](const id_key<permalink>& key, const index_row&) {
+    add({erasure::kind::person, key.id, {}, 0, out.time});
+    return true;
+  });
+  return out;
+}
+
+std::vector<erasure> find_unapplied(const environment& restored, std::vector<erasure> erasures) {
+  const auto applied = read_applied(restored.read());
+  // An earlier restore may have given a message another log index than it had when it was erased.
+  std::map<link, log_index> readable;
+  for (const auto& each : erasures)
+    if (each.what == erasure::kind::message)
+      readable[each.message] = {};
+  each_kept_record(restored, readable.empty() ? log_index{} : applied.index, [&](const read_txn&, const past_record& record) {
+    const auto batch = batch_of(record.entry);
+    for (std::uint16_t leaf = 0; batch && leaf < batch->size(); ++leaf)
+      if (const auto found = readable.find(batch->link(leaf)); found != readable.end() && !batch->is_gone(leaf))
+        found->second = record.index;
+  });
+  for (auto& each : erasures)
+    if (each.what == erasure::kind::message && value(readable.at(each.message)) != 0)
+      each.place = value(readable.at(each.message));
+  std::erase_if(erasures, [&, txn = restored.read()](const erasure& each) {
+    if (each.what == erasure::kind::person)
+      return is_erased(txn, each.who);
+    return each.time < applied.last_time && (each.what == erasure::kind::inbox || value(readable.at(each.message)) == 0);
+  });
+  return erasures;
+}
+
+nlohmann::json to_json(const erasure& what) {
+  nlohmann::json out{{"what", erasure_names.at(static_cast<std::size_t>(what.what))}, {"who", what.who.hex()}, {"time_ms", value(what.time)}};
+  if (what.what != erasure::kind::person)
+    out["place"] = what.place;
+  if (what.what == erasure::kind::message)
+    out["link"] = what.message.hex();
+  return out;
+}
+
+nlohmann::json to_json(const erasure_list& what) {
+  auto erasures = nlohmann::json::array();
+  for (const auto& each : what.erasures)
+    erasures.push_back(to_json(each));
+  return {{"format", erasure_list_format}, {"cluster", what.cluster.hex()}, {"since_ms", value(what.since)}, {"time_ms", value(what.time)},
+          {"erasures", std::move(erasures)}};
+}
+
+result<erasure_list> read_erasure_list(std::string_view text) try {
+  const auto said = nlohmann::json::parse(text, [](int depth, auto, auto&) { return depth <= 3 ? true : throw std::invalid_argument{"it is nested too deeply"}; });
+  if (said.at("format") != erasure_list_format || !said.at("erasures").is_array())
+    return fail(ec::malformed, "its format is not " + std::string{erasure_list_format});
+  erasure_list out{id_in<cluster_id>(said, "cluster"), wall_ms{said.at("since_ms").get<std::uint64_t>()}, wall_ms{said.at("time_ms").get<std::uint64_t>()}};
+  for (const auto& each : said.at("erasures"))
+    out.erasures.push_back(erasure_in(each));
+  return out;
+} catch (const nlohmann::json::parse_error&) {
+  return fail(ec::malformed, "it is not JSON, or is cut short");
+} catch (const nlohmann::json::exception&) {
+  return fail(ec::malformed, "a field is missing or has the wrong type");
+} catch (const std::invalid_argument& why) {
+  return fail(ec::malformed, why.what());
+}
+
+} // namespace signet::storage

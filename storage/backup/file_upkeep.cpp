@@ -1,0 +1,126 @@
+#include "storage/backup/file_upkeep.hpp"
+
+#include "storage/retention/husking.hpp"
+#include "storage/views/files.hpp"
+#include "storage/views/read.hpp"
+
+namespace signet::storage {
+namespace {
+
+constexpr std::size_t files_part_bytes = 4 << 20, file_row_bytes = 89;
+
+struct packed_piece {
+  file_name name;
+  std::uint32_t first = 0;
+  bytes_view blocks;
+};
+
+status each_packed_piece(const backup_reader& from, const std::function<status(const packed_piece&)>& visit) {
+  constexpr std::size_t head_bytes = 4 + file_row_bytes + 4;
+  for (std::size_t number = 0; number < from.manifest().parts.size(); ++number) {
+    const auto part = from.manifest().parts[number].kind == backup_part_kind::files ? from.read(number) : bytes{};
+    if (!part)
+      return tl::make_unexpected(part.error());
+    for (bytes_view rest = *part; !rest.empty();) {
+      const bool fits = rest.size() >= head_bytes && rest.size() - head_bytes >= read_u32(rest.data());
+      const auto row = fits ? file_row::decode(rest.subspan(4, file_row_bytes)) : std::nullopt;
+      if (!row)
+        return fail(ec::corrupt, "part " + std::to_string(number + 1) + " of the backup holds no files");
+      const packed_piece piece{row->name, read_u32(&rest[head_bytes - 4]), rest.subspan(head_bytes, read_u32(rest.data()))};
+      if (auto taken = visit(piece); !taken)
+        return taken;
+      rest = rest.subspan(head_bytes + piece.blocks.size());
+    }
+  }
+  return {};
+}
+
+} // namespace
+
+std::vector<file_row> files_of_backup(const read_txn& txn, log_index end) {
+  std::map<digest, file_row> rows;
+  for (const auto& row : read_files(txn, std::nullopt, SIZE_MAX))
+    if (row.stored)
+      rows.emplace(row.name.id(), row);
+  // A stopped node may hold acknowledged entries that it has not applied.
+  for (auto index = next(read_applied(txn).index); index <= end; index = next(index)) {
+    const auto record = read_past(txn, index);
+    if (const auto* change = std::get_if<file_change>(&record.entry.what); change && change->what == file_change::kind::stored)
+      rows.emplace(change->file.id(), file_row{change->file, index, true});
+  }
+  std::vector<file_row> out;
+  for (const auto& [id, row] : rows)
+    out.push_back(row);
+  return out;
+}
+
+result<std::vector<file_row>> pack_files(std::span<const file_row> rows, file_store& files, const std::function<status(bytes_view part)>& add) {
+  std::vector<file_row> missing;
+  bytes part;
+  status good;
+  const auto flush = [&] {
+    good = good.and_then([&] { return part.empty() ? status{} : add(part); });
+    part.clear();
+  };
+  for (auto row = rows.begin(); good && row != rows.end(); ++row) {
+    const auto whole = check_copy(files, *row, [&](const copy_check::piece& piece) {
+      append_u32(part, static_cast<std::uint32_t>(piece.blocks.size()));
+      row->encode(part);
+      append_u32(part, piece.first);
+      append(part, piece.blocks);
+      if (part.size() >= files_part_bytes)
+        flush();
+    });
+    if (!whole)
+      missing.push_back(*row);
+  }
+  flush();
+  return good.map([&] { return std::move(missing); });
+}
+
+result<std::vector<file_row>> restore_files(const backup_reader& from, const environment& restored, file_store& into) {
+  each_stored_file(restored, [&](const file_row& row) {
+    if (into.has(row.name.id()) && !check_copy(into, row))
+      stored_file{into, row}.distrust();
+    return true;
+  });
+  std::optional<stored_file> file;
+  const auto written = each_packed_piece(from, [&](const packed_piece& piece) -> status {
+    if (!file || file->name() != piece.name) {
+      const auto row = find_file(restored.read(), piece.name.id());
+      if (!row)
+        return {};  // it was deleted while the backup was taken
+      file.emplace(into, *row);
+    }
+    if (piece.first > file->held())
+      return fail(ec::corrupt, "the backup lacks a part of file " + piece.name.id().hex());
+    return file->add(piece.first, piece.blocks);
+  });
+  std::vector<file_row> missing;
+  each_stored_file(restored, [&](const file_row& row) {
+    if (written && !check_copy(into, row))
+      missing.push_back(row);
+    return true;
+  });
+  return written.map([&] { return std::move(missing); });
+}
+
+status verify_files(const std::filesystem::path& data, const verify_options& options, verify_report& report) {
+  const auto store = environment::open({.directory = data, .read_only = true, .encrypted_by = options.encrypted_by}, all_tables());
+  if (!store)
+    return tl::make_unexpected(store.error());
+  file_store files{data, options.encrypted_by};
+  each_stored_file(**store, [&](const file_row& row) {
+    ++report.files;
+    if (const auto whole = check_copy(files, row); !whole) {
+      const auto problem = whole.error().code == ec::not_found ? whole.error().context : render(whole.error());
+      report.level = verify_level::repairable;
+      if (++report.findings_total <= options.findings_max)
+        report.findings.push_back({verify_level::repairable, "file", "files", row.name.id().hex(), problem});
+    }
+    return true;
+  });
+  return {};
+}
+
+} // namespace signet::storage

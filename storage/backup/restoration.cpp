@@ -1,0 +1,225 @@
+// A store from a backup: the second half of backup.hpp.
+#include "messages/util/sync_directory.hpp"
+#include "storage/views/folded.hpp"
+#include "storage/lmdb/store_files.hpp"
+#include "storage/log/entry_proofs.hpp"
+#include "storage/metadata/rows.hpp"
+#include "storage/backup/backup.hpp"
+#include "storage/backup/file_upkeep.hpp"
+#include "storage/verification/log_replay.hpp"
+#include "storage/backup/restore_note.hpp"
+#include "storage/views/read.hpp"
+
+#include <algorithm>
+#include <cstring>
+#include <fcntl.h>
+#include <sys/file.h>
+
+namespace signet::storage {
+namespace {
+
+namespace fs = std::filesystem;
+
+std::string node_names(const raft::configuration& members) {
+  std::string out;
+  for (const auto& each : members)
+    out += (out.empty() ? "" : ", ") + each.address;
+  return out;
+}
+
+fs::path restoring_in(const fs::path& data) { return data / "restoring"; }
+
+status check_empty(const fs::path& data) {
+  std::error_code failed;
+  for (fs::directory_iterator each{data, failed}, end; !failed && each != end; each.increment(failed))
+    if (each->path().filename() != "keys" && each->path().filename() != "files" && each->path() != restoring_in(data) &&
+        each->path().filename() != restore_note_name)
+      return fail(ec::already_exists, data.string() + " is not empty: it holds " + each->path().filename().string() +
+                                        ". Name another directory; nothing is restored over what stands");
+  return failed ? fail(ec::io, "read " + data.string() + ": " + failed.message()) : status{};
+}
+
+/// Of the backup's members, whose store this shall be.
+result<std::string> choose_member(const raft::configuration& members, const std::string& node) {
+  const bool known = std::any_of(members.begin(), members.end(), [&](const auto& each) { return each.address == node; });
+  if (known)
+    return node;
+  if (!node.empty())
+    return fail(ec::configuration, "node " + node + " is no member of this backup's cluster; there are: " + node_names(members));
+  if (members.size() == 1)
+    return members.front().address;
+  return fail(ec::configuration,
+              "this backup is of a cluster of several nodes: " + node_names(members) +
+                ". While others live, a lost one is not restored: signet recover --config FILE --name NODE. If all are lost: keep every "
+                "one stopped, restore this backup for each, with --name NODE, then start them");
+}
+
+} // namespace
+
+result<restoration> restoration::begin(const backup_reader& from, restore_options options) {
+  if (from.manifest().size_bytes(backup_part_kind::tree) > 0)
+    return fail(ec::configuration, "this is a file of signet archive, from which no store can be made; name one of signet backup");
+  auto node = choose_member(from.manifest().members, options.node);
+  if (!node)
+    return tl::make_unexpected(node.error());
+  options.node = std::move(*node);
+  restoration out{from, std::move(options)};
+  const auto& data = out.options_.data;
+  descriptor lock{::open(data.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+  if (!lock)
+    return fail(ec::io, "open " + data.string() + ": " + std::strerror(errno));
+  if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
+    return fail(ec::locked, "another restore works in " + data.string());
+  if (auto empty = check_empty(data); !empty)
+    return tl::make_unexpected(empty.error());
+  std::error_code failed;
+  const auto free_bytes = fs::space(data, failed).available;
+  const auto needed = from.manifest().size_bytes(backup_part_kind::log) + from.manifest().size_bytes(backup_part_kind::rows);
+  if (!failed && free_bytes < needed)
+    return fail(ec::disk_full, data.string() + " has " + std::to_string(free_bytes >> 20) + " MiB free, and the log alone needs " +
+                                 std::to_string((needed >> 20) + 1));
+  out.lock_ = std::move(lock);
+  return out;
+}
+
+restoration::restoration(restoration&& other) noexcept = default;
+
+restoration::~restoration() {
+  std::error_code ignored;
+  if (lock_)
+    fs::remove_all(restoring_in(options_.data), ignored);
+}
+
+result<std::uint64_t> restoration::rebuild(std::shared_ptr<const data_key> encrypted_by) {
+  // Every part first: damage is found before anything is written.
+  for (std::size_t part = 0; part < from_->manifest().parts.size(); ++part)
+    if (auto whole = from_->read(part); !whole)
+      return tl::make_unexpected(whole.error());
+  std::error_code failed;
+  fs::remove_all(restoring_in(options_.data), failed);
+  constexpr std::uint64_t store_bytes_a_byte_max = 16;  // views and half-empty pages beside the log
+  auto map_bytes = options_.map_bytes != 0 ? options_.map_bytes : ample_map_bytes(options_.data);
+  for (const auto& part : from_->manifest().parts)
+    map_bytes += part.kind == backup_part_kind::files ? 0 : store_bytes_a_byte_max * part.size_bytes;
+  auto into = environment::open({.directory = restoring_in(options_.data), .map_bytes = map_bytes, .encrypted_by = std::move(encrypted_by)},
+                                all_tables());
+  if (!into)
+    return tl::make_unexpected(into.error());
+  try {
+    return replay(**into);
+  } catch (const storage_failure& failure) {
+    // LMDB cannot say that a disk is full.
+    if (failure.code() == ec::io && fs::space(options_.data, failed).available < (64U << 20))
+      return fail(ec::disk_full, options_.data.string() + " is full; nothing has been restored");
+    return tl::make_unexpected(failure.why());
+  }
+}
+
+result<std::uint64_t> restoration::replay(environment& into) {
+  const auto& manifest = from_->manifest();
+  std::uint64_t signatures = 0;
+  event_log::head head;
+  log_index members_index{};
+  bytes members;
+  std::vector<known_head> heads = options_.heads;
+  const auto refuse = [](log_index index, const std::string& why) { throw storage_failure(ec::corrupt, "log record " + to_string(index) + " " + why); };
+  const auto check = [&](log_index index, const log_record& record) {
+    if (index == next(head.index) && record.previous != head.hash)
+      refuse(index, "does not name the hash of the one before it");
+    if (record.term < head.term || record.type < 1 || record.type > 3)
+      refuse(index, "has no good term or type");
+    if (record.type == 1) {
+      const auto proven = check_proofs(record.payload);
+      if (!proven)
+        refuse(index, "holds what nobody has signed: " + proven.error().context);
+      signatures += proven->verified;
+    } else if (record.type == 3) {
+      members_index = index;
+      members = to_bytes(record.payload);
+    }
+    head = {index, record.term, record_hash(index, record)};
+    std::erase_if(heads, [&](const auto& known) { return known.index == index && known.hash == head.hash; });
+  };
+  bool begun = false;
+  const auto take = [&](log_replay& store, const log_record& record) {
+    if (!std::exchange(begun, true) && !store.begin(manifest.beginning))
+      refuse(head.index, "is not the beginning that the manifest names");
+    check(next(head.index), record);
+    store.take(head.index, record);
+    if (head.index == manifest.applied && (store.state_hash() != manifest.state_hash || members != raft::encode(manifest.members)))
+      refuse(head.index, "leads to another state than the node had");
+    return true;
+  };
+
+  log_replay store{into, [&](const husk_doubt& doubt) {
+    if (doubt.what != husk_doubt::kind::still_there)  // that was copied before it went, and goes now
+      throw storage_failure(ec::corrupt, "log record " + to_string(doubt.index) + " " + doubt.text());
+  }};
+  for (std::size_t part = 0; part < manifest.parts.size(); ++part) {
+    const auto kind = manifest.parts[part].kind;
+    if (kind == backup_part_kind::keys || kind == backup_part_kind::files)
+      continue;
+    const auto content = from_->read(part);
+    if (!content)
+      return tl::make_unexpected(content.error());
+    if (kind == backup_part_kind::rows ? begun || !store.load(manifest.beginning.index, *content, check)
+                                       : !read_log_part(*content, [&](const log_record& record) { return take(store, record); }))
+      return fail(ec::corrupt, "behind log record " + to_string(head.index) + " stands none");
+    if (options_.progress)
+      options_.progress(value(head.index), value(manifest.index));
+  }
+  store.finish();
+
+  auto txn = into.write();
+  if (head.index != manifest.index || head.hash != manifest.head || head.term != manifest.term)
+    return fail(ec::corrupt, "the log ends at " + to_string(head.index) + ":" + head.hash.hex() + " in term " + to_string(head.term) +
+                               ", and the manifest says " + to_string(manifest.index) + ":" + manifest.head.hex() + " in term " +
+                               to_string(manifest.term));
+  if (!begun || read_folding(txn).beginning != manifest.beginning)
+    return fail(ec::corrupt, "the log names another beginning than the manifest");
+  if (!heads.empty())
+    return fail(ec::corrupt, "the head " + to_string(heads.front().index) + ":" + heads.front().hash.hex() +
+                               " does not stand in this log: it is older than that head, has folded that record, or has been rewritten");
+  if (find_cluster(txn).value_or(manifest.cluster) != manifest.cluster)
+    return fail(ec::corrupt, "the log is one of another cluster");
+  const auto here = raft::decode_configuration(members).value_or(raft::configuration{});
+  const auto self = std::find_if(here.begin(), here.end(), [&](const auto& each) { return each.address == options_.node; });
+  if (self == here.end())
+    return fail(ec::configuration, "the end of this log takes node " + options_.node + " out of the cluster");
+  put_format(txn);
+  put_identity(txn, {manifest.cluster, self->id});
+  put_store_id(txn, random_id<peer::store_id>(*options_.random));
+  // Nobody has voted in the cluster that begins here, and its first election takes a new term.
+  put_hard_state(txn, {head.term, {}});
+  put_members(txn, members_index, members);
+  put_restored(txn, head.index);
+  txn.commit();
+  return signatures;
+}
+
+result<restoration::loose_ends> restoration::complete(const std::shared_ptr<const data_key>& encrypted_by, std::vector<erasure> erasures, wall_ms now) try {
+  const auto store = environment::open({.directory = restoring_in(options_.data), .read_only = true, .encrypted_by = encrypted_by}, all_tables());
+  if (!store)
+    return tl::make_unexpected(store.error());
+  file_store files{options_.data, encrypted_by};
+  auto missing = restore_files(*from_, **store, files);
+  if (!missing)
+    return tl::make_unexpected(missing.error());
+  const erasure_list note{from_->manifest().cluster, {}, now, find_unapplied(**store, std::move(erasures))};
+  return write_restore_note(options_.data, note).map([&] { return loose_ends{std::move(*missing), note.erasures.size()}; });
+} catch (const storage_failure& failure) {
+  return tl::make_unexpected(failure.why());
+}
+
+status restoration::publish() {
+  const auto made = restoring_in(options_.data) / "data.mdb", place = options_.data / "data.mdb";
+  std::error_code failed;
+  if (fs::exists(place, failed))
+    return fail(ec::already_exists, place.string() + " has been made meanwhile");
+  // The file is synced. A crash before this: no store stands; after it: all of it.
+  if (::rename(made.c_str(), place.c_str()) != 0)
+    return fail(ec::io, "rename " + made.string() + ": " + std::strerror(errno));
+  return sync_directory(options_.data);
+}
+
+} // namespace signet::storage

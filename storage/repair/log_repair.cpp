@@ -1,0 +1,95 @@
+#include "storage/repair/log_repair.hpp"
+
+#include "storage/views/folded.hpp"
+#include "storage/retention/erasure.hpp"
+#include "storage/lmdb/map_fault.hpp"
+#include "storage/log/event_log.hpp"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+namespace signet::storage {
+
+std::optional<log_index> find_damaged_record(const std::string& failure) {
+  constexpr std::string_view begins = "table log, key ";
+  constexpr std::size_t key_bytes = 10;
+  if (!failure.starts_with(begins) || failure.size() < begins.size() + 2 * key_bytes)
+    return std::nullopt;
+  const auto key = from_hex(std::string_view{failure}.substr(begins.size(), 2 * key_bytes));
+  return key && read_u64(key->data() + 2) != 0 ? std::optional{log_index{read_u64(key->data() + 2)}} : std::nullopt;
+}
+
+std::optional<bytes> read_record(const read_txn& txn, log_index index) {
+  const auto found = event_log::find(txn, index);
+  if (!found)
+    return std::nullopt;
+  bytes out;
+  found->encode(out);
+  return out;
+}
+
+namespace {
+
+using given_records = std::map<log_index, bytes>;
+
+/// Throws for the next damaged record that it meets.
+status put_back(environment& store, const std::set<log_index>& which, given_records& given, const record_source& fetch) {
+  auto txn = store.write();
+  // From the end: then the record that names the next one to be put back is sound.
+  for (auto at = which.rbegin(); at != which.rend(); ++at) {
+    const auto behind = event_log::find(txn, next(*at));
+    if (!behind)
+      return fail(ec::not_found, "no record names log record " + to_string(*at));
+    const auto named = behind->previous;
+    if (!given.contains(*at)) {
+      auto fetched = fetch(*at, read_lives(txn).newest);
+      if (!fetched)
+        return tl::make_unexpected(fetched.error());
+      given.emplace(*at, std::move(*fetched));
+    }
+    const auto record = log_record::decode(given.at(*at));
+    if (!record || record_hash(*at, *record) != named)
+      return fail(ec::bad_signature, "what another node holds as log record " + to_string(*at) + " is not what stood here");
+    put<table::log>(txn, {*at}, *record);
+  }
+  // If a length on the page was hit, too, putting the record has moved its neighbours.
+  constexpr std::uint64_t near = 64, read_at_start = 1'024;
+  const auto last = value(event_log::find_head(txn).index);
+  const auto check = [&](std::uint64_t first, std::uint64_t end) {
+    for (auto at = std::max<std::uint64_t>(first, 1); at <= std::min(end, last); ++at)
+      if (!event_log::find_linked(txn, log_index{at}) && !is_folded(txn, log_index{at}))
+        throw storage_failure(ec::corrupt, "log record " + std::to_string(at) + " is missing");
+  };
+  for (const auto index : which)
+    check(value(index) > near ? value(index) - near : 1, value(index) + near);
+  check(last > read_at_start ? last - read_at_start : 1, last);
+  txn.commit();
+  return {};
+}
+
+} // namespace
+
+result<std::vector<log_index>> repair_records(const replica_options& options, const std::vector<log_index>& which,
+                                              const record_source& fetch) {
+  constexpr std::size_t records_max = 1'000;  // beyond it a new store is quicker
+  const reading_map throughout;  // it writes on pages that are known to be damaged: what that breaks may show at any free()
+  auto env = environment::open(environment_options_of(options), all_tables());
+  if (!env)
+    return tl::make_unexpected(env.error());
+  std::set<log_index> todo{which.begin(), which.end()};
+  given_records given;
+  for (;;) {
+    try {
+      if (auto done = put_back(**env, todo, given, fetch); !done)
+        return tl::make_unexpected(done.error());
+      return std::vector<log_index>{todo.begin(), todo.end()};
+    } catch (const storage_failure& why) {
+      const auto another = find_damaged_record(why.why().context);
+      if (!another || todo.size() >= records_max || !todo.insert(*another).second)
+        return tl::make_unexpected(why.why());
+    }
+  }
+}
+
+} // namespace signet::storage

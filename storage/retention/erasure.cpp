@@ -1,0 +1,248 @@
+#include "storage/retention/erasure.hpp"
+
+#include "messages/util/hooks.hpp"
+#include "storage/snapshot/earlier_rows.hpp"
+#include "storage/views/folded.hpp"
+#include "storage/retention/sweep.hpp"
+#include "storage/retention/copies.hpp"
+#include "storage/retention/husking.hpp"
+#include "storage/retention/steps.hpp"
+#include "storage/views/actors.hpp"
+#include "storage/views/bots.hpp"
+#include "storage/views/level.hpp"
+#include "storage/views/quota.hpp"
+#include "storage/views/readers.hpp"
+#include "storage/views/runs.hpp"
+
+namespace signet::storage {
+namespace {
+
+/// A bot may be at work on it from the moment that it is accepted.
+bool is_acknowledged(const read_txn& txn, const permalink& recipient, inbox_position position) {
+  bool out = find_bot(txn, recipient).has_value();
+  scan<table::cursors>(txn, recipient.view(), [&](const cursor_key& key, const cursor_row& row) {
+    out = out || (key.identity == recipient && row.position >= position);
+    return !out && key.identity == recipient;
+  });
+  return out;
+}
+
+bool is_own_post(const read_txn& txn, const forgetting& what) { return find_posts(txn, log_index{what.place}, what.who).contains(what.message); }
+
+tl::expected<std::uint16_t, ec> find_own_message(const read_txn& txn, const forgetting& what) {
+  const log_index index{what.place};
+  if (what.place == 0 || index > read_applied(txn).index)
+    return tl::make_unexpected(ec::not_found);
+  const auto record = read_past(txn, index);
+  const auto batch = batch_of(record.entry);
+  for (std::uint16_t leaf = 0; batch && leaf < batch->size(); ++leaf) {
+    const auto header = read_header(batch->body(leaf));
+    if (!header || (header->author != what.who && header->recipient != what.who) || batch->link(leaf) != what.message)
+      continue;
+    const auto position = position_of(txn, header->recipient, index, leaf);
+    if (value(position) != 0 && header->recipient != what.who && is_acknowledged(txn, header->recipient, position))
+      return tl::make_unexpected(ec::acknowledged);
+    if (value(position) != 0)
+      return leaf;
+  }
+  return tl::make_unexpected(ec::not_found);
+}
+
+/// The message goes wherever it is or appears later: in this record, as a copy, or sent again after a restore.
+void erase_everywhere(husking& work, log_index index, const link& message) {
+  put<table::tombstones>(work.at.txn, {digest{message.raw}}, {work.at.index});
+  if (value(index) == 0 || index >= work.at.index)
+    return;
+  const auto record = work.read(index);
+  const auto batch = batch_of(record.entry);
+  for (std::uint16_t leaf = 0; batch && leaf < batch->size(); ++leaf)
+    if (batch->link(leaf) == message)
+      work.parts_of(record).leaves.insert(leaf);
+  delete_copies_of(work, index, message);
+}
+
+void erase_message(husking& work, const forgetting& what) {
+  if (is_own_post(work.at.txn, what))
+    erase_everywhere(work, log_index{what.place}, what.message);
+  else
+    work.parts_of(log_index{what.place}).leaves.insert(*find_own_message(work.at.txn, what));
+}
+
+bool is_cleared(const read_txn& txn, const permalink& who, inbox_position up_to) { return up_to <= inbox_gone(txn, who); }
+
+void erase_person(applying& at, const permalink& who) {
+  put<table::erased>(at.txn, {who}, {at.index});
+  erase_sessions(at, who);
+  at.moved.clear();  // no bot is told of him any more
+  for (const auto& each : read_bots(at.txn))
+    forget_user(at.txn, each.bot, who);
+  forget_about(at.txn, who);
+  forget_readers(at.txn, at.index, who);
+  at.earlier.let_go(table::conversations::ref, {}, [who](const row& found) { return decode_key<table::conversations>(found).user == who; });
+  at.earlier.let_go(table::bot_timers::ref, {}, [who](const row& found) { return decode_key<table::bot_timers>(found).user == who; });
+  at.earlier.let_go(table::dead_letters::ref, {}, [who](const row& found) { return decode_value<table::dead_letters>(found).user == who; });
+  const auto newest = find_identity(at.txn, who);  // a restored store may never have known them
+  for (auto version = newest ? newest->version : 0; version > 0; --version)
+    erase<table::identity_versions>(at.txn, {who, version});
+  clear_inbox(at.txn, who, read_inbox_head(at.txn, who));
+  person_row nobody;
+  nobody.banned = true;
+  put<table::people>(at.txn, {who}, nobody);
+}
+
+} // namespace
+
+lives_row read_lives(const read_txn& txn) { return read_named<table::state, lives_row>(txn, "lives"); }
+
+bool is_erased(const read_txn& txn, const permalink& who) { return txn.count(table::erased::ref) > 0 && get<table::erased>(txn, {who}); }
+
+inbox_position inbox_gone(const read_txn& txn, const permalink& who) {
+  return std::max(get<table::clearing>(txn, {who}).value_or(cursor_row{}).position, get<table::cleared>(txn, {who}).value_or(cursor_row{}).position);
+}
+
+bool is_signed_by_erased(const read_txn& txn, const stored_batch& batch) {
+  const auto key = txn.count(table::erased::ref) == 0 ? std::nullopt : find_key(txn, batch.signer());
+  return key && is_erased(txn, key->identity);
+}
+
+void clear_inbox(write_txn& txn, const permalink& who, inbox_position up_to) {
+  if (is_cleared(txn, who, up_to))
+    return;
+  put<table::clearing>(txn, {who}, {up_to});
+  count_read(txn, who, up_to);
+}
+
+void purge_record(husking& work, const past_record& record) {
+  const auto& txn = work.at.txn;
+  if (const auto batch = batch_of(record.entry))
+    each_header(*batch, [&, all = is_signed_by_erased(txn, *batch)](std::uint16_t leaf, const message_header& header) {
+      if (all || is_erased(txn, header.recipient))
+        work.parts_of(record).leaves.insert(leaf);
+    });
+  if (const auto* bot = std::get_if<committed_content>(&record.entry.what)) {
+    for (std::uint16_t i = 0; i < bot->turns.size(); ++i)
+      if (is_erased(txn, bot->turns[i].user))
+        work.parts_of(record).items.insert(i);
+    each_actor_part(bot->turns, [&](std::uint16_t item, const bot_turn&, const auto& part) {
+      if (is_erased(txn, person_of(part)))
+        work.parts_of(record).items.insert(item);
+    });
+  }
+  delete_copies_in(work, record, {}, 0);
+  if (const auto version = version_of(record.entry); version && is_erased(txn, version->permalink()))
+    work.parts_of(record).leaves.insert(0);
+  if (record.entry.kind == entry_kind::security_events)  // only these name addresses
+    work.drop_events(record, [&](const event_row& event) { return is_erased(txn, permalink::from(event.subject).value_or(permalink{})); });
+}
+
+ec judge_forgetting(const read_txn& txn, const forgetting& what) {
+  using kind = forgetting::kind;
+  if (what.what == kind::person)
+    return !find_identity(txn, what.who) ? ec::unknown_identity : find_bot(txn, what.who) ? ec::not_authorized : ec::ok;
+  if (what.what != kind::message && what.what != kind::inbox)
+    return ec::ok;
+  if (const auto may = read_person(txn, what.who).banned ? ec::banned : judge_key(txn, what.who, what.device, key_purpose::sign); may != ec::ok)
+    return may;
+  if (what.what == kind::inbox || is_own_post(txn, what))
+    return ec::ok;
+  const auto leaf = find_own_message(txn, what);
+  return leaf ? ec::ok : leaf.error();
+}
+
+tl::expected<std::optional<forgetting>, ec> settle_wish(const read_txn& txn, forgetting wish) {
+  if (wish.what == forgetting::kind::inbox) {
+    wish.place = std::min(wish.place, value(read_inbox_head(txn, wish.who)));
+    return is_cleared(txn, wish.who, inbox_position{wish.place}) ? std::nullopt : std::optional{wish};
+  }
+  if (wish.place == 0 || wish.place > value(read_applied(txn).index))
+    return tl::make_unexpected(ec::not_found);
+  const auto posts = find_posts(txn, log_index{wish.place}, wish.who);
+  if (wish.message.is_zero() && !posts.empty() && is_folded(txn, log_index{wish.place})) {
+    if (posts.size() > 1)
+      return tl::make_unexpected(ec::not_found);
+    wish.message = *posts.begin();
+  }
+  if (posts.contains(wish.message))
+    return wish;
+  if (is_folded(txn, log_index{wish.place}) || has_tombstone(txn, wish.message))
+    return std::nullopt;
+  const auto record = read_past(txn, log_index{wish.place});
+  const auto batch = batch_of(record.entry);
+  if (wish.message.is_zero() && batch && batch->size() == 1)
+    wish.message = batch->link(0);
+  if (posts.contains(wish.message))
+    return wish;
+  return find_own_message(txn, wish).map([&](std::uint16_t leaf) { return batch->is_gone(leaf) ? std::nullopt : std::optional{wish}; });
+}
+
+void take_entry(applying& at, const forgetting& what, entry_result& out) {
+  using kind = forgetting::kind;
+  out.identity = what.who;
+  out.code = judge_forgetting(at.txn, what);
+  if (out.code != ec::ok)
+    return;
+  auto standing = read_lives(at.txn);
+  husking work{at, what.what == kind::step ? std::min(what.place, step_budget) : step_budget};
+  switch (what.what) {
+    case kind::rules: standing.rules = what.rules; break;
+    case kind::message: erase_message(work, what); break;
+    case kind::inbox: clear_inbox(at.txn, what.who, std::min(inbox_position{what.place}, read_inbox_head(at.txn, what.who))); break;
+    case kind::step: take_step(work, standing, std::min(what.until, at.now)); break;
+    case kind::cut:
+    case kind::beginning: out.code = settle_cut(at, what); break;
+    case kind::person:
+      if (!is_erased(at.txn, what.who)) {
+        erase_person(at, what.who);
+        standing.people.wanted = at.index;
+      }
+  }
+  work.finish();
+  standing.newest = at.index;
+  put_named<table::state>(at.txn, "lives", standing);
+}
+
+void take_entry(applying& at, const std::vector<erasure>& what, entry_result& out) {
+  if (at.level < level_of_copies)
+    return;
+  auto standing = read_lives(at.txn);
+  husking work{at, step_budget};
+  for (const auto& each : what) {
+    if (each.what == erasure::kind::message) {
+      erase_everywhere(work, log_index{each.place}, each.message);
+    } else if (each.what == erasure::kind::inbox) {
+      clear_inbox(at.txn, each.who, std::min(inbox_position{each.place}, read_inbox_head(at.txn, each.who)));
+    } else if (!is_erased(at.txn, each.who) && !find_bot(at.txn, each.who)) {
+      erase_person(at, each.who);
+      standing.people.wanted = at.index;
+    }
+  }
+  work.finish();
+  standing.newest = at.index;
+  put_named<table::state>(at.txn, "lives", standing);
+  out.code = ec::ok;
+}
+
+void keep_only_what_counts(applying& at, const entry_result& out) {
+  husking work{at};
+  const auto* bot = std::get_if<committed_content>(&at.entry.what);
+  for (std::uint16_t leaf = 0; leaf < out.outcomes.size(); ++leaf)
+    if (const auto code = out.outcomes[leaf].code; code != outcome_code::accepted && code != outcome_code::fork && !SIGNET_BUG("RESENT_STAYS"))
+      work.parts_of(at.index).leaves.insert(leaf);
+  if (const auto refused = bot && out.code != ec::ok ? batch_of(at.entry) : std::nullopt)
+    for (std::uint16_t leaf = 0; leaf < refused->size(); ++leaf)
+      work.parts_of(at.index).leaves.insert(leaf);
+  if (const auto batch = at.txn.count(table::tombstones::ref) > 0 ? batch_of(at.entry) : std::nullopt)
+    for (std::uint16_t leaf = 0; leaf < batch->size(); ++leaf)
+      if (has_tombstone(at.txn, batch->link(leaf)))
+        work.parts_of(at.index).leaves.insert(leaf);
+  // Of a person's batch, all that is from or to the erased was refused.
+  if (out.kind != entry_kind::batch_accepted && at.txn.count(table::erased::ref) > 0) {
+    purge_record(work, work.read(at.index));
+    for (std::size_t i = 0; bot && i < bot->turns.size(); ++i)
+      if (is_erased(at.txn, bot->turns[i].user))
+        forget_user(at.txn, bot->bot, bot->turns[i].user);
+  }
+  work.finish();
+}
+
+} // namespace signet::storage

@@ -1,0 +1,17 @@
+#pragma once
+// NEED: whether an old record still serves anybody.
+
+#include "storage/retention/husking.hpp"
+
+namespace signet::storage {
+
+enum class need : std::uint8_t {
+  none,
+  for_now,  ///< to be looked at in the next round
+  lasting,  ///< until something of it is let go
+};
+
+/// By what it holds and by the rows that name it; not by tree heads.
+need find_need(husking& work, const lives_row& standing, const past_record& record);
+
+} // namespace signet::storage

@@ -1,0 +1,54 @@
+#include "storage/snapshot/tidying.hpp"
+
+#include "messages/util/failpoints.hpp"
+#include "storage/snapshot/earlier_rows.hpp"
+
+namespace signet::storage {
+namespace {
+
+/// Returns how many of `rows` are left.
+std::size_t delete_folded(write_txn& txn, log_index beginning, std::size_t rows) {
+  for (std::optional<row> found; rows > 0 && (found = txn.at_or_after(table::doomed::ref, {}));) {
+    const auto key = decode_key<table::doomed>(*found);
+    if (key.index > beginning)
+      break;
+    const auto stretches = to_bytes(found->value);
+    bytes rest;
+    for (bytes_view each = stretches; each.size() >= 16; each = each.subspan(16)) {
+      auto first = read_u64(each.data());
+      const auto last = read_u64(each.data() + 8);
+      for (; first <= last && rows > 0; ++first, --rows)
+        erase<table::log>(txn, {log_index{first}});
+      if (first <= last) {
+        append_u64(rest, first);
+        append_u64(rest, last);
+      }
+    }
+    if (rest.empty())
+      erase<table::doomed>(txn, key);
+    else
+      put<table::doomed>(txn, key, {rest});
+    SIGNET_FAILPOINT("folded_deleted");
+  }
+  return rows;
+}
+
+} // namespace
+
+bool tidying::step(write_txn& txn, std::size_t rows) {
+  rows = delete_folded(txn, beginning_, rows);
+  bool more = rows == 0;
+  std::vector<bytes> stale;
+  txn.scan(table::earlier::ref, bytes{from_}, [&](const row& found) {
+    from_ = to_bytes(found.key);
+    more = rows-- == 0;
+    if (!more && !version_at(found, beginning_))
+      stale.push_back(from_);
+    return !more;
+  });
+  for (const auto& key : stale)
+    txn.erase(table::earlier::ref, key);
+  return more;
+}
+
+} // namespace signet::storage
