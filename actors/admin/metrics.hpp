@@ -5,7 +5,7 @@
 // bots, kinds and tables of this program. No identity, key, client id, address or topic ever becomes a label, so whoever
 // may read metrics learns how much happens, and not between whom.
 
-#include "messages/util/histogram.hpp"
+#include "messages/util/histogram_json.hpp"
 
 #include <nlohmann/json.hpp>
 #include <string>
@@ -17,11 +17,5 @@ std::string metrics_text(const nlohmann::json& status);
 
 /// Of this process: {"resident_bytes", "open_fds", "start_time_s"}, for a status.
 nlohmann::json process_picture();
-
-/// A histogram as it travels inside a status.
-template <std::size_t N>
-nlohmann::json to_json(const histogram<N>& from) {
-  return {{"bounds", from.bounds}, {"counts", from.counts}, {"sum", from.sum}};
-}
 
 } // namespace signet

@@ -1,7 +1,7 @@
 #pragma once
 // What goes into bot_core and what comes out: events, orders, and the log's views as an interface of reads.
 
-#include "actors/requests/request_progress.hpp"
+#include "actors/requests/bot_request.hpp"
 #include "messages/entries/entries.hpp"
 #include "messages/envelope/batch.hpp"
 #include "messages/events.hpp"
@@ -141,14 +141,6 @@ struct bot_turn_ended {
 };
 /// Its oldest turn has used more CPU time than run_bot_turn allowed.
 struct bot_host_overdrawn { std::uint64_t host = 0; };
-struct bot_fetched {
-  enum class kind : std::uint8_t { answered, away, refused };
-  std::uint64_t id = 0;
-  kind how = kind::answered;
-  std::string text;  ///< bots::to_answer, or why there is none
-  std::optional<request_progress> progress{};
-  std::uint64_t retry_after_ms = 0;  ///< as the service has asked
-};
 struct bot_presence { permalink user; };  ///< he may have come, or gone
 struct bot_tick {};  ///< the time that wake_bot_at asked for has come, or some other time
 using bot_event = std::variant<bot_leads, bot_woken, bot_changed, bot_answered, bot_host_ready, bot_host_ended, bot_host_starved,
@@ -185,12 +177,6 @@ struct run_bot_turn {
   turn_marks marks{};
   std::optional<cause_content> content{};  ///< nothing: what the views say
   std::vector<bots::journal_step> journal{};
-};
-/// bot_fetched
-struct fetch_for_bot {
-  std::uint64_t id = 0;
-  bots::http_wanted wanted;
-  std::optional<request_progress> progress{};  ///< of an earlier attempt
 };
 /// For who watches the bot. May hold what its program says.
 struct tell_of_bot {

@@ -2,9 +2,8 @@
 
 #include "actors/bridge/connection.hpp"
 
-// The numbers under which CAF knows packets_arrived and its like stand with the sessions' other messages.
+#include "actors/bridge/link_messages.hpp"
 #include "actors/security/refusals.hpp"
-#include "actors/session/messages.hpp"
 #include "messages/envelope/login.hpp"
 
 #include <boost/asio/post.hpp>

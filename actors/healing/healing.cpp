@@ -1,7 +1,7 @@
 #include "actors/healing/healing.hpp"
 
 #include "actors/healing/ask_leader.hpp"
-#include "actors/healing/reclaiming.hpp"
+#include "actors/healing/compaction_request.hpp"
 #include "actors/replica/operator_desk.hpp"
 #include "actors/supervision/service_manager.hpp"
 #include "messages/seams.hpp"

@@ -1,8 +1,8 @@
 #include "actors/replica/replica.hpp"
 
-#include "actors/admin/metrics.hpp"
 #include "actors/links/links.hpp"
 #include "actors/supervision/guard.hpp"
+#include "messages/util/histogram_json.hpp"
 #include "storage/lmdb/damage.hpp"
 #include "storage/setup/cluster_keys.hpp"
 

@@ -1,10 +1,9 @@
 #include "actors/requests/question.hpp"
 
-#include "actors/session/payloads.hpp"
-
 namespace signet {
 
 void question::read(bytes raw) {
+  constexpr std::size_t request_bytes_max = 16'384;
   constexpr int nesting_max = 16;  // copies of JSON recurse
   payload = share(std::move(raw));
   const auto all = as_text(*payload);

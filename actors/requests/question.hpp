@@ -1,7 +1,6 @@
 #pragma once
 // A request on one of the topics that speak JSON (docs/protocol.md, 16.2): an object, and perhaps a line feed and bytes.
 
-#include "actors/session/state.hpp"
 #include "messages/entries/entries.hpp"
 #include "messages/util/json_fields.hpp"
 

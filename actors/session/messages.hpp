@@ -11,7 +11,7 @@
 //   SESSION → REPORTER   picture_asked
 //   SESSION → REGISTRY   attach_asked, session_left, inbox_asked, inbox_left, wake_asked
 
-#include "actors/bridge/link.hpp"
+#include "actors/bridge/link_messages.hpp"
 #include "actors/session/signatures.hpp"
 #include "actors/session/state.hpp"
 #include "messages/actors.hpp"
@@ -119,9 +119,6 @@ struct staleness {
 
 #define SIGNET_SESSION_MESSAGE(type) CAF_ADD_TYPE_ID(signet_sessions, (signet::type))
 CAF_BEGIN_TYPE_ID_BLOCK(signet_sessions, first_custom_type_id + 100)
-SIGNET_SESSION_MESSAGE(packets_arrived)
-SIGNET_SESSION_MESSAGE(packets_malformed)
-SIGNET_SESSION_MESSAGE(link_lost)
 SIGNET_SESSION_MESSAGE(close_asked)
 SIGNET_SESSION_MESSAGE(yield_asked)
 SIGNET_SESSION_MESSAGE(yielded)
@@ -141,9 +138,6 @@ SIGNET_SESSION_MESSAGE(picture_asked)
 SIGNET_SESSION_MESSAGE(node_picture)
 SIGNET_SESSION_MESSAGE(desk_said)
 CAF_END_TYPE_ID_BLOCK(signet_sessions)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::packets_arrived)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::packets_malformed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::link_lost)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::close_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::yield_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::yielded)

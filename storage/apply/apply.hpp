@@ -24,23 +24,12 @@
 // Not takeover: only who holds the older connection knows whether it was alive.
 
 #include "messages/entry_result.hpp"
-#include "storage/lmdb/environment.hpp"
+#include "storage/views/applied.hpp"
 
-#include <functional>
 #include <memory>
 #include <vector>
 
-namespace signet {
-class verified_batch;
-struct husk_parts;
-}
-
 namespace signet::storage {
-
-/// Of one identity; opening one more ends the one that expires first.
-inline constexpr std::size_t sessions_per_identity_max = 64;
-/// How many ended nonces one entry drops at most. More than one can claim, so the table cannot grow for ever.
-inline constexpr std::size_t nonces_dropped_per_entry = 4;
 
 /// Not thread-safe; belongs to the thread that writes. Holds only scratch memory: after an aborted transaction it can be
 /// used on.
@@ -57,8 +46,6 @@ public:
   /// the entry, changes nothing but the time that it takes, and may be null.
   entry_result apply(write_txn& txn, log_index index, bytes_view entry, const verified_batch* verified = nullptr);
 
-  /// Told of all that an entry lets go of a record, and whether any of it was still there.
-  using husk_listener = std::function<void(log_index, const husk_parts&, bool was_there)>;
   void listen(husk_listener to);
   /// Passes an entry that is no command (barrier, change of members): only applied index and state hash move.
   void pass(write_txn& txn, log_index index);
@@ -70,14 +57,5 @@ private:
   struct state;
   std::unique_ptr<state> state_;
 };
-
-/// Applied index, state hash and last entry time; all zero in an empty store.
-struct applied_state {
-  log_index index{};
-  digest state_hash;  ///< zero behind the first entry: unknown, since contents of level 1 that went into it are gone
-  wall_ms last_time{};
-  bool operator==(const applied_state&) const = default;
-};
-applied_state read_applied(const read_txn& txn);
 
 } // namespace signet::storage

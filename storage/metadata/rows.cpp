@@ -1,8 +1,8 @@
 #include "storage/metadata/rows.hpp"
 
 #include "storage/log/event_log.hpp"
-#include "storage/apply/apply.hpp"
 
+#include "storage/views/applied.hpp"
 #include "storage/views/level.hpp"
 
 namespace signet::storage {

@@ -1,20 +1,13 @@
 #pragma once
 // ERASURE: contents go because somebody wants it. What is small goes with the entry that says so. An inbox or a person is not served from that entry
 // on, and goes in the steps that follow (steps.hpp).
-#include "storage/views/read.hpp"
+#include "storage/views/erased.hpp"
 
 namespace signet::storage {
 
 struct applying;
 struct past_record;
 class husking;
-
-lives_row read_lives(const read_txn& txn);
-bool is_erased(const read_txn& txn, const permalink& who);
-/// Up to here nothing of this inbox is served, whatever its records still hold.
-inbox_position inbox_gone(const read_txn& txn, const permalink& who);
-/// Nor is anything of such a batch.
-bool is_signed_by_erased(const read_txn& txn, const stored_batch& batch);
 
 /// What apply would say. message: not_found (also: of somebody else), acknowledged. person: unknown_identity, not_authorized (a bot). Of the
 /// device: what judge_key says, banned.
@@ -27,7 +20,6 @@ void take_entry(applying& at, const std::vector<erasure>& what, entry_result& ou
 void keep_only_what_counts(applying& at, const entry_result& out);
 
 // -- for steps.cpp
-void clear_inbox(write_txn& txn, const permalink& who, inbox_position up_to);
 void purge_record(husking& work, const past_record& record);
 
 } // namespace signet::storage

@@ -40,10 +40,6 @@ void write_nodes(write_txn& txn, stored_tree& tree, std::uint64_t old_size, std:
       put<table::log_nodes>(txn, {static_cast<std::uint16_t>(level), number}, {tree.subtree(txn, level, number)});
 }
 
-bot_seal_key key_of(const permalink& bot, const permalink& user, const sealed_place& seal) {
-  return {bot, seal.asked, user, seal.index, seal.leaf};
-}
-
 } // namespace
 
 // ---- apply -----------------------------------------------------------------------------------------------------------
@@ -95,40 +91,6 @@ ec take_tree_head(write_txn& txn, log_index index, const cluster_id& cluster, tr
   write_nodes(txn, tree, old_size, head.size);
   put<table::tree_heads>(txn, {log_index{head.size}}, {head.root, head.time, head.key, head.proof, index});
   return ec::ok;
-}
-
-void ask_for_seals(write_txn& txn, log_index index, const permalink& bot, const bot_turn& turn, std::uint32_t first_leaf) {
-  for (const auto which : turn.seals) {
-    sealed_place place{index, index, first_leaf + which - 1};
-    if (which == 0) {  // the message that came
-      const auto came = read_inbox(txn, bot, turn.cause.position, 1, 1);
-      if (came.empty())
-        throw storage_failure(ec::corrupt, "the inbox of bot " + bot.hex() + " lacks position " + to_string(turn.cause.position) +
-                                             "; run: signet verify DATA");
-      place.index = came.front().index;
-      place.leaf = came.front().leaves.front();
-    }
-    put<table::bot_seals>(txn, key_of(bot, turn.user, place), {});
-  }
-}
-
-bool waits_for_seal(const read_txn& txn, const permalink& bot, const permalink& user, const sealed_place& seal) {
-  const auto newest = newest_row(txn);
-  return newest && newest->first >= seal.asked && get<table::bot_seals>(txn, key_of(bot, user, seal));
-}
-void end_seal(write_txn& txn, const permalink& bot, const permalink& user, const sealed_place& seal) {
-  erase<table::bot_seals>(txn, key_of(bot, user, seal));
-}
-
-void cancel_seals(write_txn& txn, const permalink& bot, const permalink& user) {
-  std::vector<bot_seal_key> pending;
-  scan<table::bot_seals>(txn, bot.view(), [&](const bot_seal_key& key, empty_value) {
-    if (key.bot == bot && key.user == user)
-      pending.push_back(key);
-    return key.bot == bot;
-  });
-  for (const auto& key : pending)
-    erase<table::bot_seals>(txn, key);
 }
 
 // ---- questions -------------------------------------------------------------------------------------------------------
@@ -240,29 +202,6 @@ result<digest> root_to_sign(const environment& store, std::uint64_t size) {
   if (again.root() != root)
     return fail(ec::corrupt, "two ways to compute the root of the first " + std::to_string(size) + " records do not agree");
   return root;
-}
-
-std::vector<bot_seal_found> read_bot_seals(const read_txn& txn, const permalink& bot, const std::optional<bot_seal_found>& from,
-                                           std::size_t max) {
-  std::vector<bot_seal_found> out;
-  const auto newest = newest_row(txn);
-  if (!newest)
-    return out;
-  const auto first = from ? key_of(bot, from->user, from->seal) : bot_seal_key{bot, {}, {}, {}, 0};
-  scan<table::bot_seals>(txn, encode_key(first), [&](const bot_seal_key& key, empty_value) {
-    if (key.bot != bot || key.asked > newest->first || out.size() >= max)
-      return false;
-    if (!from || key != first)
-      out.push_back({key.user, {key.asked, key.index, key.leaf}});
-    return true;
-  });
-  return out;
-}
-
-bool waits_for_tree_head(const read_txn& txn, const permalink& bot) {
-  const auto last = txn.last_with_prefix(table::bot_seals::ref, bot.view());
-  const auto newest = newest_row(txn);
-  return last && (!newest || decode_key<table::bot_seals>(*last).asked > newest->first);
 }
 
 } // namespace signet::storage

@@ -8,6 +8,7 @@
 #include "messages/outcome.hpp"
 #include "storage/seals/stored_tree.hpp"
 #include "storage/tables/tables.hpp"
+#include "storage/views/bot_seals.hpp"
 
 #include <span>
 
@@ -29,14 +30,6 @@ ec name_sealing_key(write_txn& txn, log_index index, const cluster_id& cluster, 
 /// `head` without its cluster. ok; not_authorized (no sealing key, or a replaced one); version_conflict (not above the head before,
 /// in size or time); too_large (beyond tree_growth_max, or this very entry); bad_signature; corrupt (this log has another root).
 ec take_tree_head(write_txn& txn, log_index index, const cluster_id& cluster, tree_head head);
-
-/// A turn that counts wants seals; the first of its messages is leaf `first_leaf` of this entry.
-void ask_for_seals(write_txn& txn, log_index index, const permalink& bot, const bot_turn& turn, std::uint32_t first_leaf);
-/// Whether this conversation still waits to be told of that seal, and it is there.
-bool waits_for_seal(const read_txn& txn, const permalink& bot, const permalink& user, const sealed_place& seal);
-void end_seal(write_txn& txn, const permalink& bot, const permalink& user, const sealed_place& seal);
-/// All that this conversation still waits for.
-void cancel_seals(write_txn& txn, const permalink& bot, const permalink& user);
 
 // ---- questions -------------------------------------------------------------------------------------------------------
 
@@ -81,11 +74,5 @@ sealing_picture read_sealing(const read_txn& txn, const public_key& key = {});
 /// What may be signed as the root of the first `size` records, all applied: computed twice, by two ways, the second one from the
 /// bytes of the records, and consistent with the newest tree head. `corrupt`: they do not agree, so nothing may be signed.
 result<digest> root_to_sign(const environment& store, std::uint64_t size);
-
-/// What this bot is to be told of, behind `from`, oldest first, at most `max`.
-std::vector<bot_seal_found> read_bot_seals(const read_txn& txn, const permalink& bot, const std::optional<bot_seal_found>& from,
-                                           std::size_t max);
-/// Whether something it wants sealed is not covered by a tree head yet.
-bool waits_for_tree_head(const read_txn& txn, const permalink& bot);
 
 } // namespace signet::storage

@@ -6,6 +6,7 @@
 #include "messages/envelope/seal.hpp"
 #include "storage/lmdb/environment.hpp"
 #include "storage/tables/row_parts.hpp"
+#include "storage/views/folded.hpp"
 
 #include <map>
 #include <optional>
@@ -45,7 +46,5 @@ private:
   std::span<const digest> leaves(const read_txn& txn, std::uint64_t first, std::size_t count);
   std::map<std::uint64_t, std::vector<digest>> blocks_;  ///< by number: the first leaves of each, up to 256
 };
-/// Subtrees from this level up are stored.
-inline constexpr unsigned stored_level = 8;
 
 } // namespace signet::storage

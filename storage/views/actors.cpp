@@ -1,7 +1,7 @@
 #include "storage/views/actors.hpp"
 
-#include "storage/retention/erasure.hpp"
 #include "storage/views/bot_removal.hpp"
+#include "storage/views/erased.hpp"
 
 namespace signet::storage {
 namespace {

@@ -1,7 +1,7 @@
 // Versions of identities, and their keys.
 
-#include "storage/retention/erasure.hpp"
 #include "storage/views/applying.hpp"
+#include "storage/views/erased.hpp"
 #include "storage/views/readers.hpp"
 #include "storage/views/roster.hpp"
 

@@ -1,6 +1,6 @@
 #include "storage/views/audiences.hpp"
+#include "storage/views/erased.hpp"
 
-#include "storage/retention/erasure.hpp"
 
 namespace signet::storage {
 

@@ -1,10 +1,10 @@
 #include "storage/views/batch_plan.hpp"
 
 #include "messages/util/hooks.hpp"
-#include "storage/retention/erasure.hpp"
 #include "storage/views/audiences.hpp"
 #include "storage/views/bot_removal.hpp"
 #include "storage/views/bots.hpp"
+#include "storage/views/erased.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/proven_links.hpp"
 #include "storage/views/quota.hpp"

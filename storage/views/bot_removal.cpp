@@ -1,8 +1,8 @@
 #include "storage/views/bot_removal.hpp"
 
-#include "storage/retention/erasure.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/bots.hpp"
+#include "storage/views/erased.hpp"
 
 namespace signet::storage {
 namespace {

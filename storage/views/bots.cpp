@@ -4,13 +4,13 @@
 
 #include "messages/envelope/keys.hpp"
 #include "messages/envelope/labels.hpp"
-#include "storage/retention/erasure.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/bot_removal.hpp"
+#include "storage/views/bot_seals.hpp"
+#include "storage/views/erased.hpp"
 #include "storage/views/invocations.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
-#include "storage/seals/sealing.hpp"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>

@@ -1,7 +1,7 @@
 #include "storage/views/files.hpp"
 
-#include "storage/retention/erasure.hpp"
 #include "storage/views/cargo.hpp"
+#include "storage/views/erased.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/quota.hpp"
 

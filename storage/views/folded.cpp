@@ -1,6 +1,6 @@
+#include "messages/envelope/seal.hpp"
 #include "storage/views/folded.hpp"
 
-#include "storage/seals/stored_tree.hpp"
 
 namespace signet::storage {
 

@@ -6,6 +6,9 @@
 
 namespace signet::storage {
 
+/// Subtrees of the tree over the log from this level up are stored.
+inline constexpr unsigned stored_level = 8;
+
 folding_row read_folding(const read_txn& txn);
 void put_folding(write_txn& txn, const folding_row& what);
 

@@ -4,8 +4,8 @@
 
 #include "messages/security_events.hpp"
 #include "storage/tables/tables.hpp"
-#include "storage/apply/apply.hpp"
 #include "messages/entries/entry_reader.hpp"
+#include "storage/views/applied.hpp"
 #include "storage/views/lane_judge.hpp"
 
 namespace signet::storage {

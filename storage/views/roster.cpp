@@ -1,6 +1,6 @@
 #include "storage/views/roster.hpp"
 
-#include "storage/retention/erasure.hpp"
+#include "storage/views/erased.hpp"
 #include "storage/views/read.hpp"
 
 namespace signet::storage {

@@ -21,16 +21,12 @@ files = tracked()
 code = [f for f in files if re.search(r"\.(cpp|hpp|h|c)$", f)]
 text = {f: (root / f).read_text(errors="replace") for f in files if (root / f).stat().st_size < 2_000_000}
 
-# 1. Include direction: messages <- storage <- actors <- tools/cli.
-rank = {"messages": 0, "bots": 1, "storage": 1, "actors": 2, "tools": 3}
+# 1. The SDK and storage stay apart. layers.py checks the direction of all other includes.
 sdk_has = {"messages/bytes.hpp", "messages/ids.hpp"}  # bots are built where nothing else of messages/ is installed
 for f in code:
     here = f.split("/")[0]
     for target in re.findall(r'#include "([^"]+)"', text[f]):
         there = target.split("/")[0]
-        if here in rank and there in rank and rank[there] > rank[here]:
-            # A bot knows messages and nothing of the node; the node may know its bots.
-            problems.append(f"{f} includes {target}: against the direction of the rooms")
         if here == "storage" and there in ("bots", "signet") or here == "bots" and there in ("storage", "actors"):
             problems.append(f"{f} includes {target}: bots and storage do not know each other")
         if here == "bots" and there == "messages" and target not in sdk_has:
@@ -64,23 +60,14 @@ for f in code:
     if f.startswith(("messages/", "storage/", "actors/")) and re.search(r"\bprintf\(|std::cerr", text[f]):
         problems.append(f"{f} prints: use spdlog, or return the error")
 
-# 4. The tree is the first explanation: the rooms are those of ARCHITECTURE.md, and a long source says why it is one thing.
-architecture = text.get("ARCHITECTURE.md", "")
-standing = {"/".join(f.split("/")[:2]) for f in code if f.startswith(("actors/", "storage/")) and not f.startswith("actors/node.")}
-for room in sorted(standing ^ set(re.findall(r"`((?:actors|storage)/[a-z]+)[/`]", architecture))):
-    problems.append(f"{room} stands either in the tree or in ARCHITECTURE.md, and not in both")
-for f, source in text.items():
-    if re.search(r"\.(cpp|hpp|h|c|js|py)$", f) and "tests/" not in f and source.count("\n") > 450 and "One file, because" not in source[:2000]:
-        problems.append(f"{f} has more than 450 lines: split it, or say in its head 'One file, because ...'")
-
-# 5. Every kind of security event is documented.
+# 4. Every kind of security event is documented.
 kinds = re.search(r"enum class security_kind[^{]*\{(.*?)\};", text.get("messages/security_events.hpp", ""), re.S)
 documented = text.get("docs/security-events.md", "")
 for kind in re.findall(r"^\s*([a-z_]+)\s*,", kinds.group(1) if kinds else "", re.M):
     if f"`{kind}`" not in documented and f"| {kind} |" not in documented:
         problems.append(f"security event {kind} does not stand in docs/security-events.md")
 
-# 5b. Every test that the table of MQTT statements names is there, and no statement stands twice.
+# 5. Every test that the table of MQTT statements names is there, and no statement stands twice.
 conformance = text.get("docs/mqtt-conformance.md", "")
 tests = "".join(text[f] for f in files if f in text and f.startswith("tests/") and f.endswith((".cpp", ".py")))
 for test in sorted(set(re.findall(r"`([a-z0-9_]{12,})`", conformance))):

@@ -1,19 +1,18 @@
-#include "actors/healing/reclaiming.hpp"
+#include "actors/admin/space_reclaimer.hpp"
 
 #include "actors/admin/node_orders.hpp"
 #include "actors/admin/node_status.hpp"
 #include "actors/clock/node_clock.hpp"
+#include "actors/healing/compaction_request.hpp"
 #include "actors/replica/operator_desk.hpp"
 #include "storage/replica/disk_reserve.hpp"
 #include "storage/tables/tables.hpp"
 
-#include <fstream>
 #include <spdlog/spdlog.h>
 
 namespace signet {
 namespace {
 
-constexpr std::string_view compaction_due_name = "compaction-due";
 constexpr std::uint64_t reclaimed_bytes_min = 4 << 20, reclaim_again_ms = 10'000, reclaim_after_failure_ms = 600'000;
 
 /// Whether new messages are refused for lack of space, and would not be after a compaction.
@@ -33,16 +32,9 @@ bool is_full_of_free_pages(const running_node& at) {
 
 } // namespace
 
-status request_compaction(const std::filesystem::path& data) {
-  const auto request = data / compaction_due_name;
-  if (!std::ofstream{request})
-    return fail(ec::disk_full, "cannot create " + request.string() + "; check the free space and the permissions of that directory");
-  return {};
-}
-
 void space_reclaimer::look(const running_node& at) {
   const auto now = at.clock.steady();
-  const auto request = at.settings.data / compaction_due_name;
+  const auto request = compaction_request_path(at.settings.data);
   std::error_code ignored;
   if (!is_compacting_ && (now < next_attempt_ || !(std::filesystem::exists(request, ignored) || is_full_of_free_pages(at))))
     return;

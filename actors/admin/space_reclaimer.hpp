@@ -6,12 +6,7 @@
 
 #include "actors/admin/running_node.hpp"
 
-#include <filesystem>
-
 namespace signet {
-
-/// The node compacts when it runs next. Fails if the request cannot be written, for example on a full disk.
-status request_compaction(const std::filesystem::path& data);
 
 class space_reclaimer {
 public:
