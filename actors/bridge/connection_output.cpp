@@ -1,0 +1,166 @@
+// Writing to a connection: what a session offers from any thread, and how it reaches the socket.
+#include "actors/bridge/connection.hpp"
+#include "messages/envelope/login.hpp"
+
+#include <boost/asio/post.hpp>
+#include <spdlog/spdlog.h>
+
+namespace signet {
+namespace {
+
+/// A browser shows nothing of a frame before all of it has come.
+constexpr std::size_t pulsing_frame_bytes = 8 * 1024;
+
+} // namespace
+
+// --- any thread
+
+bool connection::offer(const mqtt::packet& packet) {
+  bool wake = false;
+  {
+    const std::lock_guard lock{mutex_};
+    if (closed_ || !version_)
+      return false;
+    const auto refuse = [&](std::string_view why) {
+      ++all_->counters.gate_refusals;
+      spdlog::error("packet held back by the gate: packet={} state={} why=\"{}\"", mqtt::name(mqtt::type_of(packet)),
+                    static_cast<int>(gate_.state()), why);
+      return false;
+    };
+    if (gate_.may_leave(packet) != gate::verdict::pass)
+      return refuse("it may not leave in this state");
+    if (out_.empty()) {
+      out_.reserve(frame_room() + 256);
+      out_.resize(frame_room());
+    }
+    const auto before = out_.size();
+    if (const auto encoded = mqtt::encode_to(out_, packet, mqtt::role::server, *version_, out_packet_max_); !encoded) {
+      // [MQTT-3.1.2-25]: what is too large for the client is not sent, as if it had been.
+      if (encoded.error().code == ec::too_large)
+        return ++all_->counters.too_large_for_client, true;
+      return refuse(encoded.error().context);
+    }
+    const auto size = out_.size() - before;
+    if (gate_.may_leave(size) != gate::verdict::pass) {
+      out_.resize(before);
+      return refuse("more than 512 bytes before the proof");
+    }
+    if (queued_.load() + size > all_->settings.out_bytes_max) {
+      out_.resize(before);
+      ++all_->counters.output_full;
+      return false;
+    }
+    gate_.left(packet, size);
+    queued_.fetch_add(size);
+    wake = !std::exchange(flush_posted_, true);
+  }
+  if (wake)
+    post(&connection::flush);
+  return true;
+}
+
+void connection::done(std::size_t credit) {
+  const auto left = in_credit_.fetch_sub(credit) - credit;
+  if (left <= all_->settings.in_credit_max / 2 && starved_.exchange(false))
+    post(&connection::resume);
+}
+
+void connection::allow(link_state state, std::size_t packet_bytes_max) {
+  {
+    const std::lock_guard lock{mutex_};
+    if (closed_)
+      return;
+    gate_.advance(state);
+  }
+  boost::asio::post(home_->io, [weak = weak_from_this(), state, packet_bytes_max] {
+    if (const auto me = weak.lock())
+      me->on_allow(state, packet_bytes_max);
+  });
+}
+
+void connection::limit_output(std::size_t packet_bytes_max) {
+  const std::lock_guard lock{mutex_};
+  out_packet_max_ = packet_bytes_max;
+}
+
+void connection::close() {
+  {
+    const std::lock_guard lock{mutex_};
+    if (std::exchange(closed_, true))
+      return;
+    gate_.advance(link_state::closing);
+  }
+  post(&connection::begin_close);
+}
+
+// --- writing
+
+/// Takes what is to be written next; false: nothing.
+bool connection::next_chunk() {
+  writing_control_ = !control_.empty();
+  written_ = frame_end_ = 0;
+  if (writing_control_) {
+    writing_ = std::exchange(control_, {});
+    frame_end_ = writing_.size();
+    return true;
+  }
+  bytes{}.swap(writing_);
+  const std::lock_guard lock{mutex_};
+  if (out_.size() <= frame_room()) {
+    bytes{}.swap(out_);
+    flush_posted_ = false;
+    return false;
+  }
+  writing_.swap(out_);
+  frame_end_ = frame_room();
+  return next_frame();
+}
+
+/// Its head takes the place of bytes that have left.
+bool connection::next_frame() {
+  if (frame_end_ >= writing_.size())
+    return false;
+  written_ = frame_begin_ = frame_end_;
+  frame_end_ = websocket_ && pulses_ ? std::min(writing_.size(), frame_begin_ + pulsing_frame_bytes) : writing_.size();
+  if (websocket_)
+    written_ -= websocket::write_frame_head(&writing_[frame_begin_], frame_end_ - frame_begin_);
+  return true;
+}
+
+void connection::flush() {
+  if (phase_ == phase::gone || phase_ == phase::lingering || phase_ == phase::opening || waiting_write_)
+    return;
+  while (written_ < frame_end_ || next_frame() || next_chunk()) {
+    ask_for_part();
+    const auto step = stream_->write(bytes_view{writing_}.first(frame_end_).subspan(written_));
+    if (step.what == stream::event::want_write)
+      return wait_writable();
+    if (step.what == stream::event::want_read) {
+      flush_wants_read_ = true;
+      return wait_readable();
+    }
+    if (step.what != stream::event::done)
+      return gone(stream_->problem());
+    all_->counters.bytes_out.fetch_add(step.count, std::memory_order_relaxed);
+    const auto before = written_;
+    written_ += step.count;
+    if (!writing_control_) {
+      const auto payload = [&](std::size_t at) { return std::max(at, frame_begin_); };
+      queued_.fetch_sub(payload(written_) - payload(before));
+    }
+  }
+  if (phase_ != phase::flushing || (websocket_ && websocket_->part_asked))
+    return;
+  if (websocket_ && !std::exchange(websocket_->close_sent, true)) {
+    control_ = websocket::close_frame(websocket::close_code::normal);
+    return flush();
+  }
+  linger();
+}
+
+void connection::add_control(bytes_view frame) {
+  append(control_, frame);
+  flush();
+}
+
+} // namespace signet
