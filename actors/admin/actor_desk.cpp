@@ -2,6 +2,7 @@
 
 #include "actors/bots/actor_turns.hpp"
 #include "actors/bots/bot_settings.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/read.hpp"
 
@@ -76,7 +77,7 @@ void show_actor(const storage::read_txn& txn, const permalink& bot, const permal
     const auto& held = row.value;
     rows.push_back({{"key", row.key.substr(table.size() + 1)},
                     {"about", row.about.is_zero() ? json() : json(row.about.hex())},
-                    {"state", held.json ? json::parse(as_text(held.data), nullptr, false) : json{{"$bytes", to_base64url(held.data)}}}});
+                    {"state", held.json ? parse_json(as_text(held.data)) : json{{"$bytes", to_base64url(held.data)}}}});
     return rows.size() < rows_at_once;
   });
 }

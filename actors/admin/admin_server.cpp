@@ -2,6 +2,7 @@
 
 #include "actors/admin/console.hpp"
 #include "actors/bridge/host_names.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/setup/settings.hpp"
 
 #include <atomic>
@@ -65,6 +66,12 @@ void say(response_type& out, const char* content_type, const result<std::string>
   out.body() = what ? *what : what.error().context + "\n";
 }
 
+void refuse_command(response_type& out, http::status how, const error& why) {
+  out.result(how);
+  out.set(http::field::content_type, "application/json");
+  out.body() = nlohmann::json{{"error", name(why.code)}, {"code", static_cast<unsigned>(why.code)}, {"context", why.context}}.dump();
+}
+
 /// Collectors and load balancers ask for these by any name, and they say nothing worth stealing.
 bool is_for_machines(std::string_view target) { return target == "/healthz" || target == "/readyz" || target == "/metrics"; }
 
@@ -96,17 +103,7 @@ void answer(const request_type& request, const admin_answers& answers, window wh
     return;
   }
   const bool everything = where == window::unix_socket;
-  const auto* order = target == "/cluster"    ? &answers.cluster
-                      : target == "/bots"     ? &answers.bots
-                      : target == "/watchers" ? &answers.watchers
-                      : target == "/backup"   ? &answers.backup
-                      : target == "/clock"    ? &answers.clock
-                      : target == "/roster"   ? &answers.roster
-                      : target == "/retention" ? &answers.retention
-                      : target == "/files"    ? &answers.files
-                      : target == "/settings" ? &answers.settings
-                                              : nullptr;
-  if (everything && order) {
+  if (const auto command = answers.commands.find(target); everything && command != answers.commands.end()) {
     if (request.method() != http::verb::post) {
       out.result(http::status::method_not_allowed);
       out.body() = "only POST\n";
@@ -117,13 +114,12 @@ void answer(const request_type& request, const admin_answers& answers, window wh
       out.body() = "browsers may look, and give no orders\n";
       return;
     }
-    out.set(http::field::content_type, "application/json");
-    auto done = (*order)(request.body());
+    if (const auto fits = check_json_limits(request.body()); !fits)
+      return refuse_command(out, http::status::bad_request, fits.error());
+    const auto done = command->second(request.body());
     if (!done)
-      out.result(http::status::conflict);
-    out.body() = done ? *done : nlohmann::json{{"error", name(done.error().code)},
-                                               {"code", static_cast<unsigned>(done.error().code)},
-                                               {"context", done.error().context}}.dump();
+      return refuse_command(out, http::status::conflict, done.error());
+    say(out, "application/json", done);
     return;
   }
   if (request.method() != http::verb::get && request.method() != http::verb::head) {
@@ -143,8 +139,11 @@ void answer(const request_type& request, const admin_answers& answers, window wh
     say(out, "text/plain; version=0.0.4; charset=utf-8", answers.metrics());
   } else {
     out.result(http::status::not_found);
-    out.body() = everything ? "there are /, /status, /healthz, /readyz, /metrics, /cluster, /bots, /watchers, /backup, /roster, /retention, /settings and /clock\n"
-                            : "there are /, /status, /healthz, /readyz and /metrics\n";
+    out.body() = "there are /, /status, /healthz, /readyz and /metrics";
+    if (everything)
+      for (const auto& [path, command] : answers.commands)
+        out.body() += ", POST " + path;
+    out.body() += "\n";
   }
 }
 
@@ -162,10 +161,17 @@ struct conversation : std::enable_shared_from_this<conversation<Protocol>> {
     parser.body_limit(at.where == window::unix_socket ? local_body_bytes_max : body_bytes_max);
     stream.expires_after(patience);
     http::async_read(stream, buffer, parser, [me = this->shared_from_this()](beast::error_code problem, std::size_t) {
-      if (problem)
-        return;
-      me->reply();
+      if (!problem)
+        me->reply();
+      else if (problem == http::error::body_limit && me->at.where == window::unix_socket)
+        me->refuse_size();
     });
+  }
+
+  void refuse_size() {
+    response.keep_alive(false);
+    refuse_command(response, http::status::payload_too_large, {ec::too_large, "a request has at most " + std::to_string(local_body_bytes_max) + " bytes"});
+    write();
   }
 
   void reply() {
@@ -358,8 +364,8 @@ result<std::string> ask_admin(const std::filesystem::path& socket, const std::st
   if (problem && problem != http::error::end_of_stream)
     return fail(ec::io, "admin socket " + socket.string() + ": " + problem.message());
   auto& response = parser.get();
-  if (response.result() == http::status::conflict)
-    if (auto why = nlohmann::json::parse(response.body(), nullptr, false); why.is_object())
+  if (http::to_status_class(response.result()) == http::status_class::client_error)
+    if (auto why = parse_json(response.body()); why.is_object())
       return fail(static_cast<ec>(why.value("code", static_cast<unsigned>(ec::internal))), why.value("context", ""));
   if (response.result() != http::status::ok)
     return fail(ec::io, response.body());

@@ -8,14 +8,8 @@
 //   GET  /healthz *  200 while the replica's loop turns, else 503
 //   GET  /readyz *   200 while clients are served, else 503; the body says why
 //   GET  /metrics *  Prometheus text; no identities
-//   POST /cluster    {"do": "status" | "add" | "remove" | "transfer", "node": NAME}: JSON, or 409 {"error", "context"}
-//   POST /bots       JSON of actors/admin/bot_desk.hpp, likewise
-//   POST /watchers   JSON of actors/admin/watch_desk.hpp, likewise
-//   POST /backup     a backup was taken (`signet backup`): answered when the log says so
-//   POST /clock      {"do": "accept"}: the clock of this machine is right; likewise
-//   POST /settings   JSON of actors/admin/live_settings.hpp, likewise
-//   POST /retention  JSON of actors/admin/retention_desk.hpp, likewise
-//   POST /roster     JSON of actors/admin/roster_desk.hpp, likewise
+//   POST ...         the routes that answers_of lists in node_orders.cpp: JSON, or {"error", "code", "context"} with the status 409.
+//                    A request that is nested too deeply gets 400, and one of more than 1 MiB gets 413
 // / and /status are answered under an address, localhost or signet (see is_ours), orders only to who is no browser.
 // With curl: curl --unix-socket DATA/admin.sock http://signet/status
 
@@ -23,6 +17,7 @@
 
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <memory>
 
 namespace signet {
@@ -34,12 +29,8 @@ struct admin_answers {
   std::function<std::pair<bool, std::string>()> alive;
   std::function<std::pair<bool, std::string>()> ready;
   std::function<result<std::string>()> metrics;      ///< likewise
-  std::function<result<std::string>(const std::string&)> cluster;  ///< JSON to JSON
-  std::function<result<std::string>(const std::string&)> bots;     ///< JSON to JSON
-  std::function<result<std::string>(const std::string&)> watchers; ///< likewise
-  std::function<result<std::string>(const std::string&)> backup;   ///< likewise
-  std::function<result<std::string>(const std::string&)> clock{};  ///< likewise
-  std::function<result<std::string>(const std::string&)> settings{}, roster{}, retention{}, files{};  ///< likewise
+  /// The POST routes by path, from JSON to JSON. The server has checked the limits of the request.
+  std::map<std::string, std::function<result<std::string>(const std::string&)>> commands{};
 };
 
 /// Owns two threads for each window.

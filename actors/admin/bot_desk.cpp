@@ -5,6 +5,7 @@
 #include "actors/bots/bot_runner.hpp"
 #include "actors/replica/propose_and_wait.hpp"
 #include "invocation_rules.hpp"
+#include "messages/util/json_input.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/setup/cluster_keys.hpp"
 #include "storage/views/actors.hpp"
@@ -114,10 +115,10 @@ private:
     if (auto release = storage::find_release(txn_, who, row.release)) {
       out["program"] = or_null(release->program);
       out["signer"] = or_null(release->signer);
-      out["manifest"] = json::parse(release->manifest, nullptr, false);
+      out["manifest"] = parse_json(release->manifest);
     }
     if (auto said = ask_runner(row.name, status_asked{}))
-      out["here"] = json::parse(*said, nullptr, false);
+      out["here"] = parse_json(*said);
     return out;
   }
 
@@ -130,7 +131,7 @@ private:
                      {"time_ms", value(each.row.time)},
                      {"program", or_null(each.row.program)},
                      {"signer", or_null(each.row.signer)},
-                     {"manifest", json::parse(each.row.manifest, nullptr, false)}});
+                     {"manifest", parse_json(each.row.manifest)}});
     show_pins(txn_, who_, out);
     return out;
   }
@@ -148,10 +149,10 @@ private:
     const auto status = ask_runner(text("bot"), status_asked{});
     if (!said || !status)
       return fail(ec::not_found, "the bot does not run on this node yet");
-    auto lines = json::parse(*said, nullptr, false);
+    auto lines = parse_json(*said);
     for (auto each = lines.begin(); each != lines.end();)
       each = each->value("number", std::uint64_t{0}) <= number("after") ? lines.erase(each) : each + 1;
-    return json{{"lines", lines}, {"runs_here", json::parse(*status, nullptr, false).value("phase", "") == "working"}};
+    return json{{"lines", lines}, {"runs_here", parse_json(*status).value("phase", "") == "working"}};
   }
 
   result<json> conversation() {
@@ -169,11 +170,11 @@ private:
     if (row.letter != 0)
       out["letter"] = row.letter;
     if (memory && memory->json) {
-      out["state"] = json::parse(as_text(memory->data), nullptr, false);
+      out["state"] = parse_json(as_text(memory->data));
     } else if (memory) {
       out["state"] = {{"$bytes", to_base64url(memory->data)}};
       if (const auto* within = find_trusted())
-        out["shown"] = json::parse(within->show_state(memory->data), nullptr, false);
+        out["shown"] = parse_json(within->show_state(memory->data));
     }
     storage::scan<storage::table::bot_timer_names>(
       txn_, storage::encode_key(storage::bot_user_key{who_, user}), [&](const storage::bot_timer_name_key& key, const storage::due_row& due) {
@@ -407,7 +408,7 @@ private:
 } // namespace
 
 result<std::string> bot_desk::answer(const std::string& request) const {
-  const auto asked = json::parse(request, nullptr, false);
+  const auto asked = parse_json(request);
   if (!asked.is_object())
     return fail(ec::configuration, "the request is no JSON object");
   try {

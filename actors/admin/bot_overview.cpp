@@ -1,6 +1,7 @@
 // Of bot_desk: the line of each bot in the status of a node.
 #include "actors/admin/bot_desk.hpp"
 #include "actors/bots/bot_runner.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/views/read.hpp"
 
 #include <caf/scoped_actor.hpp>
@@ -51,7 +52,7 @@ json bot_desk::overview() const {
   for (auto& [bot, answer] : asked)
     answer.receive(
       [here = &(*bot)["here"]](const std::string& text) {
-        const auto said = json::parse(text, nullptr, false);
+        const auto said = parse_json(text);
         for (const char* key : {"phase", "host", "running", "backing_off", "hosts_lost", "last_cause", "in_outage", "never_rests", "calls", "conversations"})
           if (said.contains(key))
             (*here)[key] = said[key];

@@ -5,6 +5,7 @@
 #include "actors/files/files.hpp"
 #include "actors/files/keeper.hpp"
 #include "actors/replica/propose_and_wait.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/metadata/rows.hpp"
 #include "storage/views/files.hpp"
 #include "storage/views/level.hpp"
@@ -59,7 +60,7 @@ result<std::string> repair_files(const running_node& at, const std::vector<std::
 } // namespace
 
 result<std::string> operate_files(const running_node& at, const std::string& request) try {
-  const auto asked = nlohmann::json::parse(request);
+  const auto asked = parse_json(request);
   const auto what = asked.value("do", "");
   if (what == "repair")
     return repair_files(at, asked.at("files").get<std::vector<std::string>>());

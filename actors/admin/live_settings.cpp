@@ -2,6 +2,7 @@
 
 #include "actors/listeners/front_door.hpp"
 #include "actors/links/peering.hpp"
+#include "messages/util/json_input.hpp"
 
 #include <spdlog/spdlog.h>
 #include <sys/stat.h>
@@ -39,7 +40,7 @@ std::vector<std::string> keys_that_differ(const node_settings& before, const nod
 nlohmann::json settings_json(const node_settings& settings) {
   auto out = nlohmann::json::array();
   for (const auto& each : list_settings(settings))
-    out.push_back({{"key", each.path}, {"value", nlohmann::json::parse(each.value)}, {"source", each.source}});
+    out.push_back({{"key", each.path}, {"value", parse_json(each.value)}, {"source", each.source}});
   return out;
 }
 
@@ -106,7 +107,7 @@ void live_settings::follow_files() {
 }
 
 result<std::string> live_settings::answer(const std::string& request) {
-  const auto asked = nlohmann::json::parse(request, nullptr, false);
+  const auto asked = parse_json(request);
   const auto what = asked.is_object() ? asked.value("do", nlohmann::json()) : nlohmann::json();
   if (what == "show")
     return settings_json(now()).dump();

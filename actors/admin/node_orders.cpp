@@ -11,6 +11,7 @@
 #include "actors/replica/operator_desk.hpp"
 #include "actors/admin/retention_desk.hpp"
 #include "actors/supervision/guard.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/metadata/rows.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/vouchers.hpp"
@@ -40,14 +41,14 @@ result<std::string> operate_watchers(const running_node& at, const std::string& 
 }
 
 result<std::string> operate_clock(const running_node& at, const std::string& text) {
-  const auto what = nlohmann::json::parse(text, nullptr, false);
+  const auto what = parse_json(text);
   const bool accepts = what.is_object() && what.value("do", nlohmann::json()) == "accept";
   return accepts ? at.clock.accept() : fail(ec::configuration, "there is accept");
 }
 
 /// The log remembers it: so every node knows how old the newest backup is.
 result<std::string> note_backup(const running_node& at, const std::string& text) {
-  const auto what = nlohmann::json::parse(text, nullptr, false);
+  const auto what = parse_json(text);
   const auto security = at.child("security");
   if (!what.is_object() || !security)
     return fail(security ? ec::malformed : ec::internal, "a backup was to be noted");
@@ -74,7 +75,7 @@ result<std::string> operate(const running_node& at, const std::string& text) {
     .receive([&](const std::string& said) { out = said; }, [&](const caf::error& why) { out = tl::make_unexpected(from_caf(why)); });
   if (!out)
     return out;
-  auto said = nlohmann::json::parse(*out, nullptr, false);
+  auto said = parse_json(*out);
   if (!said.is_object() || !said.contains("members"))
     return out;
   std::map<std::string, std::string> zones;
@@ -88,11 +89,21 @@ result<std::string> operate(const running_node& at, const std::string& text) {
 }
 
 admin_answers answers_of(const running_node& at) {
-  return {std::bind_front(status_json, at),      std::bind_front(is_alive, at),    std::bind_front(is_ready, at),
-          std::bind_front(metrics_of, at),       std::bind_front(operate, at),     std::bind_front(operate_bots, at),
-          std::bind_front(operate_watchers, at), std::bind_front(note_backup, at), std::bind_front(operate_clock, at),
-          std::bind_front(&live_settings::answer, &at.live), std::bind_front(operate_roster, at), std::bind_front(operate_retention, at),
-          std::bind_front(operate_files, at)};
+  return {.status = std::bind_front(status_json, at),
+          .alive = std::bind_front(is_alive, at),
+          .ready = std::bind_front(is_ready, at),
+          .metrics = std::bind_front(metrics_of, at),
+          .commands = {
+            {"/backup", std::bind_front(note_backup, at)},
+            {"/bots", std::bind_front(operate_bots, at)},
+            {"/clock", std::bind_front(operate_clock, at)},
+            {"/cluster", std::bind_front(operate, at)},
+            {"/files", std::bind_front(operate_files, at)},
+            {"/retention", std::bind_front(operate_retention, at)},
+            {"/roster", std::bind_front(operate_roster, at)},
+            {"/settings", std::bind_front(&live_settings::answer, &at.live)},
+            {"/watchers", std::bind_front(operate_watchers, at)},
+          }};
 }
 
 /// A wrong clock has led the time of the log astray, and was set right: who leads says so.

@@ -14,6 +14,7 @@
 #include "actors/admin/retention_desk.hpp"
 #include "actors/supervision/guard.hpp"
 #include "actors/supervision/supervisor.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/lmdb/damage.hpp"
 #include "storage/replica/disk_reserve.hpp"
 #include "storage/seals/sealing.hpp"
@@ -29,7 +30,7 @@ nlohmann::json ask_replica(const running_node& at) {
   nlohmann::json out;
   if (auto handle = at.child("replica"))
     self->request(handle, status_patience, status_asked{})
-      .receive([&](const std::string& text) { out = nlohmann::json::parse(text, nullptr, false); }, [](const caf::error&) {});
+      .receive([&](const std::string& text) { out = parse_json(text); }, [](const caf::error&) {});
   return out.is_object() ? out : nlohmann::json::object();
 }
 
@@ -53,7 +54,7 @@ std::pair<bool, std::string> is_ready(const running_node& at) {
   return {now.ready, now.text()};
 }
 
-std::string metrics_of(const running_node& at) { return metrics_text(nlohmann::json::parse(status_json(at), nullptr, false)); }
+std::string metrics_of(const running_node& at) { return metrics_text(parse_json(status_json(at))); }
 
 /// Full: new messages are refused, for the map or for the disk.
 static nlohmann::json store_picture(const running_node& at) {
@@ -86,11 +87,11 @@ std::string status_json(const running_node& at) {
   for (const char* id : {"fan-out", "cursors", "senders", "sessions", "security", "files"})
     if (auto handle = at.child(id))
       self->request(handle, status_patience, status_asked{})
-        .receive([&](const std::string& text) { out[id] = nlohmann::json::parse(text, nullptr, false); },
+        .receive([&](const std::string& text) { out[id] = parse_json(text); },
                  [&](const caf::error& why) { out[id] = {{"problem", supervision::describe(why)}}; });
   self->request(at.root, status_patience, supervision::ask_report{status_patience / 2})
     .receive([&](const supervision::supervisor_report& report) {
-               out["tree"] = nlohmann::json::parse(supervision::to_json(report), nullptr, false);
+               out["tree"] = parse_json(supervision::to_json(report));
              },
              [](const caf::error&) {});
   {
@@ -119,7 +120,7 @@ std::string status_json(const running_node& at) {
     if (!member.value("self", false))
       out["cluster_members"].push_back(member);
   if (at.peers)
-    out["links"] = nlohmann::json::parse(at.peers->picture(), nullptr, false);
+    out["links"] = parse_json(at.peers->picture());
   out["long_readers"] = at.readers.long_readers(at.clock.steady());
   out["store"] = store_picture(at);
   out["retention"] = retention_picture(at);

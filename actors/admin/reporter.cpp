@@ -3,6 +3,7 @@
 #include "actors/admin/health.hpp"
 #include "actors/admin/metrics.hpp"
 #include "actors/supervision/guard.hpp"
+#include "messages/util/json_input.hpp"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
@@ -99,7 +100,7 @@ std::string with_notice(json status) {
 /// Whatever is thrown here, clients need not be disconnected for it. Actors that meet the same will stop the node.
 node_picture take_picture(const std::function<std::string()>& status, std::size_t bytes_max) {
   try {
-    return picture_for_watchers(json::parse(status()), bytes_max);
+    return picture_for_watchers(parse_json(status()), bytes_max);
   } catch (const std::exception&) {
     spdlog::warn("picture_failed reason=\"{}\"", supervision::describe(std::current_exception()));
     return {};

@@ -2,6 +2,7 @@
 
 #include "actors/clock/node_clock.hpp"
 #include "actors/replica/propose_and_wait.hpp"
+#include "messages/util/json_input.hpp"
 #include "messages/util/spans.hpp"
 #include "storage/views/folded.hpp"
 #include "storage/retention/erasure.hpp"
@@ -113,7 +114,7 @@ json retention_picture(const running_node& at) {
 
 result<std::string> operate_retention(const running_node& at, const std::string& request) {
   try {
-    const auto asked = json::parse(request);
+    const auto asked = parse_json(request);
     const auto what = asked.value("do", "");
     if (what == "show")
       return retention_picture(at).dump();

@@ -3,6 +3,7 @@
 #include "actors/listeners/front_door.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/replica/propose_and_wait.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/read.hpp"
@@ -117,7 +118,7 @@ result<json> decide(const running_node& at, const roster_change& what) {
 
 result<std::string> operate_roster(const running_node& at, const std::string& request) {
   try {
-    const auto asked = json::parse(request);
+    const auto asked = parse_json(request);
     const auto what = asked.value("do", "");
     const auto who = permalink::parse(asked.value(what == "list" ? "after" : "who", permalink{}.hex()));
     if (!who || (who->is_zero() && asked.contains("who")))

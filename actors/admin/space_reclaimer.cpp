@@ -5,6 +5,7 @@
 #include "actors/clock/node_clock.hpp"
 #include "actors/healing/compaction_request.hpp"
 #include "actors/replica/operator_desk.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/replica/disk_reserve.hpp"
 #include "storage/tables/tables.hpp"
 
@@ -39,7 +40,7 @@ void space_reclaimer::look(const running_node& at) {
   if (!is_compacting_ && (now < next_attempt_ || !(std::filesystem::exists(request, ignored) || is_full_of_free_pages(at))))
     return;
   const auto said = operate(at, std::string{is_compacting_ ? operator_desk::compact_question : operator_desk::compact_order});
-  is_compacting_ = said && nlohmann::json::parse(*said).value("runs", false);
+  is_compacting_ = said && parse_json(*said).value("runs", false);
   if (is_compacting_)
     return;
   next_attempt_ = now + (said ? reclaim_again_ms : reclaim_after_failure_ms);

@@ -2,6 +2,7 @@
 
 #include "actors/replica/propose_and_wait.hpp"
 #include "messages/entries/entries.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/views/read.hpp"
 
 #include <nlohmann/json.hpp>
@@ -59,7 +60,7 @@ result<json> say(const watch_desk& desk, const permalink& who, wall_ms ends) {
 } // namespace
 
 result<std::string> watch_desk::answer(const std::string& request) const {
-  const auto asked = json::parse(request, nullptr, false);
+  const auto asked = parse_json(request);
   if (!asked.is_object())
     return fail(ec::configuration, "the request is no JSON object");
   try {

@@ -6,6 +6,7 @@
 #include "invocation_rules.hpp"
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/labels.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/views/folded.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/retention/husking.hpp"
@@ -42,7 +43,7 @@ public:
     if (const auto* order = std::get_if<bot_order_given>(&entry.what); order && order->bot == bot_)
       settings_.take(order->settings);
     if (const auto* deployed = std::get_if<bot_deployment>(&entry.what); deployed && deployed->bot == bot_)
-      if (auto says = nlohmann::json::parse(deployed->manifest, nullptr, false); says.is_object() && says["wants_signatures"] == true)
+      if (auto says = parse_json(deployed->manifest); says.is_object() && says["wants_signatures"] == true)
         with_signatures_.insert(index);
     const auto* committed = std::get_if<committed_content>(&entry.what);
     if (!committed || committed->bot != bot_ || committed->epoch != epoch_)

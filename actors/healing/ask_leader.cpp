@@ -1,6 +1,7 @@
 #include "actors/healing/ask_leader.hpp"
 
 #include "messages/seams.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/peer/frame.hpp"
 #include "storage/setup/founding.hpp"
 
@@ -61,7 +62,7 @@ void leader_asked::receive(const std::string& node, const shared_bytes& raw) {
   if (said->done) {
     answer_ = answer{node, said->text};
   } else {
-    const auto why = nlohmann::json::parse(said->text, nullptr, false);
+    const auto why = parse_json(said->text);
     const bool readable = why.is_object() && why.contains("code") && why["code"].is_number_unsigned() && why.contains("context") &&
                           why["context"].is_string();
     const auto code = readable ? why["code"].get<std::uint64_t>() : 0;

@@ -5,6 +5,7 @@
 #include "actors/replica/operator_desk.hpp"
 #include "actors/supervision/service_manager.hpp"
 #include "messages/seams.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/lmdb/damage.hpp"
 #include "storage/lmdb/store_files.hpp"
 #include "storage/replica/disk_reserve.hpp"
@@ -152,7 +153,7 @@ result<bytes> fetch_record(leader_asked& others, log_index index, log_index appl
                                      std::to_string(out.size()) + ",\"applied\":" + to_string(applied) + "}", answer_max);
     if (!answer.what)
       return tl::make_unexpected(answer.what.error());
-    const auto said = json::parse(*answer.what, nullptr, false);
+    const auto said = parse_json(*answer.what);
     const auto part = said.is_object() ? from_base64url(said.value("part", std::string{})) : std::nullopt;
     if (!part || part->empty() || out.size() + part->size() > peer::frame_bytes_max)
       return fail(ec::malformed, "node " + answer.node + " gave no log record");
@@ -266,7 +267,7 @@ result<healing> heal_store(const node_settings& settings, bool unusable) {
 
 json healings_of(const fs::path& data) {
   std::ifstream in(data / "healed");
-  auto all = in ? json::parse(in, nullptr, false) : json::array();
+  auto all = in ? parse_json(std::string{std::istreambuf_iterator<char>{in}, {}}) : json::array();
   return all.is_array() ? all : json::array();
 }
 

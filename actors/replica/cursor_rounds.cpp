@@ -1,4 +1,5 @@
 #include "actors/replica/cursor_rounds.hpp"
+#include "messages/util/json_input.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -41,7 +42,7 @@ bool cursor_rounds::receive(const storage::peer_request& what) {
   const auto found = answer ? rounds_.find(answer->number) : rounds_.end();
   if (found == rounds_.end() || found->second.waits_for.erase(what.from) == 0)
     return false;
-  const auto said = answer->done ? json::parse(answer->text, nullptr, false) : json();
+  const auto said = answer->done ? parse_json(answer->text) : json();
   if (said.is_object() && said.contains("applied") && said["applied"].is_number_unsigned())
     found->second.needed = std::max(found->second.needed, log_index{said["applied"].get<std::uint64_t>()});
   return true;
@@ -49,7 +50,7 @@ bool cursor_rounds::receive(const storage::peer_request& what) {
 
 std::optional<cursor_asked> cursor_rounds::question(const storage::peer_request& what) {
   const auto* request = std::get_if<peer::admin_request>(&what.what);
-  const auto asked = request ? json::parse(request->text, nullptr, false) : json();
+  const auto asked = request ? parse_json(request->text) : json();
   if (!asked.is_object() || asked.value("do", json()) != "cursor")
     return std::nullopt;
   const auto identity = id_in<permalink>(asked, "identity");

@@ -1,5 +1,6 @@
 #include "actors/replica/operator_desk.hpp"
 
+#include "messages/util/json_input.hpp"
 #include "storage/repair/log_repair.hpp"
 #include "storage/views/read.hpp"
 
@@ -15,7 +16,7 @@ std::string as_text(const error& what) {
                                                                                            json::error_handler_t::replace);
 }
 error as_error(const std::string& text) {
-  const auto said = json::parse(text, nullptr, false);
+  const auto said = parse_json(text);
   if (!said.is_object() || !said.contains("code") || !said["code"].is_number_unsigned())
     return {ec::malformed, "the leader's answer cannot be read"};
   const auto code = said["code"].get<std::uint64_t>();
@@ -41,7 +42,7 @@ std::uint64_t operator_desk::ask(const std::string& text, steady_ms now) {
   } else if (picture.joining || picture.self.role == raft::role::leader) {
     here();
   } else if (picture.leader.empty()) {
-    const auto asked = json::parse(text, nullptr, false);
+    const auto asked = parse_json(text);
     if (asked.is_object() && asked.value("do", json()) == "status")
       here();
     else
@@ -91,7 +92,7 @@ std::vector<operator_desk::answered> operator_desk::answers(steady_ms now) {
 }
 
 result<std::string> operator_desk::answer_here(const std::string& text, steady_ms now) {
-  const auto asked = json::parse(text, nullptr, false);
+  const auto asked = parse_json(text);
   const auto word = [&](const char* key) {
     return asked.is_object() && asked.contains(key) && asked[key].is_string() ? asked[key].get<std::string>() : std::string();
   };
@@ -135,7 +136,7 @@ result<std::string> operator_desk::answer_here(const std::string& text, steady_m
 
 result<std::string> operator_desk::record_part(const std::string& text) const {
   constexpr std::size_t part_bytes = 32U << 10;
-  const auto asked = json::parse(text, nullptr, false);
+  const auto asked = parse_json(text);
   const auto number = [&](const char* key) {
     return asked.is_object() && asked.contains(key) && asked[key].is_number_unsigned() ? asked[key].get<std::uint64_t>() : 0;
   };

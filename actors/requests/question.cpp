@@ -1,17 +1,15 @@
 #include "actors/requests/question.hpp"
+#include "messages/util/json_input.hpp"
 
 namespace signet {
 
 void question::read(bytes raw) {
-  constexpr std::size_t request_bytes_max = 16'384;
-  constexpr int nesting_max = 16;  // copies of JSON recurse
   payload = share(std::move(raw));
   const auto all = as_text(*payload);
   const auto end = all.find("}\n");
   const auto text = all.substr(0, end == std::string_view::npos ? end : end + 2);
   data = bytes_view{*payload}.subspan(text.size());
-  if (text.size() <= request_bytes_max && std::ranges::count(text, '[') + std::ranges::count(text, '{') <= nesting_max)
-    fields = json::parse(text, nullptr, false);
+  fields = parse_json<json>(text, {.bytes_max = 16'384, .depth_max = 16});
 }
 
 void question::answer(json what, bytes_view behind) const {

@@ -2,6 +2,7 @@
 
 #include "messages/envelope/labels.hpp"
 #include "messages/util/json_fields.hpp"
+#include "messages/util/json_input.hpp"
 #include "messages/util/sync_directory.hpp"
 
 #include <algorithm>
@@ -138,7 +139,7 @@ std::string to_text(const backup_manifest& what) {
 }
 
 result<backup_manifest> read_backup_manifest(std::string_view text) {
-  const auto from = ordered_json::parse(text, nullptr, false);
+  const auto from = parse_json<ordered_json>(text);
   if (!from.is_object())
     return fail(ec::malformed, "the manifest is no JSON object");
   try {

@@ -1,5 +1,6 @@
 #include "storage/backup/erasure_list.hpp"
 
+#include "messages/util/json_input.hpp"
 #include "storage/views/folded.hpp"
 #include "storage/retention/copies.hpp"
 #include "storage/retention/erasure.hpp"
@@ -140,15 +141,15 @@ nlohmann::json to_json(const erasure_list& what) {
 }
 
 result<erasure_list> read_erasure_list(std::string_view text) try {
-  const auto said = nlohmann::json::parse(text, [](int depth, auto, auto&) { return depth <= 3 ? true : throw std::invalid_argument{"it is nested too deeply"}; });
+  const auto said = parse_json(text);
+  if (said.is_discarded())
+    return fail(ec::malformed, check_json_limits(text) ? "it is not JSON, or is cut short" : "it is too large, or nested too deeply");
   if (said.at("format") != erasure_list_format || !said.at("erasures").is_array())
     return fail(ec::malformed, "its format is not " + std::string{erasure_list_format});
   erasure_list out{id_in<cluster_id>(said, "cluster"), wall_ms{said.at("since_ms").get<std::uint64_t>()}, wall_ms{said.at("time_ms").get<std::uint64_t>()}};
   for (const auto& each : said.at("erasures"))
     out.erasures.push_back(erasure_in(each));
   return out;
-} catch (const nlohmann::json::parse_error&) {
-  return fail(ec::malformed, "it is not JSON, or is cut short");
 } catch (const nlohmann::json::exception&) {
   return fail(ec::malformed, "a field is missing or has the wrong type");
 } catch (const std::invalid_argument& why) {

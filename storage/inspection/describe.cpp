@@ -1,6 +1,7 @@
 #include "storage/inspection/describe.hpp"
 
 #include "messages/envelope/identity.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/seals/stored_tree.hpp"
 #include "storage/backup/erasure_list.hpp"
 #include "storage/verification/verify.hpp"
@@ -128,7 +129,7 @@ json describe_turn(const bot_turn& turn, const describe_options& options) {
   if (options.with_content && !turn.error.empty())
     out["error"] = turn.error;
   if (options.with_content && turn.state)
-    out["state"] = turn.state->json ? json::parse(as_text(turn.state->data), nullptr, false) : json(to_hex(turn.state->data));
+    out["state"] = turn.state->json ? parse_json(as_text(turn.state->data)) : json(to_hex(turn.state->data));
   return out;
 }
 
@@ -189,7 +190,7 @@ struct describer {
     out["program"] = or_null(what.program);
     out["signer"] = or_null(what.signer);
     out["step"] = what.step;
-    out["manifest"] = json::parse(what.manifest, nullptr, false);
+    out["manifest"] = parse_json(what.manifest);
     out["identity"] = describe_version(what.identity, entry, options);
   }
   void operator()(const started_content& what) const { out["bot"] = what.bot.hex(); }

@@ -1,6 +1,7 @@
 #include "storage/retention/copy_search.hpp"
 
 #include "messages/envelope/delivery.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/views/folded.hpp"
 #include "storage/retention/copies.hpp"
 #include "storage/retention/husking.hpp"
@@ -20,7 +21,7 @@ std::set<permalink> bots_with_signatures(const read_txn& txn) {
   std::set<permalink> out;
   for (const auto& each : read_bots(txn))
     for (const auto& release : read_releases(txn, each.bot))
-      if (auto manifest = nlohmann::json::parse(release.row.manifest, nullptr, false); manifest.is_object() && manifest["wants_signatures"] == true)
+      if (auto manifest = parse_json(release.row.manifest); manifest.is_object() && manifest["wants_signatures"] == true)
         out.insert(each.bot);
   return out;
 }

@@ -2,6 +2,7 @@
 
 #include "messages/envelope/batch.hpp"
 #include "messages/util/json_fields.hpp"
+#include "messages/util/json_input.hpp"
 
 namespace signet::storage {
 namespace {
@@ -122,7 +123,7 @@ template <class Out, class Read>
 result<Out> open(std::string_view text, std::size_t bytes_max, Read&& read) {
   if (text.size() > bytes_max)
     return fail(ec::too_large, "such a document has at most " + std::to_string(bytes_max) + " bytes");
-  const auto from = json::parse(text, nullptr, false);
+  const auto from = parse_json<json>(text);
   if (!from.is_object())
     return fail(ec::malformed, "this is no JSON object");
   try {

@@ -3,6 +3,7 @@
 #include "storage/verification/verify.hpp"
 
 #include "messages/util/descriptor.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
 #include "storage/views/folded.hpp"
 #include "storage/lmdb/store_files.hpp"
@@ -591,7 +592,7 @@ public:
   void take(std::string_view chunk) {
     pending_.append(chunk);
     for (std::size_t end; (end = pending_.find('\n')) != std::string::npos; pending_.erase(0, end + 1))
-      line(json::parse(std::string_view{pending_}.substr(0, end), nullptr, false));
+      line(parse_json(std::string_view{pending_}.substr(0, end)));
   }
   bool finished = false;
   std::optional<error> failed;

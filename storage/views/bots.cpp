@@ -4,6 +4,7 @@
 
 #include "messages/envelope/keys.hpp"
 #include "messages/envelope/labels.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/bot_removal.hpp"
 #include "storage/views/bot_seals.hpp"
@@ -528,7 +529,7 @@ void watch_presence(write_txn& txn, log_index index, const permalink& bot) {
   if (read_charter(txn, bot).rules == 0)
     return;
   const auto release = find_release(txn, bot);
-  const auto manifest = nlohmann::json::parse(release ? release->manifest : "", nullptr, false);
+  const auto manifest = parse_json(release ? release->manifest : "");
   const auto says = manifest.is_object() ? manifest.find("wants_presence") : manifest.end();
   const bool wants = says != manifest.end() && says->is_boolean() && says->get<bool>();
   const bool watches = get<table::presence_watches>(txn, {bot}).has_value();

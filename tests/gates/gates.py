@@ -59,6 +59,8 @@ for f in files:
 for f in code:
     if f.startswith(("messages/", "storage/", "actors/")) and re.search(r"\bprintf\(|std::cerr", text[f]):
         problems.append(f"{f} prints: use spdlog, or return the error")
+    if f.startswith(("messages/", "storage/", "actors/", "tools/cli/")) and "json::parse(" in text[f]:
+        problems.append(f"{f} parses JSON without limits: use parse_json of messages/util/json_input.hpp")
 
 # 4. Every kind of security event is documented.
 kinds = re.search(r"enum class security_kind[^{]*\{(.*?)\};", text.get("messages/security_events.hpp", ""), re.S)

@@ -1,6 +1,7 @@
 #include "tools/cli/ask_node.hpp"
 
 #include "actors/admin/admin_server.hpp"
+#include "messages/util/json_input.hpp"
 
 #include <nlohmann/json.hpp>
 #include <thread>
@@ -16,7 +17,7 @@ result<nlohmann::json> ask_node(const std::string& data, const std::string& path
   }
   if (!answer)
     return tl::make_unexpected(answer.error());
-  auto said = nlohmann::json::parse(*answer, nullptr, false);
+  auto said = parse_json(*answer);
   if (said.is_discarded())
     return fail(ec::malformed, "the node's answer is no JSON");
   return said;

@@ -1,4 +1,5 @@
 // The requests of a client that speak JSON.
+#include "messages/util/json_input.hpp"
 #include "tools/cli/client.hpp"
 
 #include <thread>
@@ -30,9 +31,8 @@ result<std::uint64_t> client::post(const std::string& desk, nlohmann::json reque
 }
 
 void client::keep_desk_answer(bytes_view payload) {
-  constexpr int depth_max = 8;
   const auto line = as_text(payload).substr(0, as_text(payload).find('\n'));
-  auto fields = nlohmann::json::parse(line, [](int depth, auto, auto&) { return depth <= depth_max; }, false);
+  auto fields = parse_json(line);
   if (!fields.contains("id") || !fields["id"].is_number_unsigned())
     return;
   if (const auto found = posted_.find(fields["id"].get<std::uint64_t>()); found != posted_.end()) {

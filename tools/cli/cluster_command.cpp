@@ -1,6 +1,7 @@
 // signet cluster status | add | promote | remove | transfer: asks any running node of this machine; the leader answers.
 
 #include "actors/admin/admin_server.hpp"
+#include "messages/util/json_input.hpp"
 #include "tools/cli/commands.hpp"
 
 #include <algorithm>
@@ -27,7 +28,7 @@ result<json> ask(const cluster_flags& flags, const json& what) {
   auto answer = ask_admin(std::filesystem::path(flags.data) / "admin.sock", "/cluster", what.dump());
   if (!answer)
     return tl::make_unexpected(answer.error());
-  auto said = json::parse(*answer, nullptr, false);
+  auto said = parse_json(*answer);
   if (!said.is_object())
     return fail(ec::malformed, "the node's answer is no JSON");
   return said;

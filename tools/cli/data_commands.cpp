@@ -1,6 +1,7 @@
 // signet log, signet verify, signet status
 
 #include "actors/admin/admin_server.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/views/folded.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/log/event_log.hpp"
@@ -151,7 +152,7 @@ int print_status(const data_flags& flags, const common_flags& common) {
   auto answer = ask_admin(std::filesystem::path(flags.data) / "admin.sock", "/status");
   if (!answer)
     return report(answer.error(), common);
-  auto picture = nlohmann::json::parse(*answer, nullptr, false);
+  auto picture = parse_json(*answer);
   if (picture.is_discarded())
     return report({ec::malformed, "the node's answer is no JSON"}, common);
   if (common.json) {

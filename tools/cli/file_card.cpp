@@ -1,6 +1,7 @@
 #include "tools/cli/file_card.hpp"
 
 #include "messages/util/json_fields.hpp"
+#include "messages/util/json_input.hpp"
 
 #include <sodium.h>
 
@@ -43,7 +44,7 @@ std::string to_json_text(const file_card& card) {
 }
 
 std::optional<file_card> read_file_card(bytes_view body) try {
-  const auto fields = json_fields::json::parse(body, [](int depth, auto, auto&) { return depth < 2; }, false);
+  const auto fields = parse_json<json_fields::json>(as_text(body));
   file_card out;
   json_fields::read(fields, "owner", out.owner);
   json_fields::read(fields, "root", out.root);

@@ -2,6 +2,7 @@
 
 #include "tools/cli/home.hpp"
 
+#include "messages/util/json_input.hpp"
 #include "storage/setup/saved_text.hpp"
 
 #include <algorithm>
@@ -240,7 +241,7 @@ std::size_t home::count_waiting(const own_identity& whose, const public_key& dev
   for (const auto& file : fs::directory_iterator(whose.directory / "lanes", problem))
     if (file.path().filename().string().starts_with(device.hex().substr(0, 16)))
       if (auto raw = read_file(file.path(), lane_file_bytes_max))
-        if (auto parsed = nlohmann::json::parse(raw->begin(), raw->end(), nullptr, false); parsed.is_object())
+        if (auto parsed = parse_json(as_text(*raw)); parsed.is_object())
           out += parsed.value("waiting", nlohmann::json::array()).size();
   return out;
 }
@@ -280,7 +281,7 @@ std::string home::look_for_name(const permalink& who) const {
 std::map<std::string, permalink> home::aliases() const {
   std::map<std::string, permalink> out;
   if (auto raw = read_saved_text(directory_ / "aliases.json", 1 << 20))
-    if (auto parsed = nlohmann::json::parse(raw->begin(), raw->end(), nullptr, false); parsed.is_object())
+    if (auto parsed = parse_json(as_text(*raw)); parsed.is_object())
       for (const auto& [name, hex] : parsed.items())
         if (auto who = hex.is_string() ? permalink::parse(hex.get<std::string>()) : std::nullopt)
           out.emplace(name, *who);
@@ -346,7 +347,7 @@ result<std::vector<identity_version>> home::load_chain(const permalink& who) con
 namespace {
 nlohmann::json read_pins(const fs::path& home) {
   const auto raw = read_saved_text(home / "clusters.json", 1 << 20);
-  auto all = raw ? nlohmann::json::parse(raw->begin(), raw->end(), nullptr, false) : nlohmann::json{};
+  auto all = raw ? parse_json(as_text(*raw)) : nlohmann::json{};
   return all.is_object() ? all : nlohmann::json::object();
 }
 std::optional<pinned_node> pin_from(const nlohmann::json& one) {
@@ -450,7 +451,7 @@ result<lane_file> home::load_lane(const own_identity& whose, const public_key& d
     return lane_file{};
   if (!raw)
     return tl::make_unexpected(raw.error());
-  auto parsed = nlohmann::json::parse(raw->begin(), raw->end(), nullptr, false);
+  auto parsed = parse_json(as_text(*raw));
   const auto damaged = fail(ec::corrupt, file.string());
   if (!parsed.is_object())
     return damaged;
@@ -487,7 +488,7 @@ result<home::lock> home::lock_lanes(const own_identity& whose) const { return lo
 result<home::lock> home::lock_json_file(const std::string& name) const {
   auto held = make_directory(directory_).and_then([&] { return lock_file(directory_ / "lock"); });
   const auto raw = read_saved_text(directory_ / name, 1 << 20);
-  if (held && (raw ? !nlohmann::json::parse(raw->begin(), raw->end(), nullptr, false).is_object() : raw.error().code != ec::not_found))
+  if (held && (raw ? !parse_json(as_text(*raw)).is_object() : raw.error().code != ec::not_found))
     return fail(ec::configuration, "cannot read " + (directory_ / name).string() + " as a JSON object, so it is not changed; correct or remove it");
   return held;
 }

@@ -1,6 +1,7 @@
 // signet monitor: a look at a node from elsewhere, over MQTT; and, at a node, who may have it.
 
 #include "actors/admin/admin_server.hpp"
+#include "messages/util/json_input.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/client.hpp"
 #include "tools/cli/commands.hpp"
@@ -101,7 +102,7 @@ int look(const monitor_flags& flags, const common_flags& common) {
     std::cout << harmless_lines(text) << std::flush;
     return exit_good;
   }
-  const auto status = json::parse(text, nullptr, false);
+  const auto status = parse_json(text);
   if (!status.is_object())
     return report({ec::malformed, "the node's status is no JSON"}, common);
   if (common.json)
@@ -131,7 +132,7 @@ public:
     const auto now = status();
     if (!now)
       return {false, "not ready: " + now.error().context};
-    const bool serves = json::parse(*now, nullptr, false).value("ready", false);
+    const bool serves = parse_json(*now).value("ready", false);
     return {serves, serves ? "ready" : "not ready: /status says why"};
   }
 

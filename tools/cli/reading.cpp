@@ -1,3 +1,4 @@
+#include "messages/util/json_input.hpp"
 #include "tools/cli/reading.hpp"
 
 #include <algorithm>
@@ -60,8 +61,8 @@ result<reading> reading::begin(const permalink& reader, const std::filesystem::p
   if (!raw)
     return tl::make_unexpected(raw.error());
   try {
-    const auto all = nlohmann::json::parse(raw->begin(), raw->end());
-    for (const auto& [key, told] : all.items()) {
+    const auto all = parse_json(as_text(*raw));
+    for (const auto& [key, told] : all.get_ref<const nlohmann::json::object_t&>()) {
       auto& lane = out.printed_[public_key::parse(key).value()];
       lane.newest = link::parse(told.at("newest").get<std::string>()).value();
       for (const auto& range : told.at("printed"))

@@ -1,3 +1,4 @@
+#include "messages/util/json_input.hpp"
 #include "tools/cli/unsent.hpp"
 
 #include <fstream>
@@ -11,7 +12,8 @@ std::optional<link> find_sent_at(const own_identity& who, log_index index) {
   std::vector<std::optional<link>> found;
   std::error_code no_lanes;
   for (const auto& file : std::filesystem::directory_iterator{who.directory / "lanes", no_lanes}) {
-    const auto lane = nlohmann::json::parse(std::ifstream{file.path()}, nullptr, false);
+    std::ifstream in{file.path()};
+    const auto lane = parse_json(std::string{std::istreambuf_iterator<char>{in}, {}});
     for (const auto& each : lane.is_object() ? lane.value("taken", nlohmann::json::array()) : nlohmann::json::array())
       if (each.is_object() && each.value("index", std::uint64_t{0}) == value(index))
         found.push_back(link::parse(each.value("link", "")));

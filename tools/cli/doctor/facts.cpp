@@ -3,6 +3,7 @@
 #include "actors/admin/admin_server.hpp"
 #include "actors/bridge/stream.hpp"
 #include "messages/util/descriptor.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/lmdb/data_file.hpp"
 #include "storage/setup/encryption.hpp"
 #include "storage/setup/founding.hpp"
@@ -294,7 +295,7 @@ result<machine_facts> gather_facts(node_settings settings, const unlock_data_dir
   const auto unlocked = unlock(settings);
 
   if (const auto said = ask_admin(settings.data / "admin.sock", "/status"))
-    out.status = nlohmann::json::parse(*said, nullptr, false);
+    out.status = parse_json(*said);
   if (out.status.is_object() || out.hidden)  // perhaps its node runs, and has them
     out.ports.clear();
   for (auto& each : out.ports)
