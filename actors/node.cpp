@@ -1,40 +1,15 @@
 #include "actors/node.hpp"
 
 #include "actors/admin/draining.hpp"
-#include "actors/admin/growth_watch.hpp"
-#include "actors/admin/live_settings.hpp"
 #include "actors/admin/metrics.hpp"
 #include "actors/admin/node_orders.hpp"
-#include "actors/admin/node_status.hpp"
-#include "actors/admin/reader_watch.hpp"
-#include "actors/admin/reporter.hpp"
-#include "actors/admin/space_reclaimer.hpp"
-#include "actors/bots/bots.hpp"
 #include "actors/bots/sandbox.hpp"
-#include "actors/listeners/front_door.hpp"
-#include "actors/clock/node_clock.hpp"
-#include "actors/delivery/cursors.hpp"
-#include "actors/fanout/fanout.hpp"
-#include "actors/files/files.hpp"
 #include "actors/healing/healing.hpp"
-#include "actors/healing/store_watch.hpp"
-#include "actors/links/peering.hpp"
+#include "actors/node_state.hpp"
 #include "actors/replica/replica.hpp"
-#include "actors/retention/reaper.hpp"
-#include "actors/sealing/prover.hpp"
-#include "actors/sealing/sealer.hpp"
-#include "actors/security/refusals.hpp"
-#include "actors/security/security.hpp"
-#include "actors/sender/sender.hpp"
-#include "actors/session/admission.hpp"
-#include "actors/session/registry.hpp"
-#include "actors/session/session.hpp"
-#include "actors/session/verifier.hpp"
-#include "actors/supervision/service_manager.hpp"
 #include "actors/supervision/supervisor.hpp"
 #include "messages/envelope/keys.hpp"
 #include "messages/envelope/token.hpp"
-#include "storage/lmdb/damage.hpp"
 #include "storage/log/times.hpp"
 #include "storage/replica/store.hpp"
 #include "storage/setup/founding.hpp"
@@ -42,11 +17,6 @@
 #include "storage/backup/restore_note.hpp"
 #include "storage/views/read.hpp"
 
-#include <caf/actor_system.hpp>
-#include <caf/actor_system_config.hpp>
-#include <caf/event_based_actor.hpp>
-#include <caf/stateful_actor.hpp>
-#include <caf/scoped_actor.hpp>
 #include <future>
 #include <pthread.h>
 #include <signal.h>
@@ -54,186 +24,8 @@
 #include <sys/stat.h>
 
 namespace signet {
-namespace {
+
 using namespace std::chrono_literals;
-using supervision::starting;
-using supervision::worker;
-constexpr auto look_period = 1s;
-
-struct caf_config : caf::actor_system_config {
-  explicit caf_config(std::int64_t threads) {
-    // 300 messages a turn: a busy actor shares its worker. `sharing` wakes faster and idles quieter on few cores.
-    set("scheduler.max-throughput", std::size_t{300});
-    const auto cores = std::max(2U, std::thread::hardware_concurrency());
-    const auto workers = threads > 0 ? static_cast<std::size_t>(threads) : std::size_t{cores};
-    set("scheduler.max-threads", workers);
-    set("scheduler.policy", workers <= 4 ? caf::atom("sharing") : caf::atom("stealing"));
-  }
-};
-
-} // namespace
-
-struct node::state {
-  explicit state(const node_settings& from) : settings{from}, config{from.threads} {}
-
-  node_settings settings;
-  cluster_id cluster;
-  std::shared_ptr<const signing_key> key, sealing_key;
-  std::shared_ptr<storage::replicator> store;
-  std::unique_ptr<node_clock> clock;
-  std::optional<restore_gate> restored;
-  space_reclaimer reclaimer;
-  std::unique_ptr<peering> peers;  // null: this node stands alone
-  std::unique_ptr<store_watch> disk_watch;  // null: nobody could heal what it finds
-  reader_watch readers;
-  growth_watch growth;
-  std::shared_ptr<admission> gate;
-  std::shared_ptr<session_counts> sessions = std::make_shared<session_counts>();
-  std::shared_ptr<unwritten> beside_log = std::make_shared<unwritten>();
-  std::shared_ptr<signal_board> signals = std::make_shared<signal_board>([this](bytes_view signal) {
-    if (peers)
-      peers->say(aside::signal, signal);
-  });
-  std::shared_ptr<file_door> files = std::make_shared<file_door>(settings);
-  caf_config config;
-  std::optional<caf::actor_system> system;
-  supervision::supervisor_actor root;
-
-  trusted_bots trusted = built_in_bots();
-  std::vector<node::hosted_bot> hosted;
-  front_door door;
-  std::optional<live_settings> live;
-
-  service_manager manager = service_manager::from_environment();
-  std::unique_ptr<admin_server> admin;
-  std::atomic<bool> stopping{false}, gave_up{false};
-  bool stopped = false;
-  std::thread watcher;
-
-  std::vector<supervision::child_spec> children();
-  caf::actor open_door(starting& at);
-  running_node running() {
-    return {settings, cluster, *key, store->store(), trusted, *clock, door, peers.get(), disk_watch.get(), readers, growth, *live, stopping, *system, root,
-            *files, *restored};
-  }
-  void look_at_clocks();
-  /// Trusted programs that this node deploys by itself.
-  std::vector<std::string> wanted_bots() const {
-    std::vector<std::string> out;
-    for (const auto& [name, bot] : trusted)
-      if (name != "echo" || settings.echo_bot)
-        out.push_back(name);
-    return out;
-  }
-  void watch();
-};
-
-/// The tree, in the order in which a message travels, so that each child may hold the handles of those in front of it.
-std::vector<supervision::child_spec> node::state::children() {
-  const auto* disk = &store->store();
-  std::vector<supervision::child_spec> out;
-  // Never restarted: its failure has ended the process already.
-  out.push_back(worker("replica", "replica", [this](starting& at) {
-    auto handle = at.self().spawn<caf::detached>(
-      replica, replica_services{store, clock.get(), stop_process, peers ? peers->wire() : nullptr,
-                                settings.keys(), [this] {
-                                  manager.alive();
-                                  look_at_clocks();
-                                }, [this] { return restored->is_closed(); }});
-    if (peers)
-      peers->run(handle);
-    return handle;
-  }));
-  out.push_back(worker("security", "security", [this](starting& at) {
-    auto handle = at.self().spawn(security, at.get<replica_actor>("replica"));
-    if (peers)
-      peers->report_to(handle);
-    return handle;
-  }));
-  out.push_back(worker("fan-out", "fan-out", [disk](starting& at) {
-    auto handle = at.self().spawn(fanout, disk);
-    caf::anon_send(at.get<replica_actor>("replica"), follow_atom_v, caf::actor_cast<caf::actor>(handle));
-    return handle;
-  }));
-  out.push_back(worker("cursors", "cursors", [this](starting& at) {
-    return at.self().spawn(cursors, at.get<replica_actor>("replica"), beside_log);
-  }));
-  out.push_back(worker("senders", "senders", [this, disk](starting& at) {
-    return at.self().spawn(senders, sender_services{disk, cluster, at.get<replica_actor>("replica"),
-                                                    at.get<security_actor>("security"), clock.get()});
-  }));
-  out.push_back(worker("sessions", "registry", [this, disk](starting& at) {
-    return spawn_session_registry(at.self().system(),
-                                  registry_services{session_settings_from(settings), disk, at.get<replica_actor>("replica"),
-                                                    at.get<fanout_actor>("fan-out"), at.get<security_actor>("security"),
-                                                    gate, clock.get(), sessions});
-  }));
-  out.push_back(worker("files", "files", [this, disk](starting& at) {
-    return spawn_files(at.self().system(), {settings, *disk, *clock, peers.get(), at.get<replica_actor>("replica"), files, fail_stop});
-  }));
-  // Bots fail for themselves, below a supervisor that never gives up: neither clients nor the node end because of one.
-  out.push_back(bots_child("bots", [this, disk](starting& at) {
-    bot_services shared;
-    shared.store = disk;
-    shared.replica = at.get<replica_actor>("replica");
-    shared.fanout = at.get<fanout_actor>("fan-out");
-    shared.keys = settings.keys();
-    shared.trusted = &trusted;
-    shared.clock = clock.get();
-    shared.files = files;
-    shared.own_threads = true;
-    shared.fail_stop = fail_stop;
-    return shared;
-  }, wanted_bots()));
-  out.push_back(worker("verifier", "verifier", [this](starting& at) {
-    return at.self().spawn<caf::detached>(verifier, key);
-  }));
-  out.push_back(worker("prover", "prover", [this, disk](starting& at) {
-    return at.self().spawn<caf::detached>(prover, disk, static_cast<const clock_source*>(clock.get()));
-  }));
-  out.push_back(worker("reporter", "reporter", [this](starting& at) {
-    return at.self().spawn<caf::detached>(reporter, [this] { return status_json(running()); }, static_cast<const clock_source*>(clock.get()),
-                                          session_settings_from(settings).picture_bytes_max());
-  }));
-  supervision::child_spec front;
-  front.id = "front-door";
-  front.kind = "bridge";
-  front.start = [this](starting& at) { return open_door(at); };
-  out.push_back(std::move(front));
-  // Nobody waits for it: when it is started anew, the door stays open.
-  out.push_back(worker("sealer", "sealer", [this, disk](starting& at) {
-    return at.self().spawn<caf::detached>(sealer, sealer_services{disk, at.get<replica_actor>("replica"), at.get<security_actor>("security"),
-                                                                  sealing_key, key, clock.get(), fail_stop});
-  }));
-  out.push_back(worker("reaper", "reaper", [this, disk](starting& at) {
-    return at.self().spawn(reaper, reaper_services{disk, at.get<replica_actor>("replica"), clock.get(), &*restored, fail_stop});
-  }));
-  return out;
-}
-
-caf::actor node::state::open_door(starting& at) {
-  auto services = std::make_shared<session_services>();
-  services->disk = &store->store();
-  services->senders = at.get<senders_actor>("senders");
-  services->replica = at.get<replica_actor>("replica");
-  services->fanout = at.get<fanout_actor>("fan-out");
-  services->cursors = at.get<cursors_actor>("cursors");
-  services->security = at.get<security_actor>("security");
-  services->registry = at.get<session_registry_actor>("sessions");
-  services->verifier = at.get<verifier_actor>("verifier");
-  services->prover = at.get<prover_actor>("prover");
-  services->reporter = at.get<reporter_actor>("reporter");
-  services->node_key = key;
-  services->cluster = cluster;
-  services->gate = gate;
-  services->counts = sessions;
-  services->beside_log = beside_log;
-  services->files = files;
-  services->signals = signals;
-  services->clock = clock.get();
-  services->doubted_time = [this] { return clock->doubted(); };
-  return door.open(*system, live->now(), services);
-}
 
 node::node(std::unique_ptr<state> s) : state_{std::move(s)} {}
 node::~node() { stop(); }
@@ -296,7 +88,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   }
   if (heals_itself(settings) && settings.storage.look_through_every_s > 0)
     s->disk_watch = std::make_unique<store_watch>(s->store->store(), settings.data,
-                                                  std::chrono::seconds{settings.storage.look_through_every_s}, fail_stop);
+                                                  std::chrono::seconds{settings.storage.look_through_every_s});
   if (auto marked = remember_founding(settings, s->cluster); !marked)
     return tl::make_unexpected(marked.error());
   auto note = storage::read_restore_note(settings.data);
@@ -328,7 +120,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   s->system.emplace(s->config);
   supervision::supervisor_options rules;
   rules.rules.how = supervision::strategy::rest_for_one;
-  s->root = s->system->spawn(supervision::supervisor, rules, s->children());
+  s->root = s->system->spawn(supervision::supervisor, rules, s->tree());
   auto out = std::unique_ptr<node>(new node(std::move(s)));  // from here on its destructor stops the actors
   if (auto listening = out->state_->door.wait_for_first(); !listening)
     return tl::make_unexpected(listening.error());
@@ -343,34 +135,14 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
     return tl::make_unexpected(admin.error());
   tell_restored(at->running());
   at->admin = std::move(*admin);
-  at->watcher = std::thread([at] { at->watch(); });
+  at->root->attach_functor([at] {
+    if (at->stopping)
+      return;
+    at->gave_up = true;
+    ::kill(::getpid(), SIGTERM);  // wakes wait()
+  });
   at->manager.ready();
   return out;
-}
-
-void node::state::watch() {
-  // Not as a blocking actor: those wait by the clock of the machine, and would wait for a day when it was set back by one.
-  const auto ended = std::make_shared<std::promise<void>>();
-  const auto over = ended->get_future();
-  caf::actor_cast<caf::actor>(root)->attach_functor([ended] { ended->set_value(); });
-  while (over.wait_for(look_period) == std::future_status::timeout) {
-    live->follow_files();
-    tell_counted_refusals();
-    try {
-      correct_log(running());
-      vouch_for_members(running());
-      growth.look(store->store().read().live_bytes(storage::all_tables()), clock->steady());
-      reclaimer.look(running());
-      readers.look(store->store(), clock->steady());
-    } catch (const storage::storage_failure& why) {
-      storage::note_damage(why);
-      fail_stop(why.what());
-    }
-  }
-  if (!stopping) {
-    gave_up = true;
-    ::kill(::getpid(), SIGTERM);  // wakes wait()
-  }
 }
 
 /// By the thread that owns the replicator: once before it starts, then by the replica, every second at least.
@@ -421,9 +193,12 @@ void node::stop() {
   s.manager.stopping();
   drain(s.running());
   s.admin.reset();
+  // Not as a blocking actor: those wait by the clock of the machine, and would wait for a day when it was set back by one.
+  const auto ended = std::make_shared<std::promise<void>>();
+  const auto over = ended->get_future();
+  s.root->attach_functor([ended] { ended->set_value(); });
   caf::anon_send_exit(s.root, caf::exit_reason::user_shutdown);
-  if (s.watcher.joinable())
-    s.watcher.join();
+  over.wait();
   s.root = nullptr;
   s.door.close();
   if (s.peers)

@@ -62,6 +62,17 @@ result<std::string> note_backup(const running_node& at, const std::string& text)
   return out;
 }
 
+#ifdef SIGNET_TEST_HOOKS
+/// {"id": SERVICE}: that actor ends as if it had crashed.
+result<std::string> crash_service(const running_node& at, const std::string& text) {
+  const auto service = at.services.find(parse_json(text).value("id", ""));
+  if (!service)
+    return fail(ec::not_found, "no such service runs");
+  supervision::send_exit_first(service, caf::exit_reason::kill);
+  return "{}";
+}
+#endif
+
 } // namespace
 
 /// What the operator asks of the cluster; zones are known here, from the node table.
@@ -103,6 +114,9 @@ admin_answers answers_of(const running_node& at) {
             {"/roster", std::bind_front(operate_roster, at)},
             {"/settings", std::bind_front(&live_settings::answer, &at.live)},
             {"/watchers", std::bind_front(operate_watchers, at)},
+#ifdef SIGNET_TEST_HOOKS
+            {"/test/crash", std::bind_front(crash_service, at)},
+#endif
           }};
 }
 

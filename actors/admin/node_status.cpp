@@ -73,6 +73,30 @@ static nlohmann::json store_picture(const running_node& at) {
   return out;
 }
 
+/// The field `tree` and the metric of restarts list every service directly under the root, as the first releases did.
+static supervision::supervisor_report without_branches(supervision::supervisor_report report) {
+  for (auto& child : std::exchange(report.children, {}))
+    if (child.id == "bots" || child.children.empty())
+      report.children.push_back(std::move(child));
+    else
+      std::ranges::move(child.children, std::back_inserter(report.children));
+  return report;
+}
+
+/// Says of the file service and of each bot how much it holds.
+static void add_loads(nlohmann::json& supervisor, const nlohmann::json& status) {
+  if (!supervisor.contains("children"))
+    return;
+  for (auto& child : supervisor["children"]) {
+    add_loads(child, status);
+    if (child["kind"] == "files" && status.contains("/files/count"_json_pointer))
+      child["files"] = status["files"]["count"];
+    for (const auto& bot : status["bots"])
+      if (child["kind"] == "bot" && child["id"] == bot["name"] && bot["here"].contains("conversations"))
+        child["active_actors"] = bot["here"]["conversations"];
+  }
+}
+
 std::string status_json(const running_node& at) {
   caf::scoped_actor self(at.system);
   auto out = standing(at);
@@ -91,7 +115,8 @@ std::string status_json(const running_node& at) {
                  [&](const caf::error& why) { out[id] = {{"problem", supervision::describe(why)}}; });
   self->request(at.root, status_patience, supervision::ask_report{status_patience / 2})
     .receive([&](const supervision::supervisor_report& report) {
-               out["tree"] = parse_json(supervision::to_json(report));
+               out["supervision"] = parse_json(supervision::to_json(report));
+               out["tree"] = parse_json(supervision::to_json(without_branches(report)));
              },
              [](const caf::error&) {});
   {
@@ -115,6 +140,8 @@ std::string status_json(const running_node& at) {
       out["backup"] = {{"time_ms", value(backup->event.time)}, {"age_s", since_at_most(backup->event.time)}};
   }
   out["bots"] = bot_desk{&at.system, &at.store, {}, at.settings.keys(), at.child("bots"), &at.trusted}.overview();
+  if (out.contains("supervision"))
+    add_loads(out["supervision"], out);
   out["cluster_members"] = nlohmann::json::array();
   for (const auto& member : out["replica"].value("members", nlohmann::json::array()))
     if (!member.value("self", false))

@@ -25,7 +25,7 @@ constexpr std::string_view shown_parts[] = {
   "/fan-out", "/cursors", "/senders", "/senders/messages", "/senders/refused_batches", "/sessions", "/security",
   "/replica", "/replica/members", "/replica/commit_seconds", "/replica/sync_seconds", "/replica/turn_entries",
   "/cluster_members", "/links", "/links/peers", "/links/refused",
-  "/tree", "/tree/children", "/bots", "/bots/here",
+  "/tree", "/tree/children", "/supervision", "/supervision/children", "/bots", "/bots/here",
 };
 
 /// Texts that are names given by operators, or words of this program. Not here: addresses of links, reasons of failures (what is
@@ -36,6 +36,7 @@ constexpr std::string_view shown_texts[] = {
   "/replica/members/node", "/replica/members/role", "/cluster_members/node", "/cluster_members/role",
   "/links/peers/node", "/links/peers/state", "/clock/others/node",
   "/tree/strategy", "/tree/children/id", "/tree/children/kind", "/tree/children/state",
+  "/supervision/strategy", "/supervision/children/id", "/supervision/children/kind", "/supervision/children/state",
   "/bots/name", "/bots/here/phase", "/bots/here/host", "/bots/here/last_cause",  // last_cause is in words of this node alone
 };
 

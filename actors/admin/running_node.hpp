@@ -2,7 +2,7 @@
 // What status and orders are handed of the node that they speak for.
 
 #include "actors/bots/trusted_bots.hpp"
-#include "actors/supervision/messages.hpp"
+#include "actors/supervision/directory.hpp"
 #include "messages/envelope/keys.hpp"
 #include "storage/lmdb/environment.hpp"
 #include "storage/setup/settings.hpp"
@@ -40,11 +40,11 @@ struct running_node {
   const std::atomic<bool>& stopping;
   caf::actor_system& system;
   const supervision::supervisor_actor& root;
+  const supervision::directory& services;
   file_door& files;
   const restore_gate& restored;
 
-  /// Of the root, as it is now; null: it does not run. Blocks.
-  caf::actor child(const char* id) const;
+  caf::actor child(const char* id) const { return services.find(id); }
 };
 
 } // namespace signet

@@ -2,6 +2,7 @@
 
 #include "actors/bots/sandbox.hpp"
 #include "actors/files/lender.hpp"
+#include "actors/requests/answer_or_else.hpp"
 #include "actors/supervision/guard.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/lmdb/damage.hpp"
@@ -264,8 +265,11 @@ void bot_state::carry_out(const fetch_for_bot& order) {
   const auto tell = [self = caf::actor_cast<bot_actor>(self_)](bot_fetched done) {
     caf::anon_send(self, bot_host_event{std::make_shared<bot_event>(std::move(done))});
   };
-  if (!lent_in_.empty() && order.wanted.request.url.starts_with(bots::file_url))
-    return services_.files->post([wish = file_lender::wish{who_, name_, order, tell}](file_keeper&, file_lender& lender) { lender.serve(wish); });
+  if (!lent_in_.empty() && order.wanted.request.url.starts_with(bots::file_url)) {
+    const auto if_lost = [tell, id = order.id] { tell({id, bot_fetched::kind::away, "the file service is restarting"}); };
+    const file_lender::wish wish{who_, name_, order, answer_or_else(std::function<void(bot_fetched)>{tell}, if_lost)};
+    return services_.files->post([wish](file_keeper&, file_lender& lender) { lender.serve(wish); });
+  }
   if (!fetcher_)
     fetcher_ = std::make_unique<http_fetcher>(name_, tell);
   fetcher_->fetch(order, settings_.grants);

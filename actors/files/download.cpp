@@ -1,6 +1,7 @@
 #include "actors/files/download.hpp"
 
 #include "actors/bridge/websocket.hpp"
+#include "actors/requests/answer_or_else.hpp"
 #include "storage/views/files.hpp"
 #include "storage/views/roster.hpp"
 
@@ -40,6 +41,10 @@ public:
 
   void ask(const http_part& then) {
     door_->post([self = shared_from_this(), then](file_keeper& keeper, file_lender&) { self->next(keeper, then); });
+  }
+
+  void answer_part(const http_part& then) {
+    ask(answer_or_else(then, [self = shared_from_this(), then] { self->refuse(then, "503 Service Unavailable", "The file service is restarting. Try again."); }));
   }
 
 private:
@@ -125,7 +130,7 @@ http_parts answer_download(const std::shared_ptr<file_door>& door, bytes_view re
   auto asked = websocket::read_plain_request(request);
   if (!asked || !asked->target.starts_with(files_path))
     return nullptr;
-  return [download = std::make_shared<file_download>(door, std::move(*asked))](const http_part& then) { download->ask(then); };
+  return [download = std::make_shared<file_download>(door, std::move(*asked))](const http_part& then) { download->answer_part(then); };
 }
 
 } // namespace signet

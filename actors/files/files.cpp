@@ -35,12 +35,17 @@ file_rules file_rules_from(const node_settings& settings) {
           static_cast<unsigned>(said.free_percent_min), static_cast<std::uint32_t>(said.unnamed_file_s)};
 }
 
+using files_actor = caf::typed_actor<caf::reacts_to<file_job>,                           // file_door
+                                     caf::reacts_to<tick_atom>,                          // INTERNAL: every second
+                                     caf::reacts_to<turn_atom>,                          // INTERNAL: while there is work
+                                     caf::replies_to<status_asked>::with<std::string>>;  // ADMIN
+
 class files_state {
 public:
   static inline const char* name = "files";
-  explicit files_state(caf::event_based_actor* self) : self_{self} {}
+  explicit files_state(files_actor::pointer self) : self_{self} {}
 
-  caf::behavior start(const file_services& services) {
+  files_actor::behavior_type start(const file_services& services) {
     supervision::guard(self_);
     fail_stop_ = services.fail_stop;
     keeper_ports ports{services.disk, services.clock, {}, {}};
@@ -107,7 +112,7 @@ private:
       self_->delayed_send(self_, scrub_->has_requests() ? hurried_tick : busy_tick, turn_atom_v);
   }
 
-  caf::event_based_actor* self_;
+  files_actor::pointer self_;
   std::function<void(const std::string&)> fail_stop_;
   std::optional<storage::file_store> files_;
   std::optional<file_keeper> keeper_;
@@ -124,15 +129,16 @@ file_door::file_door(const node_settings& settings) : lent_in{lending_place(sett
 
 void file_door::listen_to(peering& peers) const {
   peers.listen(aside::files, [this](const std::string& node, bytes_view frame, const link_credit_ptr& credit) {
-    const std::lock_guard lock{mutex_};
-    caf::anon_send(caf::actor_cast<caf::actor>(actor_), file_job{{}, node, to_bytes(frame), credit});
+    caf::anon_send(caf::actor_cast<files_actor>(current()), file_job{{}, node, to_bytes(frame), credit});
   });
 }
 
-void file_door::post(job what) const {
+caf::actor_addr file_door::current() const {
   const std::lock_guard lock{mutex_};
-  caf::anon_send(caf::actor_cast<caf::actor>(actor_), file_job{std::move(what)});
+  return actor_;
 }
+
+void file_door::post(job what) const { caf::anon_send(caf::actor_cast<files_actor>(current()), file_job{std::move(what)}); }
 
 void file_door::wake() const {
   post([](file_keeper&, file_lender&) {});
@@ -151,9 +157,9 @@ void file_door::lead_to(caf::actor_addr actor) {
 }
 
 caf::actor spawn_files(caf::actor_system& system, const file_services& services) {
-  auto out = system.spawn<caf::detached>([](caf::stateful_actor<files_state>* self, const file_services& with) { return self->state.start(with); }, services);
+  auto out = system.spawn<caf::detached>([](files_actor::stateful_pointer<files_state> self, const file_services& with) { return self->state.start(with); }, services);
   services.door->lead_to(out.address());
-  return out;
+  return caf::actor_cast<caf::actor>(out);
 }
 
 } // namespace signet

@@ -20,7 +20,7 @@ public:
   file_door() = default;
   explicit file_door(const node_settings& settings);
 
-  /// Lost if the actor fails first; sessions and bots are started anew with it.
+  /// A job is destroyed without running if the actor fails first. Whoever waits for an answer uses answer_or_else.
   using job = std::function<void(file_keeper&, file_lender&)>;
   void post(job what) const;
   /// The actor looks for work, such as a census that was asked for.
@@ -38,6 +38,8 @@ public:
   const std::filesystem::path lent_in{};
 
 private:
+  caf::actor_addr current() const;
+
   mutable std::mutex mutex_;
   caf::actor_addr actor_;
 };

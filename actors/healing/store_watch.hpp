@@ -1,40 +1,31 @@
 #pragma once
-// STORE WATCH: a thread that looks through the store (storage/verification/patrol.hpp) in a small part of its time, again and again. Damage ends
-// the process, which begins anew and heals.
+// STORE WATCH: scrubs the store (storage/verification/patrol.hpp) in a small part of its time, again and again. Damage ends the process, which
+// restarts and heals.
 
-#include "storage/lmdb/environment.hpp"
+#include "storage/verification/patrol.hpp"
 
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
-#include <functional>
-#include <mutex>
-#include <thread>
 
 namespace signet {
 
 class store_watch {
 public:
   /// A pass begins so long after the one before began, or when that has ended. `store` outlives this.
-  store_watch(const storage::environment& store, std::filesystem::path data, std::chrono::seconds every,
-              std::function<void(const std::string&)> fail_stop);
-  ~store_watch();
+  store_watch(const storage::environment& store, std::filesystem::path data, std::chrono::seconds every)
+    : patrol_{store}, data_{std::move(data)}, every_{every} {}
+
+  /// Reads one slice, and returns the pause before the next. Throws storage_failure.
+  std::chrono::microseconds step();
+  /// Any thread.
   std::uint64_t passes() const { return passes_; }
 
 private:
-  void run();
-  /// False: it ends.
-  bool rest(std::chrono::steady_clock::duration time);
-
-  const storage::environment& store_;
+  storage::patrol patrol_;
   const std::filesystem::path data_;
   const std::chrono::seconds every_;
-  const std::function<void(const std::string&)> fail_stop_;
+  std::chrono::steady_clock::time_point begun_ = std::chrono::steady_clock::now();
   std::atomic<std::uint64_t> passes_{0};
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  bool over_ = false;
-  std::thread thread_;
 };
 
 } // namespace signet

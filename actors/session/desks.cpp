@@ -2,6 +2,7 @@
 
 #include "actors/files/file_desk.hpp"
 #include "actors/files/object_desk.hpp"
+#include "actors/requests/answer_or_else.hpp"
 #include "actors/session/reader_desk.hpp"
 #include "actors/supervision/guard.hpp"
 #include "storage/views/level.hpp"
@@ -35,7 +36,7 @@ void session_desks::ask(out::ask_desk what) {
   if (!what.has_credit && what.role != topic_role::signal)
     return asked.answer(ec::overloaded);
   if (what.role == topic_role::file)
-    return services_.files->post([asked, door = services_.files](file_keeper& keeper, file_lender&) { asked.attend([&] { attend_to_file(keeper, *door, asked); }); });
+    return ask_files(std::move(asked));
   asked.attend([&] {
     if (what.role == topic_role::signal)
       send_signal(asked);
@@ -53,6 +54,13 @@ bool session_desks::may(token_bucket& rate, const question& asked, std::size_t c
     return true;
   asked.answer(ec::rate_limited);
   return false;
+}
+
+void session_desks::ask_files(question asked) {
+  asked.tell = answer_or_else(asked.tell, [asked] { asked.answer(ec::overloaded); });
+  services_.files->post([asked = std::move(asked), door = services_.files](file_keeper& keeper, file_lender&) {
+    asked.attend([&] { attend_to_file(keeper, *door, asked); });
+  });
 }
 
 void session_desks::ask_readers(const question& asked) {

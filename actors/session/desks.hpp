@@ -20,6 +20,7 @@ public:
   void ask(out::ask_desk what);
 
 private:
+  void ask_files(question asked);
   void ask_readers(const question& asked);
   void ask_object(const question& asked);
   void name_reader(const question& asked);

@@ -300,14 +300,14 @@ void session_state::act(out::find_proof& what) {
   const auto answered = [this, slot = what.slot, asked = what.asked](tl::expected<std::string, proof_problem> proof) {
     step(in::proof_answered{slot, asked, std::move(proof)});
   };
-  self_->request(services_->prover, milliseconds{patience_ms},
+  self_->request(services_->prover(), milliseconds{patience_ms},
                  proof_asked{core_->key().identity, what.asked, now().steady + patience_ms})
     .then([=](proof_found& found) { answered(std::move(found.proof)); },
           [=](const caf::error&) { answered(tl::make_unexpected(proof_problem::overloaded)); });
 }
 
 void session_state::act(out::ask_picture&) {
-  self_->request(services_->reporter, milliseconds{services_->settings.picture_timeout_ms}, picture_asked{})
+  self_->request(services_->reporter(), milliseconds{services_->settings.picture_timeout_ms}, picture_asked{})
     .then([this](node_picture& now) { step(in::picture_came{std::move(now)}); },
           [this](const caf::error&) { step(in::picture_came{}); });
 }

@@ -34,8 +34,8 @@ struct session_services {
   security_actor security;
   session_registry_actor registry;
   verifier_actor verifier;
-  prover_actor prover;
-  reporter_actor reporter;
+  std::function<prover_actor()> prover;      ///< as it is now: it restarts without the sessions
+  std::function<reporter_actor()> reporter;  ///< likewise
   std::shared_ptr<const signing_key> node_key;
   cluster_id cluster;
   std::shared_ptr<admission> gate;

@@ -176,8 +176,8 @@ public:
     made->security = security_of;
     made->registry = registry;
     made->verifier = verifier_of;
-    made->prover = prover_of;
-    made->reporter = reporter_of;
+    made->prover = [handle = prover_of] { return handle; };
+    made->reporter = [handle = reporter_of] { return handle; };
     made->node_key = node_key;
     made->cluster = store.cluster;
     made->gate = gate_of;

@@ -116,6 +116,9 @@ signet_python_test(cluster cluster_watching 200)
 signet_python_test(operation operation 240)
 # What an operator reads over HTTP, and how he changes the members of a cluster.
 signet_python_test(operation admin 120)
+if(SIGNET_TEST_HOOKS)
+  signet_python_test(operation supervision 400)
+endif()
 signet_python_test(operation console 120)
 set_property(TEST system_console APPEND PROPERTY ENVIRONMENT "SIGNET_BOTS=${PROJECT_BINARY_DIR}/bots")
 # Where there is a browser; `tools/test browser` installs one.

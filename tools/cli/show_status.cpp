@@ -18,6 +18,10 @@ void print_tree(const nlohmann::json& node, int depth) {
     const auto state = child.value("state", "");
     std::cout << std::string(static_cast<std::size_t>(depth) * 2, ' ') << harmless(child.value("id", "")) << "  "
               << (state == "running" ? paint(colour::green, state) : paint(colour::yellow, harmless(state)));
+    if (child.contains("files"))
+      std::cout << "  files " << child.value("files", 0ULL);
+    if (child.contains("active_actors"))
+      std::cout << "  active actors " << child.value("active_actors", 0ULL);
     if (child.value("restarts", 0) > 0)
       std::cout << "  restarts " << child["restarts"] << ", last: " << harmless(child.value("last_reason", ""));
     std::cout << "\n";
@@ -60,7 +64,7 @@ void show_status(const nlohmann::json& picture, bool tree) {
     std::cout << "  " << paint(problem.value("urgent", false) ? colour::red : colour::yellow, harmless(problem.value("what", "")))
               << "; next: " << harmless(problem.value("next", "")) << "\n";
   if (tree)
-    print_tree(picture.value("tree", nlohmann::json::object()), 1);
+    print_tree(picture.value("supervision", picture.value("tree", nlohmann::json::object())), 1);
 }
 
 } // namespace signet::cli

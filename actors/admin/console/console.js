@@ -274,8 +274,9 @@ function draw_tree(list, children) {
     if (!item.firstChild) ['b', 'span', 'span', 'ul'].forEach((tag) => add(item, tag));
     const [id, state, failure, below] = item.children;
     const age = span(child.in_state_ms / 1000);
+    const loads = [[child.files, 'file'], [child.active_actors, 'active actor']].filter(([number]) => number !== undefined);
     write(id, child.id);
-    write(state, `${child.answered === false ? 'does not answer' : child.state.replace('_', ' ')}, ${age}`);
+    write(state, `${child.answered === false ? 'does not answer' : child.state.replace('_', ' ')}, ${[age, ...loads.map(([number, what]) => some(number, what))].join(', ')}`);
     mark(state, 'data-state', child.state === 'running' && child.answered !== false ? 'good' : 'warn');
     write(failure, child.last_reason ? `${some(child.restarts, 'restart')}, last: ${child.last_reason}` : '');
     mark(item, 'data-fresh', child.last_reason && child.in_state_ms < 10_000 ? 'yes' : 'no');
@@ -330,7 +331,7 @@ function take(status) {
   draw_path(status);
   draw_nodes(status);
   draw_bots(status);
-  draw_tree($('tree'), get(status, 'tree.children') ?? []);
+  draw_tree($('tree'), get(status, 'supervision.children') ?? get(status, 'tree.children') ?? []);
   draw_events(status);
   draw_machine(status);
 }

@@ -1,0 +1,103 @@
+#pragma once
+// What a running node owns. For node.cpp, which starts and stops it, and node_tree.cpp.
+
+#include "actors/admin/admin_server.hpp"
+#include "actors/admin/growth_watch.hpp"
+#include "actors/admin/live_settings.hpp"
+#include "actors/admin/reader_watch.hpp"
+#include "actors/admin/space_reclaimer.hpp"
+#include "actors/bots/bots.hpp"
+#include "actors/clock/node_clock.hpp"
+#include "actors/files/files.hpp"
+#include "actors/healing/store_watch.hpp"
+#include "actors/links/peering.hpp"
+#include "actors/listeners/front_door.hpp"
+#include "actors/node.hpp"
+#include "actors/retention/reaper.hpp"
+#include "actors/session/admission.hpp"
+#include "actors/session/session.hpp"
+#include "actors/supervision/service_manager.hpp"
+#include "storage/cluster/replicator.hpp"
+
+#include <caf/actor_system.hpp>
+#include <caf/actor_system_config.hpp>
+#include <thread>
+
+namespace signet {
+
+struct caf_config : caf::actor_system_config {
+  explicit caf_config(std::int64_t threads) {
+    // 300 messages a turn: a busy actor shares its worker. `sharing` wakes faster and idles quieter on few cores.
+    set("scheduler.max-throughput", std::size_t{300});
+    const auto cores = std::max(2U, std::thread::hardware_concurrency());
+    const auto workers = threads > 0 ? static_cast<std::size_t>(threads) : std::size_t{cores};
+    set("scheduler.max-threads", workers);
+    set("scheduler.policy", workers <= 4 ? caf::atom("sharing") : caf::atom("stealing"));
+  }
+};
+
+using child_specs = std::vector<supervision::child_spec>;
+
+struct node::state {
+  explicit state(const node_settings& from) : settings{from}, config{from.threads} {}
+
+  node_settings settings;
+  cluster_id cluster;
+  std::shared_ptr<const signing_key> key, sealing_key;
+  std::shared_ptr<storage::replicator> store;
+  std::unique_ptr<node_clock> clock;
+  std::optional<restore_gate> restored;
+  space_reclaimer reclaimer;
+  std::unique_ptr<peering> peers;  // null: this node stands alone
+  std::unique_ptr<store_watch> disk_watch;  // null: nobody could heal what it finds
+  reader_watch readers;
+  growth_watch growth;
+  std::shared_ptr<admission> gate;
+  std::shared_ptr<session_counts> sessions = std::make_shared<session_counts>();
+  std::shared_ptr<unwritten> beside_log = std::make_shared<unwritten>();
+  std::shared_ptr<signal_board> signals = std::make_shared<signal_board>([this](bytes_view signal) {
+    if (peers)
+      peers->say(aside::signal, signal);
+  });
+  std::shared_ptr<file_door> files = std::make_shared<file_door>(settings);
+  caf_config config;
+  std::optional<caf::actor_system> system;
+  supervision::directory services;
+  supervision::supervisor_actor root;
+
+  trusted_bots trusted = built_in_bots();
+  std::vector<node::hosted_bot> hosted;
+  front_door door;
+  std::optional<live_settings> live;
+
+  service_manager manager = service_manager::from_environment();
+  std::unique_ptr<admin_server> admin;
+  std::atomic<bool> stopping{false}, gave_up{false};
+  bool stopped = false;
+
+  child_specs tree();
+  child_specs background();
+  child_specs jobs();
+  supervision::child_spec bots();
+  child_specs clients();
+  child_specs listed(child_specs specs);
+  caf::actor open_door(supervision::starting& at);
+  replica_actor the_replica() const { return services.find<replica_actor>("replica"); }
+  security_actor the_security() const { return services.find<security_actor>("security"); }
+  fanout_actor the_fanout() const { return services.find<fanout_actor>("fan-out"); }
+  running_node running() {
+    return {settings, cluster, *key, store->store(), trusted, *clock, door, peers.get(), disk_watch.get(), readers, growth, *live, stopping, *system, root,
+            services, *files, *restored};
+  }
+  void look_at_clocks();
+  /// Trusted programs that this node deploys by itself.
+  std::vector<std::string> wanted_bots() const {
+    std::vector<std::string> out;
+    for (const auto& [name, bot] : trusted)
+      if (name != "echo" || settings.echo_bot)
+        out.push_back(name);
+    return out;
+  }
+};
+
+} // namespace signet
