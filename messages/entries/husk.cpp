@@ -24,6 +24,16 @@ bytes place_in_lane(const message_view& message) {
   return make_message(bare, header.n, header.previous).value().body;
 }
 
+template <class Content, class... Listed>
+constexpr bool is_one_of = (std::is_same_v<Content, Listed> || ...);
+
+/// The kinds of entries that are never rewritten: they hold ids, numbers, keys and what operators have decided.
+template <class Content>
+constexpr bool has_nothing_to_redact =
+  is_one_of<Content, std::monostate, founded_content, session_renewal, std::vector<session_closing>, std::vector<cursor_moved>, program_content,
+            bot_deployment, started_content, bot_order_given, inbox_taking, sealing_key_claim, tree_head, watch_grant, level_content, clock_content,
+            member_ordered, roster_change, node_vouched, forgetting, reader_record, file_change, found_copies, std::vector<erasure>>;
+
 /// Takes parts out of one entry, and notes them.
 struct husker {
   const entry_content& entry;
@@ -108,7 +118,11 @@ struct husker {
         events[i].what.source.clear();
     return security_events_entry(events);
   }
-  bytes operator()(const auto&) { return {}; }
+  template <class Content>
+  bytes operator()(const Content&) {
+    static_assert(has_nothing_to_redact<Content>, "say how erasure and retention redact this kind of entry, or list it in has_nothing_to_redact");
+    return {};
+  }
 };
 
 husk_parts parts_in(const entry_content& entry) {

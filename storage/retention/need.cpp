@@ -96,8 +96,19 @@ need find_need(husking& work, const lives_row& standing, const past_record& reco
     case forgetting: return need_of_forgetting(work.at, standing, record);
     case erasures_restored: return need_of_erasure(work.at, standing, record);
     case unreadable: return record.changes_members ? need::lasting : need::none;
-    default: return need::lasting;  // what operators did, and who ran a bot from when
+    // What operators did, and who ran a bot from when. There is no default, so that a new kind does not compile until it is listed.
+    case founded:
+    case bot_deployed:
+    case bot_ordered:
+    case bot_started:
+    case sealing_key_named:
+    case watch_granted:
+    case level_raised:
+    case clock_set:
+    case member_ordered:
+    case roster_changed: break;
   }
+  return need::lasting;
 }
 
 } // namespace signet::storage

@@ -8,7 +8,38 @@
 namespace signet::storage {
 
 std::uint32_t level_of(entry_kind kind) {
-  return kind >= entry_kind::copies_found ? level_of_copies : kind >= entry_kind::clock_set ? 2 : level_first;
+  switch (kind) {  // without a default, so that a new kind does not compile until it is listed
+    using enum entry_kind;
+    case founded:
+    case identity_published:
+    case session_opened:
+    case session_renewed:
+    case sessions_closed:
+    case batch_accepted:
+    case cursors_advanced:
+    case security_events:
+    case bot_deployed:
+    case bot_committed:
+    case bot_ordered:
+    case bot_started:
+    case inbox_taken:
+    case program_stored:
+    case sealing_key_named:
+    case tree_head_signed:
+    case watch_granted:
+    case level_raised: return level_first;
+    case clock_set:
+    case member_ordered:
+    case roster_changed:
+    case node_vouched:
+    case forgetting:
+    case reader_named:
+    case file_changed: return 2;
+    case copies_found:
+    case erasures_restored: return level_of_copies;
+    case unreadable: break;
+  }
+  return level_newest;
 }
 
 std::uint32_t find_level(const read_txn& txn) {
