@@ -48,8 +48,8 @@ struct node::state {
   std::unique_ptr<node_clock> clock;
   std::optional<restore_gate> restored;
   space_reclaimer reclaimer;
-  std::unique_ptr<peering> peers;  // null: this node stands alone
-  std::unique_ptr<store_watch> disk_watch;  // null: nobody could heal what it finds
+  std::unique_ptr<peering> peers;          // null: this node stands alone
+  std::unique_ptr<store_watch> disk_watch; // null: nobody could heal what it finds
   reader_watch readers;
   growth_watch growth;
   std::shared_ptr<admission> gate;
@@ -86,8 +86,8 @@ struct node::state {
   security_actor the_security() const { return services.find<security_actor>("security"); }
   fanout_actor the_fanout() const { return services.find<fanout_actor>("fan-out"); }
   running_node running() {
-    return {settings, cluster, *key, store->store(), trusted, *clock, door, peers.get(), disk_watch.get(), readers, growth, *live, stopping, *system, root,
-            services, *files, *restored};
+    return {settings, cluster, *key,  store->store(), trusted, *clock, door,     peers.get(), disk_watch.get(),
+            readers,  growth,  *live, stopping,       *system, root,   services, *files,      *restored};
   }
   void look_at_clocks();
   /// Trusted programs that this node deploys by itself.

@@ -30,18 +30,20 @@ child_specs node::state::listed(child_specs specs) {
   return specs;
 }
 
-/// The core, and after it three branches that hold its handles. The first two never give up, so nothing in them restarts the clients.
+/// The core, and after it three branches that hold its handles. The first two never give up, so nothing in them
+/// restarts the clients.
 child_specs node::state::tree() {
   const auto* disk = &store->store();
   child_specs out;
   // Never restarted: its failure has ended the process already.
   out.push_back(worker("replica", "replica", [this](starting& at) {
     auto handle = at.self().spawn<caf::detached>(
-      replica, replica_services{store, clock.get(), stop_process, peers ? peers->wire() : nullptr,
-                                settings.keys(), [this] {
-                                  manager.alive();
-                                  look_at_clocks();
-                                }, [this] { return restored->is_closed(); }});
+        replica, replica_services{store, clock.get(), stop_process, peers ? peers->wire() : nullptr, settings.keys(),
+                                  [this] {
+                                    manager.alive();
+                                    look_at_clocks();
+                                  },
+                                  [this] { return restored->is_closed(); }});
     if (peers)
       peers->run(handle);
     return handle;
@@ -77,12 +79,13 @@ child_specs node::state::background() {
     return at.self().spawn<caf::detached>(prover, disk, static_cast<const clock_source*>(clock.get()));
   }));
   out.push_back(worker("reporter", "reporter", [this](starting& at) {
-    return at.self().spawn<caf::detached>(reporter, [this] { return status_json(running()); }, static_cast<const clock_source*>(clock.get()),
-                                          session_settings_from(settings).picture_bytes_max());
+    return at.self().spawn<caf::detached>(
+        reporter, [this] { return status_json(running()); }, static_cast<const clock_source*>(clock.get()),
+        session_settings_from(settings).picture_bytes_max());
   }));
   out.push_back(worker("sealer", "sealer", [this, disk](starting& at) {
-    return at.self().spawn<caf::detached>(sealer, sealer_services{disk, the_replica(), the_security(),
-                                                                  sealing_key, key, clock.get(), fail_stop});
+    return at.self().spawn<caf::detached>(
+        sealer, sealer_services{disk, the_replica(), the_security(), sealing_key, key, clock.get(), fail_stop});
   }));
   out.push_back(worker("reaper", "reaper", [this, disk](starting& at) {
     return at.self().spawn(reaper, reaper_services{disk, the_replica(), clock.get(), &*restored, fail_stop});
@@ -104,7 +107,8 @@ child_specs node::state::jobs() {
   every_second("refusal-log", tell_counted_refusals);
   every_second("clock-correction", [this] { correct_log(running()); });
   every_second("node-keys", [this] { vouch_for_members(running()); });
-  every_second("growth-watch", [this] { growth.look(store->store().read().live_bytes(storage::all_tables()), clock->steady()); });
+  every_second("growth-watch",
+               [this] { growth.look(store->store().read().live_bytes(storage::all_tables()), clock->steady()); });
   every_second("compaction", [this] { reclaimer.look(running()); });
   every_second("reader-watch", [this] { readers.look(store->store(), clock->steady()); });
   if (disk_watch)
@@ -113,41 +117,41 @@ child_specs node::state::jobs() {
 }
 
 supervision::child_spec node::state::bots() {
-  return bots_child("bots", [this](starting&) {
-    bot_services shared;
-    shared.store = &store->store();
-    shared.replica = the_replica();
-    shared.fanout = the_fanout();
-    shared.keys = settings.keys();
-    shared.trusted = &trusted;
-    shared.clock = clock.get();
-    shared.files = files;
-    shared.own_threads = true;
-    shared.fail_stop = fail_stop;
-    return shared;
-  }, wanted_bots());
+  return bots_child(
+      "bots",
+      [this](starting&) {
+        bot_services shared;
+        shared.store = &store->store();
+        shared.replica = the_replica();
+        shared.fanout = the_fanout();
+        shared.keys = settings.keys();
+        shared.trusted = &trusted;
+        shared.clock = clock.get();
+        shared.files = files;
+        shared.own_threads = true;
+        shared.fail_stop = fail_stop;
+        return shared;
+      },
+      wanted_bots());
 }
 
-/// In the order in which a message travels back from the log, so that each child may hold the handles of those in front of it.
+/// In the order in which a message travels back from the log, so that each child may hold the handles of those in front
+/// of it.
 child_specs node::state::clients() {
   const auto* disk = &store->store();
   child_specs out;
-  out.push_back(worker("cursors", "cursors", [this](starting& at) {
-    return at.self().spawn(cursors, the_replica(), beside_log);
-  }));
+  out.push_back(worker("cursors", "cursors",
+                       [this](starting& at) { return at.self().spawn(cursors, the_replica(), beside_log); }));
   out.push_back(worker("senders", "senders", [this, disk](starting& at) {
-    return at.self().spawn(senders, sender_services{disk, cluster, the_replica(),
-                                                    the_security(), clock.get()});
+    return at.self().spawn(senders, sender_services{disk, cluster, the_replica(), the_security(), clock.get()});
   }));
   out.push_back(worker("sessions", "registry", [this, disk](starting& at) {
     return spawn_session_registry(at.self().system(),
-                                  registry_services{session_settings_from(settings), disk, the_replica(),
-                                                    the_fanout(), the_security(),
-                                                    gate, clock.get(), sessions});
+                                  registry_services{session_settings_from(settings), disk, the_replica(), the_fanout(),
+                                                    the_security(), gate, clock.get(), sessions});
   }));
-  out.push_back(worker("verifier", "verifier", [this](starting& at) {
-    return at.self().spawn<caf::detached>(verifier, key);
-  }));
+  out.push_back(
+      worker("verifier", "verifier", [this](starting& at) { return at.self().spawn<caf::detached>(verifier, key); }));
   supervision::child_spec front;
   front.id = "front-door";
   front.kind = "bridge";

@@ -15,7 +15,9 @@ constexpr std::size_t actors_at_once = 1'000, mail_counted_max = 1'000, rows_at_
 constexpr std::size_t settings_bytes_max = 64UL * 1024;
 
 std::optional<std::string> grant_of_host(const std::string& host) {
-  const auto normal = host.size() < 200 && host.find_first_of("/?#*") == std::string::npos ? host_of_url("https://" + host) : std::nullopt;
+  const auto normal = host.size() < 200 && host.find_first_of("/?#*") == std::string::npos
+                          ? host_of_url("https://" + host)
+                          : std::nullopt;
   return normal ? std::optional{std::string{host_grant} + *normal} : std::nullopt;
 }
 
@@ -25,8 +27,9 @@ std::optional<std::string> grant_of_address(const std::string& address) {
 }
 
 bool is_setting_name(const std::string& name) {
-  return !name.empty() && name.size() <= 64 &&
-         std::ranges::all_of(name, [](unsigned char c) { return std::isalnum(c) != 0 || c == '_' || c == '-' || c == '.'; });
+  return !name.empty() && name.size() <= 64 && std::ranges::all_of(name, [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '_' || c == '-' || c == '.';
+  });
 }
 
 } // namespace
@@ -34,23 +37,27 @@ bool is_setting_name(const std::string& name) {
 json list_actors(const storage::read_txn& txn, const permalink& bot, const std::string& kind, const permalink& after) {
   json out{{"actors", json::array()}, {"after", nullptr}};
   std::size_t seen = 0;
-  storage::scan<storage::table::actors>(txn, storage::encode_key(storage::bot_user_key{bot, after}), [&](const auto& key, const auto& name) {
-    if (key.bot != bot)
-      return false;
-    if (key.user != after && (kind.empty() || as_text(name.raw).starts_with(kind + "/"))) {
-      const auto row = storage::read_conversation(txn, bot, key.user);
-      out["actors"].push_back({{"actor", as_text(name.raw)}, {"turn", row.turn}, {"status", storage::name(row.status)},
-                               {"waiting", storage::read_mailbox(txn, bot, key.user, {}, mail_counted_max).size()}});
-    }
-    if (++seen == actors_at_once)
-      out["after"] = key.user.hex();
-    return seen < actors_at_once;
-  });
+  storage::scan<storage::table::actors>(
+      txn, storage::encode_key(storage::bot_user_key{bot, after}), [&](const auto& key, const auto& name) {
+        if (key.bot != bot)
+          return false;
+        if (key.user != after && (kind.empty() || as_text(name.raw).starts_with(kind + "/"))) {
+          const auto row = storage::read_conversation(txn, bot, key.user);
+          out["actors"].push_back(
+              {{"actor", as_text(name.raw)},
+               {"turn", row.turn},
+               {"status", storage::name(row.status)},
+               {"waiting", storage::read_mailbox(txn, bot, key.user, {}, mail_counted_max).size()}});
+        }
+        if (++seen == actors_at_once)
+          out["after"] = key.user.hex();
+        return seen < actors_at_once;
+      });
   return out;
 }
 
-void show_actor(const storage::read_txn& txn, const permalink& bot, const permalink& actor, const std::string& table, const std::string& after,
-                json& into) {
+void show_actor(const storage::read_txn& txn, const permalink& bot, const permalink& actor, const std::string& table,
+                const std::string& after, json& into) {
   const auto party = read_party(txn, bot, actor);
   if (!party.actor.empty()) {
     into["actor"] = party.actor;
@@ -64,7 +71,7 @@ void show_actor(const storage::read_txn& txn, const permalink& bot, const permal
       if (is_key_of_node(row.key))
         return true;
       into["tables"].push_back(row.key.substr(0, row.key.find('/')));
-      next = row.key.substr(0, row.key.find('/')) + '0';  // follows the slash
+      next = row.key.substr(0, row.key.find('/')) + '0'; // follows the slash
       return false;
     });
   if (table.empty())
@@ -88,7 +95,8 @@ json show_settings(const std::vector<bot_setting>& all) {
   return {{"settings", shown.values}, {"hosts", shown.grants.hosts}, {"addresses", shown.grants.addresses}};
 }
 
-result<std::vector<bot_setting>> read_setting_changes(const json& asked, const std::vector<bot_setting>& standing, const data_key& key) {
+result<std::vector<bot_setting>> read_setting_changes(const json& asked, const std::vector<bot_setting>& standing,
+                                                      const data_key& key) {
   using enum bot_setting::kind;
   const auto refuse = [](const std::string& why) { return fail(ec::configuration, why + "; nothing was changed"); };
   std::vector<bot_setting> out;
@@ -101,18 +109,23 @@ result<std::vector<bot_setting>> read_setting_changes(const json& asked, const s
       return refuse("'" + word + "' is neither set nor granted");
   }
   for (const auto what : {plain, secret})
-    for (const auto& [name, text] : asked.value(what == plain ? "set" : "secrets", std::map<std::string, std::string>{})) {
+    for (const auto& [name, text] :
+         asked.value(what == plain ? "set" : "secrets", std::map<std::string, std::string>{})) {
       if (!is_setting_name(name))
         return refuse("the name of a setting has 1 to 64 of A-Z a-z 0-9 _ - .");
       if (what == secret && text.size() < secret_bytes_min)
-        return refuse("the secret " + name + " has fewer than " + std::to_string(secret_bytes_min) + " bytes, too few to be hidden in outputs");
-      out.push_back({name, what, what == plain ? to_bytes(as_bytes(text)) : key.encrypt(as_bytes(name), as_bytes(text), system_random())});
+        return refuse("the secret " + name + " has fewer than " + std::to_string(secret_bytes_min) +
+                      " bytes, too few to be hidden in outputs");
+      out.push_back(
+          {name, what,
+           what == plain ? to_bytes(as_bytes(text)) : key.encrypt(as_bytes(name), as_bytes(text), system_random())});
     }
   for (const bool hosts : {true, false})
     for (const auto& word : asked.value(hosts ? "hosts" : "addresses", std::vector<std::string>{})) {
       const auto grant = hosts ? grant_of_host(word) : grant_of_address(word);
       if (!grant)
-        return refuse(hosts ? "a host is NAME or NAME:PORT, without https://, path or *" : "'" + word + "' is no IP address");
+        return refuse(hosts ? "a host is NAME or NAME:PORT, without https://, path or *"
+                            : "'" + word + "' is no IP address");
       out.push_back({*grant, plain});
     }
   std::map<std::string, std::size_t> sizes;

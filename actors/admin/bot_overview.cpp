@@ -13,7 +13,8 @@ using namespace std::chrono_literals;
 using nlohmann::json;
 
 constexpr auto glance_patience = 500ms;
-constexpr std::size_t users_waiting_shown_max = 100;  // whoever looks every second shall not count a long queue each time
+constexpr std::size_t users_waiting_shown_max =
+    100; // whoever looks every second shall not count a long queue each time
 
 } // namespace
 
@@ -22,7 +23,7 @@ json bot_desk::overview() const {
   {
     const auto txn = store->read();
     for (const auto& [bot, row] : storage::read_bots(txn)) {
-      if (value(row.release) == 0)  // it was removed
+      if (value(row.release) == 0) // it was removed
         continue;
       out.push_back({{"bot", bot.hex()},
                      {"name", row.name},
@@ -47,17 +48,19 @@ json bot_desk::overview() const {
   for (const auto& bot : out)
     found.push_back(find(bot));
   for (std::size_t i = 0; i < found.size(); ++i)
-    found[i].receive([&](const caf::actor& runner) { asked.emplace_back(&out[i], ask(caf::actor_cast<bot_actor>(runner))); },
-                     [](const caf::error&) {});
+    found[i].receive(
+        [&](const caf::actor& runner) { asked.emplace_back(&out[i], ask(caf::actor_cast<bot_actor>(runner))); },
+        [](const caf::error&) {});
   for (auto& [bot, answer] : asked)
     answer.receive(
-      [here = &(*bot)["here"]](const std::string& text) {
-        const auto said = parse_json(text);
-        for (const char* key : {"phase", "host", "running", "backing_off", "hosts_lost", "last_cause", "in_outage", "never_rests", "calls", "conversations"})
-          if (said.contains(key))
-            (*here)[key] = said[key];
-      },
-      [](const caf::error&) {});
+        [here = &(*bot)["here"]](const std::string& text) {
+          const auto said = parse_json(text);
+          for (const char* key : {"phase", "host", "running", "backing_off", "hosts_lost", "last_cause", "in_outage",
+                                  "never_rests", "calls", "conversations"})
+            if (said.contains(key))
+              (*here)[key] = said[key];
+        },
+        [](const caf::error&) {});
   return out;
 }
 

@@ -1,7 +1,8 @@
 #pragma once
 // The admin route /files: the copies of files in the whole cluster, on any node.
 //
-//   {"do":"census", "since":N}     begins one without "since". Repeat it with the "since" of the answer until "done" is true
+//   {"do":"census", "since":N}     begins one without "since". Repeat it with the "since" of the answer until "done" is
+//                                  true
 //   {"do":"accept-loss", "since":N, "token":TEXT}   records that the files of which no member has a copy are lost
 //   {"do":"repair", "files":[HEX]} another process has found these copies missing or damaged here
 

@@ -8,8 +8,11 @@
 namespace signet {
 namespace {
 
-journal stored_journal(const storage::read_txn& txn, const permalink& bot, const permalink& user, const storage::invocation_row& invocation) {
-  return load_journal(invocation, [&](const std::string& from, const auto& visit) { storage::scan_actor_rows(txn, {bot, user, from}, visit); });
+journal stored_journal(const storage::read_txn& txn, const permalink& bot, const permalink& user,
+                       const storage::invocation_row& invocation) {
+  return load_journal(invocation, [&](const std::string& from, const auto& visit) {
+    storage::scan_actor_rows(txn, {bot, user, from}, visit);
+  });
 }
 
 } // namespace
@@ -26,7 +29,8 @@ void show_pins(const storage::read_txn& txn, const permalink& bot, nlohmann::jso
   }
 }
 
-std::size_t count_movable(const storage::read_txn& txn, const permalink& bot, const permalink& user, log_index from, log_index target) {
+std::size_t count_movable(const storage::read_txn& txn, const permalink& bot, const permalink& user, log_index from,
+                          log_index target) {
   std::size_t out = 0;
   for (const auto& [release, users] : storage::read_pins(txn, bot))
     if (release != target && (value(from) == 0 || release == from))
@@ -34,7 +38,8 @@ std::size_t count_movable(const storage::read_txn& txn, const permalink& bot, co
   return out;
 }
 
-void show_invocation(const storage::read_txn& txn, const permalink& bot, const permalink& user, nlohmann::json& conversation) {
+void show_invocation(const storage::read_txn& txn, const permalink& bot, const permalink& user,
+                     nlohmann::json& conversation) {
   const auto [suspended, begun] = storage::read_open_work(txn, bot, user);
   if (!suspended && !begun)
     return;
@@ -47,9 +52,11 @@ void show_invocation(const storage::read_txn& txn, const permalink& bot, const p
     out["waits_for"] = steps.back().awaits;
 }
 
-void show_progress_of_letter(const storage::read_txn& txn, const permalink& bot, const storage::dead_letter_found& found, nlohmann::json& letter) {
+void show_progress_of_letter(const storage::read_txn& txn, const permalink& bot,
+                             const storage::dead_letter_found& found, nlohmann::json& letter) {
   constexpr std::size_t awaits_shown_max = 20;
-  const auto invocation = storage::find_invocation_of_letter(txn, bot, found.row.user, found.number).value_or(storage::invocation_row{});
+  const auto invocation =
+      storage::find_invocation_of_letter(txn, bot, found.row.user, found.number).value_or(storage::invocation_row{});
   letter["steps"] = invocation.steps;
   letter["can_retry"] = !bots::is_rejection(found.row.error);
   auto& awaited = letter["awaited"] = nlohmann::json::array();
@@ -62,8 +69,15 @@ void show_progress_of_letter(const storage::read_txn& txn, const permalink& bot,
 
 nlohmann::json show_holdings(const storage::read_txn& txn, const permalink& bot) {
   const auto all = storage::count_holdings(txn, bot);
-  return {{"messages", all.messages}, {"mail", all.mail}, {"timers", all.timers},     {"invocations", all.invocations}, {"dead_letters", all.dead_letters},
-          {"states", all.states},     {"rows", all.rows}, {"settings", all.settings}, {"releases", all.releases}};
+  return {{"messages", all.messages},
+          {"mail", all.mail},
+          {"timers", all.timers},
+          {"invocations", all.invocations},
+          {"dead_letters", all.dead_letters},
+          {"states", all.states},
+          {"rows", all.rows},
+          {"settings", all.settings},
+          {"releases", all.releases}};
 }
 
 } // namespace signet

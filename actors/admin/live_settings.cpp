@@ -1,7 +1,7 @@
 #include "actors/admin/live_settings.hpp"
 
-#include "actors/listeners/front_door.hpp"
 #include "actors/links/peering.hpp"
+#include "actors/listeners/front_door.hpp"
 #include "messages/util/json_input.hpp"
 
 #include <spdlog/spdlog.h>
@@ -18,10 +18,12 @@ std::string version_of(const std::filesystem::path& file) {
   return fmt::format("{} {} {}.{};", found.st_ino, found.st_size, found.st_ctim.tv_sec, found.st_ctim.tv_nsec);
 }
 
-std::string version_of(const listener_settings& listen) { return version_of(listen.certificate) + version_of(listen.key); }
+std::string version_of(const listener_settings& listen) {
+  return version_of(listen.certificate) + version_of(listen.key);
+}
 
 bool is_reloaded(const std::string& key) {
-  if (key.starts_with("limits."))  // buffers and status reports are cut to these two
+  if (key.starts_with("limits.")) // buffers and status reports are cut to these two
     return key != "limits.outbound_packet_bytes" && key != "limits.output_buffer_bytes";
   return key == "log.level" || key == "listen.certificate" || key == "listen.key" || key == "listen.proxies";
 }
@@ -45,15 +47,17 @@ nlohmann::json settings_json(const node_settings& settings) {
 }
 
 live_settings::live_settings(node_settings settings, std::filesystem::path file, front_door& door, peering* peers)
-  : file_{std::move(file)}, door_{door}, peers_{peers}, now_{std::move(settings)}, file_seen_{version_of(file_)},
-    certificate_seen_{version_of(now_.listen)} {}
+    : file_{std::move(file)}, door_{door}, peers_{peers}, now_{std::move(settings)}, file_seen_{version_of(file_)},
+      certificate_seen_{version_of(now_.listen)} {}
 
 node_settings live_settings::now() const {
   const std::lock_guard lock{mutex_};
   return now_;
 }
 
-result<node_settings> live_settings::read() const { return file_.empty() ? now_ : load_settings(file_, now_.name, signet_environment()); }
+result<node_settings> live_settings::read() const {
+  return file_.empty() ? now_ : load_settings(file_, now_.name, signet_environment());
+}
 
 /// A file that is being written may be empty for a moment. Where this node listens stays.
 void live_settings::take_node_table(const node_settings& from) {
@@ -75,25 +79,28 @@ result<nlohmann::json> live_settings::reload() {
     return door_.reload(next);
   });
   if (!taken) {
-    spdlog::error("not_reloaded problem=\"{}\" next=\"mend it and reload again; the node goes on as before\"", taken.error().context);
+    spdlog::error("not_reloaded problem=\"{}\" next=\"mend it and reload again; the node goes on as before\"",
+                  taken.error().context);
     return tl::make_unexpected(taken.error());
   }
   const auto before = std::exchange(now_, std::move(next));
   take_node_table(*written);
   const auto changed = keys_that_differ(before, now_), need_restart = keys_that_differ(now_, *written);
   spdlog::set_level(spdlog::level::from_str(now_.log_level));
-  spdlog::log(need_restart.empty() ? spdlog::level::info : spdlog::level::warn, "reloaded changed={} need_restart={}", fmt::join(changed, ","),
-              fmt::join(need_restart, ","));
+  spdlog::log(need_restart.empty() ? spdlog::level::info : spdlog::level::warn, "reloaded changed={} need_restart={}",
+              fmt::join(changed, ","), fmt::join(need_restart, ","));
   return nlohmann::json{{"changed", changed}, {"need_restart", need_restart}};
 }
 
 void live_settings::follow_files() {
   const std::lock_guard lock{mutex_};
-  if (const auto version = version_of(file_); peers_ && !version.empty() && std::exchange(file_seen_, version) != version) {
+  if (const auto version = version_of(file_);
+      peers_ && !version.empty() && std::exchange(file_seen_, version) != version) {
     if (const auto written = read())
       take_node_table(*written);
     else
-      spdlog::warn("node_table_not_read file={0} problem=\"{1}\" next=\"signet config check {0}\"", file_.string(), render(written.error()));
+      spdlog::warn("node_table_not_read file={0} problem=\"{1}\" next=\"signet config check {0}\"", file_.string(),
+                   render(written.error()));
   }
   // Certificate and key are written one after the other: they are read when both have stood still since the last look.
   const auto version = version_of(now_.listen);
@@ -103,7 +110,8 @@ void live_settings::follow_files() {
   if (const auto taken = door_.reload(now_))
     spdlog::info("certificate_renewed file={}", now_.listen.certificate);
   else
-    spdlog::error("certificate_not_read problem=\"{}\" next=\"mend it; the one before is served meanwhile\"", taken.error().context);
+    spdlog::error("certificate_not_read problem=\"{}\" next=\"mend it; the one before is served meanwhile\"",
+                  taken.error().context);
 }
 
 result<std::string> live_settings::answer(const std::string& request) {

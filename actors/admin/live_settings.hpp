@@ -1,6 +1,6 @@
 #pragma once
-// LIVE SETTINGS: those by which a running node goes, and how new ones reach it. A file with a mistake, or a certificate that cannot be
-// used, changes nothing. Clients that are attached stay, under the limits with which they came.
+// LIVE SETTINGS: those by which a running node goes, and how new ones reach it. A file with a mistake, or a certificate
+// that cannot be used, changes nothing. Clients that are attached stay, under the limits with which they came.
 //
 //   {"do":"show"}     settings_json
 //   {"do":"reload"}   {"changed":[KEY], "need_restart":[KEY]}
@@ -41,7 +41,7 @@ private:
   mutable std::mutex mutex_;
   node_settings now_;
   std::string file_seen_, certificate_seen_;
-  bool certificate_waits_ = false;  // it has changed, and is not served yet
+  bool certificate_waits_ = false; // it has changed, and is not served yet
 };
 
 } // namespace signet

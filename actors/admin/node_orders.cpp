@@ -4,12 +4,12 @@
 #include "actors/admin/files_route.hpp"
 #include "actors/admin/live_settings.hpp"
 #include "actors/admin/node_status.hpp"
+#include "actors/admin/retention_desk.hpp"
 #include "actors/admin/roster_desk.hpp"
 #include "actors/admin/watch_desk.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/links/peering.hpp"
 #include "actors/replica/operator_desk.hpp"
-#include "actors/admin/retention_desk.hpp"
 #include "actors/supervision/guard.hpp"
 #include "messages/util/json_input.hpp"
 #include "storage/metadata/rows.hpp"
@@ -52,7 +52,7 @@ result<std::string> note_backup(const running_node& at, const std::string& text)
   const auto security = at.child("security");
   if (!what.is_object() || !security)
     return fail(security ? ec::malformed : ec::internal, "a backup was to be noted");
-  if (what.value("files_missing", std::uint64_t{0}) > 0)  // older commands report these, too
+  if (what.value("files_missing", std::uint64_t{0}) > 0) // older commands report these, too
     return fail(ec::unavailable, "it lacks files, so it does not count as a backup");
   spdlog::info("backup_taken last_index={}", what.value("index", std::uint64_t{0}));
   caf::scoped_actor self(at.system);
@@ -83,7 +83,8 @@ result<std::string> operate(const running_node& at, const std::string& text) {
     return fail(ec::internal, "the replica does not run");
   result<std::string> out = fail(ec::unknown_outcome, "the replica did not answer in time");
   self->request(handle, operate_patience, operator_asked{text})
-    .receive([&](const std::string& said) { out = said; }, [&](const caf::error& why) { out = tl::make_unexpected(from_caf(why)); });
+      .receive([&](const std::string& said) { out = said; },
+               [&](const caf::error& why) { out = tl::make_unexpected(from_caf(why)); });
   if (!out)
     return out;
   auto said = parse_json(*out);
@@ -105,17 +106,17 @@ admin_answers answers_of(const running_node& at) {
           .ready = std::bind_front(is_ready, at),
           .metrics = std::bind_front(metrics_of, at),
           .commands = {
-            {"/backup", std::bind_front(note_backup, at)},
-            {"/bots", std::bind_front(operate_bots, at)},
-            {"/clock", std::bind_front(operate_clock, at)},
-            {"/cluster", std::bind_front(operate, at)},
-            {"/files", std::bind_front(operate_files, at)},
-            {"/retention", std::bind_front(operate_retention, at)},
-            {"/roster", std::bind_front(operate_roster, at)},
-            {"/settings", std::bind_front(&live_settings::answer, &at.live)},
-            {"/watchers", std::bind_front(operate_watchers, at)},
+              {"/backup", std::bind_front(note_backup, at)},
+              {"/bots", std::bind_front(operate_bots, at)},
+              {"/clock", std::bind_front(operate_clock, at)},
+              {"/cluster", std::bind_front(operate, at)},
+              {"/files", std::bind_front(operate_files, at)},
+              {"/retention", std::bind_front(operate_retention, at)},
+              {"/roster", std::bind_front(operate_roster, at)},
+              {"/settings", std::bind_front(&live_settings::answer, &at.live)},
+              {"/watchers", std::bind_front(operate_watchers, at)},
 #ifdef SIGNET_TEST_HOOKS
-            {"/test/crash", std::bind_front(crash_service, at)},
+              {"/test/crash", std::bind_front(crash_service, at)},
 #endif
           }};
 }
@@ -128,8 +129,10 @@ void correct_log(const running_node& at) {
   const auto said = ask_replica(at);
   if (!said.value("leads_surely", false) || said.value("level", 1) < 2)
     return;
-  spdlog::warn("log_clock_set node={} back_by_s={}", at.settings.name, (value(log_time) - value(at.clock.wall())) / 1'000);
-  caf::anon_send(caf::actor_cast<replica_actor>(at.child("replica")), propose_entry{share(clock_set_entry()), true, true});
+  spdlog::warn("log_clock_set node={} back_by_s={}", at.settings.name,
+               (value(log_time) - value(at.clock.wall())) / 1'000);
+  caf::anon_send(caf::actor_cast<replica_actor>(at.child("replica")),
+                 propose_entry{share(clock_set_entry()), true, true});
 }
 
 void vouch_for_members(const running_node& at) {
@@ -143,8 +146,10 @@ void vouch_for_members(const running_node& at) {
     return;
   const auto members = ask_replica(at).value("members", nlohmann::json::array());
   for (const auto& each : missing)
-    if (std::any_of(members.begin(), members.end(), [&](const nlohmann::json& one) { return one.value("node", "") == each.node; }))
-      caf::anon_send(caf::actor_cast<replica_actor>(at.child("replica")), propose_entry{share(node_vouched_entry(each)), false, true});
+    if (std::any_of(members.begin(), members.end(),
+                    [&](const nlohmann::json& one) { return one.value("node", "") == each.node; }))
+      caf::anon_send(caf::actor_cast<replica_actor>(at.child("replica")),
+                     propose_entry{share(node_vouched_entry(each)), false, true});
 }
 
 /// Once in the life of a restored store, its log says that it was one: what had come later elsewhere is gone.
@@ -153,7 +158,8 @@ void tell_restored(const running_node& at) {
   const auto restored = storage::find_restored(txn);
   const auto told = storage::find_newest_event(txn, security_kind::restore);
   if (restored && (!told || told->key.index <= *restored))
-    caf::anon_send(at.child("security"), security_event_seen{std::string(name(security_kind::restore)), {}, {}, {}, {}});
+    caf::anon_send(at.child("security"),
+                   security_event_seen{std::string(name(security_kind::restore)), {}, {}, {}, {}});
 }
 
 } // namespace signet

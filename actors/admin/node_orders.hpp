@@ -1,5 +1,6 @@
 #pragma once
-// NODE ORDERS: what an operator says to a node goes to the desk that knows it; two things the node tells the log unasked.
+// NODE ORDERS: what an operator says to a node goes to the desk that knows it; two things the node tells the log
+// unasked.
 
 #include "actors/admin/admin_server.hpp"
 #include "actors/admin/running_node.hpp"

@@ -5,13 +5,13 @@
 #include "actors/admin/health.hpp"
 #include "actors/admin/metrics.hpp"
 #include "actors/admin/reader_watch.hpp"
-#include "actors/listeners/front_door.hpp"
+#include "actors/admin/retention_desk.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/healing/healing.hpp"
 #include "actors/healing/store_watch.hpp"
 #include "actors/links/peering.hpp"
+#include "actors/listeners/front_door.hpp"
 #include "actors/retention/restore_gate.hpp"
-#include "actors/admin/retention_desk.hpp"
 #include "actors/supervision/guard.hpp"
 #include "actors/supervision/supervisor.hpp"
 #include "messages/util/json_input.hpp"
@@ -30,7 +30,7 @@ nlohmann::json ask_replica(const running_node& at) {
   nlohmann::json out;
   if (auto handle = at.child("replica"))
     self->request(handle, status_patience, status_asked{})
-      .receive([&](const std::string& text) { out = parse_json(text); }, [](const caf::error&) {});
+        .receive([&](const std::string& text) { out = parse_json(text); }, [](const caf::error&) {});
   return out.is_object() ? out : nlohmann::json::object();
 }
 
@@ -45,8 +45,12 @@ static nlohmann::json standing(const running_node& at) {
   auto listens = nlohmann::json::array();
   for (const auto& [url, port] : at.door.listening())
     listens.push_back(url);
-  return {{"node", at.settings.name}, {"stopping", at.stopping.load()}, {"joining", at.door.joining.load()}, {"listening", listens},
-          {"restore_waits_for", at.restored.waits_for()}, {"replica", ask_replica(at)}};
+  return {{"node", at.settings.name},
+          {"stopping", at.stopping.load()},
+          {"joining", at.door.joining.load()},
+          {"listening", listens},
+          {"restore_waits_for", at.restored.waits_for()},
+          {"replica", ask_replica(at)}};
 }
 
 std::pair<bool, std::string> is_ready(const running_node& at) {
@@ -65,9 +69,11 @@ static nlohmann::json store_picture(const running_node& at) {
     return out;
   out["bytes_per_day"] = std::llround(*pace);
   const auto size = at.store.measure();
-  const auto reserve = storage::disk_reserve_bytes(size.disk_bytes, static_cast<std::uint64_t>(at.settings.storage.free_bytes_min),
-                                                   static_cast<unsigned>(at.settings.storage.free_percent_min));
-  const auto largest = std::min(size.map_bytes, size.map_used_bytes + std::max(size.disk_free_bytes, reserve) - reserve);
+  const auto reserve =
+      storage::disk_reserve_bytes(size.disk_bytes, static_cast<std::uint64_t>(at.settings.storage.free_bytes_min),
+                                  static_cast<unsigned>(at.settings.storage.free_percent_min));
+  const auto largest =
+      std::min(size.map_bytes, size.map_used_bytes + std::max(size.disk_free_bytes, reserve) - reserve);
   if (*pace > 0)
     out["full_in_s"] = std::llround(static_cast<double>(largest - std::min(largest, live)) / *pace * 86'400);
   return out;
@@ -111,14 +117,17 @@ std::string status_json(const running_node& at) {
   for (const char* id : {"fan-out", "cursors", "senders", "sessions", "security", "files"})
     if (auto handle = at.child(id))
       self->request(handle, status_patience, status_asked{})
-        .receive([&](const std::string& text) { out[id] = parse_json(text); },
-                 [&](const caf::error& why) { out[id] = {{"problem", supervision::describe(why)}}; });
+          .receive([&](const std::string& text) { out[id] = parse_json(text); },
+                   [&](const caf::error& why) {
+                     out[id] = {{"problem", supervision::describe(why)}};
+                   });
   self->request(at.root, status_patience, supervision::ask_report{status_patience / 2})
-    .receive([&](const supervision::supervisor_report& report) {
-               out["supervision"] = parse_json(supervision::to_json(report));
-               out["tree"] = parse_json(supervision::to_json(without_branches(report)));
-             },
-             [](const caf::error&) {});
+      .receive(
+          [&](const supervision::supervisor_report& report) {
+            out["supervision"] = parse_json(supervision::to_json(report));
+            out["tree"] = parse_json(supervision::to_json(without_branches(report)));
+          },
+          [](const caf::error&) {});
   {
     auto txn = at.store.read();
     nlohmann::json rows = nlohmann::json::object(), events = nlohmann::json::object();
@@ -130,9 +139,13 @@ std::string status_json(const running_node& at) {
     out["security_events"] = events;
     const auto sealed = storage::read_sealing(txn);
     const auto backup = storage::find_newest_event(txn, security_kind::backup);
-    const auto since = [now = value(at.clock.wall())](wall_ms time) { return now > value(time) ? double(now - value(time)) / 1000 : 0; };
+    const auto since = [now = value(at.clock.wall())](wall_ms time) {
+      return now > value(time) ? double(now - value(time)) / 1000 : 0;
+    };
     // Written while a wrong clock was believed: nobody knows how old it is, and somebody should make a newer one.
-    const auto since_at_most = [&](wall_ms time) { return std::max(since(time), double(value(time)) / 1000 - double(value(at.clock.wall())) / 1000); };
+    const auto since_at_most = [&](wall_ms time) {
+      return std::max(since(time), double(value(time)) / 1000 - double(value(at.clock.wall())) / 1000);
+    };
     out["seals"] = {{"size", sealed.size}, {"lag_s", sealed.waits_since ? since(*sealed.waits_since) : 0}};
     if (sealed.size > 0)
       out["seals"].update({{"time_ms", value(sealed.time)}, {"age_s", since(sealed.time)}});

@@ -20,9 +20,10 @@ nlohmann::json reader_watch::long_readers(steady_ms now) const {
   for (const auto& [reader, since] : since_) {
     if (value(since) + long_ms > value(now))
       continue;
-    std::string program;  // stays empty where processes of other users are hidden
+    std::string program; // stays empty where processes of other users are hidden
     std::getline(std::ifstream{"/proc/" + std::to_string(reader.process) + "/comm"}, program);
-    std::ranges::replace_if(program, [](unsigned char c) { return c < ' ' || c > '~'; }, '?');
+    std::ranges::replace_if(
+        program, [](unsigned char c) { return c < ' ' || c > '~'; }, '?');
     out.push_back({{"pid", reader.process}, {"program", program}, {"for_s", (value(now) - value(since)) / 1'000}});
   }
   return out;

@@ -4,11 +4,11 @@
 #include "actors/replica/propose_and_wait.hpp"
 #include "messages/util/json_input.hpp"
 #include "messages/util/spans.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/lmdb/store_files.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/retention/husking.hpp"
 #include "storage/retention/steps.hpp"
-#include "storage/lmdb/store_files.hpp"
+#include "storage/views/folded.hpp"
 #include "storage/views/runs.hpp"
 
 #include <nlohmann/json.hpp>
@@ -24,7 +24,8 @@ log_index first_younger_than(const storage::read_txn& txn, std::uint32_t life_s,
   while (first < end) {
     const auto middle = (first + end) / 2;
     wall_ms time{};
-    for (auto at = middle; at > 0 && value(time) == 0; at = value(storage::previous_kept(txn, log_index{at})))  // only commands have one
+    for (auto at = middle; at > 0 && value(time) == 0;
+         at = value(storage::previous_kept(txn, log_index{at}))) // only commands have one
       time = storage::read_past(txn, log_index{at}).entry.time;
     if (value(time) + std::uint64_t{life_s} * 1'000 <= value(now))
       first = middle + 1;
@@ -40,7 +41,8 @@ std::string unread_at_stake(const storage::read_txn& txn, std::uint32_t life_s, 
   txn.scan(storage::table::identities::ref, {}, [&](const storage::row& found) {
     const auto who = permalink::from(found.key).value();
     const auto cleared = storage::get<storage::table::cleared>(txn, {who}).value_or(storage::cursor_row{}).position;
-    const auto done = value(std::max({storage::read_by_all(txn, who), cleared, storage::inbox_head_before(txn, who, unwalked)}));
+    const auto done =
+        value(std::max({storage::read_by_all(txn, who), cleared, storage::inbox_head_before(txn, who, unwalked)}));
     if (const auto end = value(storage::read_inbox_head(txn, who)); end > done && !storage::find_bot(txn, who)) {
       ++people;
       waiting += end - done;
@@ -48,7 +50,8 @@ std::string unread_at_stake(const storage::read_txn& txn, std::uint32_t life_s, 
     }
     return true;
   });
-  return fmt::format("messages will be deleted unread after {}: {} at once, of {} that wait in {} {} of people, and likewise what waits for a bot"
+  return fmt::format("messages will be deleted unread after {}: {} at once, of {} that wait in {} {} of people, and "
+                     "likewise what waits for a bot"
                      "; older dead letters lose their journals and cannot be resumed",
                      span_text(life_s), over, waiting, people, people == 1 ? "inbox" : "inboxes");
 }
@@ -59,7 +62,8 @@ std::vector<std::string> doubts_about(const running_node& at, const lives& befor
   if (wanted.unread != 0 && (before.unread == 0 || wanted.unread < before.unread))
     out.push_back(unread_at_stake(at.store.read(), wanted.unread, at.clock.wall()));
   const auto outlives = [&](auto longer, auto shorter, const char* what) {
-    if (wanted.*shorter != 0 && wanted.*longer > wanted.*shorter && (wanted.*longer != before.*longer || wanted.*shorter != before.*shorter))
+    if (wanted.*shorter != 0 && wanted.*longer > wanted.*shorter &&
+        (wanted.*longer != before.*longer || wanted.*shorter != before.*shorter))
       out.push_back(fmt::format("{}: {} against {}", what, span_text(wanted.*longer), span_text(wanted.*shorter)));
   };
   outlives(&lives::read, &lives::unread, "read messages would be kept longer than unread ones");
@@ -69,7 +73,8 @@ std::vector<std::string> doubts_about(const running_node& at, const lives& befor
 
 result<std::string> decide_lives(const running_node& at, const forgetting& what) {
   const auto replica = caf::actor_cast<replica_actor>(at.child("replica"));
-  const auto answer = replica ? propose_and_wait(at.system, replica, forgetting_entry(what), true) : fail(ec::internal, "the replica does not run");
+  const auto answer = replica ? propose_and_wait(at.system, replica, forgetting_entry(what), true)
+                              : fail(ec::internal, "the replica does not run");
   if (!answer)
     return tl::make_unexpected(answer.error());
   if (answer->code == ec::not_authorized)
@@ -77,7 +82,9 @@ result<std::string> decide_lives(const running_node& at, const forgetting& what)
   if (answer->code != ec::ok)
     return fail(answer->code, "nothing was erased; signet member list names who is in");
   auto out = retention_picture(at);
-  out["index"] = value(storage::get<storage::table::erased>(at.store.read(), {what.who}).value_or(storage::index_row{answer->index}).index);
+  out["index"] = value(storage::get<storage::table::erased>(at.store.read(), {what.who})
+                           .value_or(storage::index_row{answer->index})
+                           .index);
   return out.dump();
 }
 
@@ -85,12 +92,14 @@ result<std::string> decide_lives(const running_node& at, const forgetting& what)
 json leftovers(const running_node& at, const storage::read_txn& txn) {
   auto out = json::array();
   if (!txn.has_row_keys())
-    out.push_back({{"what", "an older release made the store of " + at.settings.name + ": what is let go can still be read in its free pages"},
+    out.push_back({{"what", "an older release made the store of " + at.settings.name +
+                                ": what is let go can still be read in its free pages"},
                    {"next", "on each such node: signet compact --data DIR"}});
   std::error_code ignored;
   for (const auto& each : std::filesystem::directory_iterator{at.settings.data, ignored})
     if (const auto name = each.path().filename().string(); name.starts_with("set-aside-"))
-      out.push_back({{"what", name + " in the data directory keeps what is let go"}, {"next", "delete it when you do not need it, and the target of its data.mdb if that is a link"}});
+      out.push_back({{"what", name + " in the data directory keeps what is let go"},
+                     {"next", "delete it when you do not need it, and the target of its data.mdb if that is a link"}});
   if (storage::has_replaced_file(at.settings.data))
     out.push_back({{"what", "the data file from before a compaction is not overwritten yet"},
                    {"next", "wait; if this stays, end the backup or other process that still reads it"}});
@@ -104,9 +113,12 @@ json retention_picture(const running_node& at) {
   const auto txn = at.store.read();
   const auto standing = storage::read_lives(txn);
   const bool waits = now > sure && !near(signed_ms(now), signed_ms(sure)) && storage::is_step_due(txn, now);
-  json out{{"sure_ms", value(sure)}, {"waits_for_clock_s", waits ? (value(now) - value(sure)) / 1'000 : 0},
-           {"erased_up_to", value(standing.people.done)}, {"records_to_search", value(standing.people.at)},
-           {"folded_up_to", value(storage::read_folding(txn).front)}, {"leftovers", value(standing.newest) == 0 ? json::array() : leftovers(at, txn)}};
+  json out{{"sure_ms", value(sure)},
+           {"waits_for_clock_s", waits ? (value(now) - value(sure)) / 1'000 : 0},
+           {"erased_up_to", value(standing.people.done)},
+           {"records_to_search", value(standing.people.at)},
+           {"folded_up_to", value(storage::read_folding(txn).front)},
+           {"leftovers", value(standing.newest) == 0 ? json::array() : leftovers(at, txn)}};
   for (const auto& [name, field] : life_fields)
     out["lives_s"][std::string(name)] = standing.rules.*field == said_for_ever ? 0 : standing.rules.*field;
   return out;

@@ -1,7 +1,7 @@
 #include "actors/admin/roster_desk.hpp"
 
-#include "actors/listeners/front_door.hpp"
 #include "actors/clock/node_clock.hpp"
+#include "actors/listeners/front_door.hpp"
 #include "actors/replica/propose_and_wait.hpp"
 #include "messages/util/json_input.hpp"
 #include "storage/retention/erasure.hpp"
@@ -31,13 +31,18 @@ json show_roster(const running_node& at, const permalink& who) {
   const auto rules = storage::read_roster_rules(txn);
   storage::scan<storage::table::invitations>(txn, {}, [&](const auto&, const storage::invitation_row& row) {
     if (at.clock.wall() < row.ends && row.used < row.uses)
-      invitations.push_back({{"number", value(row.index)}, {"ends_ms", value(row.ends)}, {"uses", row.uses}, {"used", row.used}});
+      invitations.push_back(
+          {{"number", value(row.index)}, {"ends_ms", value(row.ends)}, {"uses", row.uses}, {"used", row.used}});
     return true;
   });
-  std::sort(invitations.begin(), invitations.end(), [](const json& a, const json& b) { return a["number"] < b["number"]; });
-  return {{"admission", name(rules.admission)}, {"cluster", at.cluster.hex()}, {"node_key", at.key.public_half().hex()},
+  std::sort(invitations.begin(), invitations.end(),
+            [](const json& a, const json& b) { return a["number"] < b["number"]; });
+  return {{"admission", name(rules.admission)},
+          {"cluster", at.cluster.hex()},
+          {"node_key", at.key.public_half().hex()},
           {"quotas", quotas_json(storage::quotas_in_force(storage::read_person(txn, who).limits, rules.limits))},
-          {"listening", listening}, {"invitations", invitations}};
+          {"listening", listening},
+          {"invitations", invitations}};
 }
 
 json list_people(const running_node& at, const permalink& after) {
@@ -52,10 +57,17 @@ json list_people(const running_node& at, const permalink& after) {
     const auto person = storage::read_person(txn, who);
     const auto today = storage::sent_today(person, at.clock.wall());
     const auto bot = storage::find_bot(txn, who);
-    out.push_back({{"who", who.hex()}, {"banned", person.banned}, {"erased", storage::is_erased(txn, who)}, {"bot", bot ? json(bot->name) : json()},
-                   {"sent_messages", person.sent.messages}, {"sent_bytes", person.sent.size_bytes}, {"today_messages", today.messages},
-                   {"today_bytes", today.size_bytes}, {"inbox_messages", value(storage::read_inbox_head(txn, who))},
-                   {"inbox_bytes", person.received_bytes}, {"waiting_bytes", person.waiting_bytes},
+    out.push_back({{"who", who.hex()},
+                   {"banned", person.banned},
+                   {"erased", storage::is_erased(txn, who)},
+                   {"bot", bot ? json(bot->name) : json()},
+                   {"sent_messages", person.sent.messages},
+                   {"sent_bytes", person.sent.size_bytes},
+                   {"today_messages", today.messages},
+                   {"today_bytes", today.size_bytes},
+                   {"inbox_messages", value(storage::read_inbox_head(txn, who))},
+                   {"inbox_bytes", person.received_bytes},
+                   {"waiting_bytes", person.waiting_bytes},
                    {"quotas", bot ? json() : quotas_json(storage::quotas_in_force(person.limits, everybody))}});
     return out.size() < page;
   });
@@ -96,13 +108,15 @@ result<roster_change> read_change(const running_node& at, const json& asked, con
 
 result<json> decide(const running_node& at, const roster_change& what) {
   const auto replica = caf::actor_cast<replica_actor>(at.child("replica"));
-  const auto answer = replica ? propose_and_wait(at.system, replica, roster_changed_entry(what), true) : fail(ec::internal, "the replica does not run");
+  const auto answer = replica ? propose_and_wait(at.system, replica, roster_changed_entry(what), true)
+                              : fail(ec::internal, "the replica does not run");
   if (!answer)
     return tl::make_unexpected(answer.error());
   switch (answer->code) {
     case ec::ok: break;
     case ec::already_exists: return fail(answer->code, "this word was an invitation before; take another");
-    case ec::not_found: return fail(answer->code, "no invitation has this number; signet member invitations lists them");
+    case ec::not_found:
+      return fail(answer->code, "no invitation has this number; signet member invitations lists them");
     case ec::unknown_identity: return fail(answer->code, "signet member list names who is in");
     case ec::not_authorized: return fail(ec::configuration, "that is a bot; stop it with: signet bot pause NAME");
     default: return fail(answer->code, "nothing was changed");
@@ -125,7 +139,9 @@ result<std::string> operate_roster(const running_node& at, const std::string& re
       return fail(ec::configuration, "name a person by permalink");
     if (what == "list" || what == "show")
       return (what == "list" ? list_people(at, *who) : show_roster(at, *who)).dump();
-    return read_change(at, asked, *who).and_then(std::bind_front(decide, at)).map([](const json& done) { return done.dump(); });
+    return read_change(at, asked, *who).and_then(std::bind_front(decide, at)).map([](const json& done) {
+      return done.dump();
+    });
   } catch (const json::exception&) {
     return fail(ec::configuration, "the request is no JSON object with the fields of its order");
   }

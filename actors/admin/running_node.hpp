@@ -32,8 +32,8 @@ struct running_node {
   const trusted_bots& trusted;
   node_clock& clock;
   const front_door& door;
-  peering* peers;                 ///< null: it stands alone
-  const store_watch* disk_watch;  ///< null: nobody could heal what it finds
+  peering* peers;                ///< null: it stands alone
+  const store_watch* disk_watch; ///< null: nobody could heal what it finds
   const reader_watch& readers;
   const growth_watch& growth;
   live_settings& live;

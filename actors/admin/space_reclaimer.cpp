@@ -25,9 +25,11 @@ bool is_full_of_free_pages(const running_node& at) {
   const auto disk_reserve = storage::disk_reserve_bytes(size.disk_bytes, reserve_bytes, percent);
   const auto live = at.store.read().live_bytes(storage::all_tables());
   const auto free_inside = size.map_used_bytes - std::min(size.map_used_bytes, live);
-  if (free_inside < std::max(reclaimed_bytes_min, size.map_used_bytes / 8) || size.disk_free_bytes < 2 * live || size.disk_free_bytes + free_inside < disk_reserve)
+  if (free_inside < std::max(reclaimed_bytes_min, size.map_used_bytes / 8) || size.disk_free_bytes < 2 * live ||
+      size.disk_free_bytes + free_inside < disk_reserve)
     return false;
-  const bool may_be_full = size.disk_free_bytes < disk_reserve || size.map_used_bytes + reserve_bytes + (2 << 20) > size.map_bytes;
+  const bool may_be_full =
+      size.disk_free_bytes < disk_reserve || size.map_used_bytes + reserve_bytes + (2 << 20) > size.map_bytes;
   return may_be_full && ask_replica(at).value("room", "fine") != "fine";
 }
 
@@ -37,9 +39,11 @@ void space_reclaimer::look(const running_node& at) {
   const auto now = at.clock.steady();
   const auto request = compaction_request_path(at.settings.data);
   std::error_code ignored;
-  if (!is_compacting_ && (now < next_attempt_ || !(std::filesystem::exists(request, ignored) || is_full_of_free_pages(at))))
+  if (!is_compacting_ &&
+      (now < next_attempt_ || !(std::filesystem::exists(request, ignored) || is_full_of_free_pages(at))))
     return;
-  const auto said = operate(at, std::string{is_compacting_ ? operator_desk::compact_question : operator_desk::compact_order});
+  const auto said =
+      operate(at, std::string{is_compacting_ ? operator_desk::compact_question : operator_desk::compact_order});
   is_compacting_ = said && parse_json(*said).value("runs", false);
   if (is_compacting_)
     return;
@@ -47,7 +51,8 @@ void space_reclaimer::look(const running_node& at) {
   if (said)
     std::filesystem::remove(request, ignored);
   else
-    spdlog::warn("compaction_failed reason=\"{}\" next=\"make room on the disk, then run: signet compact\"", render(said.error()));
+    spdlog::warn("compaction_failed reason=\"{}\" next=\"make room on the disk, then run: signet compact\"",
+                 render(said.error()));
 }
 
 } // namespace signet

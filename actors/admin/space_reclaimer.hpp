@@ -1,8 +1,10 @@
 #pragma once
 // RECLAIMING: the two cases in which a node compacts its store without being told to.
 //
-//   the store is full, and deletion has freed much of it    LMDB cannot put large rows into scattered free pages, and never shrinks its file
-//   log records were repaired                               their damaged rows keep their keys, so a later erasure would not reach them
+//   the store is full, and deletion has freed much of it    LMDB cannot put large rows into scattered free pages, and
+//                                                           never shrinks its file
+//   log records were repaired                               their damaged rows keep their keys, so a later erasure
+//                                                           would not reach them
 
 #include "actors/admin/running_node.hpp"
 

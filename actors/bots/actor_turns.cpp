@@ -17,8 +17,10 @@ static_assert(bots::key_bytes_max < actor_text_bytes_max && bots::row_bytes_max 
               bots::mail_bytes_max + bots::message_type_bytes_max < actor_content_bytes_max);
 
 /// What is in memory is ahead of the store.
-std::optional<bots::actor_address> waits_for(bot_scene& scene, conversation_queue& queue, const bots::actor_address& who) {
-  const auto bot = who.bot == scene.standing.row.name ? scene.standing.id : scene.reads.bot_named(who.bot).value_or(bot_standing{}).id;
+std::optional<bots::actor_address> waits_for(bot_scene& scene, conversation_queue& queue,
+                                             const bots::actor_address& who) {
+  const auto bot = who.bot == scene.standing.row.name ? scene.standing.id
+                                                      : scene.reads.bot_named(who.bot).value_or(bot_standing{}).id;
   const auto id = id_of_actor(who.actor);
   const auto* known = bot == scene.standing.id ? queue.find(id) : nullptr;
   auto party = known ? known->party : scene.reads.party(bot, id);
@@ -33,10 +35,12 @@ std::optional<bots::actor_address> waits_for(bot_scene& scene, conversation_queu
 }
 
 /// `of_bot`, `actor`: who is at the other end.
-bots::actor_mail mail_for_program(const storage::read_txn& txn, const permalink& bot, const permalink& of_bot, std::string actor, const mail_head& head,
-                                  mail_content& content) {
+bots::actor_mail mail_for_program(const storage::read_txn& txn, const permalink& bot, const permalink& of_bot,
+                                  std::string actor, const mail_head& head, mail_content& content) {
   return {.kind = static_cast<bots::mail_kind>(head.what),
-          .bot = content.bounced ? content.bounced->bot : of_bot == bot ? "" : storage::find_bot(txn, of_bot).value_or(storage::bot_row{}).name,
+          .bot = content.bounced ? content.bounced->bot
+                 : of_bot == bot ? ""
+                                 : storage::find_bot(txn, of_bot).value_or(storage::bot_row{}).name,
           .actor = content.bounced ? content.bounced->actor : std::move(actor),
           .call = head.call,
           .deadline = head.deadline,
@@ -49,19 +53,25 @@ bots::actor_mail mail_for_program(const storage::read_txn& txn, const permalink&
 /// Puts what a result brings about into its turn.
 class result_writer {
 public:
-  result_writer(bot_scene& scene, conversation_queue& queue, const turn_so_far& of, const bots::turn_result& result, bot_turn& turn)
-    : scene_{scene}, queue_{queue}, where_{*queue.find(turn.user)}, of_{of}, inputs_{*of.inputs}, result_{result}, turn_{turn} {}
+  result_writer(bot_scene& scene, conversation_queue& queue, const turn_so_far& of, const bots::turn_result& result,
+                bot_turn& turn)
+      : scene_{scene}, queue_{queue}, where_{*queue.find(turn.user)}, of_{of}, inputs_{*of.inputs}, result_{result},
+        turn_{turn} {}
 
   /// Why the turn has failed; nothing: it has not.
   std::optional<std::string> add_mail() {
     for (const auto& mail : result_.mail) {
       const auto other = mail.bot.empty() ? std::nullopt : scene_.reads.bot_named(mail.bot);
       const auto* to = mail.bot.empty() ? &scene_.standing : other ? &*other : nullptr;
-      if (to == nullptr && mail.answers())  // its bot was removed
+      if (to == nullptr && mail.answers()) // its bot was removed
         continue;
       if (auto wrong = bots::judge_address(mail, to ? &to->program.actors : nullptr); wrong || !to)
         return wrong;
-      auto& out = turn_.mail.emplace_back(bot_mail{to->id, mail.actor, {static_cast<mail_head::kind>(mail.kind), mail.call, mail.deadline, about(mail.about)}, {}});
+      auto& out = turn_.mail.emplace_back(
+          bot_mail{to->id,
+                   mail.actor,
+                   {static_cast<mail_head::kind>(mail.kind), mail.call, mail.deadline, about(mail.about)},
+                   {}});
       mail_content content{mail.type, mail.body};
       if (scene_.has_journals)
         complete(mail, out.head, content);
@@ -80,8 +90,10 @@ public:
       turn_.rows.push_back({row.key, about(row.about), {row.value.json, row.value.data}});
     std::set<std::string_view> set_later;
     for (auto timer = turn_.timers.rbegin(); scene_.has_journals && timer != turn_.timers.rend(); ++timer)
-      if (set_later.insert(timer->name).second && value(timer->due) != 0 && (timer->name != legacy_deadline_timer || result_.journal || !storage::makes_call(turn_)))
-        turn_.rows.emplace_back(timer_origin_row(*timer, {turn_.now, extend_path(path(), "timer " + timer->name)})).about = about({});
+      if (set_later.insert(timer->name).second && value(timer->due) != 0 &&
+          (timer->name != legacy_deadline_timer || result_.journal || !storage::makes_call(turn_)))
+        turn_.rows.emplace_back(timer_origin_row(*timer, {turn_.now, extend_path(path(), "timer " + timer->name)}))
+            .about = about({});
   }
 
   std::optional<std::string> add_journal() {
@@ -103,7 +115,8 @@ private:
 
   const std::string& path() {
     if (path_.empty())
-      path_ = path_of(scene_.standing.id, turn_, inputs_.content.what, inputs_.content.timer_id) + (of_.is_given_up() ? " given up" : "");
+      path_ = path_of(scene_.standing.id, turn_, inputs_.content.what, inputs_.content.timer_id) +
+              (of_.is_given_up() ? " given up" : "");
     return path_;
   }
 
@@ -118,7 +131,8 @@ private:
   }
 
   std::optional<std::string> find_cycle() {
-    return bots::find_ring({scene_.standing.row.name, self()}, result_, [&](const bots::actor_address& who) { return waits_for(scene_, queue_, who); });
+    return bots::find_ring({scene_.standing.row.name, self()}, result_,
+                           [&](const bots::actor_address& who) { return waits_for(scene_, queue_, who); });
   }
 
   void bounce(const bots::actor_mail& call, const std::string& sentence, bot_mail& out, mail_content& content) {
@@ -138,13 +152,15 @@ private:
     if (auto excess = bots::judge_journal_size(before.size_bytes + bots::size_of(step)))
       return excess;
     const auto* came = std::get_if<bots::actor_mail>(&inputs_.content.what);
-    const auto person = !before.about.is_zero() ? before.about : about(came != nullptr && came->personal ? came->about : permalink{});
+    const auto person =
+        !before.about.is_zero() ? before.about : about(came != nullptr && came->personal ? came->about : permalink{});
     const auto id = turn_.marks.resumes ? inputs_.invocation->id : turn_.number;
     if (came != nullptr && came->kind == bots::mail_kind::call)
       turn_.rows.push_back(caller_row(id, *came));
     add_step_rows(step, {id, turn_.number, before.steps.size(), path(), person}, turn_.rows);
     if (const auto* call = bots::find_call(result_))
-      turn_.timers.push_back({std::string{deadline_timer}, call->deadline, to_bytes(as_bytes(call->bot + "/" + call->actor))});
+      turn_.timers.push_back(
+          {std::string{deadline_timer}, call->deadline, to_bytes(as_bytes(call->bot + "/" + call->actor))});
     turn_.marks.journal = journal_change::suspends;
     return std::nullopt;
   }
@@ -157,21 +173,25 @@ private:
   const bots::turn_result& result_;
   bot_turn& turn_;
   std::string path_;
-  std::map<std::string, std::size_t> sent_;  // by address and type
+  std::map<std::string, std::size_t> sent_; // by address and type
 };
 
 } // namespace
 
 bot_party read_party(const storage::read_txn& txn, const permalink& bot, const permalink& user) {
   using namespace storage;
-  bot_party out{find_actor_name(txn, bot, user), txn.get(table::bots::ref, user.view()).has_value(), {},
-                !read_mailbox(txn, bot, user, {.answers = true}, 1).empty(), read_open_work(txn, bot, user)};
+  bot_party out{find_actor_name(txn, bot, user),
+                txn.get(table::bots::ref, user.view()).has_value(),
+                {},
+                !read_mailbox(txn, bot, user, {.answers = true}, 1).empty(),
+                read_open_work(txn, bot, user)};
   const std::string timer{out.deadline()};
   const auto due = get<table::bot_timer_names>(txn, {bot, user, timer});
   if (!due || (out.work.suspended ? !out.work.suspended->calls : find_level(txn) >= level_of_journals))
     return out;
   // A program may give a timer of its own the name of the legacy deadline.
-  if (const auto callee = as_text(get<table::bot_timers>(txn, {bot, due->due, user, timer}).value_or(raw_value{}).raw); bots::names_callee(callee))
+  if (const auto callee = as_text(get<table::bot_timers>(txn, {bot, due->due, user, timer}).value_or(raw_value{}).raw);
+      bots::names_callee(callee))
     out.calling = callee;
   return out;
 }
@@ -184,7 +204,8 @@ bots::actor_mail sent_mail(const storage::read_txn& txn, const permalink& bot, c
   return out;
 }
 
-bots::actor_mail arrived_mail(const storage::read_txn& txn, const storage::mail_key& key, const storage::mail_row& mail, mail_content content) {
+bots::actor_mail arrived_mail(const storage::read_txn& txn, const storage::mail_key& key, const storage::mail_row& mail,
+                              mail_content content) {
   const auto from = name_as_actor(storage::find_actor_name(txn, mail.from_bot, mail.from), mail.from);
   auto out = mail_for_program(txn, key.bot, mail.from_bot, from, mail.head, content);
   out.id = content.id.empty() ? to_string(key.place.index) + "." + std::to_string(key.place.item) : content.id;
@@ -198,17 +219,25 @@ bots::actor_mail arrived_mail(const storage::read_txn& txn, const storage::mail_
   return out;
 }
 
-bots::table_row seen_row(bot_row_change row) { return {std::move(row.key), row.about, {row.value.json, std::move(row.value.data)}}; }
+bots::table_row seen_row(bot_row_change row) {
+  return {std::move(row.key), row.about, {row.value.json, std::move(row.value.data)}};
+}
 
-bool has_acted_outside(const bot_turn& turn) { return std::ranges::any_of(turn.outside, bots::is_external, &bot_outside_call::name); }
+bool has_acted_outside(const bot_turn& turn) {
+  return std::ranges::any_of(turn.outside, bots::is_external, &bot_outside_call::name);
+}
 
 void refuse_caller(bot_scene& scene, const bots::actor_mail& call, bot_turn& turn) {
   const auto bot = call.bot.empty() ? scene.standing.id : scene.reads.bot_named(call.bot).value_or(bot_standing{}).id;
   if (!bot.is_zero())
-    turn.mail.push_back({bot, call.actor, {mail_head::kind::refusal, call.call}, encode_mail({"text", to_bytes(as_bytes(bots::erased_call_sentence))})});
+    turn.mail.push_back({bot,
+                         call.actor,
+                         {mail_head::kind::refusal, call.call},
+                         encode_mail({"text", to_bytes(as_bytes(bots::erased_call_sentence))})});
 }
 
-std::optional<std::string> read_rows(const conversation_queue& queue, const bots::rows_wanted& wanted, turn_so_far& into) {
+std::optional<std::string> read_rows(const conversation_queue& queue, const bots::rows_wanted& wanted,
+                                     turn_so_far& into) {
   bots::range_reader range{wanted, into.rows};
   queue.rows_of(into.turn.user)(wanted.from, [&](bot_row_change row) {
     return is_key_of_node(row.key) ? row.key < wanted.before : range.take(seen_row(std::move(row)));
@@ -216,8 +245,8 @@ std::optional<std::string> read_rows(const conversation_queue& queue, const bots
   return range.finish(into.rows);
 }
 
-std::optional<std::string> take_result(bot_scene& scene, conversation_queue& queue, const turn_so_far& of, const bots::turn_result& result,
-                                       bot_turn& turn) {
+std::optional<std::string> take_result(bot_scene& scene, conversation_queue& queue, const turn_so_far& of,
+                                       const bots::turn_result& result, bot_turn& turn) {
   if (result.journal && !scene.has_journals)
     return "it uses a journal, and its request has not offered contract " + std::to_string(bots::contract_of_journals);
   turn.messages = static_cast<std::uint32_t>(result.messages.size());
@@ -234,7 +263,8 @@ std::optional<std::string> take_result(bot_scene& scene, conversation_queue& que
   if (of.is_given_up()) {
     turn.pause = result.rule.pause.value_or(turn.pause);
   } else {
-    if (auto wrong = bots::judge_journal_update(of.inputs->content.what, turn.marks.resumes, turn.cause.letter != 0, result))
+    if (auto wrong =
+            bots::judge_journal_update(of.inputs->content.what, turn.marks.resumes, turn.cause.letter != 0, result))
       return wrong;
     if (result.state)
       turn.state = bot_memory{result.state->json, result.state->data};

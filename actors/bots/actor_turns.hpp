@@ -8,10 +8,13 @@
 namespace signet {
 
 bot_party read_party(const storage::read_txn& txn, const permalink& bot, const permalink& user);
-inline std::string name_as_actor(const std::string& actor, const permalink& user) { return actor.empty() ? actor_of_user(user) : actor; }
+inline std::string name_as_actor(const std::string& actor, const permalink& user) {
+  return actor.empty() ? actor_of_user(user) : actor;
+}
 
 // As a program of `bot` sees them.
-bots::actor_mail arrived_mail(const storage::read_txn& txn, const storage::mail_key& key, const storage::mail_row& mail, mail_content content);
+bots::actor_mail arrived_mail(const storage::read_txn& txn, const storage::mail_key& key, const storage::mail_row& mail,
+                              mail_content content);
 bots::actor_mail sent_mail(const storage::read_txn& txn, const permalink& bot, const bot_mail& mail);
 bots::table_row seen_row(bot_row_change row);
 
@@ -24,9 +27,10 @@ void refuse_caller(bot_scene& scene, const bots::actor_mail& call, bot_turn& tur
 
 // These say why the turn has failed; nothing: it has not.
 /// Of the store, and of the turns before that are not durable yet.
-std::optional<std::string> read_rows(const conversation_queue& queue, const bots::rows_wanted& wanted, turn_so_far& into);
+std::optional<std::string> read_rows(const conversation_queue& queue, const bots::rows_wanted& wanted,
+                                     turn_so_far& into);
 /// Puts all that a result brings about into `turn`, but the bodies of its messages.
-std::optional<std::string> take_result(bot_scene& scene, conversation_queue& queue, const turn_so_far& of, const bots::turn_result& result,
-                                       bot_turn& turn);
+std::optional<std::string> take_result(bot_scene& scene, conversation_queue& queue, const turn_so_far& of,
+                                       const bots::turn_result& result, bot_turn& turn);
 
 } // namespace signet

@@ -8,11 +8,13 @@
 namespace signet {
 namespace {
 
-constexpr std::size_t turns_ahead = 16;     ///< for each turn that the program runs at once, so that it never waits for us
+constexpr std::size_t turns_ahead = 16; ///< for each turn that the program runs at once, so that it never waits for us
 constexpr std::size_t turns_ahead_max = 64;
-constexpr std::uint64_t starved_times_max = 20;  ///< the time a turn may take, on a machine that has none for bots; the brake needs ten
-constexpr std::uint64_t told_late_ms = 200;      ///< that a process was held, at most
-/// How the error of a handler begins that has used up the memory of its process, which ends by itself then: bots/sdk/program/serve.cpp.
+constexpr std::uint64_t starved_times_max =
+    20; ///< the time a turn may take, on a machine that has none for bots; the brake needs ten
+constexpr std::uint64_t told_late_ms = 200; ///< that a process was held, at most
+/// How the error of a handler begins that has used up the memory of its process, which ends by itself then:
+/// bots/sdk/program/serve.cpp.
 constexpr std::string_view out_of_memory = "std::bad_alloc";
 
 } // namespace
@@ -23,7 +25,9 @@ void bot_hosts::begin_turns() {
   run_pinned_turns();
 }
 
-std::size_t bot_hosts::turns_at_once(const host& of) { return of.suspects ? 1 : std::min(turns_ahead_max, of.program.parallel * turns_ahead); }
+std::size_t bot_hosts::turns_at_once(const host& of) {
+  return of.suspects ? 1 : std::min(turns_ahead_max, of.program.parallel * turns_ahead);
+}
 
 void bot_hosts::begin_turns(std::uint64_t host, bool suspects) {
   auto& ready = queue_.ready(suspects);
@@ -31,7 +35,8 @@ void bot_hosts::begin_turns(std::uint64_t host, bool suspects) {
   if (here == hosts_.end() || !here->second.ready)
     return;
   const auto at_once = turns_at_once(here->second);
-  for (auto& again = queue_.unfinished(suspects); !again.empty() && here->second.turns.size() < at_once; again.pop_front())
+  for (auto& again = queue_.unfinished(suspects); !again.empty() && here->second.turns.size() < at_once;
+       again.pop_front())
     if (auto* where = queue_.find(again.front().turn.user); where != nullptr && where->running == again.front().id)
       dispatch(host, std::move(again.front()), *where);
   for (auto left = ready.size(); left > 0 && here->second.turns.size() < at_once && queue_.takes_more(); --left) {
@@ -72,10 +77,12 @@ void bot_hosts::run(std::uint64_t host, turn_so_far what, conversation& where) {
   const auto each = time_of_a_turn(host);
   const auto time = each * (1 + here.turns.size() / here.program.parallel);
   auto deadline = scene_.now.steady + time + (here.suspects ? told_late_ms : 0);
-  for (const auto& [id, before] : here.turns)  // they may have been given more time: the first one in the queue is judged first
+  for (const auto& [id, before] :
+       here.turns) // they may have been given more time: the first one in the queue is judged first
     deadline = std::max(deadline, before.deadline + 1);
-  turn_at_work work{user, {}, scene_.now.steady, deadline, std::max(deadline, scene_.now.steady + time * starved_times_max),
-                    !is_wary(host)};
+  turn_at_work work{
+      user,          {}, scene_.now.steady, deadline, std::max(deadline, scene_.now.steady + time * starved_times_max),
+      !is_wary(host)};
   what.id = where.running = queue_.next_turn_id();
   auto order = order_for(scene_, where, what);
   order.host = host;
@@ -98,7 +105,8 @@ void bot_hosts::on(bot_turn_ended&& event) {
   auto begun = std::move(work->second.begun);
   const auto& turn = begun.turn;
   const bool gorged = event.result.error && event.result.error->starts_with(out_of_memory);
-  const auto passed = value(scene_.now.steady) - value(std::max(work->second.since, host->second.idle_since));  // it may have waited for others
+  const auto passed = value(scene_.now.steady) -
+                      value(std::max(work->second.since, host->second.idle_since)); // it may have waited for others
   const auto took = passed - std::min(passed, work->second.starved_ms);
   host->second.turns.erase(work);
   host->second.idle_since = scene_.now.steady;
@@ -154,8 +162,8 @@ std::uint64_t bot_hosts::start_host(log_index release, bool suspects) {
   return last_host_;
 }
 
-/// With the brake on a turn may take ten times as long. Who waits there and has not failed yet shall not wait for all of that, but every
-/// attempt comes to its end the second time.
+/// With the brake on a turn may take ten times as long. Who waits there and has not failed yet shall not wait for all
+/// of that, but every attempt comes to its end the second time.
 void bot_hosts::make_way_in_ward() {
   if (ward_ == 0 || queue_.ready(true).empty() || hosts_.at(ward_).turns.empty() || scene_.standing.program.network)
     return;
@@ -176,12 +184,15 @@ void bot_hosts::step() {
     if (std::any_of(host->second.turns.begin(), host->second.turns.end(),
                     [&](const auto& turn) { return turn.second.deadline <= scene_.now.steady; })) {
       scene_.orders.push_back(stop_bot_host{host->first});
-      lose_host(host->first, "it took longer than " + std::to_string(host->second.program.turn_timeout_ms) + " ms", fault::overdue);
+      lose_host(host->first, "it took longer than " + std::to_string(host->second.program.turn_timeout_ms) + " ms",
+                fault::overdue);
     }
   }
   make_way_in_ward();
   // A new release gets new hosts; the old ones finish what they have begun.
-  const auto outdated = [&](std::uint64_t id) { return id != 0 && hosts_.at(id).release != scene_.standing.row.release; };
+  const auto outdated = [&](std::uint64_t id) {
+    return id != 0 && hosts_.at(id).release != scene_.standing.row.release;
+  };
   if (outdated(main_))
     main_ = 0;
   if (outdated(ward_) || (ward_ != 0 && !has_suspects() && hosts_.at(ward_).turns.empty() && hosts_.at(ward_).ready &&
@@ -201,8 +212,8 @@ void bot_hosts::step() {
     ward_ = start_host(scene_.standing.row.release, true);
 }
 
-/// Whoever was at work there begins anew. At fault is who was overdue, or who was alone; else all of them are suspects. A program
-/// that does not even start has no turn to blame: it would make a dead letter of everybody's message.
+/// Whoever was at work there begins anew. At fault is who was overdue, or who was alone; else all of them are suspects.
+/// A program that does not even start has no turn to blame: it would make a dead letter of everybody's message.
 void bot_hosts::lose_host(std::uint64_t id, const std::string& why, fault whose) {
   const auto turns = std::move(hosts_.at(id).turns);
   const bool is_pinned = hosts_.at(id).is_pinned, has_run = !turns.empty() && whose != fault::of_the_program;
@@ -234,12 +245,13 @@ void bot_hosts::lose_host(std::uint64_t id, const std::string& why, fault whose)
       continue;
     }
     found->running = 0;
-    const bool at_fault = whose == fault::overdue ? turn.deadline <= scene_.now.steady : whose == fault::unknown && turns.size() == 1;
+    const bool at_fault =
+        whose == fault::overdue ? turn.deadline <= scene_.now.steady : whose == fault::unknown && turns.size() == 1;
     found->suspect = found->suspect || whose == fault::unknown || at_fault;
     if (at_fault && (whose != fault::overdue || turn.in_full))
       queue_.fail_turn(turn.begun, why);
     else if (turn.begun.is_given_up() || turn.begun.turn.outside != found->ahead.outside)
-      queue_.run_again(turn.begun);  // what it has got from outside is not asked for twice
+      queue_.run_again(turn.begun); // what it has got from outside is not asked for twice
     else
       queue_.list(turn.user, *found);
   }

@@ -1,14 +1,14 @@
 #pragma once
 // BOT HOSTS: where a turn runs, for how long, and who is to blame when a process is lost.
 //
-// Two hosts (processes) run the program. The main one has many conversations at work. If it dies or hangs, whatever it had at
-// work is suspected; suspects go to the second host, the ward, one at a time, so the one at fault is found out and the
-// others go on. A conversation stays in the ward until a turn of it succeeds.
-// A core that is always busy is felt by everybody on the machine, so poison after poison must not keep one busy. The ward's process
-// wears a brake (cpu_brake). And for a while after a turn that took too long or its process with it, the main host allows each turn
-// only a part of its time, and little more of a core than others have used; who needs more begins anew in the ward, with all of it and
-// without blame.
-// A turn that is pinned to an earlier release runs in a host of that release, which is started when it is needed.
+// Two hosts (processes) run the program. The main one has many conversations at work. If it dies or hangs, whatever it
+// had at work is suspected; suspects go to the second host, the ward, one at a time, so the one at fault is found out
+// and the others go on. A conversation stays in the ward until a turn of it succeeds. A core that is always busy is
+// felt by everybody on the machine, so poison after poison must not keep one busy. The ward's process wears a brake
+// (cpu_brake). And for a while after a turn that took too long or its process with it, the main host allows each turn
+// only a part of its time, and little more of a core than others have used; who needs more begins anew in the ward,
+// with all of it and without blame. A turn that is pinned to an earlier release runs in a host of that release, which
+// is started when it is needed.
 
 #include "actors/bots/conversation_queue.hpp"
 
@@ -44,8 +44,8 @@ private:
     turn_so_far begun;
     steady_ms since{};
     steady_ms deadline{};
-    steady_ms deadline_max{};  ///< also for a process that starves, as one does whose own threads are too many
-    bool in_full = true;       ///< it has all the time that the program declares
+    steady_ms deadline_max{}; ///< also for a process that starves, as one does whose own threads are too many
+    bool in_full = true;      ///< it has all the time that the program declares
     std::uint64_t starved_ms = 0;
   };
   struct host {
@@ -53,12 +53,12 @@ private:
     bots::program_manifest program{};
     bool suspects = false, is_pinned = false, ready = false;
     std::map<std::uint64_t, turn_at_work> turns{};
-    steady_ms idle_since{};    ///< when the last turn ended
+    steady_ms idle_since{}; ///< when the last turn ended
   };
   struct pinned_turns {
     std::deque<turn_so_far> waiting;
-    std::uint64_t host = 0;      ///< 0: none runs
-    std::uint64_t failures = 0;  ///< of its start, in a row
+    std::uint64_t host = 0;     ///< 0: none runs
+    std::uint64_t failures = 0; ///< of its start, in a row
     steady_ms start_at{};
   };
 
@@ -88,14 +88,14 @@ private:
   bot_scene& scene_;
   conversation_queue& queue_;
   std::map<std::uint64_t, host> hosts_;
-  std::map<std::uint64_t, std::pair<turn_so_far, bots::turn_result>> fetching_;  // with the result that has asked
-  std::map<std::pair<log_index, bool>, pinned_turns> pinned_;                    // by release, and whether they are suspects
-  std::uint64_t main_ = 0, ward_ = 0;            // 0: none
+  std::map<std::uint64_t, std::pair<turn_so_far, bots::turn_result>> fetching_; // with the result that has asked
+  std::map<std::pair<log_index, bool>, pinned_turns> pinned_; // by release, and whether they are suspects
+  std::uint64_t main_ = 0, ward_ = 0;                         // 0: none
   std::uint64_t last_host_ = 0;
-  std::uint64_t host_failures_ = 0;              // in a row, without a turn at work
+  std::uint64_t host_failures_ = 0; // in a row, without a turn at work
   steady_ms wary_until_{};
-  std::uint64_t longest_turn_ms_ = 0;            // of those that succeeded, about
-  std::uint64_t longest_cpu_ms_ = 0;             // the same of the CPU time
+  std::uint64_t longest_turn_ms_ = 0; // of those that succeeded, about
+  std::uint64_t longest_cpu_ms_ = 0;  // the same of the CPU time
   steady_ms start_host_at_{}, start_ward_at_{};
 };
 

@@ -13,18 +13,19 @@ struct bot_rules {
                                      std::chrono::milliseconds{20}};
   supervision::backoff_rule host_start{std::chrono::milliseconds{100}, std::chrono::milliseconds{60'000},
                                        std::chrono::milliseconds{20}};
-  std::size_t conversations_max = 20'000;  ///< in memory, about; the others wait in the store
-  std::size_t tasks_read = 64;             ///< of one conversation at once
-  std::size_t unwritten_max = 1'024;       ///< turns that are done and not durable; then no new one begins
-  std::size_t unwritten_bytes_max = 8U << 20;  ///< the same of what they have brought about
-  std::uint64_t ward_idle_ms = 10'000;     ///< then its process ends
-  std::uint64_t wary_ms = 60'000;          ///< after a turn that took too long, or its process with it
-  std::uint64_t wary_part = 10;            ///< of its time is what a turn in the main host has then
-  std::uint64_t wary_cpu_ms = 5;           ///< and so much CPU time, or four times what the longest one has used
-  std::uint64_t wary_rest_ms = 100;        ///< between a process that was lost and the next one
-  std::uint64_t ward_rest_ms = 1'000;      ///< the same in the ward: a process that ends there has filled its memory, perhaps
-  std::uint64_t changes_told = 16;         ///< more than that behind: only whether he is there now
-  std::uint64_t restless_turns = 1'000;    ///< in a row that bring about the next one: then the operator is told
+  std::size_t conversations_max = 20'000;     ///< in memory, about; the others wait in the store
+  std::size_t tasks_read = 64;                ///< of one conversation at once
+  std::size_t unwritten_max = 1'024;          ///< turns that are done and not durable; then no new one begins
+  std::size_t unwritten_bytes_max = 8U << 20; ///< the same of what they have brought about
+  std::uint64_t ward_idle_ms = 10'000;        ///< then its process ends
+  std::uint64_t wary_ms = 60'000;             ///< after a turn that took too long, or its process with it
+  std::uint64_t wary_part = 10;               ///< of its time is what a turn in the main host has then
+  std::uint64_t wary_cpu_ms = 5;              ///< and so much CPU time, or four times what the longest one has used
+  std::uint64_t wary_rest_ms = 100;           ///< between a process that was lost and the next one
+  std::uint64_t ward_rest_ms =
+      1'000;                       ///< the same in the ward: a process that ends there has filled its memory, perhaps
+  std::uint64_t changes_told = 16; ///< more than that behind: only whether he is there now
+  std::uint64_t restless_turns = 1'000; ///< in a row that bring about the next one: then the operator is told
 };
 /// Of one entry.
 inline constexpr std::size_t bot_entry_bytes_full = 900 * 1024;
@@ -36,14 +37,15 @@ struct bot_picture {
   std::string_view phase;
   std::uint64_t epoch = 0, term = 0;
   log_index release{};
-  std::size_t conversations = 0;  ///< in memory
+  std::size_t conversations = 0; ///< in memory
   std::size_t running = 0, unwritten = 0, backing_off = 0;
-  std::string_view host;          ///< none, starting, ready
-  std::uint64_t turns = 0, messages = 0, calls = 0, failures = 0, dead_letters = 0, in_doubt = 0, hosts_lost = 0;  ///< since it started
-  std::string last_failure;       ///< may hold what the program says, and with it what users wrote
-  std::string last_cause;         ///< the same in words of this node alone
-  std::map<std::string, std::size_t> outages;  ///< outside call → conversations that wait for it
-  std::string restless;           ///< a conversation that keeps itself busy; empty: none
+  std::string_view host; ///< none, starting, ready
+  std::uint64_t turns = 0, messages = 0, calls = 0, failures = 0, dead_letters = 0, in_doubt = 0,
+                hosts_lost = 0;               ///< since it started
+  std::string last_failure;                   ///< may hold what the program says, and with it what users wrote
+  std::string last_cause;                     ///< the same in words of this node alone
+  std::map<std::string, std::size_t> outages; ///< outside call → conversations that wait for it
+  std::string restless;                       ///< a conversation that keeps itself busy; empty: none
 };
 
 struct bot_scene {
@@ -51,10 +53,10 @@ struct bot_scene {
   random_source& random;
   bot_rules rules;
   bot_standing standing{};
-  bool has_journals = false;        ///< the epoch was claimed at a feature level that has them
+  bool has_journals = false; ///< the epoch was claimed at a feature level that has them
   bot_picture counts{};
-  moment now{};                     ///< of this step
-  std::vector<bot_order> orders{};  ///< of this step
+  moment now{};                    ///< of this step
+  std::vector<bot_order> orders{}; ///< of this step
 
   bots::program_manifest program_of(log_index release) {
     return release == standing.row.release ? standing.program : reads.program_of(release).value_or(standing.program);

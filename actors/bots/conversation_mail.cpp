@@ -40,7 +40,8 @@ void conversation_queue::add_answers(const permalink& user, conversation& to) {
     to.party.answered = read_mail(user, to, to.answer_read);
   if (!to.party.calling || to.running != 0)
     return;
-  auto next = std::ranges::find_if(to.tasks, [](const bot_cause& each) { return each.letter == 0 && each.mail.answers; });
+  auto next =
+      std::ranges::find_if(to.tasks, [](const bot_cause& each) { return each.letter == 0 && each.mail.answers; });
   if (next == to.tasks.end())
     next = std::ranges::find_if(to.tasks, [&](const bot_cause& each) { return ends_call(to, each); });
   if (next != to.tasks.end())
@@ -86,7 +87,7 @@ void conversation_queue::follow_orders(const permalink& user, conversation& what
   }
   if (work.begun && stored.begun && stored.begun->turn == work.begun->turn)
     work.begun = stored.begun;
-  if (what.ahead.cause == bot_cause{})  // its dead letter was dropped
+  if (what.ahead.cause == bot_cause{}) // its dead letter was dropped
     work.begun.reset();
 }
 

@@ -8,7 +8,8 @@ namespace {
 
 /// A message, a tell or a call.
 bool is_input(const bot_cause& cause) {
-  return cause.letter == 0 && (cause.what == bot_cause::kind::message || (cause.what == bot_cause::kind::mail && !cause.mail.answers));
+  return cause.letter == 0 &&
+         (cause.what == bot_cause::kind::message || (cause.what == bot_cause::kind::mail && !cause.mail.answers));
 }
 
 } // namespace
@@ -33,14 +34,16 @@ void conversation_queue::insert_task(const permalink& user, conversation& to, bo
   const bool known = is_timer(cause) ? to.timers.contains(cause.timer) : std::ranges::find(tasks, cause) != tasks.end();
   // Dealt with, and not durable: the store still names it.
   const bool done = to.unwritten > 0 && std::ranges::any_of(ended_, [&](const ended_turn& each) {
-    return each.turn.user == user && each.turn.what != bot_turn::outcome::failed && (each.turn.cause == cause || changes_timer(each.turn, cause));
-  });
+                      return each.turn.user == user && each.turn.what != bot_turn::outcome::failed &&
+                             (each.turn.cause == cause || changes_timer(each.turn, cause));
+                    });
   if (known || done)
     return;
-  auto place = cause.letter != 0 && to.running == 0 ? tasks.begin() : tasks.end();  // the operator waits for a letter
+  auto place = cause.letter != 0 && to.running == 0 ? tasks.begin() : tasks.end(); // the operator waits for a letter
   if (is_timer(cause)) {
     // A timer that was set in the past became due when it was set.
-    const auto since = std::max(cause.due, find_timer_origin(cause.timer, cause.due, rows_of(user)).value_or(timer_origin{}).set_at);
+    const auto since =
+        std::max(cause.due, find_timer_origin(cause.timer, cause.due, rows_of(user)).value_or(timer_origin{}).set_at);
     const auto is_first_bound = to.running != 0 || to.is_bound();
     for (auto at = tasks.end(); at - tasks.begin() > (is_first_bound ? 1 : 0);) {
       if (!is_timer(*--at))
@@ -58,9 +61,10 @@ void conversation_queue::order_tasks(const permalink& user, conversation& what) 
   auto& tasks = what.tasks;
   if (what.is_bound() || what.party.calling || tasks.front().letter != 0)
     return;
-  if (timers_due_ && what.timers.empty())  // the timers of the whole bot have not been read up to now
+  if (timers_due_ && what.timers.empty()) // the timers of the whole bot have not been read up to now
     for (auto& each : scene_.reads.timers_of(user, scene_.now.wall))
-      insert_task(user, what, {.what = bot_cause::kind::timer, .timer = std::move(each.name), .due = each.at, .seal = {}});
+      insert_task(user, what,
+                  {.what = bot_cause::kind::timer, .timer = std::move(each.name), .due = each.at, .seal = {}});
   if (what.timers.empty())
     return;
   if (std::ranges::none_of(tasks, is_input))

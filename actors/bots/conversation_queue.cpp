@@ -16,7 +16,7 @@ constexpr std::uint64_t look_at_clock_every_ms = 30'000;
 } // namespace
 
 void conversation_queue::begin() {
-  seen_ = scene_.reads.inbox_end();  // before the users are looked up: who writes from now on is found by this
+  seen_ = scene_.reads.inbox_end(); // before the users are looked up: who writes from now on is found by this
   discovered_ = moved_ = permalink{};
   mail_seen_ = {};
   arrived_ = mail_arrived_ = timers_due_ = retries_asked_ = true;
@@ -60,7 +60,8 @@ void conversation_queue::written(std::size_t count) {
       else if (value(next_timer_) == 0 || timer.due < next_timer_)
         next_timer_ = timer.due;
     }
-    if (turn.cause.letter != 0 && !turn.is_begin_record()) {  // its conversation may go on: what else it had to do is read again
+    if (turn.cause.letter != 0 &&
+        !turn.is_begin_record()) { // its conversation may go on: what else it had to do is read again
       retries_asked_ = timers_due_ = true;
       timers_read_.reset();
       seals_read_.reset();
@@ -79,7 +80,8 @@ void conversation_queue::written(std::size_t count) {
       if (auto begun = beginning_.extract(turn.user))
         unfinished(conversation.suspect).push_back(std::move(begun.mapped()));
     } else if (turn.what == bot_turn::outcome::failed) {
-      conversation.not_before = std::max(scene_.after(scene_.rules.retry, turn.attempt), std::exchange(conversation.retry_at, {}));
+      conversation.not_before =
+          std::max(scene_.after(scene_.rules.retry, turn.attempt), std::exchange(conversation.retry_at, {}));
       later_.emplace(conversation.not_before, turn.user);
     }
     users.push_back(turn.user);
@@ -88,7 +90,8 @@ void conversation_queue::written(std::size_t count) {
     let_go(user);
 }
 
-/// Drops the turns of this user from the place `from` in ended(), and reads the conversation again. No proposal may be open.
+/// Drops the turns of this user from the place `from` in ended(), and reads the conversation again. No proposal may be
+/// open.
 conversation_queue::conversation& conversation_queue::reload(const permalink& user, std::size_t from) {
   std::size_t place = 0;
   std::erase_if(ended_, [&](const ended_turn& each) {
@@ -111,7 +114,7 @@ conversation_queue::conversation& conversation_queue::reload(const permalink& us
     }
   anew.read = anew.ahead.handled;
   beginning_.erase(user);
-  timers_read_.reset();  // what else it had to do is read again
+  timers_read_.reset(); // what else it had to do is read again
   timers_due_ = retries_asked_ = true;
   seals_read_.reset();
   seals_at_ = scene_.now.steady;
@@ -124,7 +127,7 @@ void conversation_queue::take_back(std::size_t at, const std::string& why) {
   reload(turn.user, at);
   turn.messages = 0;
   turn.audiences.clear();
-  if (turn.what == bot_turn::outcome::set_aside)  // the rest of its last word stands
+  if (turn.what == bot_turn::outcome::set_aside) // the rest of its last word stands
     return end_turn(std::move(turn), {});
   turn.seals.clear();
   turn.timers.clear();
@@ -139,7 +142,8 @@ void conversation_queue::take_back(std::size_t at, const std::string& why) {
 bool conversation_queue::drop_turns_of_erased() {
   std::set<permalink> erased;
   for (const auto& each : ended_)
-    if (const auto* known = find(each.turn.user); known != nullptr && !known->is_erased && scene_.reads.is_erased(each.turn.user))
+    if (const auto* known = find(each.turn.user);
+        known != nullptr && !known->is_erased && scene_.reads.is_erased(each.turn.user))
       erased.insert(each.turn.user);
   for (const auto& user : erased) {
     reload(user, 0).is_erased = true;
@@ -148,8 +152,8 @@ bool conversation_queue::drop_turns_of_erased() {
   return !erased.empty();
 }
 
-/// Rare, and the operator waits: everything that is not at work is looked at again. What is at work ends and counts; for what
-/// comes after it in its conversation the order holds.
+/// Rare, and the operator waits: everything that is not at work is looked at again. What is at work ends and counts;
+/// for what comes after it in its conversation the order holds.
 void conversation_queue::look_again(bool same_release) {
   std::vector<permalink> suspects;
   for (const auto& [user, each] : conversations_)
@@ -158,7 +162,8 @@ void conversation_queue::look_again(bool same_release) {
   retries_asked_ = mail_arrived_ = true;
   mail_seen_ = {};
   discovered_ = moved_ = permalink{};
-  std::erase_if(conversations_, [](const auto& each) { return each.second.running == 0 && each.second.unwritten == 0; });
+  std::erase_if(conversations_,
+                [](const auto& each) { return each.second.running == 0 && each.second.unwritten == 0; });
   for (auto& [user, each] : conversations_)
     each.ahead = scene_.reads.conversation(user);
   for (const auto& each : ended_)
@@ -183,8 +188,8 @@ void conversation_queue::came_or_went(const permalink& user) {
   let_go(user);
 }
 
-/// The next coming or going that the bot has not been told: one at a time, so they stay in order. After a long pause nobody wants to
-/// greet a user for each time that he was here; then the bot hears where he is now.
+/// The next coming or going that the bot has not been told: one at a time, so they stay in order. After a long pause
+/// nobody wants to greet a user for each time that he was here; then the bot hears where he is now.
 void conversation_queue::add_presence(const permalink& user, conversation& to) {
   const auto is_presence = [](const bot_cause& each) { return each.letter == 0 && each.change != 0; };
   if (std::any_of(to.tasks.begin(), to.tasks.end(), is_presence) || (to.is_bound() && is_presence(to.ahead.cause)))
@@ -229,17 +234,20 @@ bool conversation_queue::may_run(const conversation& what) const {
   if (what.running != 0 || what.tasks.empty() || what.not_before > scene_.now.steady || scene_.standing.row.paused)
     return false;
   const bool waits = what.party.calling && what.ahead.attempts == 0 && !ends_call(what, what.tasks.front());
-  return takes_answers(what) ? !waits : what.ahead.status == storage::conversation_status::stopped && what.tasks.front().letter != 0;
+  return takes_answers(what)
+             ? !waits
+             : what.ahead.status == storage::conversation_status::stopped && what.tasks.front().letter != 0;
 }
 
 void conversation_queue::list(const permalink& user, conversation& what) {
-  if (what.more && what.tasks.size() < scene_.rules.tasks_read / 2 && what.ahead.status == storage::conversation_status::running)
+  if (what.more && what.tasks.size() < scene_.rules.tasks_read / 2 &&
+      what.ahead.status == storage::conversation_status::running)
     read_inputs(user, what);
   add_answers(user, what);
   if (what.moved && scene_.standing.program.wants_presence)
     add_presence(user, what);
   if (what.is_bound() && what.running == 0 && (what.tasks.empty() || what.tasks.front() != what.ahead.cause)) {
-    std::erase(what.tasks, what.ahead.cause);  // what is being tried comes first, wherever it was found
+    std::erase(what.tasks, what.ahead.cause); // what is being tried comes first, wherever it was found
     what.tasks.push_front(what.ahead.cause);
     if (is_timer(what.ahead.cause))
       what.timers.emplace(what.ahead.cause.timer, what.ahead.cause.due);
@@ -254,7 +262,9 @@ void conversation_queue::list(const permalink& user, conversation& what) {
     const auto found = conversations_.find(other);
     return found != conversations_.end() && found->second.ahead.attempts > 0;
   };
-  ward_ready_.insert(what.ahead.attempts > 0 ? ward_ready_.end() : std::find_if(ward_ready_.begin(), ward_ready_.end(), has_failed), user);
+  ward_ready_.insert(what.ahead.attempts > 0 ? ward_ready_.end()
+                                             : std::find_if(ward_ready_.begin(), ward_ready_.end(), has_failed),
+                     user);
 }
 
 /// Goes on with it, or forgets it if the store knows as much.
@@ -298,7 +308,8 @@ void conversation_queue::step() {
     }
     arrived_ = seen_ != before;
   }
-  while (moved_ && scene_.standing.program.wants_presence && conversations_.size() < scene_.rules.conversations_max && ready_.size() < read_at_once) {
+  while (moved_ && scene_.standing.program.wants_presence && conversations_.size() < scene_.rules.conversations_max &&
+         ready_.size() < read_at_once) {
     const auto users = scene_.reads.users_moved(*moved_, read_at_once);
     moved_ = users.size() == read_at_once ? std::optional{users.back()} : std::nullopt;
     for (const auto& user : users) {
@@ -323,7 +334,8 @@ void conversation_queue::step() {
     if (!timers_due_)
       next_timer_ = scene_.reads.next_timer(scene_.now.wall).value_or(wall_ms{});
   }
-  while (seals_at_ <= scene_.now.steady && conversations_.size() < scene_.rules.conversations_max && ready_.size() < read_at_once) {
+  while (seals_at_ <= scene_.now.steady && conversations_.size() < scene_.rules.conversations_max &&
+         ready_.size() < read_at_once) {
     const auto sealed = scene_.reads.seals(seals_read_, read_at_once);
     for (const auto& each : sealed) {
       bot_cause cause;
@@ -344,7 +356,8 @@ void conversation_queue::step() {
 
 void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> messages) {
   auto& conversation = conversations_.at(turn.user);
-  if (const auto task = std::ranges::find(conversation.tasks, turn.cause); turn.what != bot_turn::outcome::failed && task != conversation.tasks.end()) {
+  if (const auto task = std::ranges::find(conversation.tasks, turn.cause);
+      turn.what != bot_turn::outcome::failed && task != conversation.tasks.end()) {
     conversation.tasks.erase(task);
     if (is_timer(turn.cause))
       conversation.timers.erase(turn.cause.timer);
@@ -382,7 +395,10 @@ steady_ms conversation_queue::next_step() const {
   if (seals_at_ != never)
     at = std::min(at, seals_at_ > scene_.now.steady ? seals_at_ : scene_.now.steady + look_for_seals_every_ms);
   if (value(next_timer_) != 0)
-    at = std::min(at, scene_.now.steady + (next_timer_ > scene_.now.wall ? std::min(value(next_timer_) - value(scene_.now.wall), look_at_clock_every_ms) : 0));
+    at = std::min(at, scene_.now.steady +
+                          (next_timer_ > scene_.now.wall
+                               ? std::min(value(next_timer_) - value(scene_.now.wall), look_at_clock_every_ms)
+                               : 0));
   return at;
 }
 

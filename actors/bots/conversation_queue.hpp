@@ -1,6 +1,7 @@
 #pragma once
-// CONVERSATION QUEUE: whose turn is next. Finds in the store what waits for a bot, keeps the conversations that have something to do
-// in order, and holds their turns from their end until they are durable. All of it can be forgotten and read again.
+// CONVERSATION QUEUE: whose turn is next. Finds in the store what waits for a bot, keeps the conversations that have
+// something to do in order, and holds their turns from their end until they are durable. All of it can be forgotten and
+// read again.
 
 #include "actors/bots/bot_scene.hpp"
 #include "actors/bots/journal.hpp"
@@ -15,18 +16,18 @@ namespace signet {
 /// What a turn is given beside its state and its rows.
 struct turn_inputs {
   cause_content content;
-  std::optional<storage::invocation_row> retried{};     ///< of the dead letter that is tried again
-  std::optional<storage::invocation_row> invocation{};  ///< that the cause might resume
-  signet::journal journal{};                            ///< of `invocation`
+  std::optional<storage::invocation_row> retried{};    ///< of the dead letter that is tried again
+  std::optional<storage::invocation_row> invocation{}; ///< that the cause might resume
+  signet::journal journal{};                           ///< of `invocation`
 };
 
 /// A turn takes several runs if its program asks for rows or a request, or has a last word.
 struct turn_so_far {
   bot_turn turn;
   std::vector<bots::row_range> rows{};
-  std::uint64_t id = 0;  ///< it counts while this is `running` in its conversation
-  std::shared_ptr<const turn_inputs> inputs{};  ///< null: they are yet to be read
-  log_index fallback_release{};                 ///< runs the turn, because the newest one cannot read its journal
+  std::uint64_t id = 0;                        ///< it counts while this is `running` in its conversation
+  std::shared_ptr<const turn_inputs> inputs{}; ///< null: they are yet to be read
+  log_index fallback_release{};                ///< runs the turn, because the newest one cannot read its journal
   bool is_given_up() const { return turn.what == bot_turn::outcome::set_aside; }
 };
 
@@ -38,26 +39,26 @@ bool changes_timer(const bot_turn& turn, const bot_cause& cause);
 class conversation_queue {
 public:
   struct conversation {
-    storage::conversation_row ahead;   ///< after all turns that have ended, durable or not
-    std::optional<bot_memory> memory;  ///< after them; nothing: what the views say
+    storage::conversation_row ahead;  ///< after all turns that have ended, durable or not
+    std::optional<bot_memory> memory; ///< after them; nothing: what the views say
     std::deque<bot_cause> tasks;
-    std::map<std::string, wall_ms> timers;  ///< those in `tasks`, and when they became due: there may be thousands
-    inbox_position read{};             ///< messages up to here are in `tasks`, or done
-    bool more = true;                  ///< the store may hold others behind `read`
-    bool moved = true;                 ///< he may have come or gone since the bot was told
-    std::uint64_t told = 0;            ///< the newest such change, of turns that have ended
-    bool listed = false;               ///< in one of `ready_`
-    bool suspect = false;              ///< runs in the ward
-    bool gave_way = false;             ///< to somebody there, in this attempt
-    std::uint64_t running = 0;         ///< id of the turn at work; 0: none
+    std::map<std::string, wall_ms> timers; ///< those in `tasks`, and when they became due: there may be thousands
+    inbox_position read{};                 ///< messages up to here are in `tasks`, or done
+    bool more = true;                      ///< the store may hold others behind `read`
+    bool moved = true;                     ///< he may have come or gone since the bot was told
+    std::uint64_t told = 0;                ///< the newest such change, of turns that have ended
+    bool listed = false;                   ///< in one of `ready_`
+    bool suspect = false;                  ///< runs in the ward
+    bool gave_way = false;                 ///< to somebody there, in this attempt
+    std::uint64_t running = 0;             ///< id of the turn at work; 0: none
     std::size_t unwritten = 0;
-    steady_ms not_before{};            ///< never: a failure of it is not durable yet
-    bot_party party;                   ///< as `ahead`; answered: the store may hold answers behind `answer_read`
+    steady_ms not_before{}; ///< never: a failure of it is not durable yet
+    bot_party party;        ///< as `ahead`; answered: the store may hold answers behind `answer_read`
     mail_place mail_read{}, answer_read{.answers = true}, answer_done{.answers = true};
-    std::uint32_t excused = 0;         ///< failed attempts that were outages
-    std::string outage;                ///< the outside call for which it waits
-    steady_ms retry_at{};              ///< a service has asked not to be tried before
-    bool is_erased = false;            ///< it was read again after its user was erased
+    std::uint32_t excused = 0; ///< failed attempts that were outages
+    std::string outage;        ///< the outside call for which it waits
+    steady_ms retry_at{};      ///< a service has asked not to be tried before
+    bool is_erased = false;    ///< it was read again after its user was erased
     /// Whether ahead.cause comes before everything else.
     bool is_bound() const { return ahead.attempts > 0 || party.work.begun; }
   };
@@ -85,7 +86,9 @@ public:
   std::deque<permalink>& ready(bool suspects) { return suspects ? ward_ready_ : ready_; }
   conversation* find(const permalink& user);
   bool may_run(const conversation& what) const;
-  bool takes_more() const { return ended_.size() < scene_.rules.unwritten_max && ended_bytes_ < scene_.rules.unwritten_bytes_max; }
+  bool takes_more() const {
+    return ended_.size() < scene_.rules.unwritten_max && ended_bytes_ < scene_.rules.unwritten_bytes_max;
+  }
   /// Into ready(), if it has something to do.
   void list(const permalink& user, conversation& what);
   /// Puts first what has become due first: a timer, or a message or mail.
@@ -97,7 +100,8 @@ public:
   /// Makes a dead letter of a cause for which no handler can run. The conversation continues.
   void reject_turn(bot_turn turn, std::string_view error);
   void end_turn(bot_turn turn, std::vector<bots::outgoing> messages);
-  void fail_turn(turn_so_far what, std::string_view error, std::string_view trace = {}, const bots::failure_rule& rule = {});
+  void fail_turn(turn_so_far what, std::string_view error, std::string_view trace = {},
+                 const bots::failure_rule& rule = {});
   /// Turns that have begun and need another run; they come before ready().
   std::deque<turn_so_far>& unfinished(bool suspects) { return suspects ? ward_unfinished_ : unfinished_; }
   void run_again(turn_so_far what);
@@ -142,31 +146,31 @@ private:
   bot_scene& scene_;
   std::unordered_map<permalink, conversation, id_hash> conversations_;
   std::deque<permalink> ready_, ward_ready_;
-  std::multimap<steady_ms, permalink> later_;    // conversations that wait before they try again
-  std::optional<permalink> discovered_;          // users up to here are known; nothing: all of them
-  std::optional<permalink> moved_;               // the same of those who have come or gone
+  std::multimap<steady_ms, permalink> later_; // conversations that wait before they try again
+  std::optional<permalink> discovered_;       // users up to here are known; nothing: all of them
+  std::optional<permalink> moved_;            // the same of those who have come or gone
   inbox_position seen_{};
-  bool arrived_ = false;                         // there may be more behind seen_
-  std::optional<bot_reads::due> timers_read_;    // the newest one
-  bool timers_due_ = false;                      // there may be more
-  wall_ms next_timer_{};                         // 0: none
+  bool arrived_ = false;                      // there may be more behind seen_
+  std::optional<bot_reads::due> timers_read_; // the newest one
+  bool timers_due_ = false;                   // there may be more
+  wall_ms next_timer_{};                      // 0: none
   bool retries_asked_ = false;
-  std::optional<storage::bot_seal_found> seals_read_;  // the newest one
-  steady_ms seals_at_ = never;                   // when to look for seals; never: none is waited for
+  std::optional<storage::bot_seal_found> seals_read_; // the newest one
+  steady_ms seals_at_ = never;                        // when to look for seals; never: none is waited for
 
   mail_place mail_seen_{};
-  bool mail_arrived_ = false;                    // there may be more behind mail_seen_
-  bool mail_first_ = true;                       // mail and the rest take turns, so neither starves
+  bool mail_arrived_ = false; // there may be more behind mail_seen_
+  bool mail_first_ = true;    // mail and the rest take turns, so neither starves
   std::deque<turn_so_far> unfinished_, ward_unfinished_;
-  std::unordered_map<permalink, turn_so_far, id_hash> beginning_;  // they wait until their beginning is durable
+  std::unordered_map<permalink, turn_so_far, id_hash> beginning_; // they wait until their beginning is durable
   std::uint64_t last_turn_ = 0;
   struct streak {
     std::uint64_t turns = 0;
     steady_ms last{};
   };
-  std::map<std::string, streak> streaks_;        // conversations that keep themselves busy
+  std::map<std::string, streak> streaks_; // conversations that keep themselves busy
   std::map<std::string, steady_ms> outages_told_;
-  std::deque<ended_turn> ended_;                 // in the order in which they ended
+  std::deque<ended_turn> ended_; // in the order in which they ended
   std::size_t ended_bytes_ = 0;
 };
 

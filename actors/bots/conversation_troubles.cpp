@@ -33,17 +33,19 @@ void conversation_queue::reject_turn(bot_turn turn, std::string_view error) {
   turn.what = bot_turn::outcome::set_aside;
   turn.error = error;
   ++scene_.counts.failures;
-  scene_.orders.emplace_back(tell_of_bot{"dead_letter", name_as_actor(conversations_.at(turn.user).party.actor, turn.user), turn.error, {}, turn.attempt});
+  scene_.orders.emplace_back(tell_of_bot{
+      "dead_letter", name_as_actor(conversations_.at(turn.user).party.actor, turn.user), turn.error, {}, turn.attempt});
   end_turn(std::move(turn), {});
 }
 
 /// One more failed attempt; after the last one a last word, and a dead letter.
-void conversation_queue::fail_turn(turn_so_far what, std::string_view error, std::string_view trace, const bots::failure_rule& rule) {
+void conversation_queue::fail_turn(turn_so_far what, std::string_view error, std::string_view trace,
+                                   const bots::failure_rule& rule) {
   auto& turn = what.turn;
   auto& where = conversations_.at(turn.user);
   const auto program = scene_.program_of(turn.release);
-  tell_of_bot news{"turn_failed", name_as_actor(where.party.actor, turn.user), clean(error, bot_error_bytes_max), clean(trace, bot_trace_bytes_max),
-                   turn.attempt};
+  tell_of_bot news{"turn_failed", name_as_actor(where.party.actor, turn.user), clean(error, bot_error_bytes_max),
+                   clean(trace, bot_trace_bytes_max), turn.attempt};
   if (!what.is_given_up()) {
     ++scene_.counts.failures;
     scene_.counts.last_failure = scene_.counts.last_cause = turn.error = news.sentence;
@@ -57,7 +59,7 @@ void conversation_queue::fail_turn(turn_so_far what, std::string_view error, std
       where.not_before = {};
     } else {
       turn.what = bot_turn::outcome::failed;
-      where.not_before = never;  // until it is durable
+      where.not_before = never; // until it is durable
       // Programs without journals make their effects without saying so before.
       const bool has_acted = has_acted_outside(turn) || (!rule.outage.empty() && rule.outage != files_outage);
       turn.marks.begun = turn.marks.begun || (scene_.has_journals && has_acted);
@@ -68,9 +70,11 @@ void conversation_queue::fail_turn(turn_so_far what, std::string_view error, std
     scene_.orders.emplace_back(news);
   } else {
     ++where.excused;
-    std::erase_if(outages_told_, [&](const auto& told) { return told.second + tell_outage_every_ms <= scene_.now.steady; });
+    std::erase_if(outages_told_,
+                  [&](const auto& told) { return told.second + tell_outage_every_ms <= scene_.now.steady; });
     if (outages_told_.size() < troubles_max && outages_told_.emplace(where.outage, scene_.now.steady).second)
-      scene_.orders.emplace_back(tell_of_bot{"outage", news.actor, where.outage + " is away, and turns wait for it: " + news.sentence});
+      scene_.orders.emplace_back(
+          tell_of_bot{"outage", news.actor, where.outage + " is away, and turns wait for it: " + news.sentence});
   }
   if (news.event == "dead_letter" && program.last_word)
     run_again(std::move(what));
@@ -88,14 +92,18 @@ void conversation_queue::watch_for_rest(const conversation& what, const ended_tu
   if (!feeds && streaks_.empty())
     return;
   const auto name = name_as_actor(what.party.actor, turn.user);
-  std::erase_if(streaks_, [&](const auto& each) { return each.second.last + rest_ms <= scene_.now.steady || (!feeds && each.first == name); });
+  std::erase_if(streaks_, [&](const auto& each) {
+    return each.second.last + rest_ms <= scene_.now.steady || (!feeds && each.first == name);
+  });
   if (!feeds || (streaks_.size() == troubles_max && !streaks_.contains(name)))
     return;
   auto& row = streaks_[name];
   row.last = scene_.now.steady;
   if (++row.turns == scene_.rules.restless_turns)
-    scene_.orders.emplace_back(tell_of_bot{"never_rests", name, "it has answered itself or another bot " + std::to_string(row.turns) +
-                                                                  " times without a rest; if that is a loop: signet bot pause " + scene_.standing.row.name});
+    scene_.orders.emplace_back(tell_of_bot{"never_rests", name,
+                                           "it has answered itself or another bot " + std::to_string(row.turns) +
+                                               " times without a rest; if that is a loop: signet bot pause " +
+                                               scene_.standing.row.name});
 }
 
 void conversation_queue::show_troubles(bot_picture& out) const {

@@ -1,5 +1,5 @@
-#include "actor_rules.hpp"
 #include "actors/bots/http_fetcher.hpp"
+#include "actor_rules.hpp"
 
 #include <curl/curl.h>
 #include <deque>
@@ -26,15 +26,15 @@ bool describes_content(const std::string& name) {
 
 bool is_form_encoded(std::string_view body) {
   return body.find('=') != std::string_view::npos && std::ranges::all_of(body, [](unsigned char c) {
-    return c > ' ' && std::string_view{"{}<>\""}.find(static_cast<char>(c)) == std::string_view::npos;
-  });
+           return c > ' ' && std::string_view{"{}<>\""}.find(static_cast<char>(c)) == std::string_view::npos;
+         });
 }
 
 /// One request, through its redirects.
 class transfer {
 public:
   transfer(fetch_for_bot order, http_grants grants, const std::string& bot)
-    : order_{std::move(order)}, grants_{std::move(grants)}, command_{"signet bot config " + bot} {
+      : order_{std::move(order)}, grants_{std::move(grants)}, command_{"signet bot config " + bot} {
     auto& request = order_.wanted.request;
     origin_ = host_of_url(request.url).value_or("");
     add_header("Idempotency-Key", order_.wanted.key);
@@ -67,7 +67,8 @@ public:
   /// Nothing: it goes on at another address; prepare() again.
   std::optional<bot_fetched> finish(CURLcode code) {
     if (code != CURLE_OK && !barred_.empty() && !tried_)
-      return end(fetch_end::refused, host_ + " is at " + barred_ + ", which is private; if that is meant: " + command_ + " --allow-address " + barred_);
+      return end(fetch_end::refused, host_ + " is at " + barred_ + ", which is private; if that is meant: " + command_ +
+                                         " --allow-address " + barred_);
     long status = 0;
     const char* next = nullptr;
     curl_easy_getinfo(handle(), CURLINFO_RESPONSE_CODE, &status);
@@ -75,7 +76,8 @@ public:
     if (bots::is_outage_status(status))
       return outage(status);
     if (size_bytes_ > bots::turn_outside_bytes_max)
-      return reject_answer(host_ + " answers with more than " + std::to_string(bots::turn_outside_bytes_max) + " bytes");
+      return reject_answer(host_ + " answers with more than " + std::to_string(bots::turn_outside_bytes_max) +
+                           " bytes");
     if (code != CURLE_OK)
       return end(fetch_end::away, host_ + ": " + curl_easy_strerror(code));
     const auto next_method = bots::method_after_redirect(status, progress_.method);
@@ -107,7 +109,8 @@ private:
   }
 
   bool has_header(const std::string& name) const {
-    return std::ranges::any_of(order_.wanted.request.headers, [&](const auto& each) { return in_lower_case(each.first) == in_lower_case(name); });
+    return std::ranges::any_of(order_.wanted.request.headers,
+                               [&](const auto& each) { return in_lower_case(each.first) == in_lower_case(name); });
   }
 
   /// Unless the program has set it.
@@ -123,18 +126,23 @@ private:
       request.body.clear();
       std::erase_if(request.headers, [](const auto& each) { return describes_content(each.first); });
     }
-    if (progress_.has_left_origin)  // credentials are for the first host
-      std::erase_if(request.headers, [](const auto& each) { return !describes_content(each.first) && in_lower_case(each.first) != "idempotency-key"; });
+    if (progress_.has_left_origin) // credentials are for the first host
+      std::erase_if(request.headers, [](const auto& each) {
+        return !describes_content(each.first) && in_lower_case(each.first) != "idempotency-key";
+      });
   }
 
   void write_headers() {
     headers_.reset();
-    const auto add = [&](const std::string& line) { headers_.reset(curl_slist_append(headers_.release(), line.c_str())); };
-    add_header("Accept-Encoding", "identity");  // without it a server may use any content coding
+    const auto add = [&](const std::string& line) {
+      headers_.reset(curl_slist_append(headers_.release(), line.c_str()));
+    };
+    add_header("Accept-Encoding", "identity"); // without it a server may use any content coding
     for (const auto& [name, text] : order_.wanted.request.headers)
-      add(text.find_first_not_of(" \t") == std::string::npos ? name + ";" : std::string{name}.append(": ").append(text));
+      add(text.find_first_not_of(" \t") == std::string::npos ? name + ";"
+                                                             : std::string{name}.append(": ").append(text));
     if (!has_header("Content-Type"))
-      add("Content-Type:");  // libcurl would call every body a form
+      add("Content-Type:"); // libcurl would call every body a form
   }
 
   void set_options() {
@@ -151,7 +159,7 @@ private:
     set(CURLOPT_PROTOCOLS_STR, "https");
     set(CURLOPT_PROXY, "");
     set(CURLOPT_NOSIGNAL, 1L);
-    set(CURLOPT_FORBID_REUSE, 1L);  // each connection is judged by the grants of its request
+    set(CURLOPT_FORBID_REUSE, 1L); // each connection is judged by the grants of its request
     set(CURLOPT_FRESH_CONNECT, 1L);
     set(CURLOPT_TIMEOUT_MS, std::max(1L, std::chrono::ceil<std::chrono::milliseconds>(until_ - now).count()));
     set(CURLOPT_USERAGENT, "signet");
@@ -204,7 +212,7 @@ private:
       std::ranges::replace(line, '\n', ' ');
       auto& text = out.headers[name];
       text.append(text.empty() ? "" : ", ").append(line);
-      if (name == "set-cookie" && each->amount > 1)  // these cannot be told apart in a list (RFC 9110, section 5.3)
+      if (name == "set-cookie" && each->amount > 1) // these cannot be told apart in a list (RFC 9110, section 5.3)
         out.headers[name + " " + std::to_string(each->index + 1)] = line;
     }
     return out;
@@ -214,7 +222,7 @@ private:
   http_grants grants_;
   std::string command_, origin_, host_, body_, barred_;
   std::size_t size_bytes_ = 0;
-  bool tried_ = false;  // an address that is allowed
+  bool tried_ = false; // an address that is allowed
   request_progress progress_;
   std::chrono::steady_clock::time_point until_;
   std::unique_ptr<curl_slist, void (*)(curl_slist*)> headers_{nullptr, curl_slist_free_all};
@@ -251,7 +259,8 @@ struct http_fetcher::state {
         else
           send(std::move(one));
       }
-      for (const std::lock_guard lock{mutex}; !waiting.empty() && running.size() < requests_at_once; waiting.pop_front())
+      for (const std::lock_guard lock{mutex}; !waiting.empty() && running.size() < requests_at_once;
+           waiting.pop_front())
         send(std::make_unique<transfer>(std::move(waiting.front().first), std::move(waiting.front().second), bot));
     }
     for (const auto& [handle, one] : running)

@@ -1,5 +1,6 @@
 #pragma once
-// Makes the requests of one bot, on a thread of its own. What it says of a failure names the host, and no more of the request.
+// Makes the requests of one bot, on a thread of its own. What it says of a failure names the host, and no more of the
+// request.
 
 #include "actors/bots/bot_ports.hpp"
 #include "actors/bots/http_grants.hpp"

@@ -18,7 +18,9 @@ constexpr std::size_t ipv4_at = 12;
 
 std::optional<ip_bytes> parse_ip(const char* text) {
   auto out = no_ipv4;
-  return ::inet_pton(AF_INET, text, &out[ipv4_at]) == 1 || ::inet_pton(AF_INET6, text, out.data()) == 1 ? std::optional{out} : std::nullopt;
+  return ::inet_pton(AF_INET, text, &out[ipv4_at]) == 1 || ::inet_pton(AF_INET6, text, out.data()) == 1
+             ? std::optional{out}
+             : std::nullopt;
 }
 
 bool is_in(const ip_bytes& address, const char* network, std::size_t bits) {
@@ -31,9 +33,18 @@ bool is_in(const ip_bytes& address, const char* network, std::size_t bits) {
 
 /// By the IANA registries of special-purpose addresses.
 bool is_public_ip(const ip_bytes& address) {
-  static constexpr auto special = std::to_array<std::pair<const char*, std::size_t>>({
-    {"0.0.0.0", 8}, {"10.0.0.0", 8}, {"100.64.0.0", 10}, {"127.0.0.0", 8}, {"169.254.0.0", 16}, {"172.16.0.0", 12}, {"192.0.0.0", 24},
-    {"192.168.0.0", 16}, {"198.18.0.0", 15}, {"224.0.0.0", 3}, {"2001::", 23}, {"2002::", 16}});
+  static constexpr auto special = std::to_array<std::pair<const char*, std::size_t>>({{"0.0.0.0", 8},
+                                                                                      {"10.0.0.0", 8},
+                                                                                      {"100.64.0.0", 10},
+                                                                                      {"127.0.0.0", 8},
+                                                                                      {"169.254.0.0", 16},
+                                                                                      {"172.16.0.0", 12},
+                                                                                      {"192.0.0.0", 24},
+                                                                                      {"192.168.0.0", 16},
+                                                                                      {"198.18.0.0", 15},
+                                                                                      {"224.0.0.0", 3},
+                                                                                      {"2001::", 23},
+                                                                                      {"2002::", 16}});
   return (is_in(address, "0.0.0.0", 0) || is_in(address, "2000::", 3)) &&
          std::ranges::none_of(special, [&](const auto& each) { return is_in(address, each.first, each.second); });
 }
@@ -71,7 +82,8 @@ bool is_in_own_network(const ip_bytes& address) {
 
 bool http_grants::allows_address(const std::string& address) const {
   const auto raw = parse_ip(address.c_str());
-  return raw && (addresses.contains(normal_address(address).value()) || (is_public_ip(*raw) && !is_in_own_network(*raw)));
+  return raw &&
+         (addresses.contains(normal_address(address).value()) || (is_public_ip(*raw) && !is_in_own_network(*raw)));
 }
 
 std::optional<std::string> normal_address(const std::string& text) {
@@ -93,7 +105,8 @@ std::optional<std::string> host_of_url(const std::string& url) {
     std::ranges::transform(out, out.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
     return out;
   };
-  if (url.find('\0') != std::string::npos || curl_url_set(parsed.get(), CURLUPART_URL, url.c_str(), CURLU_DISALLOW_USER) != CURLUE_OK ||
+  if (url.find('\0') != std::string::npos ||
+      curl_url_set(parsed.get(), CURLUPART_URL, url.c_str(), CURLU_DISALLOW_USER) != CURLUE_OK ||
       part(CURLUPART_SCHEME) != "https")
     return std::nullopt;
   return part(CURLUPART_HOST) + ":" + part(CURLUPART_PORT);

@@ -1,6 +1,6 @@
 #pragma once
-// Where the requests of a bot may go: to hosts that the operator has granted, and there to no address of this machine or its
-// networks that was not granted too.
+// Where the requests of a bot may go: to hosts that the operator has granted, and there to no address of this machine
+// or its networks that was not granted too.
 
 #include <optional>
 #include <set>
@@ -9,7 +9,7 @@
 namespace signet {
 
 struct http_grants {
-  std::set<std::string> hosts, addresses;  ///< as the two functions below write them
+  std::set<std::string> hosts, addresses; ///< as the two functions below write them
   bool allows_address(const std::string& address) const;
 };
 

@@ -75,7 +75,8 @@ journal load_journal(const storage::invocation_row& invocation, const row_scan& 
     return true;
   });
   out.steps.reserve(stored.size());
-  if (stored.size() != invocation.steps || !std::ranges::all_of(stored, [&](stored_step& each) { return add_step(std::move(each), out); }))
+  if (stored.size() != invocation.steps ||
+      !std::ranges::all_of(stored, [&](stored_step& each) { return add_step(std::move(each), out); }))
     out.steps.clear();
   return out;
 }
@@ -131,11 +132,13 @@ std::optional<timer_origin> find_timer_origin(std::string_view name, wall_ms due
 }
 
 std::string extend_path(std::string_view path, std::string_view what) {
-  constexpr std::array<std::uint8_t, 1> separator{};  // the names of actors, which have the same label, hold no zero byte
+  constexpr std::array<std::uint8_t, 1>
+      separator{}; // the names of actors, which have the same label, hold no zero byte
   return to_hex(hash(label::actor, {as_bytes(path), separator, as_bytes(what)}).view().first(path_id_bytes));
 }
 
-std::string path_of(const permalink& bot, const bot_turn& turn, const bots::turn_cause& cause, std::string_view timer_id) {
+std::string path_of(const permalink& bot, const bot_turn& turn, const bots::turn_cause& cause,
+                    std::string_view timer_id) {
   std::string origin;
   if (const auto* message = std::get_if<bots::message_arrived>(&cause))
     origin = "message " + message->link.hex();

@@ -1,12 +1,14 @@
 #pragma once
-// The rows in which the node keeps journals and the origins of timers, and the paths from which idempotency keys follow.
+// The rows in which the node keeps journals and the origins of timers, and the paths from which idempotency keys
+// follow.
 //
-//   PREFIX                 who has called this invocation. It is about nobody, so the caller can be refused after an erasure
+//   PREFIX                 who has called this invocation. It is about nobody, so the caller can be refused after an
+//                          erasure
 //   PREFIX STEP m PART     the step, in parts that fit a row
 //   PREFIX STEP r NUMBER   a row that the step has read. It is erased with the person whom that row is about
 //
-// A path names a turn by what has led to it: the link of a message, then each call, tell, timer and answer. It holds no log index, so a turn
-// that a restore repeats has the same path.
+// A path names a turn by what has led to it: the link of a message, then each call, tell, timer and answer. It holds no
+// log index, so a turn that a restore repeats has the same path.
 
 #include "messages/entries/entries.hpp"
 #include "signet/turn.hpp"
@@ -20,11 +22,11 @@ namespace signet {
 using row_scan = std::function<void(const std::string& from, const std::function<bool(bot_row_change)>& visit)>;
 
 struct journal {
-  std::vector<bots::journal_step> steps{};  ///< empty: a step was deleted
-  std::string path{};                       ///< of the last step
-  std::uint64_t last_number = 0;            ///< of its turn
-  permalink about{};                        ///< the person with whom it is erased
-  std::optional<bots::actor_mail> call{};   ///< that has begun the invocation, without its content
+  std::vector<bots::journal_step> steps{}; ///< empty: a step was deleted
+  std::string path{};                      ///< of the last step
+  std::uint64_t last_number = 0;           ///< of its turn
+  permalink about{};                       ///< the person with whom it is erased
+  std::optional<bots::actor_mail> call{};  ///< that has begun the invocation, without its content
   std::size_t size_bytes = 0;
 };
 journal load_journal(const storage::invocation_row& invocation, const row_scan& rows);
@@ -46,7 +48,8 @@ bot_row_change timer_origin_row(const bot_timer& timer, const timer_origin& orig
 std::optional<timer_origin> find_timer_origin(std::string_view name, wall_ms due, const row_scan& rows);
 
 /// `timer_id`: see bots::turn_request.
-std::string path_of(const permalink& bot, const bot_turn& turn, const bots::turn_cause& cause, std::string_view timer_id);
+std::string path_of(const permalink& bot, const bot_turn& turn, const bots::turn_cause& cause,
+                    std::string_view timer_id);
 /// The id of what a turn with this path brings about. 32 hexadecimal digits.
 std::string extend_path(std::string_view path, std::string_view what);
 /// Gives the answer or deadline that resumes a journal its id, which does not depend on what the callee has done.

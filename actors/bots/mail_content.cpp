@@ -14,7 +14,8 @@ bytes encode_mail(const mail_content& what) {
   out.reserve(64 + what.type.size() + what.body.size());
   if (!what.id.empty()) {
     out.push_back(0);
-    out.push_back(static_cast<std::uint8_t>((what.personal ? 0 : impersonal_flag) | (what.follows_retry ? retry_flag : 0) | (what.bounced ? bounce_flag : 0)));
+    out.push_back(static_cast<std::uint8_t>((what.personal ? 0 : impersonal_flag) |
+                                            (what.follows_retry ? retry_flag : 0) | (what.bounced ? bounce_flag : 0)));
     append(out, from_hex(what.id).value());
     if (!what.personal)
       append(out, what.person.view());

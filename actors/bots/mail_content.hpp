@@ -2,10 +2,11 @@
 // The content of mail in the log. Apply never reads it.
 //
 //   plain                  type ‖ 0 ‖ body
-//   from feature level 3   0 ‖ flags u8 ‖ id 16 ‖ person 32, if it is impersonal ‖ bot, actor and sentence, if it has bounced ‖ plain
+//   from feature level 3   0 ‖ flags u8 ‖ id 16 ‖ person 32, if it is impersonal ‖ bot, actor and sentence, if it has
+//                          bounced ‖ plain
 //
-// Impersonal mail names its person here and not in its head, so erasure does not empty it. A call that would deadlock bounces: it is addressed
-// to its caller as a refusal, and the content keeps whom it was meant for.
+// Impersonal mail names its person here and not in its head, so erasure does not empty it. A call that would deadlock
+// bounces: it is addressed to its caller as a refusal, and the content keeps whom it was meant for.
 
 #include "messages/entries/actor_parts.hpp"
 
@@ -17,12 +18,12 @@ struct mail_content {
   struct bounce {
     std::string bot, actor, sentence;
   };
-  std::string type{};  ///< empty: it was erased
+  std::string type{}; ///< empty: it was erased
   bytes body{};
-  std::string id{};    ///< hexadecimal; empty: the content is plain
+  std::string id{}; ///< hexadecimal; empty: the content is plain
   bool personal = true;
   permalink person{};
-  bool follows_retry = false;  ///< an answer whose caller has already had a refusal
+  bool follows_retry = false; ///< an answer whose caller has already had a refusal
   std::optional<bounce> bounced{};
 };
 bytes encode_mail(const mail_content& what);

@@ -12,10 +12,13 @@ void bot_hosts::run_pinned_turns() {
       hosts_.at(pinned.host).is_pinned = true;
     }
     auto* here = pinned.host == 0 ? nullptr : &hosts_.at(pinned.host);
-    for (; here != nullptr && here->ready && !pinned.waiting.empty() && here->turns.size() < turns_at_once(*here); pinned.waiting.pop_front())
-      if (auto* where = queue_.find(pinned.waiting.front().turn.user); where != nullptr && where->running == pinned.waiting.front().id)
+    for (; here != nullptr && here->ready && !pinned.waiting.empty() && here->turns.size() < turns_at_once(*here);
+         pinned.waiting.pop_front())
+      if (auto* where = queue_.find(pinned.waiting.front().turn.user);
+          where != nullptr && where->running == pinned.waiting.front().id)
         run(pinned.host, std::move(pinned.waiting.front()), *where);
-    const bool is_idle = here == nullptr || (here->turns.empty() && here->idle_since + scene_.rules.ward_idle_ms <= scene_.now.steady);
+    const bool is_idle =
+        here == nullptr || (here->turns.empty() && here->idle_since + scene_.rules.ward_idle_ms <= scene_.now.steady);
     if (!is_idle || !pinned.waiting.empty()) {
       ++next;
       continue;
@@ -41,7 +44,8 @@ void bot_hosts::lose_pinned_host(std::uint64_t id, bool has_run) {
     if (pinned.host == id) {
       pinned.host = 0;
       pinned.failures = has_run ? 0 : pinned.failures + 1;
-      pinned.start_at = has_run ? scene_.now.steady + scene_.rules.ward_rest_ms : scene_.after(scene_.rules.host_start, pinned.failures);
+      pinned.start_at = has_run ? scene_.now.steady + scene_.rules.ward_rest_ms
+                                : scene_.after(scene_.rules.host_start, pinned.failures);
     }
 }
 

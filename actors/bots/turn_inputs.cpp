@@ -7,10 +7,12 @@ namespace signet {
 namespace {
 
 /// The invocation whose journal this cause might resume.
-std::optional<storage::invocation_row> find_resumable(const bot_party& party, const bot_cause& cause, const std::optional<storage::invocation_row>& retried) {
+std::optional<storage::invocation_row> find_resumable(const bot_party& party, const bot_cause& cause,
+                                                      const std::optional<storage::invocation_row>& retried) {
   const bool ends_call = cause.mail.answers || cause.timer == deadline_timer;
   const auto& candidate = ends_call && cause.letter != 0 ? retried : party.work.suspended;
-  const bool fits = candidate && candidate->steps > 0 && (candidate->calls ? ends_call : cause.what == bot_cause::kind::message);
+  const bool fits =
+      candidate && candidate->steps > 0 && (candidate->calls ? ends_call : cause.what == bot_cause::kind::message);
   return fits ? candidate : std::nullopt;
 }
 
@@ -31,19 +33,24 @@ std::optional<pin> find_pin(const bot_party& party, const bot_turn& turn) {
 
 /// Whether the retry of a dead letter runs on another release than its recorded calls have.
 bool is_retried_elsewhere(const turn_inputs& inputs, const bot_turn& turn) {
-  const auto is_elsewhere = [&](const storage::invocation_row& row) { return row.moved || row.release != turn.release; };
+  const auto is_elsewhere = [&](const storage::invocation_row& row) {
+    return row.moved || row.release != turn.release;
+  };
   return !inputs.retried || is_elsewhere(*inputs.retried) || (turn.marks.resumes && is_elsewhere(*inputs.invocation));
 }
 
 } // namespace
 
-bots::turn_start load_inputs(bot_scene& scene, const conversation_queue& queue, const conversation_queue::conversation& where, turn_so_far& what) {
+bots::turn_start load_inputs(bot_scene& scene, const conversation_queue& queue,
+                             const conversation_queue::conversation& where, turn_so_far& what) {
   auto& turn = what.turn;
   const auto& cause = turn.cause;
   const auto pinned = find_pin(where.party, turn);
-  const bool with_signature = pinned && cause.what == bot_cause::kind::message ? scene.program_of(pinned->release).wants_signatures
-                                                                               : scene.standing.program.wants_signatures;
-  turn_inputs inputs{scene.reads.content_of(turn.user, cause, with_signature), scene.reads.invocation_of(turn.user, cause.letter)};
+  const bool with_signature = pinned && cause.what == bot_cause::kind::message
+                                  ? scene.program_of(pinned->release).wants_signatures
+                                  : scene.standing.program.wants_signatures;
+  turn_inputs inputs{scene.reads.content_of(turn.user, cause, with_signature),
+                     scene.reads.invocation_of(turn.user, cause.letter)};
   const bool is_erased = inputs.content.is_user_erased;
   inputs.invocation = is_erased ? std::nullopt : find_resumable(where.party, cause, inputs.retried);
   if (inputs.invocation)
@@ -80,7 +87,7 @@ void choose_release(bot_scene& scene, const conversation_queue::conversation& wh
   } else {
     if (value(what.fallback_release) != 0)
       turn.release = what.fallback_release;
-    else if (!has_acted_outside(turn))  // else it stays where it has made its effects
+    else if (!has_acted_outside(turn)) // else it stays where it has made its effects
       turn.release = newest;
     turn.marks.moved = turn.cause.letter != 0 && is_retried_elsewhere(*what.inputs, turn);
     turn.marks.begun = turn.marks.begun || what.is_given_up();

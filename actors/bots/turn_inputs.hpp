@@ -7,8 +7,10 @@
 namespace signet {
 
 /// Reads the cause and the journal of a turn into `what`, and decides how it begins.
-bots::turn_start load_inputs(bot_scene& scene, const conversation_queue& queue, const conversation_queue::conversation& where, turn_so_far& what);
-/// Sets the release and the marks that follow from it. It is called before each run, because an operator may move the invocation meanwhile.
+bots::turn_start load_inputs(bot_scene& scene, const conversation_queue& queue,
+                             const conversation_queue::conversation& where, turn_so_far& what);
+/// Sets the release and the marks that follow from it. It is called before each run, because an operator may move the
+/// invocation meanwhile.
 void choose_release(bot_scene& scene, const conversation_queue::conversation& where, turn_so_far& what);
 /// Without a host, an id or the journal.
 run_bot_turn order_for(const bot_scene& scene, const conversation_queue::conversation& where, const turn_so_far& what);

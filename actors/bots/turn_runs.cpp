@@ -1,4 +1,5 @@
-// Of bot_hosts: a turn from its beginning to its end. It may take several runs of its program, for rows, objects and requests.
+// Of bot_hosts: a turn from its beginning to its end. It may take several runs of its program, for rows, objects and
+// requests.
 #include "actors/bots/actor_turns.hpp"
 #include "actors/bots/bot_hosts.hpp"
 #include "actors/bots/turn_inputs.hpp"
@@ -27,7 +28,9 @@ std::string latest_object(bot_reads& reads, const conversation_queue& queue, std
 bool renew_objects(bot_reads& reads, const conversation_queue& queue, bots::turn_result& result) {
   bool changed = false;
   for (auto& call : result.outside) {
-    const auto writes = [&](const bots::outgoing& each) { return each.version.number != 0 && call.name.ends_with(each.version.object.hex()); };
+    const auto writes = [&](const bots::outgoing& each) {
+      return each.version.number != 0 && call.name.ends_with(each.version.object.hex());
+    };
     if (call.name.starts_with(bots::object_url) && std::ranges::any_of(result.messages, writes)) {
       const auto before = std::exchange(call.answer, latest_object(reads, queue, call.name));
       changed = changed || before != call.answer;
@@ -36,9 +39,13 @@ bool renew_objects(bot_reads& reads, const conversation_queue& queue, bots::turn
   return changed;
 }
 
-bool is_about_to_act_outside(const bots::turn_result& result) { return result.begin || (result.http && bots::is_external(result.http->request.url)); }
+bool is_about_to_act_outside(const bots::turn_result& result) {
+  return result.begin || (result.http && bots::is_external(result.http->request.url));
+}
 
-std::string outside_excess() { return "its outside calls hold more than " + std::to_string(bot_outside_bytes_max) + " bytes"; }
+std::string outside_excess() {
+  return "its outside calls hold more than " + std::to_string(bot_outside_bytes_max) + " bytes";
+}
 
 } // namespace
 
@@ -58,7 +65,7 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, conversati
     turn.outside = scene_.reads.outside_of(turn.cause.letter);
     reopen_safe_requests(turn.outside);
   }
-  std::erase_if(turn.outside, reads_object);  // each attempt reads anew
+  std::erase_if(turn.outside, reads_object); // each attempt reads anew
   const auto start = load_inputs(scene_, queue_, where, what);
   using enum bots::turn_start::kind;
   if (start.what == runs || start.what == resumes)
@@ -171,7 +178,7 @@ void bot_hosts::on(bot_fetched&& event) {
     const bool is_recorded = outside_fits(outside);
     if (is_recorded)
       what.turn.outside = std::move(outside);
-    if (!progress->error.empty() || !is_recorded)  // another attempt could only repeat the request
+    if (!progress->error.empty() || !is_recorded) // another attempt could only repeat the request
       asked.rule.attempts = 1;
   }
   where->retry_at = scene_.now.steady + std::min(event.retry_after_ms, retry_after_ms_max);

@@ -1,4 +1,5 @@
-// A connection that answers one request of HTTP and closes. It is `flushing` all the time, with one part on the wire and one behind it.
+// A connection that answers one request of HTTP and closes. It is `flushing` all the time, with one part on the wire
+// and one behind it.
 #include "actors/bridge/connection.hpp"
 
 #include <boost/asio/post.hpp>
@@ -16,7 +17,7 @@ bool connection::serve_download(bytes_view request) {
     websocket_->download = all_->settings.downloads(request);
   if (!websocket_->download)
     return false;
-  websocket_->close_sent = true;  // there is no WebSocket that could be closed
+  websocket_->close_sent = true; // there is no WebSocket that could be closed
   phase_ = phase::flushing;
   ask_for_part();
   return true;

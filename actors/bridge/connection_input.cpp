@@ -23,8 +23,8 @@ std::string now_as_http_date() {
 } // namespace
 
 bool connection::may_take() const {
-  return phase_ == phase::open && !deaf_ && in_credit_.load() < all_->settings.in_credit_max
-         && (reading_as_ == link_state::attached || permit_);
+  return phase_ == phase::open && !deaf_ && in_credit_.load() < all_->settings.in_credit_max &&
+         (reading_as_ == link_state::attached || permit_);
 }
 
 /// Whether reading has to wait for somebody to call done() or allow(), who then posts resume().
@@ -76,17 +76,12 @@ void connection::go_on(stream::event last) {
   if (last == stream::event::failed)
     return gone(stream_->problem());
   if (phase_ == phase::open && must_pause())
-    return;  // resume() goes on, also after an end of input
+    return; // resume() goes on, also after an end of input
   switch (last) {
-    case stream::event::closed:
-      return gone("closed by the client");
-    case stream::event::want_read:
-      return wait_readable();
-    case stream::event::want_write:
-      read_wants_write_ = true;
-      return wait_writable();
-    default:
-      return post(&connection::read_turn);  // there may be more; the others first
+    case stream::event::closed: return gone("closed by the client");
+    case stream::event::want_read: return wait_readable();
+    case stream::event::want_write: read_wants_write_ = true; return wait_writable();
+    default: return post(&connection::read_turn); // there may be more; the others first
   }
 }
 
@@ -133,15 +128,16 @@ void connection::upgrade(std::span<std::uint8_t> data) {
   if (end && serve_download(bytes_view{request}.first(*end)))
     return;
   const auto date = now_as_http_date();
-  const auto answer = end && *end <= websocket::request_bytes_max
-                        ? websocket::judge_request(bytes_view{request}.first(*end), at_->origins, date, is_from_this_machine())
-                        : websocket::too_large(date);
+  const auto answer =
+      end && *end <= websocket::request_bytes_max
+          ? websocket::judge_request(bytes_view{request}.first(*end), at_->origins, date, is_from_this_machine())
+          : websocket::too_large(date);
   auto rest = end ? to_bytes(bytes_view{request}.subspan(*end)) : bytes{};
   bytes{}.swap(request);
   if (!answer.accepted) {
     ++all_->counters.upgrade_refusals;
     tell_refused(answer.status == 403 ? "origin" : "websocket");
-    websocket_->close_sent = true;  // there is no WebSocket that could be closed
+    websocket_->close_sent = true; // there is no WebSocket that could be closed
     add_control(as_bytes(answer.response));
     return end_quietly();
   }
@@ -172,15 +168,12 @@ void connection::take_frames(std::span<std::uint8_t> data) {
   websocket_->close_sent = true;
   add_control(outcome.reply);
   switch (outcome.what) {
-    case websocket::frame_reader::end::closed:
-      return end("closed by the client");
+    case websocket::frame_reader::end::closed: return end("closed by the client");
     case websocket::frame_reader::end::text_frame:
       ++all_->counters.frame_violations;
       tell_refused("websocket");
       return end("a WebSocket text frame: MQTT travels in binary frames");
-    default:
-      ++all_->counters.frame_violations;
-      return end("a WebSocket frame that breaks RFC 6455");
+    default: ++all_->counters.frame_violations; return end("a WebSocket frame that breaks RFC 6455");
   }
 }
 
@@ -216,7 +209,7 @@ bool connection::decode_some() {
       batch.packets.push_back(std::move(*packet));
       batch.credit += size + packet_overhead_bytes;
       in_credit_.fetch_add(size + packet_overhead_bytes);
-      permit_ = false;  // matters until attached
+      permit_ = false; // matters until attached
     } else if (auto* why = std::get_if<mqtt::decode_error>(&next)) {
       wrong = *why;
       break;
@@ -263,7 +256,7 @@ void connection::refuse_input(const mqtt::decode_error& why) {
   deaf_ = true;
   if (!session_ && !why.answer_as) {
     tell_refused("not_mqtt");
-    return gone(std::string{why.what});  // no CONNECT: not a byte
+    return gone(std::string{why.what}); // no CONNECT: not a byte
   }
   if (!begin_session())
     return;
@@ -273,7 +266,7 @@ void connection::refuse_input(const mqtt::decode_error& why) {
       version_ = why.answer_as;
   }
   caf::anon_send(session_, packets_malformed{why.code, why.answer_as, std::string{why.what}});
-  session_ = nullptr;  // nothing follows
+  session_ = nullptr; // nothing follows
   deadline_ = std::chrono::steady_clock::now() + all_->settings.first_packet_max;
   home_->watch(*this);
 }

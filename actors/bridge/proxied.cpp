@@ -29,7 +29,8 @@ std::optional<header> read_text(std::string_view line) {
   std::uint16_t from_port = 0, to_port = 0;
   if (words >> family && family == "UNKNOWN")
     return header{};
-  if (!(words >> source >> destination >> from_port >> to_port) || words >> more || (family != "TCP4" && family != "TCP6"))
+  if (!(words >> source >> destination >> from_port >> to_port) || words >> more ||
+      (family != "TCP4" && family != "TCP6"))
     return std::nullopt;
   const auto client = read_address(source);
   return client && read_address(destination) ? std::optional{header{0, client}} : std::nullopt;

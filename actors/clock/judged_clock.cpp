@@ -14,9 +14,9 @@ constexpr std::int64_t far_ms = 30'000;
 /// So much of the time that goes by: the judged time never stands still, and never runs away.
 constexpr std::int64_t pull_part = 8;
 
-
 /// What `many` of these agree on; `own`, if it is among them.
-std::optional<std::int64_t> agreed_by(std::size_t many, std::vector<std::int64_t> times, std::optional<std::int64_t> own) {
+std::optional<std::int64_t> agreed_by(std::size_t many, std::vector<std::int64_t> times,
+                                      std::optional<std::int64_t> own) {
   std::optional<std::int64_t> out;
   std::sort(times.begin(), times.end());
   for (std::size_t first = 0; first + many <= times.size(); ++first) {
@@ -41,9 +41,11 @@ void see(std::optional<judged_clock::gap>& what, std::int64_t by, running_ms now
 } // namespace
 
 judged_clock::judged_clock(running_ms now, wall_ms time, bool was_off)
-  : ahead_{signed_ms(time) - static_cast<std::int64_t>(value(now))}, last_{now}, was_off_{was_off} {}
+    : ahead_{signed_ms(time) - static_cast<std::int64_t>(value(now))}, last_{now}, was_off_{was_off} {}
 
-wall_ms judged_clock::at(running_ms now) const { return wall_ms{static_cast<std::uint64_t>(std::max<std::int64_t>(0, time(now)))}; }
+wall_ms judged_clock::at(running_ms now) const {
+  return wall_ms{static_cast<std::uint64_t>(std::max<std::int64_t>(0, time(now)))};
+}
 
 void judged_clock::go_to(std::int64_t by) {
   ahead_ += by;
@@ -64,8 +66,8 @@ void judged_clock::step(const clock_sight& now) {
   }
 
   const auto right = alone ? std::optional{own} : agreed_by(majority, machines, own);
-  // Where a majority has judged without us, we have nothing to add: we have just started, or this machine was paused. Who has just
-  // followed the clocks, a moment before the others, stays.
+  // Where a majority has judged without us, we have nothing to add: we have just started, or this machine was paused.
+  // Who has just followed the clocks, a moment before the others, stays.
   if (const auto theirs = alone ? std::nullopt : agreed_by(majority, judged, std::nullopt);
       theirs && std::abs(*theirs - time(now.at)) > far_ms && (was_off_ || !right || !near(*right, time(now.at))))
     go_to(*theirs - time(now.at));

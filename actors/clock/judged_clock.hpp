@@ -1,11 +1,14 @@
 #pragma once
-// The time by which a node decides: when something ends or is due, and what its entries in the log say. Plain C++: no clock, no log.
+// The time by which a node decides: when something ends or is due, and what its entries in the log say. Plain C++: no
+// clock, no log.
 //
-// It runs on by a clock that never jumps, and stays near to the clock of the machine as long as that one does not jump. A jump is not
-// followed at once: for some seconds of a wrong clock, everybody would be logged out and every timer would fire. It is followed when it
-// has stood for follow_after_ms, and
-//   - in a cluster: when a majority of its clocks agree on it. So one wrong clock moves nothing, and its own node least of all;
-//   - on a node alone: when it is no wider than an hour, or a week while the kernel says that something keeps the clock right. Anything
+// It runs on by a clock that never jumps, and stays near to the clock of the machine as long as that one does not jump.
+// A jump is not followed at once: for some seconds of a wrong clock, everybody would be logged out and every timer
+// would fire. It is followed when it has stood for follow_after_ms, and
+//   - in a cluster: when a majority of its clocks agree on it. So one wrong clock moves nothing, and its own node least
+//   of all;
+//   - on a node alone: when it is no wider than an hour, or a week while the kernel says that something keeps the clock
+//   right. Anything
 //     wider waits for the operator.
 // A node that starts goes on from the time of its log, which is as old as the node has been off.
 
@@ -28,9 +31,9 @@ struct clock_reading {
 struct clock_sight {
   running_ms at{};
   wall_ms machine{};
-  bool synchronised = false;             ///< the kernel says that something keeps the machine's clock right
-  std::size_t clocks = 1;                ///< of this node and the other voters; 1: it is alone, or the others tell nothing
-  std::vector<clock_reading> others{};   ///< of the other voters, those who were heard of lately
+  bool synchronised = false; ///< the kernel says that something keeps the machine's clock right
+  std::size_t clocks = 1;    ///< of this node and the other voters; 1: it is alone, or the others tell nothing
+  std::vector<clock_reading> others{}; ///< of the other voters, those who were heard of lately
 };
 
 class judged_clock {
@@ -53,21 +56,22 @@ public:
   void step(const clock_sight& now);
   wall_ms at(running_ms now) const;
 
-  std::int64_t ahead() const { return ahead_; }  ///< of the judged time before the running clock
+  std::int64_t ahead() const { return ahead_; } ///< of the judged time before the running clock
   /// Of the machine's clock.
   const std::optional<gap>& machine() const { return machine_; }
   /// Nobody says another time: a log that says a later one is wrong.
   bool settled() const { return settled_; }
   /// The jump is too wide to be followed unasked.
   bool asks() const { return asks_; }
-  /// The operator says that the clocks are right. False: they are not apart, or those of the other nodes say something else.
+  /// The operator says that the clocks are right. False: they are not apart, or those of the other nodes say something
+  /// else.
   bool accept();
 
 private:
   std::int64_t time(running_ms now) const { return static_cast<std::int64_t>(value(now)) + ahead_; }
   void go_to(std::int64_t by);
 
-  std::int64_t ahead_ = 0;  // of the judged time before the running clock
+  std::int64_t ahead_ = 0; // of the judged time before the running clock
   running_ms last_{};
   bool was_off_;
   bool asks_ = false, settled_ = false;

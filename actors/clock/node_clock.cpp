@@ -21,12 +21,13 @@ constexpr std::int64_t keep_again_ms = 500;
 running_ms running_now() {
   timespec now{};
   ::syscall(SYS_clock_gettime, CLOCK_BOOTTIME, &now);
-  return running_ms{static_cast<std::uint64_t>(now.tv_sec) * 1'000 + static_cast<std::uint64_t>(now.tv_nsec) / 1'000'000};
+  return running_ms{static_cast<std::uint64_t>(now.tv_sec) * 1'000 +
+                    static_cast<std::uint64_t>(now.tv_nsec) / 1'000'000};
 }
 
 bool is_synchronised() {
   timex clock{};
-  const int state = ::adjtimex(&clock);  // -1 under a system call filter, such as that of the systemd unit
+  const int state = ::adjtimex(&clock); // -1 under a system call filter, such as that of the systemd unit
   return state != -1 && state != TIME_ERROR && (clock.status & STA_UNSYNC) == 0;
 }
 
@@ -52,7 +53,8 @@ judged_clock begin(std::optional<std::int64_t> kept, wall_ms log_time) {
   const auto now = running_now();
   const auto machine = system_clock().wall();
   const auto goes_on = kept ? wall_of(signed_ms(now) + *kept) : wall_ms{};
-  if (kept && (signed_ms(goes_on) >= signed_ms(log_time) - judged_clock::near_ms || near(signed_ms(goes_on), signed_ms(machine))))
+  if (kept && (signed_ms(goes_on) >= signed_ms(log_time) - judged_clock::near_ms ||
+               near(signed_ms(goes_on), signed_ms(machine))))
     return {now, goes_on, false};
   return value(log_time) == 0 ? judged_clock{now, machine, false} : judged_clock{now, log_time, true};
 }
@@ -69,8 +71,8 @@ sure_clock begin_sure(const std::filesystem::path& file, const std::string& boot
 } // namespace
 
 node_clock::node_clock(std::string name, const std::filesystem::path& data, wall_ms log_time)
-  : name_{std::move(name)}, boot_{boot_of_machine()}, file_{data / "clock"}, judged_{begin(kept_in(file_, boot_), log_time)},
-    sure_{begin_sure(file_, boot_, judged_.at(running_now()))} {
+    : name_{std::move(name)}, boot_{boot_of_machine()}, file_{data / "clock"},
+      judged_{begin(kept_in(file_, boot_), log_time)}, sure_{begin_sure(file_, boot_, judged_.at(running_now()))} {
   ahead_ = judged_.ahead();
 }
 
@@ -87,7 +89,8 @@ wall_ms node_clock::doubted() const {
   return near(by, 0) || (by < 0 && !near(by, unknown_at_)) ? wall_ms{} : machine;
 }
 
-void node_clock::look(std::size_t clocks, std::vector<named_reading> others, const std::function<bool(wall_ms)>& was_before) {
+void node_clock::look(std::size_t clocks, std::vector<named_reading> others,
+                      const std::function<bool(wall_ms)>& was_before) {
   clock_sight now;
   now.synchronised = is_synchronised();
   now.clocks = clocks;
@@ -117,7 +120,8 @@ bool node_clock::corrects(wall_ms log_time) const {
   return judged_.settled() && value(log_time) > value(wall()) + token_skew_ms / 2;
 }
 
-void node_clock::tell(const std::optional<judged_clock::gap>& before, bool asked, std::int64_t moved_by, running_ms now) {
+void node_clock::tell(const std::optional<judged_clock::gap>& before, bool asked, std::int64_t moved_by,
+                      running_ms now) {
   const auto& gap = judged_.machine();
   if (!near(moved_by, 0))
     spdlog::warn("clock_moved node={} by_s={} why=\"{}\"", name_, moved_by / 1'000,
@@ -129,10 +133,12 @@ void node_clock::tell(const std::optional<judged_clock::gap>& before, bool asked
                    (signed_ms(now) - signed_ms(before->since)) / 1'000);
   }
   if (gap && gap != before)
-    spdlog::warn("clock_jumped node={} by_s={} next=\"nothing ends or is due by it yet; set the clock of this machine right: timedatectl\"",
+    spdlog::warn("clock_jumped node={} by_s={} next=\"nothing ends or is due by it yet; set the clock of this machine "
+                 "right: timedatectl\"",
                  name_, gap->by_ms / 1'000);
   if (judged_.asks() && !asked)
-    spdlog::error("clock_in_doubt node={} by_s={} next=\"is the clock of this machine right? signet clock accept. Else set it: timedatectl\"",
+    spdlog::error("clock_in_doubt node={} by_s={} next=\"is the clock of this machine right? signet clock accept. Else "
+                  "set it: timedatectl\"",
                   name_, gap ? gap->by_ms / 1'000 : 0);
 }
 
@@ -141,11 +147,12 @@ void node_clock::keep() {
   if (boot_.empty() || (kept_ && std::abs(*kept_ - ahead) < keep_again_ms && sure_.last_step() < keep_at_))
     return;
   keep_at_ = running_ms{value(sure_.last_step()) + 60'000};
-  kept_ = ahead;  // also if it fails: without the file a node goes on from its log
+  kept_ = ahead; // also if it fails: without the file a node goes on from its log
   auto fresh = file_;
   fresh += ".new";
   std::error_code ignored;
-  if (std::ofstream{fresh} << boot_ << ' ' << ahead << ' ' << value(sure_.last_step()) << ' ' << value(sure_.time()) << std::endl)
+  if (std::ofstream{fresh} << boot_ << ' ' << ahead << ' ' << value(sure_.last_step()) << ' ' << value(sure_.time())
+                           << std::endl)
     std::filesystem::rename(fresh, file_, ignored);
 }
 
@@ -186,8 +193,13 @@ nlohmann::json node_clock::picture() const {
   const std::lock_guard lock{mutex_};
   const auto now = running_now();
   const auto time = signed_ms(judged_.at(now)), machine = signed_ms(system_clock().wall());
-  nlohmann::json out{{"time_ms", time}, {"machine_ms", machine}, {"machine_ahead_s", seconds(judged_.machine() ? machine - time : 0)},
-                     {"synchronised", synchronised_}, {"alone", alone_}, {"asks", judged_.asks()}, {"others", nlohmann::json::array()}};
+  nlohmann::json out{{"time_ms", time},
+                     {"machine_ms", machine},
+                     {"machine_ahead_s", seconds(judged_.machine() ? machine - time : 0)},
+                     {"synchronised", synchronised_},
+                     {"alone", alone_},
+                     {"asks", judged_.asks()},
+                     {"others", nlohmann::json::array()}};
   if (const auto& gap = judged_.machine())
     out["since_s"] = (signed_ms(now) - signed_ms(gap->since)) / 1'000;
   if (past_)

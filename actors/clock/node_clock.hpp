@@ -1,10 +1,11 @@
 #pragma once
-// CLOCK: the time by which this node decides, around judged_clock. Everything that ends or is due by a time asks it, and never the
-// machine; so do entries of the log. What jumps, and what became of it, goes to the operational log and to `signet status`.
+// CLOCK: the time by which this node decides, around judged_clock. Everything that ends or is due by a time asks it,
+// and never the machine; so do entries of the log. What jumps, and what became of it, goes to the operational log and
+// to `signet status`.
 //
-// DATA/clock holds how far the judged time is from the machine's running clock: with it a node that is started again knows what time it
-// is, whatever the machine's clock says meanwhile. That means nothing after a reboot. Behind it stands the sure time, from which a node
-// goes on after one. Nothing is lost with the file.
+// DATA/clock holds how far the judged time is from the machine's running clock: with it a node that is started again
+// knows what time it is, whatever the machine's clock says meanwhile. That means nothing after a reboot. Behind it
+// stands the sure time, from which a node goes on after one. Nothing is lost with the file.
 
 #include "actors/clock/sure_clock.hpp"
 #include "messages/errors.hpp"
@@ -25,8 +26,9 @@ public:
 
   wall_ms wall() const override;
   steady_ms steady() const override { return system_clock().steady(); }
-  /// What the machine's clock says while this one does not follow it; 0: it does, or the log knows that time from before. A connect token
-  /// that is fresh by it is fresh, so that a paused machine, or a log that a wrong clock has led astray, locks nobody out.
+  /// What the machine's clock says while this one does not follow it; 0: it does, or the log knows that time from
+  /// before. A connect token that is fresh by it is fresh, so that a paused machine, or a log that a wrong clock has
+  /// led astray, locks nobody out.
   wall_ms doubted() const;
   /// See sure_clock.hpp. Any thread.
   wall_ms sure() const;
@@ -35,7 +37,8 @@ public:
     std::string node;
     clock_reading clocks;
   };
-  /// Once a second or so, by one thread at a time. `clocks`: as in clock_sight. `was_before`: whether the log knows a time.
+  /// Once a second or so, by one thread at a time. `clocks`: as in clock_sight. `was_before`: whether the log knows a
+  /// time.
   void look(std::size_t clocks, std::vector<named_reading> others, const std::function<bool(wall_ms)>& was_before);
 
   /// A log whose time this is behind has been led astray. Any thread.
@@ -43,7 +46,8 @@ public:
 
   /// The operator says that the machine's clock is right. JSON, or why it is not followed. Any thread.
   result<std::string> accept();
-  /// After a restore, the time in which a lone node did not run counts for deletion. False: the operator must confirm the clock first. Any thread.
+  /// After a restore, the time in which a lone node did not run counts for deletion. False: the operator must confirm
+  /// the clock first. Any thread.
   bool count_downtime();
   /// For the status. Any thread.
   nlohmann::json picture() const;
@@ -59,7 +63,7 @@ private:
 
   const std::string name_, boot_;
   const std::filesystem::path file_;
-  mutable std::mutex mutex_;  // of all that follows, but for what is atomic
+  mutable std::mutex mutex_; // of all that follows, but for what is atomic
   judged_clock judged_;
   sure_clock sure_;
   running_ms keep_at_{};
@@ -68,7 +72,7 @@ private:
   std::vector<named_reading> others_;
   bool synchronised_ = false, alone_ = true;
   std::atomic<std::int64_t> ahead_{0};      // of the judged time before the running clock
-  std::atomic<std::int64_t> unknown_at_{0};  // how far the machine's clock is behind, when the log did not know its time
+  std::atomic<std::int64_t> unknown_at_{0}; // how far the machine's clock is behind, when the log did not know its time
 };
 
 } // namespace signet

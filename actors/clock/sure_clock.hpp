@@ -1,8 +1,8 @@
 #pragma once
 // The time that has surely come: contents are let go by it, which nobody can undo. Plain C++.
 //
-// It is never ahead of the judged time. In a cluster it is what a majority of the machines' clocks has reached. Else it counts only time that it
-// has seen pass, and a thousandth more, which makes up for drift and short reboots.
+// It is never ahead of the judged time. In a cluster it is what a majority of the machines' clocks has reached. Else it
+// counts only time that it has seen pass, and a thousandth more, which makes up for drift and short reboots.
 
 #include "actors/clock/judged_clock.hpp"
 
@@ -22,7 +22,8 @@ public:
       machines.push_back(each.machine);
     std::ranges::sort(machines, std::greater{});
     const bool by_majority = now.clocks > 1 && machines.size() > now.clocks / 2;
-    time_ = std::min(judged, by_majority ? machines[now.clocks / 2] : wall_ms{value(time_) + hurried(std::max(now.at, last_)) - hurried(last_)});
+    time_ = std::min(judged, by_majority ? machines[now.clocks / 2]
+                                         : wall_ms{value(time_) + hurried(std::max(now.at, last_)) - hurried(last_)});
     last_ = now.at;
   }
   wall_ms time() const { return time_; }

@@ -9,7 +9,8 @@ entry_result unwritten::open(const session_opening& what, wall_ms now) {
   out.epoch = next_epoch_++;
   if (out.epoch % tidy_every == 0)
     std::erase_if(spent_until_, [&](const auto& each) { return each.second <= now; });
-  const bool fresh = what.token.nonce.is_zero() || spent_until_.try_emplace({what.key.device, what.token.nonce}, what.token.ends).second;
+  const bool fresh = what.token.nonce.is_zero() ||
+                     spent_until_.try_emplace({what.key.device, what.token.nonce}, what.token.ends).second;
   out.code = fresh ? ec::ok : ec::token_spent;
   return out;
 }

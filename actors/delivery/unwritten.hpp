@@ -2,9 +2,10 @@
 // UNWRITTEN: logins and acknowledgements while the log has no room for them.
 //
 // The problem: each login is an entry, so any reserve is used up in time, and then nobody reads.
-// The idea: when it is, a known key is let in without an entry, and this node remembers what the log would. Such a session ends with
-// its connection, is not renewed, and is unknown to bots and other nodes; revoking and banning end it like any other. A restart
-// forgets what stands here: messages are delivered again, and a token of the last five minutes may work once more.
+// The idea: when it is, a known key is let in without an entry, and this node remembers what the log would. Such a
+// session ends with its connection, is not renewed, and is unknown to bots and other nodes; revoking and banning end it
+// like any other. A restart forgets what stands here: messages are delivered again, and a token of the last five
+// minutes may work once more.
 #include "messages/entries/entries.hpp"
 
 #include <map>
@@ -27,7 +28,8 @@ public:
   /// 0: the log knows all.
   inbox_position cursor_of(const public_key& device) const;
 
-  /// Counts a new version of an identity that takes from the last room. False: it has had its share, and others may need theirs.
+  /// Counts a new version of an identity that takes from the last room. False: it has had its share, and others may
+  /// need theirs.
   bool may_revoke(const permalink& who);
 
 private:

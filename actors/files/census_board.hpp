@@ -1,5 +1,6 @@
 #pragma once
-// CENSUS BOARD: where other threads ask for a census of the files (storage/files/census.hpp) and find its result. Thread-safe.
+// CENSUS BOARD: where other threads ask for a census of the files (storage/files/census.hpp) and find its result.
+// Thread-safe.
 
 #include "storage/cluster/member_changes.hpp"
 #include "storage/files/census.hpp"
@@ -11,9 +12,9 @@ namespace signet {
 class census_board {
 public:
   struct report {
-    std::shared_ptr<const storage::file_census> census{};  ///< null: none has finished for this question yet
-    bool is_fresh = false;                                 ///< it has finished a moment ago
-    std::uint64_t files_done = 0, blocks_done = 0;         ///< of the one that is under way
+    std::shared_ptr<const storage::file_census> census{}; ///< null: none has finished for this question yet
+    bool is_fresh = false;                                ///< it has finished a moment ago
+    std::uint64_t files_done = 0, blocks_done = 0;        ///< of the one that is under way
   };
   /// The newest census that counts only copies verified since `since`. Unless that is fresh, another one is taken.
   report ask(steady_ms since, steady_ms now);

@@ -19,8 +19,10 @@ void census_taker::hear(const std::string& node, const file_frame& frame) {
     keeper_.ports().say(file_frame{file_word::checked, frame.id, found.blocks, state}.encode(), node);
   } else if (frame.what == file_word::checked && frame.rest.size() == 1) {
     take(node, frame.id, {copy_state{frame.rest[0]}, frame.number});
-  } else if (const auto file = page_.find(frame.id); frame.what == file_word::have && takes_word_ && file != page_.end()) {
-    take(node, frame.id, {frame.number == file->second.name.blocks() ? copy_state::verified : copy_state::lacking, frame.number});
+  } else if (const auto file = page_.find(frame.id);
+             frame.what == file_word::have && takes_word_ && file != page_.end()) {
+    take(node, frame.id,
+         {frame.number == file->second.name.blocks() ? copy_state::verified : copy_state::lacking, frame.number});
   }
 }
 
@@ -55,7 +57,7 @@ void census_taker::begin(steady_ms since) {
 bool census_taker::turn_page() {
   const auto txn = keeper_.ports().disk.read();
   for (const auto& [id, file] : std::exchange(page_, {}))
-    if (storage::find_file(txn, id))  // else it was deleted meanwhile
+    if (storage::find_file(txn, id)) // else it was deleted meanwhile
       census_->by_holders[file.holders].add(file.name);
   storage::node_set answering;
   std::ranges::set_difference(census_->asked, census_->silent, std::inserter(answering, answering.end()));

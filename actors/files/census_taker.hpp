@@ -1,6 +1,7 @@
 #pragma once
-// CENSUS TAKER: asks every member to verify its copy of each stored file, some files at a time, and answers such questions of other nodes.
-// Below feature level 3 a member may run a release that cannot verify on request; then its word that it has the file counts. On the keeper's thread.
+// CENSUS TAKER: asks every member to verify its copy of each stored file, some files at a time, and answers such
+// questions of other nodes. Below feature level 3 a member may run a release that cannot verify on request; then its
+// word that it has the file counts. On the keeper's thread.
 
 #include "actors/files/census_board.hpp"
 #include "actors/files/scrub.hpp"
@@ -9,7 +10,8 @@ namespace signet {
 
 class census_taker {
 public:
-  census_taker(file_keeper& keeper, file_scrub& scrub, census_board& board) : keeper_{keeper}, scrub_{scrub}, board_{board} {}
+  census_taker(file_keeper& keeper, file_scrub& scrub, census_board& board)
+      : keeper_{keeper}, scrub_{scrub}, board_{board} {}
 
   void hear(const std::string& node, const file_frame& frame);
   void step();

@@ -18,7 +18,8 @@ struct file_ticket {
 /// The path of its URL.
 std::string path_of(const file_door& door, const file_ticket& ticket);
 
-/// Bytes [first, end) of a file of this size that a Range header asks for. Nothing: all, as if there were none. Empty: it lies outside.
+/// Bytes [first, end) of a file of this size that a Range header asks for. Nothing: all, as if there were none. Empty:
+/// it lies outside.
 std::optional<std::pair<std::uint64_t, std::uint64_t>> read_range(std::string_view header, std::uint64_t size);
 
 /// Null: this request is not for a file.

@@ -19,8 +19,11 @@ void give_blocks(file_keeper& keeper, const storage::file_row& row, const questi
   constexpr std::size_t line_bytes_max = 64;
   const auto first = static_cast<std::uint32_t>(asked.number("first", row.name.blocks() - 1));
   const auto fit = (asked.answer_bytes_max - std::min(asked.answer_bytes_max, line_bytes_max)) / chunk_bytes;
-  const auto count = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(std::min(asked.number("count"), fit), 1, std::min(piece_blocks_max, row.name.blocks() - first)));
-  keeper.get(row, first, count, [asked, count](const result<bytes>& blocks) { blocks ? asked.answer({{"count", count}}, *blocks) : asked.refuse(blocks.error()); });
+  const auto count = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(
+      std::min(asked.number("count"), fit), 1, std::min(piece_blocks_max, row.name.blocks() - first)));
+  keeper.get(row, first, count, [asked, count](const result<bytes>& blocks) {
+    blocks ? asked.answer({{"count", count}}, *blocks) : asked.refuse(blocks.error());
+  });
 }
 
 } // namespace
@@ -31,7 +34,8 @@ void attend_to_file(file_keeper& keeper, const file_door& door, const question& 
   if (asked.has("begin"))
     return begin_upload(keeper, asked);
   if (asked.has("put")) {
-    const auto held = keeper.put(asked.who, asked.id<digest>("put"), static_cast<std::uint32_t>(asked.number("first", UINT32_MAX)), asked.data);
+    const auto held = keeper.put(asked.who, asked.id<digest>("put"),
+                                 static_cast<std::uint32_t>(asked.number("first", UINT32_MAX)), asked.data);
     return held ? asked.answer({{"have", *held}}) : asked.refuse(held.error());
   }
   const auto id = asked.id<digest>(asked.has("ticket") ? "ticket" : "get");
@@ -41,7 +45,9 @@ void attend_to_file(file_keeper& keeper, const file_door& door, const question& 
   if (!asked.has("ticket"))
     return give_blocks(keeper, *row, asked);
   const std::string type{asked.has("type") ? json_fields::text(asked.fields, "type") : ""};
-  asked.answer({{"path", path_of(door, {id, asked.who, asked.device, keeper.ports().clock.steady() + ticket_life_ms, type})}, {"life_ms", ticket_life_ms}});
+  asked.answer(
+      {{"path", path_of(door, {id, asked.who, asked.device, keeper.ports().clock.steady() + ticket_life_ms, type})},
+       {"life_ms", ticket_life_ms}});
 }
 
 } // namespace signet

@@ -1,8 +1,8 @@
 #pragma once
 // Uploads and downloads of attached clients (docs/protocol.md, 18.3).
 
-#include "actors/requests/question.hpp"
 #include "actors/files/files.hpp"
+#include "actors/requests/question.hpp"
 
 namespace signet {
 

@@ -13,7 +13,7 @@
 namespace signet {
 struct file_job {
   file_door::job work;
-  std::string from{};  ///< without work: a frame of this node
+  std::string from{}; ///< without work: a frame of this node
   bytes frame{};
   link_credit_ptr credit{};
 };
@@ -31,14 +31,15 @@ constexpr std::chrono::milliseconds hurried_tick{1}, busy_tick{50}, idle_tick{1'
 
 file_rules file_rules_from(const node_settings& settings) {
   const auto& said = settings.storage;
-  return {settings.name, static_cast<std::uint64_t>(said.file_bytes_max), static_cast<std::uint64_t>(said.free_bytes_min),
-          static_cast<unsigned>(said.free_percent_min), static_cast<std::uint32_t>(said.unnamed_file_s)};
+  return {settings.name, static_cast<std::uint64_t>(said.file_bytes_max),
+          static_cast<std::uint64_t>(said.free_bytes_min), static_cast<unsigned>(said.free_percent_min),
+          static_cast<std::uint32_t>(said.unnamed_file_s)};
 }
 
-using files_actor = caf::typed_actor<caf::reacts_to<file_job>,                           // file_door
-                                     caf::reacts_to<tick_atom>,                          // INTERNAL: every second
-                                     caf::reacts_to<turn_atom>,                          // INTERNAL: while there is work
-                                     caf::replies_to<status_asked>::with<std::string>>;  // ADMIN
+using files_actor = caf::typed_actor<caf::reacts_to<file_job>,                          // file_door
+                                     caf::reacts_to<tick_atom>,                         // INTERNAL: every second
+                                     caf::reacts_to<turn_atom>,                         // INTERNAL: while there is work
+                                     caf::replies_to<status_asked>::with<std::string>>; // ADMIN
 
 class files_state {
 public:
@@ -51,23 +52,27 @@ public:
     keeper_ports ports{services.disk, services.clock, {}, {}};
     if (auto* peers = services.peers)
       ports.say = [peers](bytes_view frame, const std::string& node) { peers->say(aside::files, frame, node); };
-    ports.propose = [this, replica = services.replica](bytes entry, bool from_reserve, const std::function<void(ec)>& then) {
+    ports.propose = [this, replica = services.replica](bytes entry, bool from_reserve,
+                                                       const std::function<void(ec)>& then) {
       self_->request(replica, file_entry_patience, propose_entry{share(std::move(entry)), from_reserve, true})
-        .then([this, then](const entry_result& applied) { guarded([&] { then(applied.code); }); },
-              [this, then](const caf::error& why) { guarded([&] { then(from_caf(why).code); }); });
+          .then([this, then](const entry_result& applied) { guarded([&] { then(applied.code); }); },
+                [this, then](const caf::error& why) { guarded([&] { then(from_caf(why).code); }); });
     };
     files_.emplace(services.settings.data, services.settings.encrypted_by);
     if (const auto synced = files_->sync_names(); !synced)
       fail_stop_(render(synced.error()));
     keeper_.emplace(*files_, file_rules_from(services.settings), std::move(ports));
     sweep_.emplace(*files_, *keeper_);
-    if (std::error_code none; services.settings.encrypted_by)  // what a crash has left before it was encrypted
+    if (std::error_code none; services.settings.encrypted_by) // what a crash has left before it was encrypted
       std::filesystem::remove_all(lending_place(services.settings.data, false), none);
     lender_.emplace(*keeper_, *services.door);
-    scrub_.emplace(*files_, *keeper_, static_cast<std::uint64_t>(services.settings.storage.look_through_every_s) * 1'000);
+    scrub_.emplace(*files_, *keeper_,
+                   static_cast<std::uint64_t>(services.settings.storage.look_through_every_s) * 1'000);
     census_.emplace(*keeper_, *scrub_, services.door->census);
     self_->send(self_, tick_atom_v);
-    return {[this](const file_job& job) { guarded([&] { job.work ? job.work(*keeper_, *lender_) : hear(job.from, job.frame); }); },
+    return {[this](const file_job& job) {
+              guarded([&] { job.work ? job.work(*keeper_, *lender_) : hear(job.from, job.frame); });
+            },
             [this](tick_atom) {
               self_->delayed_send(self_, idle_tick, tick_atom_v);
               guarded([&] {
@@ -87,8 +92,12 @@ public:
             [this](status_asked) {
               file_sweep::counts found;
               guarded([&] { found = sweep_->count(); });
-              return nlohmann::json{{"count", found.files}, {"size_bytes", found.size_bytes}, {"missing", found.missing}, {"full", !keeper_->has_room(0)},
-                                    {"scrubs", scrub_->passes()}}.dump();
+              return nlohmann::json{{"count", found.files},
+                                    {"size_bytes", found.size_bytes},
+                                    {"missing", found.missing},
+                                    {"full", !keeper_->has_room(0)},
+                                    {"scrubs", scrub_->passes()}}
+                  .dump();
             }};
   }
 
@@ -107,7 +116,8 @@ private:
       storage::note_damage(why);
       fail_stop_(why.what());
     }
-    const bool is_busy = !keeper_->is_idle() || sweep_->is_under_way() || scrub_->is_under_way() || scrub_->has_requests() || census_->is_under_way();
+    const bool is_busy = !keeper_->is_idle() || sweep_->is_under_way() || scrub_->is_under_way() ||
+                         scrub_->has_requests() || census_->is_under_way();
     if (is_busy && !std::exchange(is_armed_, true))
       self_->delayed_send(self_, scrub_->has_requests() ? hurried_tick : busy_tick, turn_atom_v);
   }
@@ -125,7 +135,8 @@ private:
 
 } // namespace
 
-file_door::file_door(const node_settings& settings) : lent_in{lending_place(settings.data, settings.encrypted_by != nullptr)} {}
+file_door::file_door(const node_settings& settings)
+    : lent_in{lending_place(settings.data, settings.encrypted_by != nullptr)} {}
 
 void file_door::listen_to(peering& peers) const {
   peers.listen(aside::files, [this](const std::string& node, bytes_view frame, const link_credit_ptr& credit) {
@@ -138,13 +149,16 @@ caf::actor_addr file_door::current() const {
   return actor_;
 }
 
-void file_door::post(job what) const { caf::anon_send(caf::actor_cast<files_actor>(current()), file_job{std::move(what)}); }
+void file_door::post(job what) const {
+  caf::anon_send(caf::actor_cast<files_actor>(current()), file_job{std::move(what)});
+}
 
 void file_door::wake() const {
   post([](file_keeper&, file_lender&) {});
 }
 
-storage::file_answer file_door::judge(const storage::file_question& question, const storage::environment& disk, steady_ms now) {
+storage::file_answer file_door::judge(const storage::file_question& question, const storage::environment& disk,
+                                      steady_ms now) {
   auto out = census.judge(question, disk.read().count(storage::table::files::ref), now);
   if (census.wanted())
     wake();
@@ -157,7 +171,9 @@ void file_door::lead_to(caf::actor_addr actor) {
 }
 
 caf::actor spawn_files(caf::actor_system& system, const file_services& services) {
-  auto out = system.spawn<caf::detached>([](files_actor::stateful_pointer<files_state> self, const file_services& with) { return self->state.start(with); }, services);
+  auto out = system.spawn<caf::detached>([](files_actor::stateful_pointer<files_state> self,
+                                            const file_services& with) { return self->state.start(with); },
+                                         services);
   services.door->lead_to(out.address());
   return caf::actor_cast<caf::actor>(out);
 }

@@ -1,5 +1,6 @@
 #pragma once
-// FILES: the actor in which the keeper works, on a thread of its own. Whatever it does with the disk holds up no message.
+// FILES: the actor in which the keeper works, on a thread of its own. Whatever it does with the disk holds up no
+// message.
 
 #include "actors/files/census_board.hpp"
 #include "actors/files/keeper.hpp"
@@ -48,7 +49,7 @@ struct file_services {
   const node_settings& settings;
   const storage::environment& disk;
   const clock_source& clock;
-  peering* peers;  ///< null: this node stands alone
+  peering* peers; ///< null: this node stands alone
   replica_actor replica;
   std::shared_ptr<file_door> door;
   std::function<void(const std::string&)> fail_stop;

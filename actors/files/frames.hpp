@@ -35,7 +35,8 @@ struct file_frame {
   static std::optional<file_frame> decode(bytes_view raw) {
     if (raw.size() < head_bytes)
       return std::nullopt;
-    return file_frame{file_word{raw[0]}, *digest::from(raw.subspan(1, digest::size)), read_u32(&raw[head_bytes - 4]), raw.subspan(head_bytes)};
+    return file_frame{file_word{raw[0]}, *digest::from(raw.subspan(1, digest::size)), read_u32(&raw[head_bytes - 4]),
+                      raw.subspan(head_bytes)};
   }
 };
 

@@ -1,7 +1,7 @@
 #include "actors/files/keeper.hpp"
 
-#include "storage/replica/disk_reserve.hpp"
 #include "storage/metadata/rows.hpp"
+#include "storage/replica/disk_reserve.hpp"
 #include "storage/views/files.hpp"
 #include "storage/views/member_orders.hpp"
 
@@ -14,7 +14,9 @@ constexpr std::size_t transfers_max = 512, fetched_at_once = 32;
 constexpr std::uint64_t answer_within_ms = 5'000, repeat_after_ms = 500, lost_after_ms = 2'000, close_after_ms = 60'000;
 constexpr std::uint64_t margin_bytes_min = 16 << 20;
 
-bool is_wrong_block(const status& added) { return !added && (added.error().code == ec::wrong_hash || added.error().code == ec::malformed); }
+bool is_wrong_block(const status& added) {
+  return !added && (added.error().code == ec::wrong_hash || added.error().code == ec::malformed);
+}
 
 } // namespace
 
@@ -22,12 +24,13 @@ file_keeper::transfer& file_keeper::open(const storage::file_row& row) {
   const auto id = row.name.id();
   if (!transfers_.contains(id)) {
     if (transfers_.size() >= transfers_max)
-      forget(digest{std::ranges::min_element(transfers_, {}, [](const auto& each) { return each.second.used; })->first});
+      forget(
+          digest{std::ranges::min_element(transfers_, {}, [](const auto& each) { return each.second.used; })->first});
     auto& file = transfers_.emplace(id, transfer{{files_, row}, id, row.since}).first->second.file;
-    (void)file.add(file.held(), {});  // a crash may have come between its last block and its name
+    (void)file.add(file.held(), {}); // a crash may have come between its last block and its name
   }
   auto& out = transfers_.at(id);
-  if (std::exchange(out.since, row.since) != row.since)  // it has gone, and was announced anew
+  if (std::exchange(out.since, row.since) != row.since) // it has gone, and was announced anew
     out.theirs.clear();
   if (out.file.is_whole() != files_.has(id))
     out.file.is_whole() ? out.file.distrust() : out.file.recheck();
@@ -53,9 +56,11 @@ bool file_keeper::has_room(std::uint64_t size_bytes) const {
 bool file_keeper::is_majority(const std::function<bool(const std::string&)>& counts) const {
   const auto txn = ports_.disk.read();
   const auto orders = storage::read_member_orders(txn);
-  // While a voter is being removed, the others need a majority as well: the check for that removal may have passed this file already.
+  // While a voter is being removed, the others need a majority as well: the check for that removal may have passed this
+  // file already.
   int lead = 0, lead_of_staying = 0;
-  for (const auto all = storage::find_members(txn).value_or(storage::placed_configuration{}); const auto& each : all.members) {
+  for (const auto all = storage::find_members(txn).value_or(storage::placed_configuration{});
+       const auto& each : all.members) {
     if (each.role != raft::member_role::voter)
       continue;
     const int vote = counts(all.members.size() == 1 ? rules_.node : each.address) ? 1 : -1;
@@ -85,7 +90,8 @@ result<bytes> file_keeper::read(transfer& from, std::uint32_t first, std::uint32
 }
 
 void file_keeper::distrust(transfer& what, const std::string& reason) {
-  spdlog::warn("file_damaged file={} reason=\"{}\" next=\"it is fetched again if another node has it\"", what.id.hex(), reason);
+  spdlog::warn("file_damaged file={} reason=\"{}\" next=\"it is fetched again if another node has it\"", what.id.hex(),
+               reason);
   what.file.distrust();
   tell(what, word::who);
 }
@@ -96,17 +102,22 @@ void file_keeper::repair(const storage::file_row& row, const std::string& reason
   fetch(row);
 }
 
-// ---- clients ----------------------------------------------------------------------------------------------------------
+// ---- clients --------------------------------------------------------------------------------------------------------
 
 void file_keeper::begin(const file_name& name, const answer<upload_standing>& then) {
   const auto row = storage::find_file(ports_.disk.read(), name.id());
   if (!row) {
     const file_change wish{file_change::kind::announced, name, rules_.unnamed_s};
     if (name.size_bytes > size_when_private(rules_.file_bytes_max))
-      return then(fail(ec::too_large, "a file has at most " + std::to_string(rules_.file_bytes_max) + " bytes here; the operator can raise storage.file_bytes_max"));
-    if (const auto may = has_room(name.size_bytes) ? storage::judge_file_change(ports_.disk.read(), ports_.clock.wall(), wish) : ec::disk_full; may != ec::ok)
+      return then(fail(ec::too_large, "a file has at most " + std::to_string(rules_.file_bytes_max) +
+                                          " bytes here; the operator can raise storage.file_bytes_max"));
+    if (const auto may = has_room(name.size_bytes)
+                             ? storage::judge_file_change(ports_.disk.read(), ports_.clock.wall(), wish)
+                             : ec::disk_full;
+        may != ec::ok)
       return then(fail(may));
-    return ports_.propose(file_changed_entry(wish), false, [this, name, then](ec code) { code == ec::ok ? begin(name, then) : then(fail(code)); });
+    return ports_.propose(file_changed_entry(wish), false,
+                          [this, name, then](ec code) { code == ec::ok ? begin(name, then) : then(fail(code)); });
   }
   auto& upload = open(*row);
   upload.is_uploaded_here = true;
@@ -122,21 +133,24 @@ void file_keeper::begin(const file_name& name, const answer<upload_standing>& th
   });
 }
 
-result<std::uint32_t> file_keeper::put(const permalink& owner, const digest& id, std::uint32_t first, bytes_view blocks) {
+result<std::uint32_t> file_keeper::put(const permalink& owner, const digest& id, std::uint32_t first,
+                                       bytes_view blocks) {
   const auto row = storage::find_file(ports_.disk.read(), id);
   if (!row || row->name.owner != owner)
     return fail(ec::not_found);
   auto& upload = open(*row);
   upload.is_uploaded_here = true;
-  if (value(row->until) != 0 && value(row->until) < value(ports_.clock.wall()) + std::uint64_t{rules_.unnamed_s} * 500 && !upload.file.is_whole())
-    propose(upload, file_change::kind::announced);  // half of its time is over, and it still moves
+  if (value(row->until) != 0 &&
+      value(row->until) < value(ports_.clock.wall()) + std::uint64_t{rules_.unnamed_s} * 500 && !upload.file.is_whole())
+    propose(upload, file_change::kind::announced); // half of its time is over, and it still moves
   const auto added = first <= upload.file.held() ? add(upload, first, blocks) : status{};
   tell(upload, word::have);
   settle(upload);
   return added.map([&] { return upload.file.held(); });
 }
 
-void file_keeper::get(const storage::file_row& row, std::uint32_t first, std::uint32_t count, const answer<bytes>& then) {
+void file_keeper::get(const storage::file_row& row, std::uint32_t first, std::uint32_t count,
+                      const answer<bytes>& then) {
   auto& download = open(row);
   wait(download, [this, first, count, then, had = download.file.held()](transfer& it, bool is_late) {
     auto blocks = first + count <= it.file.held() ? read(it, first, count) : fail(ec::unavailable);
@@ -170,8 +184,11 @@ void file_keeper::propose(transfer& of, file_change::kind what) {
 }
 
 void file_keeper::settle(transfer& what) {
-  const auto row = what.is_uploaded_here && what.file.is_whole() ? storage::find_file(ports_.disk.read(), what.id) : std::nullopt;
-  const auto has_all = [&](const std::string& node) { return node == rules_.node || what.theirs[node] == what.file.name().blocks(); };
+  const auto row =
+      what.is_uploaded_here && what.file.is_whole() ? storage::find_file(ports_.disk.read(), what.id) : std::nullopt;
+  const auto has_all = [&](const std::string& node) {
+    return node == rules_.node || what.theirs[node] == what.file.name().blocks();
+  };
   if (row && !row->stored && row->since == what.since && is_majority(has_all))
     propose(what, file_change::kind::stored);
   for (auto& each : std::exchange(what.waiting, {}))
@@ -179,23 +196,25 @@ void file_keeper::settle(transfer& what) {
       what.waiting.push_back(std::move(each));
 }
 
-// ---- other nodes ------------------------------------------------------------------------------------------------------
+// ---- other nodes ----------------------------------------------------------------------------------------------------
 
-void file_keeper::say(word what, const digest& id, std::uint32_t block, bytes_view rest, const std::string& node) const {
+void file_keeper::say(word what, const digest& id, std::uint32_t block, bytes_view rest,
+                      const std::string& node) const {
   if (ports_.say)
     ports_.say(file_frame{what, id, block, rest}.encode(), node);
 }
 
 void file_keeper::tell(transfer& of, word what, const std::string& node) {
   of.said = what == word::who ? now() : of.said;
-  say(what, of.id, of.file.is_whole() ? of.file.held() : std::min(of.file.held(), of.file.name().blocks() - 1), {}, node);
+  say(what, of.id, of.file.is_whole() ? of.file.held() : std::min(of.file.held(), of.file.name().blocks() - 1), {},
+      node);
 }
 
 void file_keeper::hear(const std::string& node, const file_frame& frame) {
   const auto& [what, id, block, rest] = frame;
   const auto row = what > word::blocks ? std::nullopt : storage::find_file(ports_.disk.read(), id);
   if (!row || block > row->name.blocks())
-    return;  // not applied here yet: it will be said again
+    return; // not applied here yet: it will be said again
   auto& it = open(*row);
   if (what == word::who || what == word::have) {
     it.theirs[node] = block;
@@ -259,7 +278,9 @@ void file_keeper::pull_all() {
 }
 
 bool file_keeper::fetch(const storage::file_row& row) {
-  const auto is_busy = [&](const auto& each) { return !each.second.file.is_whole() && now() < each.second.said + lost_after_ms; };
+  const auto is_busy = [&](const auto& each) {
+    return !each.second.file.is_whole() && now() < each.second.said + lost_after_ms;
+  };
   if (ports_.say && static_cast<std::size_t>(std::ranges::count_if(transfers_, is_busy)) >= fetched_at_once)
     return false;
   auto& copy = open(row);
@@ -268,7 +289,8 @@ bool file_keeper::fetch(const storage::file_row& row) {
   return true;
 }
 
-/// Few requests to a node are open at a time. If each file waited for its own timeout, a dead node would delay them one after another.
+/// Few requests to a node are open at a time. If each file waited for its own timeout, a dead node would delay them one
+/// after another.
 void file_keeper::abandon_source(const std::string& node) {
   for (auto& [id, each] : transfers_) {
     const bool was_asked = each.source == node && !each.asked.empty();
@@ -289,7 +311,9 @@ void file_keeper::tick() {
       settle(each);
   }
   pull_all();
-  std::erase_if(transfers_, [&](const auto& each) { return each.second.waiting.empty() && each.second.used + close_after_ms <= now(); });
+  std::erase_if(transfers_, [&](const auto& each) {
+    return each.second.waiting.empty() && each.second.used + close_after_ms <= now();
+  });
 }
 
 } // namespace signet

@@ -1,13 +1,13 @@
 #pragma once
 // FILE KEEPER: takes blocks from clients and from other nodes, and gives them out. One thread; plain C++.
 //
-// Nobody pushes. A node says how much it has of a file, and whoever has less asks for more. So an upload is copied while it runs, and the same
-// exchange mends a node that was away or has lost its files. Whoever knows that a majority of the voters has synced all of it proposes `stored`.
-// The frames are described in frames.hpp.
+// Nobody pushes. A node says how much it has of a file, and whoever has less asks for more. So an upload is copied
+// while it runs, and the same exchange mends a node that was away or has lost its files. Whoever knows that a majority
+// of the voters has synced all of it proposes `stored`. The frames are described in frames.hpp.
 
 #include "actors/files/frames.hpp"
-#include "messages/events.hpp"
 #include "messages/envelope/pace.hpp"
+#include "messages/events.hpp"
 #include "storage/files/file_store.hpp"
 #include "storage/lmdb/environment.hpp"
 
@@ -44,9 +44,11 @@ public:
   template <class T>
   using answer = std::function<void(result<T>)>;
 
-  file_keeper(storage::file_store& files, file_rules rules, keeper_ports ports) : files_{files}, rules_{std::move(rules)}, ports_{std::move(ports)} {}
+  file_keeper(storage::file_store& files, file_rules rules, keeper_ports ports)
+      : files_{files}, rules_{std::move(rules)}, ports_{std::move(ports)} {}
 
-  /// Announces it if need be. Once all blocks are here, it waits some seconds for `stored`. too_large, quota, disk_full, and of proposals.
+  /// Announces it if need be. Once all blocks are here, it waits some seconds for `stored`. too_large, quota,
+  /// disk_full, and of proposals.
   void begin(const file_name& name, const answer<upload_standing>& then);
   /// Gives the blocks that are held now. not_found, and as stored_file::add.
   result<std::uint32_t> put(const permalink& owner, const digest& id, std::uint32_t first, bytes_view blocks);
@@ -60,7 +62,9 @@ public:
   /// This node's copy did not read as it was written: it counts as unfinished from the damage on, and is fetched again.
   void repair(const storage::file_row& row, const std::string& reason);
   /// The blocks that this node holds of a file that it is fetching.
-  std::uint32_t held_so_far(const digest& id) const { return transfers_.contains(id) ? transfers_.at(id).file.held() : 0; }
+  std::uint32_t held_so_far(const digest& id) const {
+    return transfers_.contains(id) ? transfers_.at(id).file.held() : 0;
+  }
   void forget(const digest& id);
   /// Files stop before the reserve of the disk does, so that messages still have room.
   bool has_room(std::uint64_t size_bytes) const;
@@ -82,7 +86,7 @@ private:
     std::map<std::string, std::uint32_t> theirs{};
     std::set<std::string> full{};
     std::string source{};
-    std::deque<request> asked{};  ///< of `source`
+    std::deque<request> asked{}; ///< of `source`
     bool is_uploaded_here = false, is_proposed = false;
     /// Each is called with whether its time is up, and says whether it has answered.
     std::vector<std::pair<steady_ms, std::function<bool(transfer&, bool)>>> waiting{};

@@ -15,7 +15,7 @@ constexpr std::uint64_t lent_for_ms = 180'000;
 /// The directories stay: processes may hold them.
 void empty_lending_place(const std::filesystem::path& place) {
   std::error_code none;
-  if (struct stat about {}; ::lstat(place.c_str(), &about) == 0 && S_ISDIR(about.st_mode) && about.st_uid == ::geteuid())
+  if (struct stat about{}; ::lstat(place.c_str(), &about) == 0 && S_ISDIR(about.st_mode) && about.st_uid == ::geteuid())
     for (std::filesystem::recursive_directory_iterator each{place, none}, end; each != end; each.increment(none))
       ::unlink(each->path().c_str());
 }
@@ -24,15 +24,18 @@ void empty_lending_place(const std::filesystem::path& place) {
 
 std::filesystem::path lending_place(const std::filesystem::path& data, bool is_encrypted) {
   const auto whole = std::filesystem::absolute(data);
-  return is_encrypted ? std::filesystem::path{"/dev/shm/signet-" + hash(label::file, as_bytes(whole.native())).hex().substr(0, 16)} : whole / "lent";
+  return is_encrypted ? std::filesystem::path{"/dev/shm/signet-" +
+                                              hash(label::file, as_bytes(whole.native())).hex().substr(0, 16)}
+                      : whole / "lent";
 }
 
 result<std::filesystem::path> make_lending_directory(const std::filesystem::path& place, const std::string& bot) {
   return make_private_directory(place).and_then([&]() -> result<std::filesystem::path> {
-    if (struct stat about {}; ::lstat(place.c_str(), &about) != 0 || about.st_uid != ::geteuid())
+    if (struct stat about{}; ::lstat(place.c_str(), &about) != 0 || about.st_uid != ::geteuid())
       return fail(ec::io, place.string() + " belongs to another user; remove it");
     auto out = place / bot;
-    if ((::mkdir(out.c_str(), 0700) != 0 && errno != EEXIST) || ::chmod(out.c_str(), 0711) != 0)  // a bot may be another user
+    if ((::mkdir(out.c_str(), 0700) != 0 && errno != EEXIST) ||
+        ::chmod(out.c_str(), 0711) != 0) // a bot may be another user
       return io_failure(out.string());
     return out;
   });
@@ -49,7 +52,10 @@ struct file_lender::work {
   void answer(const result<std::string>& text) const {
     const auto code = text ? ec::ok : text.error().code;
     const bool is_for_good = code == ec::not_found || code == ec::too_large || code == ec::malformed;
-    asked.tell({asked.order.id, text ? bot_fetched::kind::answered : is_for_good ? bot_fetched::kind::refused : bot_fetched::kind::away,
+    asked.tell({asked.order.id,
+                text          ? bot_fetched::kind::answered
+                : is_for_good ? bot_fetched::kind::refused
+                              : bot_fetched::kind::away,
                 text ? *text : render(text.error())});
   }
   status open() {
@@ -59,11 +65,16 @@ struct file_lender::work {
   std::uint64_t size() const { return static_cast<std::uint64_t>(::lseek(file.get(), 0, SEEK_END)); }
 };
 
-file_lender::file_lender(file_keeper& keeper, const file_door& door) : keeper_{keeper}, door_{door}, place_{door.lent_in} { empty_lending_place(place_); }
+file_lender::file_lender(file_keeper& keeper, const file_door& door)
+    : keeper_{keeper}, door_{door}, place_{door.lent_in} {
+  empty_lending_place(place_);
+}
 file_lender::~file_lender() { empty_lending_place(place_); }
 
 void file_lender::take_back() {
-  std::erase_if(lent_, [&](const auto& each) { return each.second <= keeper_.ports().clock.steady() && (::unlink(each.first.c_str()) == 0 || errno == ENOENT); });
+  std::erase_if(lent_, [&](const auto& each) {
+    return each.second <= keeper_.ports().clock.steady() && (::unlink(each.first.c_str()) == 0 || errno == ENOENT);
+  });
 }
 
 void file_lender::go_on(void (file_lender::*step)(const work_ptr&), const work_ptr& what) const {
@@ -74,7 +85,9 @@ void file_lender::serve(const wish& asked) {
   const auto& request = asked.order.wanted.request;
   const auto name = digest::parse(request.url.substr(bots::file_url.size())).value_or(digest{});
   const auto path = place_ / asked.bot_name / (name.hex() + (request.method == "GET" ? "" : ".made"));
-  const auto what = std::make_shared<work>(work{asked, name, path, request.method == "GET" ? path.string() + "." + std::to_string(asked.order.id) : path.string()});
+  const auto what = std::make_shared<work>(
+      work{asked, name, path,
+           request.method == "GET" ? path.string() + "." + std::to_string(asked.order.id) : path.string()});
   lent_[what->path] = lent_[what->written] = keeper_.ports().clock.steady() + lent_for_ms;
   if (const auto opened = what->open(); !opened)
     return what->answer(tl::make_unexpected(opened.error()));
@@ -89,14 +102,18 @@ void file_lender::serve(const wish& asked) {
 void file_lender::lend(const work_ptr& what) {
   const auto row = storage::find_file_for(keeper_.ports().disk.read(), what->name, what->asked.bot);
   if (!row || !keeper_.has_room(0))
-    return what->answer(row ? fail(ec::disk_full) : fail(ec::not_found, "the file has gone, or was never sent to this bot"));
+    return what->answer(row ? fail(ec::disk_full)
+                            : fail(ec::not_found, "the file has gone, or was never sent to this bot"));
   lent_[what->path] = lent_[what->written] = keeper_.ports().clock.steady() + lent_for_ms;
   if (what->block == row->name.blocks())
-    return what->answer(::rename(what->written.c_str(), what->path.c_str()) == 0 ? result<std::string>{} : io_failure("lending a file"));
+    return what->answer(::rename(what->written.c_str(), what->path.c_str()) == 0 ? result<std::string>{}
+                                                                                 : io_failure("lending a file"));
   const auto first = what->block + (is_chunk(what->block) ? 0 : what->block == 0 ? 2 : 1);
-  const auto count = std::min({piece_blocks_max, row->name.blocks() - first, page_chunks - chunk_of(first) % page_chunks});
+  const auto count =
+      std::min({piece_blocks_max, row->name.blocks() - first, page_chunks - chunk_of(first) % page_chunks});
   keeper_.get(*row, first, count, [this, what, first, count](const result<bytes>& chunks) {
-    const auto written = chunks.and_then([&](const bytes& all) { return write_exactly(what->file, std::uint64_t{chunk_of(first)} * chunk_bytes, all); });
+    const auto written = chunks.and_then(
+        [&](const bytes& all) { return write_exactly(what->file, std::uint64_t{chunk_of(first)} * chunk_bytes, all); });
     if (!written)
       return what->answer(tl::make_unexpected(written.error()));
     what->block = first + count;
@@ -114,20 +131,27 @@ status file_lender::gather(work& what) {
     return fail(ec::too_large, "storage.file_bytes_max");
   if (auto written = write_exactly(what.file, at, as_bytes(request.body)); !written || request.method != "POST")
     return written;
-  return file_tree::make(what.asked.bot, what.size(), [&file = what.file, size = what.size()](std::uint64_t chunk) {
-    return read_exactly(file, chunk * chunk_bytes, std::min<std::uint64_t>(chunk_bytes, size - chunk * chunk_bytes));
-  }).map([&](file_tree tree) { what.tree = std::move(tree); });
+  return file_tree::make(what.asked.bot, what.size(),
+                         [&file = what.file, size = what.size()](std::uint64_t chunk) {
+                           return read_exactly(file, chunk * chunk_bytes,
+                                               std::min<std::uint64_t>(chunk_bytes, size - chunk * chunk_bytes));
+                         })
+      .map([&](file_tree tree) { what.tree = std::move(tree); });
 }
 
 void file_lender::store(const work_ptr& what) {
   const auto& name = what->tree->name();
   keeper_.begin(name, [this, what, &name](const result<upload_standing>& standing) {
     if (standing && standing->stored)
-      return what->answer(nlohmann::json{{"file", name.id().hex()}, {"owner", name.owner.hex()}, {"root", name.root.hex()}, {"size", name.size_bytes}}.dump());
+      return what->answer(nlohmann::json{
+          {"file", name.id().hex()}, {"owner", name.owner.hex()}, {"root", name.root.hex()}, {"size", name.size_bytes}}
+                              .dump());
     if (!standing)
       return what->answer(tl::make_unexpected(standing.error()));
     door_.post([what, &name, first = standing->held](file_keeper& keeper, file_lender& lender) {
-      const auto put = what->tree->read(first, piece_blocks_max).and_then([&](const bytes& blocks) { return keeper.put(name.owner, name.id(), first, blocks); });
+      const auto put = what->tree->read(first, piece_blocks_max).and_then([&](const bytes& blocks) {
+        return keeper.put(name.owner, name.id(), first, blocks);
+      });
       put ? lender.store(what) : what->answer(tl::make_unexpected(put.error()));
     });
   });

@@ -14,13 +14,14 @@ void attend_to_object(const storage::read_txn& txn, const question& asked) {
   if (!found)
     return asked.answer(ec::not_found);
   const auto loaded = storage::load_batch(txn, found->message.index);
-  if (loaded.batch.is_gone(found->message.ordinal))  // a node that catches up meets husks before their time
+  if (loaded.batch.is_gone(found->message.ordinal)) // a node that catches up meets husks before their time
     return asked.answer(ec::behind);
   delivery_builder message{delivery_bytes_max};
   if (!message.add(inbox_position{1}, found->message.index, loaded.batch, found->message.ordinal))
     return asked.answer(ec::too_large);
   const auto newest = storage::get<storage::table::objects>(txn, {found->what}).value_or(storage::object_row{});
-  asked.answer({{"version", found->version}, {"newest", newest.version}, {"newest_link", newest.own.hex()}}, message.finish());
+  asked.answer({{"version", found->version}, {"newest", newest.version}, {"newest_link", newest.own.hex()}},
+               message.finish());
 }
 
 } // namespace signet

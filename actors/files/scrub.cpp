@@ -12,7 +12,8 @@ constexpr std::uint64_t verified_kept_ms = 600'000;
 } // namespace
 
 file_scrub::file_scrub(storage::file_store& files, file_keeper& keeper, std::uint64_t period_ms)
-  : files_{files}, keeper_{keeper}, period_ms_{period_ms}, pass_at_{now() + std::min(period_ms, first_pass_after_ms)} {}
+    : files_{files}, keeper_{keeper}, period_ms_{period_ms}, pass_at_{now() +
+                                                                      std::min(period_ms, first_pass_after_ms)} {}
 
 file_scrub::finding file_scrub::check(const digest& id, std::uint64_t age_ms) {
   asked_ = now();
@@ -23,7 +24,8 @@ file_scrub::finding file_scrub::check(const digest& id, std::uint64_t age_ms) {
   }
   if (const auto verified = verified_.find(id); verified != verified_.end() && verified->second + age_ms >= now())
     return {copy_state::verified, row->name.blocks()};
-  return {copy_state::verifying, requested_.try_emplace(id, reading{*row, {files_, *row}}).first->second.check.checked_blocks()};
+  return {copy_state::verifying,
+          requested_.try_emplace(id, reading{*row, {files_, *row}}).first->second.check.checked_blocks()};
 }
 
 std::size_t file_scrub::read_on(reading& what) {
@@ -54,7 +56,8 @@ void file_scrub::step(std::uint64_t stored_bytes) {
     pass_at_ = now() + period_ms_;
   }
   // A pass takes half of its period at most. Unused time is not saved up.
-  const auto earned = std::max(scrubbed_bytes_per_ms_min, 2 * stored_bytes / period_ms_) * std::min<std::uint64_t>(value(now()) - value(stepped_), 1'000);
+  const auto earned = std::max(scrubbed_bytes_per_ms_min, 2 * stored_bytes / period_ms_) *
+                      std::min<std::uint64_t>(value(now()) - value(stepped_), 1'000);
   stepped_ = now();
   credit_bytes_ = std::min<std::int64_t>(credit_bytes_, 0) + static_cast<std::int64_t>(earned);
   pass_on(until);

@@ -1,6 +1,6 @@
 #pragma once
-// SCRUB: reads this node's copies of files and has the keeper repair those that are damaged. It reads all of them once in each period, and
-// at once those that a census asks about. On the keeper's thread.
+// SCRUB: reads this node's copies of files and has the keeper repair those that are damaged. It reads all of them once
+// in each period, and at once those that a census asks about. On the keeper's thread.
 
 #include "actors/files/keeper.hpp"
 #include "storage/files/inventory.hpp"
@@ -38,7 +38,7 @@ private:
   storage::file_store& files_;
   file_keeper& keeper_;
   const std::uint64_t period_ms_;
-  std::map<digest, steady_ms> verified_;  // when each was verified for a census
+  std::map<digest, steady_ms> verified_; // when each was verified for a census
   std::map<digest, reading> requested_;
   std::optional<reading> current_;
   std::optional<digest> after_;

@@ -31,7 +31,8 @@ file_sweep::counts file_sweep::count() {
   if (rows <= swept_at_once || (rows != found_.files && !row_))
     look_at_rows();
   auto out = found_;
-  // A few new rows are uploads. Many have come with a snapshot or a catch-up, and count as missing until they are looked at.
+  // A few new rows are uploads. Many have come with a snapshot or a catch-up, and count as missing until they are
+  // looked at.
   const auto unseen = rows - std::min<std::uint64_t>(rows, std::max(found_.files, so_far_.files));
   out.missing = std::max(found_.missing, so_far_.missing) + (unseen > swept_at_once || found_.files == 0 ? unseen : 0);
   return out;
@@ -90,10 +91,12 @@ void file_sweep::look_at_directory() {
   if (name_ == end)
     name_ = {files_.directory(), none};
   const auto until = ports.clock.steady() + shredding_ms_max;
-  for (auto left = swept_at_once; left > 0 && name_ != end && ports.clock.steady() < until; --left, name_.increment(none)) {
+  for (auto left = swept_at_once; left > 0 && name_ != end && ports.clock.steady() < until;
+       --left, name_.increment(none)) {
     const auto id = digest::parse(name_->path().stem().string());
     const auto txn = ports.disk.read();
-    if (id && !storage::find_file(txn, *id) && storage::file_store::shred(name_->path(), storage::read_applied(txn).index)) {
+    if (id && !storage::find_file(txn, *id) &&
+        storage::file_store::shred(name_->path(), storage::read_applied(txn).index)) {
       keeper_.forget(*id);
       opened_.erase(*id);
     }

@@ -1,6 +1,7 @@
 #pragma once
-// SWEEP: makes the directory of files what the log says, a thousand at a time. It fetches what is missing, deletes what has gone, and proposes to
-// drop what nobody has named. It also overwrites stores that compaction has replaced. It needs no events, so it is right after any crash, restore or absence.
+// SWEEP: makes the directory of files what the log says, a thousand at a time. It fetches what is missing, deletes what
+// has gone, and proposes to drop what nobody has named. It also overwrites stores that compaction has replaced. It
+// needs no events, so it is right after any crash, restore or absence.
 
 #include "actors/files/keeper.hpp"
 
@@ -11,7 +12,9 @@ public:
   file_sweep(storage::file_store& files, file_keeper& keeper) : files_{files}, keeper_{keeper} {}
 
   void step();
-  bool is_under_way() const { return row_.has_value() || !wanted_.empty() || shreds_store_ || name_ != std::filesystem::directory_iterator{}; }
+  bool is_under_way() const {
+    return row_.has_value() || !wanted_.empty() || shreds_store_ || name_ != std::filesystem::directory_iterator{};
+  }
 
   struct counts {
     std::uint64_t files = 0, size_bytes = 0, missing = 0;
@@ -32,9 +35,9 @@ private:
   std::filesystem::directory_iterator name_;
   steady_ms rows_at_{}, directory_at_{};
   counts found_, so_far_;
-  std::set<digest> opened_;  // copies that this process has found to have their length and key
-  std::set<digest> wanted_;  // missing, and not asked for yet in this pass
-  digest fetched_last_;      // with more missing files than fit there, the next pass goes on behind this one
+  std::set<digest> opened_; // copies that this process has found to have their length and key
+  std::set<digest> wanted_; // missing, and not asked for yet in this pass
+  digest fetched_last_;     // with more missing files than fit there, the next pass goes on behind this one
   bool shreds_store_ = false;
 };
 

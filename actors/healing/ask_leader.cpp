@@ -38,7 +38,9 @@ result<std::unique_ptr<leader_asked>> leader_asked::open(const node_settings& se
     const std::lock_guard lock{self->mutex_};
     self->up_.erase(node);
   };
-  handlers.frame = [self](const std::string& node, const shared_bytes& raw, const link_credit_ptr&) { self->receive(node, raw); };
+  handlers.frame = [self](const std::string& node, const shared_bytes& raw, const link_credit_ptr&) {
+    self->receive(node, raw);
+  };
   handlers.refused = [](link_refusal, const std::string&, const std::string&) {};
   if (auto opened = out->wire_.start(std::move(how), *key, std::move(handlers), std::move(peers)); !opened)
     return tl::make_unexpected(opened.error());
@@ -63,13 +65,14 @@ void leader_asked::receive(const std::string& node, const shared_bytes& raw) {
     answer_ = answer{node, said->text};
   } else {
     const auto why = parse_json(said->text);
-    const bool readable = why.is_object() && why.contains("code") && why["code"].is_number_unsigned() && why.contains("context") &&
-                          why["context"].is_string();
+    const bool readable = why.is_object() && why.contains("code") && why["code"].is_number_unsigned() &&
+                          why.contains("context") && why["context"].is_string();
     const auto code = readable ? why["code"].get<std::uint64_t>() : 0;
     if (code == static_cast<std::uint64_t>(ec::not_leader))
       return;
     const bool known = code > 0 && code <= static_cast<std::uint64_t>(ec::internal);
-    answer_ = answer{node, fail(known ? static_cast<ec>(code) : ec::malformed, readable ? why["context"].get<std::string>() : "no reason")};
+    answer_ = answer{node, fail(known ? static_cast<ec>(code) : ec::malformed,
+                                readable ? why["context"].get<std::string>() : "no reason")};
   }
   arrived_.notify_all();
 }
@@ -77,7 +80,7 @@ void leader_asked::receive(const std::string& node, const shared_bytes& raw) {
 leader_asked::answer leader_asked::ask(const std::string& text, std::chrono::milliseconds patience) {
   std::unique_lock lock{mutex_};
   text_ = text;
-  ++number_;  // answers to an earlier question count no more
+  ++number_; // answers to an earlier question count no more
   answer_.reset();
   for (const auto& [node, up] : up_)
     send(node);
@@ -85,7 +88,9 @@ leader_asked::answer leader_asked::ask(const std::string& text, std::chrono::mil
   text_.clear();
   if (answer_)
     return std::move(*answer_);
-  return {{}, fail(ec::not_leader, up_.empty() ? "no other node can be reached" : "no node leads: a majority of the voters must run and be linked")};
+  return {{},
+          fail(ec::not_leader, up_.empty() ? "no other node can be reached"
+                                           : "no node leads: a majority of the voters must run and be linked")};
 }
 
 } // namespace signet

@@ -1,6 +1,6 @@
 #pragma once
-// ASK LEADER: a question to the cluster from a node that has no store to run on. It stands on its links alone, as any node does, and
-// takes no part in anything else.
+// ASK LEADER: a question to the cluster from a node that has no store to run on. It stands on its links alone, as any
+// node does, and takes no part in anything else.
 
 #include "actors/links/links.hpp"
 #include "storage/setup/settings.hpp"
@@ -19,8 +19,8 @@ public:
   ~leader_asked();
 
   struct answer {
-    std::string node;          ///< who has answered as leader; empty: nobody did
-    result<std::string> what;  ///< what it said, or why not
+    std::string node;         ///< who has answered as leader; empty: nobody did
+    result<std::string> what; ///< what it said, or why not
   };
   /// Asks every linked node, because any may lead; waits for so long at most.
   answer ask(const std::string& text, std::chrono::milliseconds patience);

@@ -8,9 +8,9 @@
 #include "messages/util/json_input.hpp"
 #include "storage/lmdb/damage.hpp"
 #include "storage/lmdb/store_files.hpp"
+#include "storage/repair/log_repair.hpp"
 #include "storage/replica/disk_reserve.hpp"
 #include "storage/setup/founding.hpp"
-#include "storage/repair/log_repair.hpp"
 
 #include <algorithm>
 #include <csignal>
@@ -71,14 +71,16 @@ std::optional<std::uint64_t> newest_replacement(const fs::path& data) {
 std::string why_too_early(const node_settings& settings) {
   const auto last = newest_replacement(settings.data);
   const auto now_s = value(system_clock().wall()) / 1'000;
-  if (!last || now_s < *last / 1'000 || now_s - *last / 1'000 >= static_cast<std::uint64_t>(settings.storage.heal_every_s))
+  if (!last || now_s < *last / 1'000 ||
+      now_s - *last / 1'000 >= static_cast<std::uint64_t>(settings.storage.heal_every_s))
     return {};
-  return "it was replaced " + std::to_string((now_s - *last / 1'000) / 60) + " minutes ago, and storage.heal_every_s is " +
-         std::to_string(settings.storage.heal_every_s) + ". Next: another disk, then signet recover --config FILE --name " + settings.name;
+  return "it was replaced " + std::to_string((now_s - *last / 1'000) / 60) +
+         " minutes ago, and storage.heal_every_s is " + std::to_string(settings.storage.heal_every_s) +
+         ". Next: another disk, then signet recover --config FILE --name " + settings.name;
 }
 
-/// Records of this store have been put back for this very damage, and here it is again. So it is more than a record: a row whose key
-/// was hit stays beside the one that is put back.
+/// Records of this store have been put back for this very damage, and here it is again. So it is more than a record: a
+/// row whose key was hit stays beside the one that is put back.
 bool outlived_a_repair(const fs::path& data, const std::string& damage) {
   bool out = false;
   for (const auto& each : healings_of(data))
@@ -118,8 +120,9 @@ bool has_room_beside(const node_settings& settings, const fs::path& aside) {
   const auto disk = fs::space(aside / "data.mdb", failed);
   const auto size = failed ? 0 : fs::file_size(aside / "data.mdb", failed);
   const auto& rules = settings.storage;
-  return !failed && disk.available > size + storage::disk_reserve_bytes(disk.capacity, static_cast<std::uint64_t>(rules.free_bytes_min),
-                                                                        static_cast<unsigned>(rules.free_percent_min));
+  return !failed && disk.available > size + storage::disk_reserve_bytes(
+                                                disk.capacity, static_cast<std::uint64_t>(rules.free_bytes_min),
+                                                static_cast<unsigned>(rules.free_percent_min));
 }
 
 status replace(const node_settings& settings, const std::string& damage, const std::string& from) {
@@ -136,12 +139,16 @@ status replace(const node_settings& settings, const std::string& damage, const s
     else
       storage::remove_store_directory(*done->aside);
   }
-  if (auto told = remember(settings.data, {{"time_ms", value(system_clock().wall())}, {"damage", damage}, {"healed", whole_store},
-                                           {"from", from}, {"set_aside", kept}});
+  if (auto told = remember(settings.data, {{"time_ms", value(system_clock().wall())},
+                                           {"damage", damage},
+                                           {"healed", whole_store},
+                                           {"from", from},
+                                           {"set_aside", kept}});
       !told)
     spdlog::warn("healing_not_remembered reason=\"{}\"", render(told.error()));
   storage::forget_damage(settings.data);
-  spdlog::warn("store_replaced damage=\"{}\" from={} set_aside=\"{}\" next=\"look at the disk (dmesg, smartctl)\"", damage, from, kept);
+  spdlog::warn("store_replaced damage=\"{}\" from={} set_aside=\"{}\" next=\"look at the disk (dmesg, smartctl)\"",
+               damage, from, kept);
   return {};
 }
 
@@ -149,15 +156,17 @@ status replace(const node_settings& settings, const std::string& damage, const s
 result<bytes> fetch_record(leader_asked& others, log_index index, log_index applied, std::string& from) {
   bytes out;
   for (;;) {
-    const auto answer = others.ask(std::string{operator_desk::record_question} + ",\"index\":" + to_string(index) + ",\"at\":" +
-                                     std::to_string(out.size()) + ",\"applied\":" + to_string(applied) + "}", answer_max);
+    const auto answer =
+        others.ask(std::string{operator_desk::record_question} + ",\"index\":" + to_string(index) +
+                       ",\"at\":" + std::to_string(out.size()) + ",\"applied\":" + to_string(applied) + "}",
+                   answer_max);
     if (!answer.what)
       return tl::make_unexpected(answer.what.error());
     const auto said = parse_json(*answer.what);
     const auto part = said.is_object() ? from_base64url(said.value("part", std::string{})) : std::nullopt;
     if (!part || part->empty() || out.size() + part->size() > peer::frame_bytes_max)
       return fail(ec::malformed, "node " + answer.node + " gave no log record");
-    if (said.value("applied", std::uint64_t{0}) < value(applied))  // older releases do not say
+    if (said.value("applied", std::uint64_t{0}) < value(applied)) // older releases do not say
       return fail(ec::overloaded, "node " + answer.node + " may still hold contents that are deleted here");
     append(out, *part);
     from = answer.node;
@@ -167,8 +176,8 @@ result<bytes> fetch_record(leader_asked& others, log_index index, log_index appl
 }
 
 /// Why not: more is damaged than log records, or nobody could give them.
-status repair_log(const node_settings& settings, const std::vector<storage::damage_note>& notes, const std::string& damage,
-                  leader_asked& others) {
+status repair_log(const node_settings& settings, const std::vector<storage::damage_note>& notes,
+                  const std::string& damage, leader_asked& others) {
   if (outlived_a_repair(settings.data, damage))
     return fail(ec::corrupt, "putting log records back has not helped");
   std::set<log_index> which;
@@ -178,18 +187,23 @@ status repair_log(const node_settings& settings, const std::vector<storage::dama
       return fail(ec::corrupt, "more is damaged than log records");
     which.insert(*index);
   }
-  // A damaged row keeps its key in a free page. The request comes first, so that no repair is left without a compaction.
+  // A damaged row keeps its key in a free page. The request comes first, so that no repair is left without a
+  // compaction.
   if (const auto requested = request_compaction(settings.data); !requested)
     return requested;
   std::string from;
-  const auto done = storage::repair_records(replica_options_from(settings), {which.begin(), which.end()},
-                                            [&](log_index index, log_index applied) { return fetch_record(others, index, applied, from); });
+  const auto done = storage::repair_records(
+      replica_options_from(settings), {which.begin(), which.end()},
+      [&](log_index index, log_index applied) { return fetch_record(others, index, applied, from); });
   if (!done)
     return tl::make_unexpected(done.error());
   std::string what = done->size() == 1 ? "log record" : "log records";
   for (const auto index : *done)
     what += " " + to_string(index);
-  (void)remember(settings.data, {{"time_ms", value(system_clock().wall())}, {"damage", damage}, {"healed", what}, {"from", from},
+  (void)remember(settings.data, {{"time_ms", value(system_clock().wall())},
+                                 {"damage", damage},
+                                 {"healed", what},
+                                 {"from", from},
                                  {"set_aside", ""}});
   storage::forget_damage(settings.data);
   spdlog::warn("log_repaired records=\"{}\" from={} next=\"look at the disk (dmesg, smartctl)\"", what, from);
@@ -199,8 +213,10 @@ status repair_log(const node_settings& settings, const std::vector<storage::dama
 } // namespace
 
 bool heals_itself(const node_settings& settings) {
-  const auto linked = std::count_if(settings.nodes.begin(), settings.nodes.end(), [](const auto& each) { return !each.link.empty(); });
-  return settings.storage.heal_every_s > 0 && linked >= 3 && settings.storage.key_file != "-" && may_recover(settings).has_value();
+  const auto linked =
+      std::count_if(settings.nodes.begin(), settings.nodes.end(), [](const auto& each) { return !each.link.empty(); });
+  return settings.storage.heal_every_s > 0 && linked >= 3 && settings.storage.key_file != "-" &&
+         may_recover(settings).has_value();
 }
 
 result<healing> heal_store(const node_settings& settings, bool unusable) {
@@ -210,15 +226,19 @@ result<healing> heal_store(const node_settings& settings, bool unusable) {
   storage::environment::forget_own_readers(settings.data);
   const auto damage = words_of(notes);
   const auto now_s = value(system_clock().wall()) / 1'000;
-  const auto lately = std::count_if(notes.begin(), notes.end(), [&](const auto& each) { return each.time_s + restarts_s > now_s; });
+  const auto lately =
+      std::count_if(notes.begin(), notes.end(), [&](const auto& each) { return each.time_s + restarts_s > now_s; });
   unusable = unusable || static_cast<std::size_t>(lately) >= restarts_max;
-  spdlog::error("store_damaged damage=\"{}\" next=\"the other nodes are asked whether they can do without this one; then it gets a new "
-                "store from them\"", damage);
+  spdlog::error("store_damaged damage=\"{}\" next=\"the other nodes are asked whether they can do without this one; "
+                "then it gets a new "
+                "store from them\"",
+                damage);
   const auto cannot = [&](const std::string& why) -> result<healing> {
     spdlog::warn("store_not_replaced reason=\"{}\"", why);
     if (!unusable)
       return healing::later;
-    return fail(ec::corrupt, "the store in " + settings.data.string() + " is damaged (" + damage + ") and cannot be replaced now: " + why);
+    return fail(ec::corrupt, "the store in " + settings.data.string() + " is damaged (" + damage +
+                                 ") and cannot be replaced now: " + why);
   };
   // A crash in the middle of a replacement: the leave was granted, and the old store is aside.
   if (!storage::replica_store::present(settings.data)) {

@@ -1,6 +1,6 @@
 #pragma once
-// STORE WATCH: scrubs the store (storage/verification/patrol.hpp) in a small part of its time, again and again. Damage ends the process, which
-// restarts and heals.
+// STORE WATCH: scrubs the store (storage/verification/patrol.hpp) in a small part of its time, again and again. Damage
+// ends the process, which restarts and heals.
 
 #include "storage/verification/patrol.hpp"
 
@@ -13,7 +13,7 @@ class store_watch {
 public:
   /// A pass begins so long after the one before began, or when that has ended. `store` outlives this.
   store_watch(const storage::environment& store, std::filesystem::path data, std::chrono::seconds every)
-    : patrol_{store}, data_{std::move(data)}, every_{every} {}
+      : patrol_{store}, data_{std::move(data)}, every_{every} {}
 
   /// Reads one slice, and returns the pause before the next. Throws storage_failure.
   std::chrono::microseconds step();

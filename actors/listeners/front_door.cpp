@@ -12,12 +12,13 @@ namespace signet {
 
 namespace {
 
-void add_listener(std::vector<listen_at>& out, channel_kind kind, const std::string& text, const listener_settings& from) {
+void add_listener(std::vector<listen_at>& out, channel_kind kind, const std::string& text,
+                  const listener_settings& from) {
   if (text.empty())
     return;
   auto parsed = parse_listener(text);
   if (!parsed)
-    return;  // settings have been checked
+    return; // settings have been checked
   listen_at at;
   at.kind = kind;
   at.address = parsed->host;
@@ -56,7 +57,7 @@ struct front_door_state {
   }
 };
 caf::behavior keep_door(caf::stateful_actor<front_door_state>* self, std::shared_ptr<bridge> held,
-                         std::function<std::shared_ptr<bridge>()> open, replica_actor replica) {
+                        std::function<std::shared_ptr<bridge>()> open, replica_actor replica) {
   supervision::guard(self);
   self->state.held = std::move(held);
   self->state.open = std::move(open);
@@ -70,7 +71,8 @@ caf::behavior keep_door(caf::stateful_actor<front_door_state>* self, std::shared
 
 } // namespace
 
-caf::actor front_door::open(caf::actor_system& system, const node_settings& settings, const std::shared_ptr<session_services>& services) {
+caf::actor front_door::open(caf::actor_system& system, const node_settings& settings,
+                            const std::shared_ptr<session_services>& services) {
   {
     const std::lock_guard lock(mutex_);
     take(settings, *services);
@@ -78,11 +80,12 @@ caf::actor front_door::open(caf::actor_system& system, const node_settings& sett
   auto open = [this, &system] {
     std::unique_lock lock(mutex_);
     auto made = std::make_shared<bridge>(how_);
-    auto opened = made->start([this, &system](client_link_ptr link) { return spawn_session(system, services_.load(), std::move(link)); });
+    auto opened = made->start(
+        [this, &system](client_link_ptr link) { return spawn_session(system, services_.load(), std::move(link)); });
     if (opened)
       bridge_ = made;
     lock.unlock();
-    tell_first(opened);  // after the door stands: whoever waits asks at once where it listens
+    tell_first(opened); // after the door stands: whoever waits asks at once where it listens
     if (!opened)
       throw std::runtime_error(render(opened.error()));
     restoring = false;
@@ -96,7 +99,8 @@ caf::actor front_door::open(caf::actor_system& system, const node_settings& sett
     tell_first({});
   else
     made = open();
-  return system.spawn<caf::detached>(keep_door, made, std::function<std::shared_ptr<bridge>()>{open}, services->replica);
+  return system.spawn<caf::detached>(keep_door, made, std::function<std::shared_ptr<bridge>()>{open},
+                                     services->replica);
 }
 
 void front_door::take(const node_settings& settings, session_services services) {
@@ -133,7 +137,7 @@ void front_door::close() {
   if (bridge_)
     bridge_->stop();
   bridge_.reset();
-  services_.store(nullptr);  // they hold actors
+  services_.store(nullptr); // they hold actors
 }
 
 std::shared_ptr<bridge> front_door::standing() const {
@@ -147,7 +151,7 @@ std::vector<std::pair<std::string, std::uint16_t>> front_door::listening() const
     for (const auto& at : door->listening()) {
       const bool v6 = at.address.find(':') != std::string::npos;
       out.push_back({std::string(scheme_of(at.kind)) + "://" + (v6 ? "[" + at.address + "]" : at.address) + ":" +
-                       std::to_string(at.port),
+                         std::to_string(at.port),
                      at.port});
     }
   return out;

@@ -1,6 +1,7 @@
 #pragma once
-// FRONT DOOR: holds the bridge while it runs. Last in the tree: whenever something in front of it is started anew, so is the bridge, and
-// every client attaches anew to actors that live. On a node that is still joining it waits for membership and a leader first.
+// FRONT DOOR: holds the bridge while it runs. Last in the tree: whenever something in front of it is started anew, so
+// is the bridge, and every client attaches anew to actors that live. On a node that is still joining it waits for
+// membership and a leader first.
 
 #include "actors/bridge/bridge.hpp"
 #include "actors/session/session.hpp"
@@ -14,7 +15,8 @@ namespace signet {
 class front_door {
 public:
   /// Starts the actor, and listens unless the node is joining or restoring. Throws if a listener cannot be opened.
-  caf::actor open(caf::actor_system& system, const node_settings& settings, const std::shared_ptr<session_services>& services);
+  caf::actor open(caf::actor_system& system, const node_settings& settings,
+                  const std::shared_ptr<session_services>& services);
   /// Once: what has become of the first open().
   status wait_for_first();
   /// Certificates, proxies and limits for connections from now on. After an error the old ones stay.
@@ -26,7 +28,7 @@ public:
   /// URL and port of each listener.
   std::vector<std::pair<std::string, std::uint16_t>> listening() const;
 
-  std::atomic<bool> joining{false}, restoring{false};  ///< until it has been opened
+  std::atomic<bool> joining{false}, restoring{false}; ///< until it has been opened
 
 private:
   void take(const node_settings& settings, session_services services);

@@ -60,7 +60,8 @@ std::optional<cursor_asked> cursor_rounds::question(const storage::peer_request&
 
 void cursor_rounds::answer(const storage::peer_request& question) {
   const auto number = std::get<peer::admin_request>(question.what).number;
-  (void)replicator_.send(question.from, peer::admin_answer{number, true, json{{"applied", value(replicator_.applied())}}.dump()});
+  (void)replicator_.send(question.from,
+                         peer::admin_answer{number, true, json{{"applied", value(replicator_.applied())}}.dump()});
 }
 
 } // namespace signet

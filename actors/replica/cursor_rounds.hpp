@@ -2,9 +2,9 @@
 // CURSOR ROUNDS: what a device has acknowledged at other nodes, before its cursor is read here.
 //
 // The problem: every node gathers acknowledgements for a moment before it writes them. A device that goes on at another
-// node at once would be given again what it has dealt with. The idea: the node that it comes to asks all others to write
-// what they have gathered of this device, and reads its cursor when it has applied as much of the log as they had then.
-// Nobody has to answer: a node may be dead, or too old to know the question. Whoever waits has a time limit.
+// node at once would be given again what it has dealt with. The idea: the node that it comes to asks all others to
+// write what they have gathered of this device, and reads its cursor when it has applied as much of the log as they had
+// then. Nobody has to answer: a node may be dead, or too old to know the question. Whoever waits has a time limit.
 //
 // The question is an admin_request {"do": "cursor", "identity": HEX, "device": HEX}, its answer {"applied": INDEX}.
 // Decides nothing else; one thread.

@@ -6,10 +6,12 @@
 
 namespace signet {
 
-/// Wraps the callback of a request. If all copies of the result are destroyed before one was called, for example because the service has
-/// crashed, `if_lost` is called on the thread that destroys the last one. So the requester never waits forever. `if_lost` must not throw.
+/// Wraps the callback of a request. If all copies of the result are destroyed before one was called, for example
+/// because the service has crashed, `if_lost` is called on the thread that destroys the last one. So the requester
+/// never waits forever. `if_lost` must not throw.
 template <class... Arguments>
-std::function<void(Arguments...)> answer_or_else(std::function<void(Arguments...)> answer, std::function<void()> if_lost) {
+std::function<void(Arguments...)> answer_or_else(std::function<void(Arguments...)> answer,
+                                                 std::function<void()> if_lost) {
   struct pending {
     explicit pending(std::function<void()> call) : if_lost{std::move(call)} {}
     ~pending() {

@@ -9,16 +9,16 @@ namespace signet {
 struct fetch_for_bot {
   std::uint64_t id = 0;
   bots::http_wanted wanted;
-  std::optional<request_progress> progress{};  ///< of an earlier attempt
+  std::optional<request_progress> progress{}; ///< of an earlier attempt
 };
 
 struct bot_fetched {
   enum class kind : std::uint8_t { answered, away, refused };
   std::uint64_t id = 0;
   kind how = kind::answered;
-  std::string text;  ///< bots::to_answer, or why there is none
+  std::string text; ///< bots::to_answer, or why there is none
   std::optional<request_progress> progress{};
-  std::uint64_t retry_after_ms = 0;  ///< as the service has asked
+  std::uint64_t retry_after_ms = 0; ///< as the service has asked
 };
 
 } // namespace signet

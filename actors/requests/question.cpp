@@ -29,7 +29,9 @@ void question::answer(json what, bytes_view behind) const {
 
 void question::answer(ec code) const { answer(code == ec::ok ? json::object() : json{{"error", name(code)}}); }
 
-void question::refuse(const error& why) const { why.context.empty() ? answer(why.code) : answer({{"error", name(why.code)}, {"detail", why.context}}); }
+void question::refuse(const error& why) const {
+  why.context.empty() ? answer(why.code) : answer({{"error", name(why.code)}, {"detail", why.context}});
+}
 
 void question::attend(const std::function<void()>& work) const {
   if (!fields.is_object())

@@ -1,5 +1,6 @@
 #pragma once
-// A request on one of the topics that speak JSON (docs/protocol.md, 16.2): an object, and perhaps a line feed and bytes.
+// A request on one of the topics that speak JSON (docs/protocol.md, 16.2): an object, and perhaps a line feed and
+// bytes.
 
 #include "messages/entries/entries.hpp"
 #include "messages/util/json_fields.hpp"
@@ -17,9 +18,9 @@ struct question {
   std::size_t answer_bytes_max = 0;
   /// See desk_said.
   std::function<void(bytes answer, bytes when_full)> tell;
-  json fields{};  ///< not an object: it could not be read
+  json fields{}; ///< not an object: it could not be read
   shared_bytes payload{};
-  bytes_view data{};  ///< in `payload`, behind the object
+  bytes_view data{}; ///< in `payload`, behind the object
 
   void read(bytes raw);
   void answer(json what = json::object(), bytes_view behind = {}) const;
@@ -31,7 +32,9 @@ struct question {
 
   // These throw json_fields::wrong_field.
   bool has(const char* name) const { return fields.contains(name); }
-  std::uint64_t number(const char* name, std::uint64_t max = UINT64_MAX) const { return json_fields::number(fields, name, max); }
+  std::uint64_t number(const char* name, std::uint64_t max = UINT64_MAX) const {
+    return json_fields::number(fields, name, max);
+  }
   bytes octets(const char* name, std::size_t size_max) const;
   std::vector<permalink> people(const char* name) const;
   template <class Id>

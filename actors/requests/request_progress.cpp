@@ -10,7 +10,9 @@ namespace {
 
 constexpr std::string_view progress_prefix = "signet:progress/";
 
-std::string progress_name(std::string_view request_name) { return std::string{progress_prefix} + hash(label::actor, as_bytes(request_name)).hex().substr(0, 32); }
+std::string progress_name(std::string_view request_name) {
+  return std::string{progress_prefix} + hash(label::actor, as_bytes(request_name)).hex().substr(0, 32);
+}
 
 bytes encode_progress(const request_progress& what) {
   bytes out(1, what.has_left_origin ? 1 : 0);
@@ -34,12 +36,14 @@ request_progress decode_progress(bytes_view raw) {
 
 } // namespace
 
-std::optional<request_progress> find_progress(const std::vector<bot_outside_call>& outside, std::string_view request_name) {
+std::optional<request_progress> find_progress(const std::vector<bot_outside_call>& outside,
+                                              std::string_view request_name) {
   const auto found = std::ranges::find(outside, progress_name(request_name), &bot_outside_call::name);
   return found == outside.end() ? std::nullopt : std::optional{decode_progress(found->answer)};
 }
 
-void record_progress(std::vector<bot_outside_call>& outside, std::string_view request_name, const std::optional<request_progress>& progress) {
+void record_progress(std::vector<bot_outside_call>& outside, std::string_view request_name,
+                     const std::optional<request_progress>& progress) {
   const auto name = progress_name(request_name);
   std::erase_if(outside, [&](const bot_outside_call& each) { return each.name == name; });
   if (progress)

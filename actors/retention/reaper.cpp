@@ -1,8 +1,8 @@
 #include "actors/retention/reaper.hpp"
 
 #include "actors/supervision/guard.hpp"
-#include "storage/retention/steps.hpp"
 #include "storage/lmdb/damage.hpp"
+#include "storage/retention/steps.hpp"
 
 namespace signet {
 namespace {
@@ -15,25 +15,29 @@ constexpr auto idle_rest = 500ms, rest_between_steps = 10ms;
 constexpr std::uint64_t gathered_ms = 3'000;
 
 void propose_step(reaper_self self, wall_ms until, bool from_reserve) {
-  const forgetting step{.what = forgetting::kind::step, .place = from_reserve ? storage::small_step_budget : storage::step_budget, .until = until};
+  const forgetting step{.what = forgetting::kind::step,
+                        .place = from_reserve ? storage::small_step_budget : storage::step_budget,
+                        .until = until};
   self->request(self->state.services.replica, 10s, propose_entry{share(forgetting_entry(step)), from_reserve, true})
-    .then([=](const entry_result&) { self->delayed_send(self, rest_between_steps, tick_atom_v); },
-          [=](const caf::error& why) {
-            // Beside a reader freed pages are not used again, and steps would eat the room that the next ones need.
-            if (!from_reserve && from_caf(why).code == ec::disk_full && self->state.services.store->readers().empty())
-              return propose_step(self, until, true);
-            self->delayed_send(self, idle_rest, tick_atom_v);
-          });
+      .then([=](const entry_result&) { self->delayed_send(self, rest_between_steps, tick_atom_v); },
+            [=](const caf::error& why) {
+              // Beside a reader freed pages are not used again, and steps would eat the room that the next ones need.
+              if (!from_reserve && from_caf(why).code == ec::disk_full && self->state.services.store->readers().empty())
+                return propose_step(self, until, true);
+              self->delayed_send(self, idle_rest, tick_atom_v);
+            });
 }
 
 /// `then` gets whether the entry was applied.
 void propose_deletion(reaper_self self, bytes entry, const std::function<void(bool)>& then) {
   self->request(self->state.services.replica, 10s, propose_entry{share(std::move(entry)), true, true})
-    .then([=](const entry_result& applied) { then(applied.code == ec::ok); }, [=](const caf::error&) { then(false); });
+      .then([=](const entry_result& applied) { then(applied.code == ec::ok); },
+            [=](const caf::error&) { then(false); });
 }
 
 void rest(reaper_self self, bool has_more) {
-  self->delayed_send(self, has_more || self->state.services.restored->is_closed() ? rest_between_steps : idle_rest, tick_atom_v);
+  self->delayed_send(self, has_more || self->state.services.restored->is_closed() ? rest_between_steps : idle_rest,
+                     tick_atom_v);
 }
 
 void with_store(reaper_self self, const std::function<void(const storage::read_txn&)>& work) {
@@ -56,7 +60,9 @@ void step_if_due(reaper_self self, const storage::read_txn& txn, bool searches_o
 
 void look_for_work(reaper_self self, const storage::read_txn& txn) {
   const auto& services = self->state.services;
-  if (auto erasures = services.restored->is_closed() ? services.restored->step(txn, *services.clock, self->state.now.majority) : std::nullopt)
+  if (auto erasures = services.restored->is_closed()
+                          ? services.restored->step(txn, *services.clock, self->state.now.majority)
+                          : std::nullopt)
     return propose_deletion(self, std::move(*erasures), [self](bool is_applied) {
       if (is_applied)
         self->state.services.restored->applied();
@@ -67,7 +73,9 @@ void look_for_work(reaper_self self, const storage::read_txn& txn) {
     return step_if_due(self, txn, self->state.now.surely && !self->state.copies.is_at_end());
   propose_deletion(self, copies_found_entry(*found), [self](bool is_applied) {
     // Copies that are logged late are deleted late. That must not hold up everything else.
-    with_store(self, [&](const storage::read_txn& later) { step_if_due(self, later, is_applied && !self->state.copies.is_at_end()); });
+    with_store(self, [&](const storage::read_txn& later) {
+      step_if_due(self, later, is_applied && !self->state.copies.is_at_end());
+    });
   });
 }
 

@@ -1,8 +1,8 @@
 #include "actors/retention/restore_gate.hpp"
 
-#include "storage/retention/steps.hpp"
-#include "storage/metadata/rows.hpp"
 #include "storage/backup/restore_note.hpp"
+#include "storage/metadata/rows.hpp"
+#include "storage/retention/steps.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
@@ -16,8 +16,8 @@ constexpr const char* waits_for_deletion = "wait: it deletes what has expired or
 } // namespace
 
 restore_gate::restore_gate(std::filesystem::path data, std::optional<storage::erasure_list> note)
-  : data_{std::move(data)}, erasures_{note ? std::move(note->erasures) : std::vector<erasure>{}}, is_closed_{note.has_value()},
-    waits_for_{note ? waits_for_deletion : ""} {}
+    : data_{std::move(data)}, erasures_{note ? std::move(note->erasures) : std::vector<erasure>{}},
+      is_closed_{note.has_value()}, waits_for_{note ? waits_for_deletion : ""} {}
 
 std::string restore_gate::waits_for() const {
   const std::lock_guard lock{mutex_};
@@ -43,10 +43,12 @@ std::optional<bytes> restore_gate::step(const storage::read_txn& txn, node_clock
     until_ = clock.wall();
   const bool knows_copies = storage::find_level(txn) >= storage::level_of_copies;
   if (erasures_done_ < erasures_.size() && !knows_copies)
-    return wait("start all members with this release, or remove those that are gone: the listed erasures need feature level 3");
+    return wait(
+        "start all members with this release, or remove those that are gone: the listed erasures need feature level 3");
   wait(waits_for_deletion);
   if (erasures_done_ < erasures_.size())
-    return erasures_restored_entry(std::span{erasures_}.subspan(erasures_done_, std::min(erasures_.size() - erasures_done_, deletions_per_entry_max)));
+    return erasures_restored_entry(std::span{erasures_}.subspan(
+        erasures_done_, std::min(erasures_.size() - erasures_done_, deletions_per_entry_max)));
   (void)copies_.step(txn);
   if ((knows_copies && copies_.complete_up_to() < restored) || storage::is_step_due(txn, until_))
     return std::nullopt;

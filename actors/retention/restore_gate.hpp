@@ -1,10 +1,10 @@
 #pragma once
-// RESTORE GATE: a restored store holds what has expired or was erased since its backup. Until that is deleted again, the node lets no client in
-// and runs no bot. The reaper steps the gate; any thread may ask whether it is closed.
+// RESTORE GATE: a restored store holds what has expired or was erased since its backup. Until that is deleted again,
+// the node lets no client in and runs no bot. The reaper steps the gate; any thread may ask whether it is closed.
 
 #include "actors/clock/node_clock.hpp"
-#include "storage/retention/copy_search.hpp"
 #include "storage/backup/erasure_list.hpp"
+#include "storage/retention/copy_search.hpp"
 
 #include <mutex>
 
@@ -30,7 +30,7 @@ private:
   std::vector<erasure> erasures_;
   std::size_t erasures_done_ = 0;
   storage::copy_search copies_;
-  wall_ms until_{};  // what was over at this time must be gone
+  wall_ms until_{}; // what was over at this time must be gone
   std::atomic<bool> is_closed_;
   mutable std::mutex mutex_;
   std::string waits_for_;

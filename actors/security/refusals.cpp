@@ -10,54 +10,71 @@ namespace signet {
 namespace {
 
 struct advice_row {
-  std::string_view kind, detail, next;  ///< empty: any. A detail stands for all that begin with it
+  std::string_view kind, detail, next; ///< empty: any. A detail stands for all that begin with it
 };
 
 /// The first that fits. What has none is no refusal.
 constexpr advice_row advice_rows[] = {
-  {"", "banned", "this identity is banned; signet member unban lets it in again"},
-  {"", "not_invited", "newcomers need an invitation that has neither ended nor been used up, in a cluster that is not closed: signet member invite, or add"},
-  {"", "revoked_key", "the identity has removed this key; use one of its newest version"},
-  {"", "wrong_key_purpose", "use a key that was published for signing"},
-  {"login_failed", "will", "connect without a will: a message that is signed in advance would have a stale number"},
-  {"login_failed", "client_id", "name a client identifier of 1 to 128 bytes"},
-  {"login_failed", "method", "the authentication method is signet-ed25519, or none with a token as password"},
-  {"login_failed", "first_packet", "send CONNECT within 5 s"},
-  {"login_failed", "malformed_identity", "hand in the first version of the identity, with a proof for each key"},
-  {"login_failed", "malformed", "the user name is the permalink, the password a token (signet token --as NAME --options); a hello names the channel of the listener"},
-  {"login_failed", "unknown_key", "publish the identity first (signet id publish NAME), or hand it in with the login"},
-  {"login_failed", "foreign_cluster", "make the token with the id of this cluster, which signet status prints"},
-  {"login_failed", "foreign_client_id", "connect with the client identifier for which the token was made: signet token --client-id ID"},
-  {"login_failed", "token_life", "make a token with a shorter life, or raise sessions.token_s or sessions.reusable_token_s"},
-  {"login_failed", "token_", "make a fresh token, and look at the clock of the client"},
-  {"login_failed", "reusable_token", "reusable tokens need TLS or this machine, and sessions.reusable_tokens"},
-  {"login_failed", "", "sign with a key of the identity that the login names: docs/protocol.md, sections 4 and 5"},
-  {"replayed_login", "", "a token is good for one connection; make a new one, or for a client that reconnects: signet token --reusable"},
-  {"challenge_expired", "", "answer the challenge within 10 s"},
-  {"takeover_storm", "", "two clients use one client identifier; give each its own"},
-  {"permission_denied", "qos_2", "publish with QoS 1: the numbers of a lane make each message count once"},
-  {"permission_denied", "retain", "publish without retain: inboxes keep messages"},
-  {"permission_denied", "publish", "publish batches to signet/v1/outbox; there are also ack, session, identity and seal"},
-  {"permission_denied", "subscribe", "subscribe without wildcards to signet/v1/inbox, receipts, session, identity or seal; status and metrics need a grant"},
-  {"permission_denied", "position", "acknowledge only positions that were delivered"},
-  {"permission_denied", "", "sign batches with a key of the identity that has logged in"},
-  {"bad_signature", "", "compare what is signed with tests/vectors/envelope; docs/protocol.md, sections 2 and 3"},
-  {"malformed_payload", "", "payloads are those of docs/protocol.md, section 7, never plain text; signet encode makes a batch"},
-  {"malformed_packet", "", "this breaks MQTT or a limit of docs/protocol.md, section 12"},
-  {"rate_limit", "", "wait; if this is honest use, raise it under [limits], or name your proxy in listen.proxies, and reload"},
-  {"quota", "inbox_bytes", "the recipient has to read and acknowledge; or raise it: signet member quota"},
-  {"quota", "", "it works again at midnight UTC; or raise it: signet member quota"},
-  {"slow_consumer", "", "the client has to read; it may come again and loses nothing"},
-  {"message", "not_for_here", "the recipient is not published here, or the body names another cluster id"},
-  {"message", "gap", "send from the number on that the receipt expects"},
-  {"message", "fork", "another message stands under this number: keep number and link of each lane, and use a key in one place only"},
-  {"message", "too_large", "a body has at most 196,608 bytes"},
-  {"message", "", "a body is canonical and names its signer's identity as author: docs/protocol.md, sections 1.1 and 3.2"},
-  {"connection", "tls", "connect with TLS 1.2 or newer, and trust the authority of this node's certificate"},
-  {"connection", "origin", "add the origin of the page to listen.origins"},
-  {"connection", "websocket", "open a WebSocket at /mqtt with the subprotocol mqtt, and send binary frames"},
-  {"connection", "proxy_header", "let the proxy send the PROXY protocol 1 or 2, or addresses in X-Forwarded-For"},
-  {"connection", "", "this is no CONNECT of MQTT 3.1.1 or 5: TLS or a WebSocket at a plain port, or a proxy that is not in listen.proxies?"},
+    {"", "banned", "this identity is banned; signet member unban lets it in again"},
+    {"", "not_invited",
+     "newcomers need an invitation that has neither ended nor been used up, in a cluster that is not closed: signet "
+     "member invite, or add"},
+    {"", "revoked_key", "the identity has removed this key; use one of its newest version"},
+    {"", "wrong_key_purpose", "use a key that was published for signing"},
+    {"login_failed", "will", "connect without a will: a message that is signed in advance would have a stale number"},
+    {"login_failed", "client_id", "name a client identifier of 1 to 128 bytes"},
+    {"login_failed", "method", "the authentication method is signet-ed25519, or none with a token as password"},
+    {"login_failed", "first_packet", "send CONNECT within 5 s"},
+    {"login_failed", "malformed_identity", "hand in the first version of the identity, with a proof for each key"},
+    {"login_failed", "malformed",
+     "the user name is the permalink, the password a token (signet token --as NAME --options); a hello names the "
+     "channel of the listener"},
+    {"login_failed", "unknown_key",
+     "publish the identity first (signet id publish NAME), or hand it in with the login"},
+    {"login_failed", "foreign_cluster", "make the token with the id of this cluster, which signet status prints"},
+    {"login_failed", "foreign_client_id",
+     "connect with the client identifier for which the token was made: signet token --client-id ID"},
+    {"login_failed", "token_life",
+     "make a token with a shorter life, or raise sessions.token_s or sessions.reusable_token_s"},
+    {"login_failed", "token_", "make a fresh token, and look at the clock of the client"},
+    {"login_failed", "reusable_token", "reusable tokens need TLS or this machine, and sessions.reusable_tokens"},
+    {"login_failed", "", "sign with a key of the identity that the login names: docs/protocol.md, sections 4 and 5"},
+    {"replayed_login", "",
+     "a token is good for one connection; make a new one, or for a client that reconnects: signet token --reusable"},
+    {"challenge_expired", "", "answer the challenge within 10 s"},
+    {"takeover_storm", "", "two clients use one client identifier; give each its own"},
+    {"permission_denied", "qos_2", "publish with QoS 1: the numbers of a lane make each message count once"},
+    {"permission_denied", "retain", "publish without retain: inboxes keep messages"},
+    {"permission_denied", "publish",
+     "publish batches to signet/v1/outbox; there are also ack, session, identity and seal"},
+    {"permission_denied", "subscribe",
+     "subscribe without wildcards to signet/v1/inbox, receipts, session, identity or seal; status and metrics need a "
+     "grant"},
+    {"permission_denied", "position", "acknowledge only positions that were delivered"},
+    {"permission_denied", "", "sign batches with a key of the identity that has logged in"},
+    {"bad_signature", "", "compare what is signed with tests/vectors/envelope; docs/protocol.md, sections 2 and 3"},
+    {"malformed_payload", "",
+     "payloads are those of docs/protocol.md, section 7, never plain text; signet encode makes a batch"},
+    {"malformed_packet", "", "this breaks MQTT or a limit of docs/protocol.md, section 12"},
+    {"rate_limit", "",
+     "wait; if this is honest use, raise it under [limits], or name your proxy in listen.proxies, and reload"},
+    {"quota", "inbox_bytes", "the recipient has to read and acknowledge; or raise it: signet member quota"},
+    {"quota", "", "it works again at midnight UTC; or raise it: signet member quota"},
+    {"slow_consumer", "", "the client has to read; it may come again and loses nothing"},
+    {"message", "not_for_here", "the recipient is not published here, or the body names another cluster id"},
+    {"message", "gap", "send from the number on that the receipt expects"},
+    {"message", "fork",
+     "another message stands under this number: keep number and link of each lane, and use a key in one place only"},
+    {"message", "too_large", "a body has at most 196,608 bytes"},
+    {"message", "",
+     "a body is canonical and names its signer's identity as author: docs/protocol.md, sections 1.1 and 3.2"},
+    {"connection", "tls", "connect with TLS 1.2 or newer, and trust the authority of this node's certificate"},
+    {"connection", "origin", "add the origin of the page to listen.origins"},
+    {"connection", "websocket", "open a WebSocket at /mqtt with the subprotocol mqtt, and send binary frames"},
+    {"connection", "proxy_header", "let the proxy send the PROXY protocol 1 or 2, or addresses in X-Forwarded-For"},
+    {"connection", "",
+     "this is no CONNECT of MQTT 3.1.1 or 5: TLS or a WebSocket at a plain port, or a proxy that is not in "
+     "listen.proxies?"},
 };
 
 struct refusal_book {
@@ -79,7 +96,9 @@ refusal_book& the_book() {
 }
 
 void write_refusal(const refusal_book::count& of, std::uint64_t count) {
-  const auto field = [](const char* name, const std::string& text) { return text.empty() ? "" : fmt::format(" {}={}", name, text); };
+  const auto field = [](const char* name, const std::string& text) {
+    return text.empty() ? "" : fmt::format(" {}={}", name, text);
+  };
   spdlog::info("refused kind={}{} count={}{}{} next=\"{}\"", of.last.kind, field("reason", of.last.detail), count,
                field("identity", to_hex(of.last.subject)), field("from", of.last.source), of.next);
 }

@@ -1,6 +1,7 @@
 #pragma once
-// REFUSALS: a client learns little of why it was turned away, on purpose or because its MQTT has no words. The node's log says it, with
-// what to do: the first one of a reason at once, further ones as a count. One for the process, as the log is; any thread.
+// REFUSALS: a client learns little of why it was turned away, on purpose or because its MQTT has no words. The node's
+// log says it, with what to do: the first one of a reason at once, further ones as a count. One for the process, as the
+// log is; any thread.
 #include "messages/events.hpp"
 
 namespace signet {

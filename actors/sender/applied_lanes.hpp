@@ -2,8 +2,8 @@
 // What the lane gate asks, answered by the views.
 
 #include "actors/sender/lane_gate.hpp"
-#include "storage/retention/erasure.hpp"
 #include "storage/metadata/rows.hpp"
+#include "storage/retention/erasure.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/read.hpp"
 
@@ -12,7 +12,8 @@ namespace signet {
 /// The applied state, through one short read transaction.
 class applied_lanes final : public lane_lookup {
 public:
-  explicit applied_lanes(const storage::read_txn& txn, const storage::allowance* may = nullptr) : txn_{txn}, may_{may} {}
+  explicit applied_lanes(const storage::read_txn& txn, const storage::allowance* may = nullptr)
+      : txn_{txn}, may_{may} {}
   lane_tail tail(const lane_id& lane) override {
     auto found = storage::read_lane(txn_, lane);
     return {found.n, found.link};
@@ -20,7 +21,9 @@ public:
   storage::standing_message standing(const lane_id& lane, lane_number n) override {
     return storage::find_message(txn_, lane, n).value_or(storage::standing_message{});
   }
-  bool recipient_known(const permalink& who) override { return storage::find_identity(txn_, who) && !storage::is_erased(txn_, who); }
+  bool recipient_known(const permalink& who) override {
+    return storage::find_identity(txn_, who) && !storage::is_erased(txn_, who);
+  }
   bool is_over_quota(const permalink& who) override { return may_ && (!may_->used_up().empty() || may_->is_full(who)); }
   bool fork_known(const lane_id& lane, lane_number n, const link& refused) override {
     return storage::get<storage::table::forks>(txn_, {lane, n, refused}).has_value();

@@ -44,7 +44,7 @@ void session_core::pump_delivery() {
     return;
   if (queued_ < settings_.output_pause_bytes)
     output_paused_ = false;
-  std::optional<inbox_position> end;  // the views do not change within a step
+  std::optional<inbox_position> end; // the views do not change within a step
   while (queued_ < settings_.output_pause_bytes) {
     if (auto again = delivery_.take_resend()) {
       if (!standing() || !deliver(again->first, again->last, resend_bytes_max_, &*again))
@@ -58,11 +58,14 @@ void session_core::pump_delivery() {
     if (delivery_.next() > *end || !standing() || ration_.room() == 0)
       return;
     const bool is_rationed = facts_.asks_pulse && ration_.room() < payload_bytes_max_;
-    if (!deliver(delivery_.next(), is_rationed ? around_.reads.last_within(key_.identity, delivery_.next(), ration_.room()) : *end, payload_bytes_max_, nullptr))
+    if (!deliver(delivery_.next(),
+                 is_rationed ? around_.reads.last_within(key_.identity, delivery_.next(), ration_.room()) : *end,
+                 payload_bytes_max_, nullptr))
       return;
   }
   // The link has enough to write. Who takes nothing of it for too long is not waiting but stuck.
-  if (const auto before = std::exchange(paused_with_, queued_); !std::exchange(output_paused_, true) || queued_ < before)
+  if (const auto before = std::exchange(paused_with_, queued_);
+      !std::exchange(output_paused_, true) || queued_ < before)
     paused_since_ = now_.steady;
   if (now_.steady >= paused_since_ + settings_.output_stalled_ms) {
     report(security_kind::slow_consumer, "stalled");
@@ -128,7 +131,7 @@ void session_core::pump_pictures() {
   if (!subscribed_.watches()) {
     next_picture_ = never;
   } else if (queued_ >= settings_.output_pause_bytes) {
-    next_picture_ = now_.steady + settings_.picture_ms;  // who is slow gets fewer of them
+    next_picture_ = now_.steady + settings_.picture_ms; // who is slow gets fewer of them
   } else {
     picture_asked_ = true;
     put(out::ask_picture{});
@@ -154,7 +157,7 @@ void session_core::publish_if_subscribed(topic_role role, bytes payload) {
   mqtt::publish packet;
   packet.topic = topic_of(role);
   if (payload.size() + publish_overhead > facts_.packet_bytes_max)
-    return;  // never sent [3.1.2-24]; its PUBACK says enough to ask again
+    return; // never sent [3.1.2-24]; its PUBACK says enough to ask again
   packet.payload = std::move(payload);
   send(std::move(packet));
 }

@@ -21,14 +21,17 @@ constexpr double desk_lookups_per_second = 4'000;
 } // namespace
 
 session_desks::session_desks(caf::event_based_actor* session, const session_services& services, const session_key& key)
-  : session_{session}, services_{services}, key_{key}, seat_{services.signals->sit_down(key.identity, session->address())},
-    lookups_{desk_lookups_per_second, desk_lookups_per_second} {}
+    : session_{session}, services_{services}, key_{key},
+      seat_{services.signals->sit_down(key.identity, session->address())}, lookups_{desk_lookups_per_second,
+                                                                                    desk_lookups_per_second} {}
 
 session_desks::~session_desks() { services_.signals->get_up(seat_); }
 
 void session_desks::ask(out::ask_desk what) {
-  question asked{key_.identity, key_.device, what.answer_bytes_max, [role = what.role, to = session_->address()](bytes payload, bytes when_full) {
-                   caf::anon_send(caf::actor_cast<caf::actor>(to), desk_said{role, std::move(payload), true, std::move(when_full)});
+  question asked{key_.identity, key_.device, what.answer_bytes_max,
+                 [role = what.role, to = session_->address()](bytes payload, bytes when_full) {
+                   caf::anon_send(caf::actor_cast<caf::actor>(to),
+                                  desk_said{role, std::move(payload), true, std::move(when_full)});
                  }};
   asked.read(std::move(what.payload));
   if (storage::find_level(services_.disk->read()) == level_first)
@@ -80,16 +83,20 @@ void session_desks::name_reader(const question& asked) {
   if (!may(records_, asked))
     return;
   const auto txn = services_.disk->read();
-  if (const auto code = storage::judge_reader(txn, *record); code != ec::ok || std::ranges::count(storage::read_readers(txn, asked.who), *record) > 0)
+  if (const auto code = storage::judge_reader(txn, *record);
+      code != ec::ok || std::ranges::count(storage::read_readers(txn, asked.who), *record) > 0)
     return asked.answer(code);
   const std::chrono::milliseconds patience{services_.settings.entry_timeout_ms};
   session_->request(services_.replica, patience, propose_entry{share(reader_named_entry(*record)), false, true})
-    .then([asked](const entry_result& applied) { asked.answer(applied.code); }, [asked](const caf::error& why) { asked.answer(from_caf(why).code); });
+      .then([asked](const entry_result& applied) { asked.answer(applied.code); },
+            [asked](const caf::error& why) { asked.answer(from_caf(why).code); });
 }
 
 void session_desks::send_signal(const question& asked) {
   const auto to = asked.id<permalink>("to");
-  const question::json signal{{"from", asked.who.hex()}, {"device", asked.device.hex()}, {"payload", to_base64url(asked.octets("payload", signal_bytes_max))}};
+  const question::json signal{{"from", asked.who.hex()},
+                              {"device", asked.device.hex()},
+                              {"payload", to_base64url(asked.octets("payload", signal_bytes_max))}};
   if (!may(signals_, asked))
     return;
   services_.signals->send(to, as_bytes(signal.dump() + "\n"));

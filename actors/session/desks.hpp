@@ -1,10 +1,10 @@
 #pragma once
 // DESKS: where the requests of one attached session go that speak JSON. Runs in that session.
 
-#include "actors/session/signal_board.hpp"
 #include "actors/session/admission.hpp"
 #include "actors/session/ports.hpp"
 #include "actors/session/session.hpp"
+#include "actors/session/signal_board.hpp"
 
 namespace signet {
 

@@ -1,6 +1,6 @@
 #pragma once
-// LOGIN: from a stranger's CONNECT to a proven session, by a token or by a challenge. Each call says what is to happen next; sending,
-// waiting and deadlines are the session's.
+// LOGIN: from a stranger's CONNECT to a proven session, by a token or by a challenge. Each call says what is to happen
+// next; sending, waiting and deadlines are the session's.
 
 #include "actors/session/mqtt_rules.hpp"
 #include "actors/session/proof.hpp"
@@ -9,10 +9,12 @@ namespace signet {
 
 class session_login {
 public:
-  /// signature_task: to be verified, then take_findings(). auth: to be sent, then take_answer(). The other two are the end.
+  /// signature_task: to be verified, then take_findings(). auth: to be sent, then take_answer(). The other two are the
+  /// end.
   using next = std::variant<signature_task, mqtt::auth, proven, disproved>;
 
-  next take_connect(const mqtt::connect& packet, const connect_facts& facts, const proof_attempt::means& with, random_source& random);
+  next take_connect(const mqtt::connect& packet, const connect_facts& facts, const proof_attempt::means& with,
+                    random_source& random);
   next take_findings(signature_findings found, const proof_attempt::means& with);
   /// Nothing: this AUTH is no answer to the challenge.
   std::optional<signature_task> take_answer(const mqtt::auth& packet);
@@ -25,7 +27,7 @@ private:
   std::optional<std::string> known_nodes_;
   login_challenger challenger_;
   std::optional<digest> password_;
-  std::unique_ptr<proof_attempt> attempt_;  // while a proof is checked
+  std::unique_ptr<proof_attempt> attempt_; // while a proof is checked
 };
 
 } // namespace signet

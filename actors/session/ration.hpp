@@ -1,6 +1,6 @@
 #pragma once
-// RATION: how much of an inbox is on its way to a client that has asked for a pulse. About what its link carries in two seconds, so that
-// receipts and answers do not wait for minutes behind it.
+// RATION: how much of an inbox is on its way to a client that has asked for a pulse. About what its link carries in two
+// seconds, so that receipts and answers do not wait for minutes behind it.
 
 #include "messages/mqtt/packets.hpp"
 #include "messages/seams.hpp"

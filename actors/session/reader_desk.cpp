@@ -6,7 +6,9 @@ namespace signet {
 namespace {
 
 question::json show_reader(const storage::read_txn& txn, const permalink& who) {
-  question::json out{{"who", who.hex()}, {"versions", question::json::array()}, {"records", question::json::array()},
+  question::json out{{"who", who.hex()},
+                     {"versions", question::json::array()},
+                     {"records", question::json::array()},
                      {"bot", storage::find_bot(txn, who).has_value()}};
   for (const auto& version : storage::read_identity_chain(txn, who).versions)
     out["versions"].push_back(to_base64url(version));
@@ -18,12 +20,14 @@ question::json show_reader(const storage::read_txn& txn, const permalink& who) {
 } // namespace
 
 question::json show_readers(const storage::read_txn& txn, const question& asked) {
-  question::json out{{"index", value(storage::read_applied(txn).index)}, {"inbox_end", value(storage::read_inbox_head(txn, asked.who))}};
+  question::json out{{"index", value(storage::read_applied(txn).index)},
+                     {"inbox_end", value(storage::read_inbox_head(txn, asked.who))}};
   if (asked.has("since")) {
     const auto changed = storage::readers_changed(txn, log_index{asked.number("since")});
     out["changed"] = changed ? question::json(*changed) : question::json("all");
   }
-  if (const auto bot = asked.has("bot") ? storage::find_bot_named(txn, json_fields::text(asked.fields, "bot")) : std::nullopt)
+  if (const auto bot =
+          asked.has("bot") ? storage::find_bot_named(txn, json_fields::text(asked.fields, "bot")) : std::nullopt)
     out["bot"] = bot->hex();
   for (const auto& to : asked.people("lanes")) {
     const auto lane = storage::read_lane(txn, {asked.device, to});

@@ -27,7 +27,7 @@ void signal_board::send(const permalink& to, bytes_view payload) {
 void signal_board::pass_on(bytes_view signal) {
   if (signal.size() < permalink::size)
     return;
-  std::vector<caf::actor> sessions;  // outlives the lock: the last handle of a session makes it get up
+  std::vector<caf::actor> sessions; // outlives the lock: the last handle of a session makes it get up
   {
     const std::lock_guard lock{mutex_};
     for (auto [at, end] = seats_.equal_range(*permalink::from(signal.first(permalink::size))); at != end; ++at)

@@ -13,7 +13,8 @@ namespace signet {
 class signal_board {
 public:
   /// `to_other_nodes` gets what their pass_on() takes.
-  explicit signal_board(std::function<void(bytes_view)> to_other_nodes = {}) : to_other_nodes_{std::move(to_other_nodes)} {}
+  explicit signal_board(std::function<void(bytes_view)> to_other_nodes = {})
+      : to_other_nodes_{std::move(to_other_nodes)} {}
 
   using seat = std::multimap<permalink, caf::actor_addr>::iterator;
   seat sit_down(const permalink& who, caf::actor_addr session);

@@ -1,5 +1,6 @@
 #pragma once
-// The current actor of each supervised service. Whoever must outlive a restart of a service looks it up for each request, and keeps no handle.
+// The current actor of each supervised service. Whoever must outlive a restart of a service looks it up for each
+// request, and keeps no handle.
 
 #include "actors/supervision/supervisor.hpp"
 

@@ -6,9 +6,10 @@
 
 namespace signet::supervision {
 
-using periodic_actor = caf::typed_actor<caf::reacts_to<tick_atom>>;  // INTERNAL: run the job
+using periodic_actor = caf::typed_actor<caf::reacts_to<tick_atom>>; // INTERNAL: run the job
 
 /// `run` returns the pause before its next call. If it throws, the actor fails. `first_pause` follows each start.
-child_spec periodic(std::string id, std::chrono::microseconds first_pause, std::function<std::chrono::microseconds()> run);
+child_spec periodic(std::string id, std::chrono::microseconds first_pause,
+                    std::function<std::chrono::microseconds()> run);
 
 } // namespace signet::supervision

@@ -55,7 +55,9 @@ bool leave_waiting_list(context& c, int slot) {
 } // namespace
 
 SIGNET_BOT(clinic) {
-  const auto ask_day = [](context& c, auto wish) -> dialogue { c.reply(co_await c.call("day", day_of(c, wish), wish)); };
+  const auto ask_day = [](context& c, auto wish) -> dialogue {
+    c.reply(co_await c.call("day", day_of(c, wish), wish));
+  };
   on<Book>(ask_day);
   on<Cancel>(ask_day);
   on<Free>(ask_day);
@@ -111,7 +113,7 @@ SIGNET_BOT(clinic) {
 
   day.on<Free>([](context& c, Free::Reader) {
     std::string free = "Free:";
-    c.table<Visit>("slots").all();  // one read in place of forty
+    c.table<Visit>("slots").all(); // one read in place of forty
     for (int slot = 0; slot < slots_a_day; ++slot)
       free += c.table<Visit>("slots").find(slot) ? "" : " " + std::to_string(slot);
     c.reply(free);

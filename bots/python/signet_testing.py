@@ -52,10 +52,18 @@ def _find_excess(request: Json, result: Json) -> str | None:
     """The limits of signet/turn.hpp."""
     sent, timers, mail, rows = (result.get(name, []) for name in ("send", "timers", "mail", "rows"))
     limits = (
-        ("bytes of outside calls and their answers", [sum(len(each["name"]) + _size(each, "answer") for each in result.get("outside", ()))], 64 * KIB),
+        (
+            "bytes of outside calls and their answers",
+            [sum(len(each["name"]) + _size(each, "answer") for each in result.get("outside", ()))],
+            64 * KIB,
+        ),
         ("bytes of state", [_stored_size(result.get("state"))], 64 * KIB),
         ("messages sent in one turn", [len(sent)], 256),
-        ("bytes of a message's type", [len(each.get(name, "").encode()) for each in sent for name in ("type", "content_type")], 128),
+        (
+            "bytes of a message's type",
+            [len(each.get(name, "").encode()) for each in sent for name in ("type", "content_type")],
+            128,
+        ),
         ("bytes of one message", [_size(each) for each in sent], 190 * KIB),
         ("bytes of the messages of one turn", [sum(map(_size, sent))], 448 * KIB),
         ("people to whom one turn sends", [sum(len(each.get("audience", ())) for each in sent)], 10_000),
@@ -63,14 +71,34 @@ def _find_excess(request: Json, result: Json) -> str | None:
         ("bytes in one tell, call or answer", [_size(each) for each in mail], 64 * KIB),
         ("rows changed in one turn", [len(rows)], 1024),
         ("bytes in one row", [_stored_size(each["value"]) for each in rows], 64 * KIB),
-        ("bytes of a key with the name before it", [len(each.get("key", each.get("actor")).encode()) for each in rows + mail], 250),
-        ("bytes of mail and changed rows in one turn", [sum(len(each["actor"]) + _size(each) for each in mail) + sum(map(_row_size, rows))], 448 * KIB),
+        (
+            "bytes of a key with the name before it",
+            [len(each.get("key", each.get("actor")).encode()) for each in rows + mail],
+            250,
+        ),
+        (
+            "bytes of mail and changed rows in one turn",
+            [sum(len(each["actor"]) + _size(each) for each in mail) + sum(map(_row_size, rows))],
+            448 * KIB,
+        ),
         ("timers changed in one turn", [len(timers)], 256),
         ("bytes of a timer's name", [len(each["name"].encode()) for each in timers], 64),
         ("bytes of a timer's payload", [_size(each) for each in timers], 4 * KIB),
         ("reads in one turn", [len(request["ranges"])], 256),
-        ("bytes of rows read in one turn", [sum(_row_size(row) for each in request["ranges"] for row in each["rows"])], 768 * KIB))
-    return next((f"{what}: {max(sizes)}, and {most} are allowed" for what, sizes, most in limits if max(sizes, default=0) > most), None)
+        (
+            "bytes of rows read in one turn",
+            [sum(_row_size(row) for each in request["ranges"] for row in each["rows"])],
+            768 * KIB,
+        ),
+    )
+    return next(
+        (
+            f"{what}: {max(sizes)}, and {most} are allowed"
+            for what, sizes, most in limits
+            if max(sizes, default=0) > most
+        ),
+        None,
+    )
 
 
 def _judge_request(asked: Json) -> str | None:
@@ -90,11 +118,12 @@ def _judge_request(asked: Json) -> str | None:
 @dataclasses.dataclass(eq=False)
 class _Task:
     """Something that waits for its turn."""
+
     cause: Json
     due_ms: float
     order: int
     is_deadline: bool = False
-    follows_retry: bool = False    # an answer whose caller has already had a refusal
+    follows_retry: bool = False  # an answer whose caller has already had a refusal
     letter: "_Letter | None" = None
 
     @property
@@ -109,13 +138,13 @@ class _Task:
 
 @dataclasses.dataclass
 class _Invocation:
-    program: signet_bot.Bot        # on which it continues
+    program: signet_bot.Bot  # on which it continues
     moved: bool = False
     steps: list[Json] | None = dataclasses.field(default_factory=list[Json])  # None: they were erased
     last_number: int = 0
     size: int = 0
     about: str | None = None
-    call: Json | None = None       # that has begun it
+    call: Json | None = None  # that has begun it
     retried: bool = False
 
 
@@ -131,6 +160,7 @@ class _Letter:
 @dataclasses.dataclass
 class _Attempts:
     """A turn that has failed, or has begun to act outside. Nothing else runs before it."""
+
     task: _Task
     since_ms: int
     outside: list[Json]
@@ -183,7 +213,11 @@ class Person:
     def sends_file(self, name: str, content: bytes) -> None:
         file = hashlib.sha256(content).hexdigest()
         self._world._file(file).write_bytes(content)
-        self._world._deliver(self._bot, self.id, {"type": "signet.file", "file": file, "text": json.dumps({"name": name, "size": len(content)})})
+        self._world._deliver(
+            self._bot,
+            self.id,
+            {"type": "signet.file", "file": file, "text": json.dumps({"name": name, "size": len(content)})},
+        )
 
     def connects(self) -> None:
         """Told to bots with a handler for "online" or "offline", with which the person has spoken before. Devices are counted."""
@@ -206,7 +240,9 @@ class Person:
             value = body if type == "text" else json.loads(body)
             if expected in (None, value):
                 return value
-        troubles = "".join(f"; {each['actor']} has failed: {each['error']}\n{each['trace']}" for each in self._world.dead_letters())
+        troubles = "".join(
+            f"; {each['actor']} has failed: {each['error']}\n{each['trace']}" for each in self._world.dead_letters()
+        )
         raise AssertionError(f"{self.name} expects the {type} {expected!r} and has got {came or 'nothing'}{troubles}")
 
     def got_nothing(self) -> None:
@@ -227,7 +263,12 @@ class World:
         self.services: dict[str, Callable[[Json], Any]] = {}
         self._first_bots = bots
         self._bots = {bot.manifest["name"]: bot for bot in bots}
-        self._first, self._seed, self._draw, self._count = next(iter(self._bots)), seed, random.Random(seed), itertools.count(1)
+        self._first, self._seed, self._draw, self._count = (
+            next(iter(self._bots)),
+            seed,
+            random.Random(seed),
+            itertools.count(1),
+        )
         self._conversations: dict[tuple[str, str], _Conversation] = {}
         self._inboxes: dict[tuple[str, str], collections.deque[Json]] = collections.defaultdict(collections.deque)
         self._letters: list[_Letter] = []
@@ -243,8 +284,11 @@ class World:
         return self._actor(kind, key).state
 
     def rows(self, kind: str, key: Any, table: str) -> dict[Any, Any]:
-        return {signet_bot.decode_key(name.partition("/")[2]): row["value"]
-                for name, row in sorted(self._actor(kind, key).rows.items()) if name.startswith(table + "/")}
+        return {
+            signet_bot.decode_key(name.partition("/")[2]): row["value"]
+            for name, row in sorted(self._actor(kind, key).rows.items())
+            if name.startswith(table + "/")
+        }
 
     def dead_letters(self) -> list[Json]:
         """Each has "letter", its number, and "bot", "actor", "error" and "trace"."""
@@ -257,7 +301,9 @@ class World:
             return
         found.outside = [each for each in found.outside if not each["name"].startswith("signet:rejected-safe/")]
         if not any(each.letter is found for each in found.where.waiting):
-            found.where.waiting.append(_Task(found.task.cause, self.now_ms, next(self._count), found.task.is_deadline, letter=found))
+            found.where.waiting.append(
+                _Task(found.task.cause, self.now_ms, next(self._count), found.task.is_deadline, letter=found)
+            )
 
     def drop(self, letter: int) -> None:
         self._forget_letter(self._letter(letter))
@@ -295,7 +341,11 @@ class World:
     def settle(self) -> None:
         """Lets the bots finish. Time moves as far as failed handlers wait; timers and outages are for advance()."""
         self._run_until(self.now_ms)
-        while waits := [each.attempts.next_ms for each in self._conversations.values() if each.attempts and not each.attempts.is_outage]:
+        while waits := [
+            each.attempts.next_ms
+            for each in self._conversations.values()
+            if each.attempts and not each.attempts.is_outage
+        ]:
             self._run_until(min(waits))
 
     def advance(self, ms: int) -> None:
@@ -307,8 +357,13 @@ class World:
         for program, request, result in self._counted:
             again = json.loads(json.dumps(program._witness(copy.deepcopy(request))))
             if again != result:
-                why = again.get("trace") or "the program remembers something between turns, or asks something that cannot be watched"
-                raise AssertionError(f"turn {request['number']} of {request.get('actor', request['user'])} does something else when it runs again: {why}")
+                why = (
+                    again.get("trace")
+                    or "the program remembers something between turns, or asks something that cannot be watched"
+                )
+                raise AssertionError(
+                    f"turn {request['number']} of {request.get('actor', request['user'])} does something else when it runs again: {why}"
+                )
 
     def explore(self, runs: int, scenario: Callable[["World"], None]) -> None:
         """Plays it in new worlds with the seeds 1, 2, 3…"""
@@ -353,7 +408,10 @@ class World:
         if not invocation or invocation.steps is None:
             return
         kept = [[row for row in step["rows"] if row.get("about") not in self._erased] for step in invocation.steps]
-        steps = [step if rows == step["rows"] else {**step, "rows": rows, "lacks_rows": True} for step, rows in zip(invocation.steps, kept)]
+        steps = [
+            step if rows == step["rows"] else {**step, "rows": rows, "lacks_rows": True}
+            for step, rows in zip(invocation.steps, kept)
+        ]
         invocation.steps = None if invocation.about in self._erased else steps
 
     def _add_task(self, where: _Conversation, cause: Json, after_ms: int = 0, follows_retry: bool = False) -> None:
@@ -370,7 +428,12 @@ class World:
         before, self._devices[person] = self._devices[person], max(0, self._devices[person] + devices)
         for name, bot in self._bots.items():
             where = self._conversations.get((name, "user/" + person))
-            if bool(before) != bool(self._devices[person]) and where and where.turns and bot.describe().get("wants_presence"):
+            if (
+                bool(before) != bool(self._devices[person])
+                and where
+                and where.turns
+                and bot.describe().get("wants_presence")
+            ):
                 self._add_task(where, {"presence": {"online": not before}})
 
     def _run_until(self, end_ms: int) -> None:
@@ -379,23 +442,52 @@ class World:
             turns, self.now_ms = (0, int(first)) if first > self.now_ms else (turns + 1, self.now_ms)
             if turns > TURNS_AT_ONCE_MAX:
                 raise AssertionError("this never ends: turns go on and on, and no time passes")
-            due = [(each, task) for each in self._conversations.values() for at, task in [each.next()] if task and at <= self.now_ms]
-            self._turn(*(self._draw.choice(due) if self._seed else min(due, key=lambda each: (each[1].due_ms, each[1].order))))
+            due = [
+                (each, task)
+                for each in self._conversations.values()
+                for at, task in [each.next()]
+                if task and at <= self.now_ms
+            ]
+            self._turn(
+                *(self._draw.choice(due) if self._seed else min(due, key=lambda each: (each[1].due_ms, each[1].order)))
+            )
         self.now_ms = max(self.now_ms, end_ms)
 
     def _turn(self, where: _Conversation, task: _Task) -> None:
         resumed = (task.letter.stopped if task.letter else where.suspended) if task.ends_call else None
-        is_late = task.mail and task.ends_call and not task.letter and (not resumed or resumed.steps and resumed.last_number != task.mail["call"])
+        is_late = (
+            task.mail
+            and task.ends_call
+            and not task.letter
+            and (not resumed or resumed.steps and resumed.last_number != task.mail["call"])
+        )
         if is_late and (task.mail["kind"] == "refusal" or task.follows_retry):
             self._end_task(where, task)
         elif is_late:
-            self._add_letter(where, task, None, {"error": "the actor has completed this call after the caller's deadline; drop this letter"})
+            self._add_letter(
+                where,
+                task,
+                None,
+                {"error": "the actor has completed this call after the caller's deadline; drop this letter"},
+            )
         elif resumed and resumed.steps == []:
-            self._add_letter(where, task, None, {"error": "no handler waits for the end of this call; drop this letter"})
+            self._add_letter(
+                where, task, None, {"error": "no handler waits for the end of this call; drop this letter"}
+            )
         elif resumed and resumed.steps is None:
-            self._reject(where, task, resumed, "the journal of this handler was deleted by erasure or retention; drop this letter")
+            self._reject(
+                where,
+                task,
+                resumed,
+                "the journal of this handler was deleted by erasure or retention; drop this letter",
+            )
         elif task.mail and not task.mail["type"] and task.mail["kind"] != "refusal":
-            self._reject(where, task, resumed, "the content of this mail was erased with its person, so no handler can run; drop this letter")
+            self._reject(
+                where,
+                task,
+                resumed,
+                "the content of this mail was erased with its person, so no handler can run; drop this letter",
+            )
         else:
             self._attempt(where, task, resumed)
 
@@ -403,19 +495,55 @@ class World:
         self._add_letter(where, task, resumed, {"error": error})
         call = task.mail if task.mail.get("kind") == "call" else resumed and resumed.call
         if call and not task.letter:
-            self._post(where, {"kind": "refusal", "bot": call["bot"], "actor": call["actor"], "call": call["call"], "type": "text",
-                               "text": "The call was erased."}, False)
+            self._post(
+                where,
+                {
+                    "kind": "refusal",
+                    "bot": call["bot"],
+                    "actor": call["actor"],
+                    "call": call["call"],
+                    "type": "text",
+                    "text": "The call was erased.",
+                },
+                False,
+            )
 
     def _attempt(self, where: _Conversation, task: _Task, resumed: _Invocation | None) -> None:
-        attempts = where.attempts = where.attempts or _Attempts(task, self.now_ms, task.letter.outside if task.letter else [])
+        attempts = where.attempts = where.attempts or _Attempts(
+            task, self.now_ms, task.letter.outside if task.letter else []
+        )
         pinned, newest = attempts.pin or (None if task.letter else resumed), self._bots[where.bot]
-        release = pinned or _Invocation(newest, bool(task.letter and (task.letter.stopped.moved or task.letter.stopped.program is not newest)))
-        who = {"user": where.name[5:]} if where.name.startswith("user/") else {"user": _id_of(where.name), "actor": where.name}
-        request = {"id": 0, "contract": 3, "bot": _id_of(where.bot), "number": where.turns + 1, "attempt": attempts.count + 1, "now_ms": self.now_ms,
-                   "seed": self._draw.randbytes(32).hex(), "state": where.state, "outside": attempts.outside, "begun": bool(pinned), "moved": release.moved,
-                   "config": {**self.config, "signet:files": self._files}, "ranges": [], **who, **copy.deepcopy(task.cause),
-                   **({"journal": resumed.steps} if resumed else {})}
-        if task.mail.get("kind") == "call" and task.mail["deadline_ms"] <= self.now_ms and (pinned or attempts.count or task.letter):
+        release = pinned or _Invocation(
+            newest, bool(task.letter and (task.letter.stopped.moved or task.letter.stopped.program is not newest))
+        )
+        who = (
+            {"user": where.name[5:]}
+            if where.name.startswith("user/")
+            else {"user": _id_of(where.name), "actor": where.name}
+        )
+        request = {
+            "id": 0,
+            "contract": 3,
+            "bot": _id_of(where.bot),
+            "number": where.turns + 1,
+            "attempt": attempts.count + 1,
+            "now_ms": self.now_ms,
+            "seed": self._draw.randbytes(32).hex(),
+            "state": where.state,
+            "outside": attempts.outside,
+            "begun": bool(pinned),
+            "moved": release.moved,
+            "config": {**self.config, "signet:files": self._files},
+            "ranges": [],
+            **who,
+            **copy.deepcopy(task.cause),
+            **({"journal": resumed.steps} if resumed else {}),
+        }
+        if (
+            task.mail.get("kind") == "call"
+            and task.mail["deadline_ms"] <= self.now_ms
+            and (pinned or attempts.count or task.letter)
+        ):
             request["mail"]["deadline_ms"] = 2**53 - 1  # a deadline does not stop a callee that has begun
         result = self._run(where, release, request)
         if self._seed and self._draw.random() < 0.1:
@@ -429,12 +557,18 @@ class World:
             self._forget_letter(task.letter)
         self._commit(where, request, result, bool(task.letter or resumed and resumed.retried))
 
-    def _fail(self, where: _Conversation, release: _Invocation, resumed: _Invocation | None, request: Json, result: Json) -> None:
+    def _fail(
+        self, where: _Conversation, release: _Invocation, resumed: _Invocation | None, request: Json, result: Json
+    ) -> None:
         attempts, rule, manifest = where.attempts, result.get("rule", {}), release.program.describe()
         assert attempts
         attempts.is_outage = bool(rule.get("outage") and rule["retry_ms"])
         attempts.next_ms = self.now_ms + min(60_000, 200 << min(attempts.count, 9))
-        attempts.count, attempts.faults, attempts.outside = attempts.count + 1, attempts.faults + (not attempts.is_outage), request["outside"]
+        attempts.count, attempts.faults, attempts.outside = (
+            attempts.count + 1,
+            attempts.faults + (not attempts.is_outage),
+            request["outside"],
+        )
         faults_max = rule.get("attempts", manifest.get("attempts_max", 5))
         if self.now_ms < attempts.since_ms + rule["retry_ms"] if attempts.is_outage else attempts.faults < faults_max:
             return
@@ -446,7 +580,12 @@ class World:
             letter.stopped.program = release.program
         if not where.stopped_by and word.get("rule", {}).get("pause", manifest.get("pause_on_dead_letter", True)):
             where.stopped_by = letter
-        self._commit(where, request, {name: word.get(name, []) for name in ("send", "mail", "timers")}, bool(attempts.task.letter))
+        self._commit(
+            where,
+            request,
+            {name: word.get(name, []) for name in ("send", "mail", "timers")},
+            bool(attempts.task.letter),
+        )
 
     def _end_task(self, where: _Conversation, task: _Task) -> None:
         where.turns, where.attempts = where.turns + 1, None
@@ -464,25 +603,49 @@ class World:
         letter.shown.update(error=result["error"], trace=result.get("trace", ""))
         return letter
 
-    def _follow_journal(self, where: _Conversation, release: _Invocation, resumed: _Invocation | None, request: Json, result: Json) -> str | None:
+    def _follow_journal(
+        self, where: _Conversation, release: _Invocation, resumed: _Invocation | None, request: Json, result: Json
+    ) -> str | None:
         assert where.attempts
         task, update = where.attempts.task, result.get("journal")
         if not isinstance(update, dict):
             if resumed and not task.letter:
                 where.suspended = where.deadline = None
             return None
-        recorded = {**{name: value for name, value in request.items() if name not in ("contract", "config", "journal", "begun", "moved")},
-                    "state": request["state"] if update["keeps_state"] else None, "ranges": [{**each, "rows": []} for each in request["ranges"]]}
-        step = {"request": json.dumps(recorded, separators=(",", ":")), "awaits": update["awaits"], "fingerprint": update["fingerprint"],
-                "has_state": update["keeps_state"], "rows": [row for each in request["ranges"] for row in each["rows"]]}
+        recorded = {
+            **{
+                name: value
+                for name, value in request.items()
+                if name not in ("contract", "config", "journal", "begun", "moved")
+            },
+            "state": request["state"] if update["keeps_state"] else None,
+            "ranges": [{**each, "rows": []} for each in request["ranges"]],
+        }
+        step = {
+            "request": json.dumps(recorded, separators=(",", ":")),
+            "awaits": update["awaits"],
+            "fingerprint": update["fingerprint"],
+            "has_state": update["keeps_state"],
+            "rows": [row for each in request["ranges"] for row in each["rows"]],
+        }
         before = resumed or _Invocation(release.program, call=task.mail if task.mail.get("kind") == "call" else None)
         if (size := before.size + len(step["request"]) + sum(map(_row_size, step["rows"]))) > 2048 * KIB:
             return f"the journal of this handler would have {size} bytes, and {2048 * KIB} are allowed"
         about = before.about or (task.mail.get("about") if task.mail.get("personal", True) else None)
-        where.suspended = _Invocation(release.program, False, [*(before.steps or []), step], request["number"], size, about, before.call,
-                                      before.retried or bool(task.letter))
+        where.suspended = _Invocation(
+            release.program,
+            False,
+            [*(before.steps or []), step],
+            request["number"],
+            size,
+            about,
+            before.call,
+            before.retried or bool(task.letter),
+        )
         due_ms = next(each for each in result["mail"] if each.get("kind") == "call")["deadline_ms"]
-        where.deadline = _Task({"timer": {"name": CALL_TIMER, "due_ms": due_ms, "text": update["awaits"]}}, due_ms, next(self._count), True)
+        where.deadline = _Task(
+            {"timer": {"name": CALL_TIMER, "due_ms": due_ms, "text": update["awaits"]}}, due_ms, next(self._count), True
+        )
         return None
 
     def _run(self, where: _Conversation, release: _Invocation, request: Json) -> Json:
@@ -490,15 +653,23 @@ class World:
             result: Json = json.loads(json.dumps(release.program.turn(json.loads(json.dumps(request)))))
             request["outside"] = result.get("outside", [])
             asked = result.get("http")
-            if where.attempts and not request["begun"] and (result.get("begin") or asked and not asked["url"].startswith("signet:")):
+            if (
+                where.attempts
+                and not request["begun"]
+                and (result.get("begin") or asked and not asked["url"].startswith("signet:"))
+            ):
                 request["begun"], where.attempts.pin = True, _Invocation(release.program, release.moved)
             elif read := result.get("read"):
-                keys = sorted(key for key in where.rows if read["from"] <= key < read["before"])[:read["max"]]
+                keys = sorted(key for key in where.rows if read["from"] <= key < read["before"])[: read["max"]]
                 before = keys[-1] + "\1" if len(keys) == read["max"] else read["before"]
-                request["ranges"].append({"from": read["from"], "before": before, "rows": [where.rows[key] for key in keys]})
+                request["ranges"].append(
+                    {"from": read["from"], "before": before, "rows": [where.rows[key] for key in keys]}
+                )
             elif asked and asked["url"].startswith("signet:"):
                 answer = self._answer_itself(asked)
-                request["outside"] += [{"name": asked["name"], **signet_bot._write_bytes(answer, "answer")}] if asked["name"] else []
+                request["outside"] += (
+                    [{"name": asked["name"], **signet_bot._write_bytes(answer, "answer")}] if asked["name"] else []
+                )
             elif not asked:
                 return result
             elif failure := self._fetch(asked, request["outside"]):
@@ -509,7 +680,9 @@ class World:
         name = asked["name"]
         if name not in self.services:
             raise AssertionError(f"a world makes no requests: set services[{name!r}]")
-        if earlier := next((each for each in outside if re.fullmatch("signet:rejected(-safe)?/" + re.escape(name), each["name"])), None):
+        if earlier := next(
+            (each for each in outside if re.fullmatch("signet:rejected(-safe)?/" + re.escape(name), each["name"])), None
+        ):
             return {"error": earlier["answer"], "attempts": 1}
         if error := _judge_request(asked):
             return {"error": error}
@@ -530,7 +703,9 @@ class World:
             if error := "the service redirects more than 5 times" if redirects == 5 else None:
                 break
         if error:  # the service has acted, so no later attempt sends the request again
-            outside.append({"name": f"signet:rejected{'-safe' * (asked['method'] in ('GET', 'HEAD'))}/{name}", "answer": error})
+            outside.append(
+                {"name": f"signet:rejected{'-safe' * (asked['method'] in ('GET', 'HEAD'))}/{name}", "answer": error}
+            )
             return {"error": error, "attempts": 1}
         head = f"{status}\n" + "".join(f"{key}:{text}\n" for key, text in headers.items()) + "\n"
         outside.append({"name": name, **signet_bot._write_bytes(head.encode() + body, "answer")})
@@ -553,7 +728,9 @@ class World:
             bot, kind = mail.get("bot") or where.bot, mail["actor"].partition("/")[0]
             if bot not in self._bots:
                 return f"there is no bot {bot}"
-            if mail.get("kind") not in ("answer", "refusal") and kind not in self._bots[bot].describe().get("actors", ()):
+            if mail.get("kind") not in ("answer", "refusal") and kind not in self._bots[bot].describe().get(
+                "actors", ()
+            ):
                 return f'{"this bot" if bot == where.bot else "bot " + bot} has no actor_kind("{kind}")'
         newest = {name: version for name, (version, _) in self._objects.items()}
         known = {person for person, _ in self._inboxes} | set(map(_id_of, self._bots))
@@ -562,7 +739,10 @@ class World:
                 return "a message was refused: not_for_here"
             if version := message.get("version"):
                 before = newest.get(version["object"], {"number": 0, "link": ""})
-                if version != before and (version["number"], version["previous"]) != (before["number"] + 1, before["link"]):
+                if version != before and (version["number"], version["previous"]) != (
+                    before["number"] + 1,
+                    before["link"],
+                ):
                     return "a message was refused: object_fork"
                 newest[version["object"]] = version
         return None
@@ -577,12 +757,28 @@ class World:
         return "This call would deadlock: " + " calls ".join(names) if cycle[-1] is where else None
 
     def _post(self, where: _Conversation, mail: Json, follows_retry: bool) -> None:
-        came = {"kind": "tell", **mail, "bot": where.bot if mail.get("bot") else "", "actor": where.name, "id": str(next(self._count))}
+        came = {
+            "kind": "tell",
+            **mail,
+            "bot": where.bot if mail.get("bot") else "",
+            "actor": where.name,
+            "id": str(next(self._count)),
+        }
         to = self._at(mail.get("bot") or where.bot, mail["actor"])
         if deadlock := came["kind"] == "call" and self._find_deadlock(where, mail):
-            to, came = where, {**{name: mail[name] for name in ("bot", "actor", "call")}, "kind": "refusal", "type": "text", "text": deadlock, "id": came["id"]}
+            to, came = where, {
+                **{name: mail[name] for name in ("bot", "actor", "call")},
+                "kind": "refusal",
+                "type": "text",
+                "text": deadlock,
+                "id": came["id"],
+            }
         self._erase_from_mail(came)
-        self._add_task(to, {"mail": {name: value for name, value in came.items() if value or name != "about"}}, follows_retry=follows_retry)
+        self._add_task(
+            to,
+            {"mail": {name: value for name, value in came.items() if value or name != "about"}},
+            follows_retry=follows_retry,
+        )
 
     def _commit(self, where: _Conversation, request: Json, result: Json, follows_retry: bool) -> None:
         where.state = result.get("state", where.state)
@@ -594,7 +790,9 @@ class World:
             where.timers.pop(timer["name"], None)
             if "after_ms" in timer or "due_ms" in timer:
                 fired = {"due_ms": self.now_ms + timer.pop("after_ms", 0), **timer}
-                where.timers[timer["name"]] = _Task({"timer": fired}, max(fired["due_ms"], self.now_ms), next(self._count))
+                where.timers[timer["name"]] = _Task(
+                    {"timer": fired}, max(fired["due_ms"], self.now_ms), next(self._count)
+                )
         for mail in result.get("mail", ()):
             self._post(where, mail, follows_retry)
         for number in result.get("seal", ()):  # such a seal names the message, and proves nothing
@@ -605,7 +803,11 @@ class World:
 
     def _send(self, where: _Conversation, to: str, message: Json) -> None:
         if version := message.get("version"):
-            head = version["number"].to_bytes(4, "big") + bytes.fromhex(version["link"]) + message.get("type", "text").encode()
+            head = (
+                version["number"].to_bytes(4, "big")
+                + bytes.fromhex(version["link"])
+                + message.get("type", "text").encode()
+            )
             self._objects[version["object"]] = version, head + b"\0" + signet_bot._read_bytes(message, "text")
         if "audience" in message:
             for who in set(message.pop("audience")) - self._erased:

@@ -1,4 +1,5 @@
-// ROOM: chat rooms with members, a history and a moderator. Each room is an actor, and so puts what is said into one order.
+// ROOM: chat rooms with members, a history and a moderator. Each room is an actor, and so puts what is said into one
+// order.
 #include "room.capnp.h"
 
 #include <signet/bot.hpp>
@@ -9,14 +10,17 @@ using namespace room;
 using signet::bots::context;
 
 constexpr std::size_t text_bytes_max = 8'000, signed_bytes_max = 16'000, history_page = 6, admitted_max = 200;
-constexpr std::size_t page = 3'000;  // members that one turn can read
+constexpr std::size_t page = 3'000; // members that one turn can read
 
-std::optional<signet::permalink> person_named(capnp::Text::Reader hex) { return signet::permalink::parse({hex.cStr(), hex.size()}); }
+std::optional<signet::permalink> person_named(capnp::Text::Reader hex) {
+  return signet::permalink::parse({hex.cStr(), hex.size()});
+}
 
 /// Of a closed room.
 std::optional<signet::permalink> owner_of(context& c) {
   const auto name = c.key().text();
-  return name.find('/') == 2 * signet::permalink::size ? signet::permalink::parse(name.substr(0, name.find('/'))) : std::nullopt;
+  return name.find('/') == 2 * signet::permalink::size ? signet::permalink::parse(name.substr(0, name.find('/')))
+                                                       : std::nullopt;
 }
 
 /// One page of members, and a timer for the next.
@@ -44,7 +48,9 @@ void send_on(context& c) {
     c.remind("send", c.now());
 }
 
-void need_member(context& c) { c.validate(c.table<Member>("members").find(c.user()).has_value(), "Join this room first."); }
+void need_member(context& c) {
+  c.validate(c.table<Member>("members").find(c.user()).has_value(), "Join this room first.");
+}
 bool is_moderator(context& c) { return c.state<Room>().getModerator().cStr() == c.user().hex(); }
 
 } // namespace
@@ -68,7 +74,8 @@ SIGNET_BOT(room) {
     tell_room(c, wish);
   });
   on<Say>([](context& c, Say::Reader say) {
-    c.validate(say.getText().size() <= text_bytes_max && c.message().signed_by_author.size() <= signed_bytes_max, "That is too long.");
+    c.validate(say.getText().size() <= text_bytes_max && c.message().signed_by_author.size() <= signed_bytes_max,
+               "That is too long.");
     c.tell("room", say.getRoom(), c.make<Said>([&](Said::Builder said) {
       said.setSigned(c.message().signed_by_author);
       said.setText(say.getText());

@@ -25,8 +25,8 @@ text_map texts_in(json_fields& fields, const char* name) {
 
 json http_to_json(const http_wanted& wanted) {
   const auto& request = wanted.request;
-  json out{{"name", wanted.name}, {"key", wanted.key}, {"url", request.url}, {"method", request.method},
-           {"headers", request.headers}, {"timeout_ms", request.timeout_ms}};
+  json out{{"name", wanted.name},      {"key", wanted.key},          {"url", request.url},
+           {"method", request.method}, {"headers", request.headers}, {"timeout_ms", request.timeout_ms}};
   write_body(out, as_bytes(request.body));
   return out;
 }
@@ -40,7 +40,8 @@ http_wanted http_from_json(const json& value) {
   out.request.method = text_or(fields, "method", "GET");
   out.request.headers = texts_in(fields, "headers");
   out.request.body = as_text(fields.body());
-  out.request.timeout_ms = static_cast<std::uint32_t>(fields.find_number("timeout_ms", 1, 120'000).value_or(out.request.timeout_ms));
+  out.request.timeout_ms =
+      static_cast<std::uint32_t>(fields.find_number("timeout_ms", 1, 120'000).value_or(out.request.timeout_ms));
   fields.end();
   return out;
 }
@@ -195,7 +196,8 @@ void read_actor_fields(json_fields& from, bool failed, turn_result& result) {
   result.rows = rows_from_json(rows);
   if (read) {
     json_fields fields{*read, "read"};
-    result.read = {fields.get_text("from"), fields.get_text("before"), static_cast<std::uint32_t>(fields.get_number("max", 1, UINT32_MAX))};
+    result.read = {fields.get_text("from"), fields.get_text("before"),
+                   static_cast<std::uint32_t>(fields.get_number("max", 1, UINT32_MAX))};
     fields.end();
   }
   if (http)

@@ -14,7 +14,9 @@ bool is_key(std::string_view key) {
   return key.find('/') != std::string_view::npos && key.size() <= key_bytes_max && is_utf8(key) &&
          std::ranges::none_of(key, [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7F; });
 }
-bool is_bound(std::string_view key) { return !key.empty() && key.size() <= key_bytes_max + 1 && is_utf8(key) && key.find('\0') == std::string_view::npos; }
+bool is_bound(std::string_view key) {
+  return !key.empty() && key.size() <= key_bytes_max + 1 && is_utf8(key) && key.find('\0') == std::string_view::npos;
+}
 
 /// RFC 9110, section 5.6.2.
 bool is_http_token(std::string_view text) {
@@ -26,7 +28,8 @@ bool is_http_token(std::string_view text) {
 
 std::string more_than(std::size_t max, const char* what) { return "more than " + std::to_string(max) + " " + what; }
 std::string bad_key(const char* of) {
-  return std::string{"the key of "} + of + " is no text of one line, or has " + more_than(key_bytes_max, "bytes with the name before it");
+  return std::string{"the key of "} + of + " is no text of one line, or has " +
+         more_than(key_bytes_max, "bytes with the name before it");
 }
 
 } // namespace
@@ -59,13 +62,17 @@ std::optional<std::string> find_excess_of_actors(const turn_result& result) {
       return more_than(row_bytes_max, "bytes in one row");
     together += size_of(row);
   }
-  return together > turn_bytes_max ? std::optional{more_than(turn_bytes_max, "bytes of mail and changed rows in one turn")} : std::nullopt;
+  return together > turn_bytes_max
+             ? std::optional{more_than(turn_bytes_max, "bytes of mail and changed rows in one turn")}
+             : std::nullopt;
 }
 
-bool is_last_attempt(const failure_rule& rule, const program_manifest& manifest, std::uint32_t attempt, std::uint32_t excused) {
+bool is_last_attempt(const failure_rule& rule, const program_manifest& manifest, std::uint32_t attempt,
+                     std::uint32_t excused) {
   if (!rule.is_outage())
     return attempt - std::min(attempt, excused) >= rule.attempts.value_or(manifest.attempts_max);
-  // The log counts attempts, so no restart moves the end. Waits double from 0.2 s to a minute, and take half of that on average.
+  // The log counts attempts, so no restart moves the end. Waits double from 0.2 s to a minute, and take half of that on
+  // average.
   const std::uint64_t waits = attempt - 1, doubling = std::min<std::uint64_t>(waits, 9);
   return (std::uint64_t{100} << doubling) + (waits - doubling) * 30'000 >= rule.retry_ms;
 }
@@ -87,9 +94,11 @@ std::optional<std::string> judge_request(const http_request& request) {
   for (const auto& [name, text] : request.headers) {
     auto lower = name;
     std::ranges::transform(lower, lower.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-    if (!is_http_token(name) || std::ranges::any_of(text, [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7F; }))
+    if (!is_http_token(name) ||
+        std::ranges::any_of(text, [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7F; }))
       return "a request has a header that is not one line, or whose name is no token";
-    if (std::ranges::count(std::array{"host", "content-length", "transfer-encoding", "connection", "upgrade"}, lower) > 0)
+    if (std::ranges::count(std::array{"host", "content-length", "transfer-encoding", "connection", "upgrade"}, lower) >
+        0)
       return "a request has the header " + name + ", which the node sets itself";
   }
   return std::nullopt;
@@ -118,9 +127,12 @@ actor_address read_callee(std::string_view payload, const std::string& own_bot) 
   return {end == 0 ? own_bot : std::string{payload.substr(0, end)}, std::string{payload.substr(end + 1)}};
 }
 
-std::optional<std::string> find_ring(const actor_address& self, const turn_result& result,
-                                     const std::function<std::optional<actor_address>(const actor_address&)>& waits_for) {
-  const auto address = [&](const actor_mail& mail) { return actor_address{mail.bot.empty() ? self.bot : mail.bot, mail.actor}; };
+std::optional<std::string>
+find_ring(const actor_address& self, const turn_result& result,
+          const std::function<std::optional<actor_address>(const actor_address&)>& waits_for) {
+  const auto address = [&](const actor_mail& mail) {
+    return actor_address{mail.bot.empty() ? self.bot : mail.bot, mail.actor};
+  };
   const auto call = std::ranges::find(result.mail, mail_kind::call, &actor_mail::kind);
   auto next = call == result.mail.end() ? std::nullopt : std::optional{address(*call)};
   std::string ring = self.actor;
@@ -128,13 +140,15 @@ std::optional<std::string> find_ring(const actor_address& self, const turn_resul
     ring += " calls " + (next->bot == self.bot ? "" : next->bot + "/") + next->actor;
     if (*next == self)
       return "This call would deadlock: " + ring;
-    if (std::ranges::any_of(result.mail, [&](const actor_mail& mail) { return mail.answers() && address(mail) == *next; }))
+    if (std::ranges::any_of(result.mail,
+                            [&](const actor_mail& mail) { return mail.answers() && address(mail) == *next; }))
       break;
   }
   return std::nullopt;
 }
 
-range_reader::range_reader(const rows_wanted& wanted, const std::vector<row_range>& before) : range_{wanted.from, wanted.before}, max_{wanted.max} {
+range_reader::range_reader(const rows_wanted& wanted, const std::vector<row_range>& before)
+    : range_{wanted.from, wanted.before}, max_{wanted.max} {
   for (const auto& range : before)
     for (const auto& row : range.rows)
       bytes_ += size_of(row);
@@ -156,7 +170,8 @@ std::optional<std::string> range_reader::finish(std::vector<row_range>& into) {
   if (into.size() == turn_reads_max)
     return more_than(turn_reads_max, "reads in one turn; read a range at once");
   if (bytes_ > turn_read_bytes_max)
-    return more_than(turn_read_bytes_max, "bytes of rows read in one turn; give the read a limit, and go on in another turn");
+    return more_than(turn_read_bytes_max,
+                     "bytes of rows read in one turn; give the read a limit, and go on in another turn");
   into.push_back(std::move(range_));
   return std::nullopt;
 }

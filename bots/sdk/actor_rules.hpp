@@ -10,12 +10,14 @@ namespace signet::bots {
 std::optional<std::string> find_excess_of_actors(const turn_result& result);
 
 /// Whether this failed attempt is the last. `excused`: how many before it were outages.
-bool is_last_attempt(const failure_rule& rule, const program_manifest& manifest, std::uint32_t attempt, std::uint32_t excused);
+bool is_last_attempt(const failure_rule& rule, const program_manifest& manifest, std::uint32_t attempt,
+                     std::uint32_t excused);
 
 /// An HTTP status that a handler never sees.
 inline bool is_outage_status(long status) { return status == 429 || (status >= 502 && status <= 504); }
 inline constexpr std::uint32_t redirects_max = 5;
-/// The method of the request that follows this status. Nothing: it is no redirect that is followed (RFC 9110, section 15.4).
+/// The method of the request that follows this status. Nothing: it is no redirect that is followed (RFC 9110,
+/// section 15.4).
 std::optional<std::string> method_after_redirect(long status, const std::string& method);
 /// Why a node refuses to send this; nothing: it sends it, if the host is granted.
 std::optional<std::string> judge_request(const http_request& request);
@@ -31,9 +33,11 @@ struct actor_address {
 bool names_callee(std::string_view payload);
 /// Of such a payload.
 actor_address read_callee(std::string_view payload, const std::string& own_bot);
-/// The sentence that lists the cycle, if the call in this result would deadlock. `waits_for`: whose answer has yet to be sent.
-std::optional<std::string> find_ring(const actor_address& self, const turn_result& result,
-                                     const std::function<std::optional<actor_address>(const actor_address&)>& waits_for);
+/// The sentence that lists the cycle, if the call in this result would deadlock. `waits_for`: whose answer has yet to
+/// be sent.
+std::optional<std::string>
+find_ring(const actor_address& self, const turn_result& result,
+          const std::function<std::optional<actor_address>(const actor_address&)>& waits_for);
 
 /// Gathers the answer to one read, of rows that are offered in order.
 class range_reader {

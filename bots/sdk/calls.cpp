@@ -30,8 +30,8 @@ void post(turn_result& result, actor_mail mail) {
 bool is_unawaited(const turn_request& request) {
   const auto* mail = std::get_if<actor_mail>(&request.cause);
   const auto* timer = std::get_if<timer_fired>(&request.cause);
-  return (mail && mail->answers()) ||
-         (timer && timer->name == call_timer && request.contract == contract_of_actors && names_callee(as_text(timer->payload)));
+  return (mail && mail->answers()) || (timer && timer->name == call_timer && request.contract == contract_of_actors &&
+                                       names_callee(as_text(timer->payload)));
 }
 
 std::string awaiting(const actor_mail& call) { return call.bot + "/" + call.actor; }
@@ -76,7 +76,9 @@ typed_key context::key() const {
   return name.empty() ? typed_key{user()} : typed_key::decode(name.substr(name.find('/') + 1));
 }
 
-void context::tell(std::string_view kind, const typed_key& key, const parcel& what) { post(parts_.result, mail_to(parts_, kind, key, what)); }
+void context::tell(std::string_view kind, const typed_key& key, const parcel& what) {
+  post(parts_.result, mail_to(parts_, kind, key, what));
+}
 
 void context::prepare_call(std::string_view kind, const typed_key& key, const parcel& what, milliseconds within) {
   if (parts_.call)
@@ -84,7 +86,8 @@ void context::prepare_call(std::string_view kind, const typed_key& key, const pa
   auto& call = parts_.call.emplace(mail_to(parts_, kind, key, what));
   call.kind = mail_kind::call;
   call.call = parts_.request.number;
-  call.deadline = wall_ms{value(parts_.request.now) + static_cast<std::uint64_t>(std::max(within, milliseconds{1}).count())};
+  call.deadline =
+      wall_ms{value(parts_.request.now) + static_cast<std::uint64_t>(std::max(within, milliseconds{1}).count())};
 }
 
 bool context::is_answered() {

@@ -45,8 +45,10 @@ const std::string* answer_of(context::parts& parts, const std::string& name) {
 } // namespace
 
 std::string context::file_name() {
-  const auto card = json::parse(message().body, [](int depth, auto, auto&) { return depth < 2; }, false);
-  validate(!message().file.is_zero() && card.contains("name") && card["name"].is_string() && !card.contains("key"), "Send a file, and not a private one.");
+  const auto card = json::parse(
+      message().body, [](int depth, auto, auto&) { return depth < 2; }, false);
+  validate(!message().file.is_zero() && card.contains("name") && card["name"].is_string() && !card.contains("key"),
+           "Send a file, and not a private one.");
   return card["name"];
 }
 
@@ -64,7 +66,11 @@ void context::reply_file(std::string_view name, std::string_view content, std::s
   if (stored == nullptr) {
     const auto at = std::min(content.size(), size_at(lent_path(parts_, hash + ".made")).value_or(0));
     const bool is_last = content.size() - at <= made_part_bytes;
-    ask_node(parts_, is_last ? url : "", {url, is_last ? "POST" : "PUT", {{"at", std::to_string(at)}}, std::string{content.substr(at, made_part_bytes)}});
+    ask_node(parts_, is_last ? url : "",
+             {url,
+              is_last ? "POST" : "PUT",
+              {{"at", std::to_string(at)}},
+              std::string{content.substr(at, made_part_bytes)}});
   }
   auto card = json::parse(*stored);
   const auto id = digest::parse(card["file"].get<std::string>()).value();
@@ -89,12 +95,15 @@ context::object_version context::object(const permalink& which) {
     return {{which}};
   const auto raw = as_bytes(*found);
   const auto end = found->find('\0', head_bytes);
-  return {{which, read_u32(raw.data()), *link::from(raw.subspan(4, link::size))}, found->substr(head_bytes, end - head_bytes), found->substr(end + 1)};
+  return {{which, read_u32(raw.data()), *link::from(raw.subspan(4, link::size))},
+          found->substr(head_bytes, end - head_bytes),
+          found->substr(end + 1)};
 }
 
 version_mark context::send_version(const permalink& to, const version_mark& after, const parcel& what) {
   parts_.need_actors();
-  const auto own = plain_hash(to_hex(parts_.request.seed) + after.object.hex() + object_answer(after, what.type, what.body));
+  const auto own =
+      plain_hash(to_hex(parts_.request.seed) + after.object.hex() + object_answer(after, what.type, what.body));
   const version_mark next{after.object, after.number + 1, link{own.raw}, after.link};
   send({to, what.type, std::string{what.type == "text" ? "" : content_type_json}, what.body, {}, {}, {}, {}, next});
   return next;

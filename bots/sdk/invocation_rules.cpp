@@ -11,57 +11,72 @@ namespace {
 using start = turn_start::kind;
 
 constexpr std::string_view deleted_message_type = "signet.gone";
-constexpr std::string_view erased_mail_error = "the content of this mail was erased with its person, so no handler can run; drop this letter";
+constexpr std::string_view erased_mail_error =
+    "the content of this mail was erased with its person, so no handler can run; drop this letter";
 constexpr std::string_view deleted_message_error = "this message was deleted, so no handler can run; drop this letter";
 constexpr std::string_view deleted_journal_error =
-  "the journal of this handler was deleted by erasure or retention, so it cannot continue; check what it has done, then drop this letter";
+    "the journal of this handler was deleted by erasure or retention, so it cannot continue; check what it has done, "
+    "then drop this letter";
 /// The largest whole number that every JSON parser reads exactly.
 constexpr wall_ms no_deadline{(std::uint64_t{1} << 53) - 1};
 
 turn_start judge_answer(const actor_mail& answer, const turn_situation& now) {
-  const bool is_awaited = now.is_retry || (now.is_calling && (now.last_step == nullptr || now.last_number == answer.call));
+  const bool is_awaited =
+      now.is_retry || (now.is_calling && (now.last_step == nullptr || now.last_number == answer.call));
   if (!is_awaited)
-    return now.has_journals && answer.kind == mail_kind::answer && !now.follows_retry ? turn_start{start::is_late, late_answer_error} : turn_start{start::is_skipped};
+    return now.has_journals && answer.kind == mail_kind::answer && !now.follows_retry
+               ? turn_start{start::is_late, late_answer_error}
+               : turn_start{start::is_skipped};
   if (!now.has_journal)
     return {start::runs};
   if (now.last_step == nullptr)
     return {start::is_rejected, deleted_journal_error};
-  return answer.type.empty() && answer.kind == mail_kind::answer ? turn_start{start::is_rejected, erased_mail_error} : turn_start{start::resumes};
+  return answer.type.empty() && answer.kind == mail_kind::answer ? turn_start{start::is_rejected, erased_mail_error}
+                                                                 : turn_start{start::resumes};
 }
 
 } // namespace
 
 turn_start judge_start(const turn_cause& cause, const turn_situation& now) {
   if (const auto* mail = std::get_if<actor_mail>(&cause))
-    return mail->answers() ? judge_answer(*mail, now) : mail->type.empty() ? turn_start{start::is_rejected, erased_mail_error} : turn_start{start::runs};
+    return mail->answers()      ? judge_answer(*mail, now)
+           : mail->type.empty() ? turn_start{start::is_rejected, erased_mail_error}
+                                : turn_start{start::runs};
   if (now.is_deadline)
-    return now.last_step != nullptr ? turn_start{start::resumes} : turn_start{start::is_rejected, deleted_journal_error};
+    return now.last_step != nullptr ? turn_start{start::resumes}
+                                    : turn_start{start::is_rejected, deleted_journal_error};
   const auto* message = std::get_if<message_arrived>(&cause);
   if (message != nullptr && now.is_retry && message->type == deleted_message_type)
     return {start::is_rejected, deleted_message_error};
-  return {message != nullptr && now.last_step != nullptr && now.last_step->awaits == message->type ? start::resumes : start::runs};
+  return {message != nullptr && now.last_step != nullptr && now.last_step->awaits == message->type ? start::resumes
+                                                                                                   : start::runs};
 }
 
 void waive_deadline(turn_request& request, bool is_retry) {
   auto* mail = std::get_if<actor_mail>(&request.cause);
-  if (mail != nullptr && mail->kind == mail_kind::call && mail->deadline <= request.now && request.contract >= contract_of_journals &&
-      (request.begun || request.attempt > 1 || is_retry))
+  if (mail != nullptr && mail->kind == mail_kind::call && mail->deadline <= request.now &&
+      request.contract >= contract_of_journals && (request.begun || request.attempt > 1 || is_retry))
     mail->deadline = no_deadline;
 }
 
-std::optional<std::string> judge_journal_update(const turn_cause& cause, bool resumes, bool is_retry, const turn_result& result) {
+std::optional<std::string> judge_journal_update(const turn_cause& cause, bool resumes, bool is_retry,
+                                                const turn_result& result) {
   if (resumes && !result.journal)
     return "this release cannot resume a journal; build it with the current SDK, or roll back to a release that can";
   const auto* mail = std::get_if<actor_mail>(&cause);
   const auto* timer = std::get_if<timer_fired>(&cause);
-  const bool ends_call = (mail != nullptr && mail->answers()) || (timer != nullptr && timer->name == call_timer && names_callee(as_text(timer->payload)));
-  const bool does_nothing = !result.state && result.messages.empty() && result.timers.empty() && result.mail.empty() && result.rows.empty();
+  const bool ends_call = (mail != nullptr && mail->answers()) ||
+                         (timer != nullptr && timer->name == call_timer && names_callee(as_text(timer->payload)));
+  const bool does_nothing =
+      !result.state && result.messages.empty() && result.timers.empty() && result.mail.empty() && result.rows.empty();
   if (is_retry && ends_call && !resumes && does_nothing)
-    return "no handler waits for the end of this call, so there is nothing to resume; check what was done, then drop this letter";
+    return "no handler waits for the end of this call, so there is nothing to resume; check what was done, then drop "
+           "this letter";
   if (!result.journal || result.journal->what != journal_update::kind::suspend)
     return std::nullopt;
   const auto* call = find_call(result);
-  if (std::ranges::count(result.mail, mail_kind::call, &actor_mail::kind) > 1 || (call != nullptr && value(call->deadline) == 0))
+  if (std::ranges::count(result.mail, mail_kind::call, &actor_mail::kind) > 1 ||
+      (call != nullptr && value(call->deadline) == 0))
     return "a turn that suspends makes at most one call, and that has a deadline";
   return std::nullopt;
 }
@@ -72,7 +87,12 @@ const actor_mail* find_call(const turn_result& result) {
 }
 
 actor_mail refusal_of(const actor_mail& call, std::string_view sentence) {
-  return {.kind = mail_kind::refusal, .bot = call.bot, .actor = call.actor, .call = call.call, .type = "text", .body = to_bytes(as_bytes(sentence))};
+  return {.kind = mail_kind::refusal,
+          .bot = call.bot,
+          .actor = call.actor,
+          .call = call.call,
+          .type = "text",
+          .body = to_bytes(as_bytes(sentence))};
 }
 
 journal_step make_step(turn_request request, const turn_result& result) {
@@ -85,7 +105,7 @@ journal_step make_step(turn_request request, const turn_result& result) {
   request.id = 0;
   request.contract = 1;
   request.begun = request.moved = false;
-  request.config.clear();  // it holds secrets
+  request.config.clear(); // it holds secrets
   request.journal.clear();
   request.outside = result.outside;
   if (!out.has_state)
@@ -104,7 +124,8 @@ std::size_t size_of(const journal_step& step) {
 std::optional<std::string> judge_journal_size(std::size_t size_bytes) {
   if (size_bytes <= journal_bytes_max)
     return std::nullopt;
-  return "the journal of this handler would have " + std::to_string(size_bytes) + " bytes, and " + std::to_string(journal_bytes_max) +
+  return "the journal of this handler would have " + std::to_string(size_bytes) + " bytes, and " +
+         std::to_string(journal_bytes_max) +
          " are allowed; keep its progress in state, and continue with a tell or a timer";
 }
 

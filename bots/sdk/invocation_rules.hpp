@@ -8,26 +8,27 @@ namespace signet::bots {
 /// The sentence that a caller gets when its call was emptied by an erasure.
 inline constexpr std::string_view erased_call_sentence = "The call was erased.";
 inline constexpr std::string_view late_answer_error =
-  "the actor has completed this call after the caller's deadline, and no handler has seen the answer; check the result, then drop this letter";
+    "the actor has completed this call after the caller's deadline, and no handler has seen the answer; check the "
+    "result, then drop this letter";
 
 /// What is known before a turn begins.
 struct turn_situation {
-  bool has_journals = false;                    ///< contract_of_journals holds
-  bool is_retry = false;                        ///< of a dead letter
-  bool is_calling = false;                      ///< the conversation waits for an answer
-  bool is_deadline = false;                     ///< the cause is the deadline of a call with a journal
-  bool follows_retry = false;                   ///< the cause answers a call whose caller has already had a refusal
-  bool has_journal = false;                     ///< there is an invocation that the cause might resume
-  const journal_step* last_step = nullptr;      ///< of its journal; null: that was deleted
-  std::uint64_t last_number = 0;                ///< of that turn
+  bool has_journals = false;               ///< contract_of_journals holds
+  bool is_retry = false;                   ///< of a dead letter
+  bool is_calling = false;                 ///< the conversation waits for an answer
+  bool is_deadline = false;                ///< the cause is the deadline of a call with a journal
+  bool follows_retry = false;              ///< the cause answers a call whose caller has already had a refusal
+  bool has_journal = false;                ///< there is an invocation that the cause might resume
+  const journal_step* last_step = nullptr; ///< of its journal; null: that was deleted
+  std::uint64_t last_number = 0;           ///< of that turn
 };
 struct turn_start {
   enum class kind : std::uint8_t {
     runs,
     resumes,
-    is_skipped,   ///< it counts as done, and no handler runs
-    is_late,      ///< a dead letter without a handler; the conversation continues as it was
-    is_rejected,  ///< the same, but the invocation is over, and its caller is refused
+    is_skipped,  ///< it counts as done, and no handler runs
+    is_late,     ///< a dead letter without a handler; the conversation continues as it was
+    is_rejected, ///< the same, but the invocation is over, and its caller is refused
   };
   kind what = kind::runs;
   std::string_view error{};
@@ -39,7 +40,8 @@ inline bool is_rejection(std::string_view error) { return error.ends_with("drop 
 /// A callee that has begun is not stopped by the deadline. Call it when the request is otherwise complete.
 void waive_deadline(turn_request& request, bool is_retry);
 /// Why this result cannot end a turn with this request; nothing: it can.
-std::optional<std::string> judge_journal_update(const turn_cause& cause, bool resumes, bool is_retry, const turn_result& result);
+std::optional<std::string> judge_journal_update(const turn_cause& cause, bool resumes, bool is_retry,
+                                                const turn_result& result);
 /// Null: it makes none.
 const actor_mail* find_call(const turn_result& result);
 /// What the caller receives in place of an answer.

@@ -13,7 +13,9 @@ constexpr std::size_t part_characters = 12;
 
 std::string short_hash(std::string_view text) { return plain_hash(text).hex().substr(0, part_characters); }
 
-void add_field(std::string& to, std::string_view field) { to.append(std::to_string(field.size())).append(1, ':').append(field); }
+void add_field(std::string& to, std::string_view field) {
+  to.append(std::to_string(field.size())).append(1, ':').append(field);
+}
 
 std::string_view part_of(std::string_view fingerprint, std::size_t number) {
   return fingerprint.substr(std::min(fingerprint.size(), number * part_characters), part_characters);
@@ -25,7 +27,8 @@ std::vector<past_turn> read_journal(const turn_request& now) {
   std::vector<past_turn> past;
   past.reserve(now.journal.size());
   for (const auto& step : now.journal) {
-    auto& turn = past.emplace_back(past_turn{read_request(step.request), step.has_state, step.awaits, step.fingerprint, step.lacks_rows});
+    auto& turn = past.emplace_back(
+        past_turn{read_request(step.request), step.has_state, step.awaits, step.fingerprint, step.lacks_rows});
     for (auto& range : turn.request.rows)
       range.rows.assign(std::ranges::lower_bound(step.rows, range.from, {}, &table_row::key),
                         std::ranges::lower_bound(step.rows, std::max(range.from, range.before), {}, &table_row::key));
@@ -73,8 +76,9 @@ std::optional<journal_update> journal_update_of(const context::parts& turn) {
   if (!course.uses_journal)
     return std::nullopt;
   if (!turn.refused && !course.awaited.empty())
-    return journal_update{suspend, course.awaited, fingerprint_of(turn), turn.saw_state && course.known_state != turn.request.state};
-  if (!course.past.empty())  // a refused answer of a person is waited for again
+    return journal_update{suspend, course.awaited, fingerprint_of(turn),
+                          turn.saw_state && course.known_state != turn.request.state};
+  if (!course.past.empty()) // a refused answer of a person is waited for again
     return journal_update{turn.refused && !course.ends_call(course.at) ? keep : end};
   return turn.forgot && !turn.refused ? std::optional{journal_update{end}} : std::nullopt;
 }
@@ -84,7 +88,8 @@ void context::parts::need_recorded_calls() const {
     return;
   for (const auto& made : request.outside)
     if (is_external(made.name) && std::ranges::count(outside_asked, made.name) == 0)
-      throw error{"another release has made the outside call \"" + made.name + "\" in this turn, and this one does not ask for it first"};
+      throw error{"another release has made the outside call \"" + made.name +
+                  "\" in this turn, and this one does not ask for it first"};
 }
 
 } // namespace signet::bots

@@ -21,7 +21,8 @@ journal_update update_from_json(const json& value) {
   if (value == "keep" || value == "end")
     return {value == "keep" ? journal_update::kind::keep : journal_update::kind::end};
   json_fields fields{value, "journal"};
-  journal_update out{journal_update::kind::suspend, fields.get_text("awaits"), fingerprint_in(fields), fields.find_bool("keeps_state").value_or(false)};
+  journal_update out{journal_update::kind::suspend, fields.get_text("awaits"), fingerprint_in(fields),
+                     fields.find_bool("keeps_state").value_or(false)};
   fields.end();
   if (out.awaits.empty() || out.awaits.size() > awaits_bytes_max)
     fields.refuse("awaits", "does not have 1 to " + std::to_string(awaits_bytes_max) + " bytes");
@@ -61,7 +62,8 @@ void read_journal_fields(json_fields& from, turn_request& request) {
   each(from.find("journal"), "journal", [&](const json& item) {
     json_fields fields{item, "journal"};
     auto rows = rows_from_json(fields.find("rows"));
-    request.journal.push_back({fields.get_text("request"), fields.get_text("awaits"), fingerprint_in(fields), fields.find_bool("has_state").value_or(false),
+    request.journal.push_back({fields.get_text("request"), fields.get_text("awaits"), fingerprint_in(fields),
+                               fields.find_bool("has_state").value_or(false),
                                fields.find_bool("lacks_rows").value_or(false), std::move(rows)});
   });
 }

@@ -20,7 +20,7 @@ void dispatch(const program::parts& program, const message_arrived& message, con
 }
 void dispatch(const program::parts& program, const timer_fired& timer, context& c) {
   const auto* hook = program.find_timer(timer.name);
-  if (!hook)  // set by another version of the bot: somebody must know that nobody acts on it
+  if (!hook) // set by another version of the bot: somebody must know that nobody acts on it
     throw error{"this bot has no on_timer for \"" + timer.name + "\""};
   (*hook)(c);
 }
@@ -51,7 +51,8 @@ void dispatch(const program::parts& program, const actor_mail& mail, context& c)
 
 std::string demangled(const std::type_info& type) {
   int failed = 0;
-  const std::unique_ptr<char, void (*)(void*)> text{abi::__cxa_demangle(type.name(), nullptr, nullptr, &failed), std::free};
+  const std::unique_ptr<char, void (*)(void*)> text{abi::__cxa_demangle(type.name(), nullptr, nullptr, &failed),
+                                                    std::free};
   return failed == 0 && text ? text.get() : type.name();
 }
 
@@ -62,14 +63,16 @@ turn_result failure(const turn_request& of, std::string error, std::vector<outsi
   result.outside = std::move(outside);
   return result;
 }
-/// The handler's word counts before that of its kind, and that before the program's. Attempts alone hold for outages too.
+/// The handler's word counts before that of its kind, and that before the program's. Attempts alone hold for outages
+/// too.
 failure_rule rule_of(const context::parts& parts) {
   constexpr milliseconds usual = std::chrono::hours{12};
   if (parts.course.now.contract < contract_of_actors)
     return {};
   const auto nearest = [](const auto& a, const auto& b, const auto& c) { return a ? a : b ? b : c; };
   const auto attempts = nearest(parts.course.attempts, parts.declared.attempts, parts.declared.whole->attempts);
-  const auto retry = nearest(parts.course.retry, parts.declared.retry, parts.declared.whole->retry).value_or(attempts ? milliseconds{} : usual);
+  const auto retry = nearest(parts.course.retry, parts.declared.retry, parts.declared.whole->retry)
+                         .value_or(attempts ? milliseconds{} : usual);
   return {parts.result.rule.outage, static_cast<std::uint64_t>(std::max(retry, milliseconds{}).count()), attempts};
 }
 
@@ -95,7 +98,7 @@ turn_result lost_dialogue(const context::parts& parts, const std::exception_ptr&
   const auto how = parts.refused ? "it refuses what was taken" : failed ? describe_failure(failed) : "it ends";
   auto result = failure(course.now,
                         "this version of the bot does not go on with a dialogue that has begun: where " +
-                          course.past[course.at].awaited + " was asked for, " + how,
+                            course.past[course.at].awaited + " was asked for, " + how,
                         course.now.outside);
   result.rule = rule_of(parts);
   return result;
@@ -111,7 +114,7 @@ void keep_refusal_only(context::parts& parts, context& c) {
   result.mail.clear();
   result.state.reset();
   parts.state.reset();
-  if (parts.course.ends_call(parts.course.at)) {  // no other answer will come: the dialogue is over
+  if (parts.course.ends_call(parts.course.at)) { // no other answer will come: the dialogue is over
     parts.forgot = false;
     parts.course.awaited.clear();
     parts.save_state();
@@ -125,7 +128,8 @@ void keep_refusal_only(context::parts& parts, context& c) {
 
 void keep_all(context::parts& parts) {
   if (parts.course.wrote_too_late())
-    throw error{"what c.state() gave before a co_await was written to after it; call c.state() again. The same holds for rows"};
+    throw error{
+        "what c.state() gave before a co_await was written to after it; call c.state() again. The same holds for rows"};
   if (parts.call && parts.course.awaited != awaiting(*parts.call))
     throw error{"a call without co_await; use c.tell() for what needs no answer"};
   parts.save_state();
@@ -134,7 +138,8 @@ void keep_all(context::parts& parts) {
     parts.answer(mail_kind::answer, "");
 }
 
-/// Who has called is told, whatever the handler did. So the actor can go on; it also does behind mail that it may not take.
+/// Who has called is told, whatever the handler did. So the actor can go on; it also does behind mail that it may not
+/// take.
 turn_result keep_last_word(context::parts& parts, bool failed) {
   auto& result = parts.result;
   if (failed) {
@@ -188,7 +193,8 @@ turn_result run_turn(const program& of, const turn_request& request, const outsi
   if (!request.actor.empty() && kind == of.inside().kinds.end())
     return failure(request, "this version of the bot has no actor_kind(\"" + kind_name + "\")", request.outside);
   course course{request};
-  context::parts parts{request.actor.empty() ? of.inside() : kind->second.inside(), course.request(course.at), course, outside};
+  context::parts parts{request.actor.empty() ? of.inside() : kind->second.inside(), course.request(course.at), course,
+                       outside};
   context c{parts};
   const auto failed = run_handler(parts, c);
   if (!course.is_now())

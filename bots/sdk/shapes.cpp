@@ -13,11 +13,13 @@ struct shape_writer {
   std::set<std::uint64_t> seen;
 
   std::string type_of(capnp::Type type) {
-    static constexpr std::array names{"Void", "Bool", "Int8", "Int16", "Int32", "Int64", "UInt8", "UInt16", "UInt32", "UInt64", "Float32",
-                                      "Float64", "Text", "Data", "List", "an enum", "a struct", "an interface", "AnyPointer"};
+    static constexpr std::array names{"Void",   "Bool",    "Int8",     "Int16",        "Int32",     "Int64", "UInt8",
+                                      "UInt16", "UInt32",  "UInt64",   "Float32",      "Float64",   "Text",  "Data",
+                                      "List",   "an enum", "a struct", "an interface", "AnyPointer"};
     if (type.isStruct())
       add(type.asStruct(), type.asStruct());
-    return type.isList() ? "List(" + type_of(type.asList().getElementType()) + ")" : names.at(static_cast<std::size_t>(type.which()));
+    return type.isList() ? "List(" + type_of(type.asList().getElementType()) + ")"
+                         : names.at(static_cast<std::size_t>(type.which()));
   }
 
   /// Groups share the numbers of their struct.
@@ -30,7 +32,8 @@ struct shape_writer {
         add(field.getType().asStruct(), within);
       else
         out[std::to_string(within.getProto().getId()) + " @" + std::to_string(said.getOrdinal().getExplicit())] = {
-          {"name", std::string{within.getShortDisplayName().cStr()} + "." + said.getName().cStr()}, {"type", type_of(field.getType())}};
+            {"name", std::string{within.getShortDisplayName().cStr()} + "." + said.getName().cStr()},
+            {"type", type_of(field.getType())}};
     }
   }
 };

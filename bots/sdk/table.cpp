@@ -14,7 +14,8 @@ void typed_key::add_number(std::uint64_t bits, bool negative) {
 
 /// Keys are often what a user has typed, and that is no failure of the program.
 void typed_key::add_text(std::string_view text) {
-  if (text.size() > key_text_bytes_max || !is_utf8(text) || std::ranges::any_of(text, [](unsigned char c) { return c < ' ' || c == 0x7F; }))
+  if (text.size() > key_text_bytes_max || !is_utf8(text) ||
+      std::ranges::any_of(text, [](unsigned char c) { return c < ' ' || c == 0x7F; }))
     throw call_failed{"A name must be one line of at most " + std::to_string(key_text_bytes_max) + " bytes.", false};
   parts_.emplace_back(text);
 }
@@ -55,9 +56,11 @@ typed_key typed_key::decode(std::string_view encoded) {
   return out;
 }
 
-any_table::any_table(context& of, std::string_view name, const object_type& type) : of_{&of}, prefix_{std::string{name} + '/'}, type_{type} {
+any_table::any_table(context& of, std::string_view name, const object_type& type)
+    : of_{&of}, prefix_{std::string{name} + '/'}, type_{type} {
   of.parts_.need_actors();
-  if (name.empty() || name.size() > 64 || name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") != std::string_view::npos)
+  if (name.empty() || name.size() > 64 ||
+      name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") != std::string_view::npos)
     throw error{"the name of a table has 1 to 64 of a-z 0-9 - _"};
 }
 
@@ -83,13 +86,16 @@ std::string see(context::parts& turn, const rows_wanted& wanted) {
 
 } // namespace
 
-std::vector<std::pair<typed_key, any_object*>> any_table::read(const std::string& from, const std::string& before, std::size_t max) const {
+std::vector<std::pair<typed_key, any_object*>> any_table::read(const std::string& from, const std::string& before,
+                                                               std::size_t max) const {
   auto& turn = of_->parts_;
-  const auto end = before.empty() ? prefix_.substr(0, prefix_.size() - 1) + '0' : prefix_ + before;  // 0 follows the slash
+  const auto end =
+      before.empty() ? prefix_.substr(0, prefix_.size() - 1) + '0' : prefix_ + before; // 0 follows the slash
   std::vector<std::pair<typed_key, any_object*>> out;
   for (auto at = prefix_ + from; at < end && out.size() < max;) {
     auto known = see(turn, {at, end, static_cast<std::uint32_t>(std::min<std::size_t>(max - out.size(), UINT32_MAX))});
-    for (auto next = turn.rows.lower_bound(at); next != turn.rows.end() && next->first < known && out.size() < max; ++next) {
+    for (auto next = turn.rows.lower_bound(at); next != turn.rows.end() && next->first < known && out.size() < max;
+         ++next) {
       auto& row = next->second;
       if (!row.opened && row.stands.value.data.empty())
         continue;
@@ -117,13 +123,16 @@ any_object& any_table::write(const typed_key& key, const permalink& about, bool 
   return *row.opened;
 }
 
-void any_table::erase(const typed_key& key) const { of_->parts_.rows[prefix_ + key.encoded()] = {.stands = {}, .changed = true}; }
+void any_table::erase(const typed_key& key) const {
+  of_->parts_.rows[prefix_ + key.encoded()] = {.stands = {}, .changed = true};
+}
 
 std::vector<table_row> context::parts::changed_rows() const {
   std::vector<table_row> out;
   for (const auto& [key, row] : rows)
     if (row.changed)
-      out.push_back({key, request.actor.empty() ? request.user : row.stands.about, row.opened ? keep(*row.opened, row.type) : state_value{}});
+      out.push_back({key, request.actor.empty() ? request.user : row.stands.about,
+                     row.opened ? keep(*row.opened, row.type) : state_value{}});
   return out;
 }
 

@@ -7,7 +7,9 @@
 namespace signet::testing {
 namespace {
 
-std::string name_as_actor(const conversation& where) { return where.actor.empty() ? "user/" + where.user.hex() : where.actor; }
+std::string name_as_actor(const conversation& where) {
+  return where.actor.empty() ? "user/" + where.user.hex() : where.actor;
+}
 
 } // namespace
 
@@ -25,7 +27,8 @@ conversation& node::actor(bot_at_work& bot, const std::string& name) {
 }
 
 std::optional<std::string> node::judge(bot_at_work& bot, const bots::turn_result& result) {
-  if (std::ranges::any_of(result.messages, [&](const auto& message) { return message.audience.empty() && !is_known(message.to); }))
+  if (std::ranges::any_of(result.messages,
+                          [&](const auto& message) { return message.audience.empty() && !is_known(message.to); }))
     return "a message was refused: not_for_here";
   for (const auto& mail : result.mail) {
     const auto* to = mail.bot.empty() ? &bot : find_bot(mail.bot);
@@ -35,22 +38,27 @@ std::optional<std::string> node::judge(bot_at_work& bot, const bots::turn_result
   return cargo.judge(result.messages);
 }
 
-std::optional<std::string> node::find_deadlock(const bot_at_work& bot, const conversation& where, const bots::turn_result& result) {
-  return find_ring({bot.name, name_as_actor(where)}, result, [&](const bots::actor_address& who) -> std::optional<bots::actor_address> {
-    const auto& other = actor(*find_bot(who.bot), who.actor);
-    if (!other.deadline || !other.answers.empty())
-      return std::nullopt;
-    return bots::read_callee(as_text(std::get<bots::timer_fired>(other.deadline->what).payload), who.bot);
-  });
+std::optional<std::string> node::find_deadlock(const bot_at_work& bot, const conversation& where,
+                                               const bots::turn_result& result) {
+  return find_ring({bot.name, name_as_actor(where)}, result,
+                   [&](const bots::actor_address& who) -> std::optional<bots::actor_address> {
+                     const auto& other = actor(*find_bot(who.bot), who.actor);
+                     if (!other.deadline || !other.answers.empty())
+                       return std::nullopt;
+                     return bots::read_callee(as_text(std::get<bots::timer_fired>(other.deadline->what).payload),
+                                              who.bot);
+                   });
 }
 
-void node::bounce(conversation& caller, const bots::actor_mail& call, const std::string& sentence, std::uint32_t depth) {
+void node::bounce(conversation& caller, const bots::actor_mail& call, const std::string& sentence,
+                  std::uint32_t depth) {
   auto refusal = bots::refusal_of(call, sentence);
   refusal.id = std::to_string(++last_order_);
   caller.answers.push_back({now_ms_, last_order_, std::move(refusal), 0, depth});
 }
 
-void node::post(bot_at_work& from, const conversation& sender, bots::actor_mail mail, std::uint32_t depth, bool follows_retry) {
+void node::post(bot_at_work& from, const conversation& sender, bots::actor_mail mail, std::uint32_t depth,
+                bool follows_retry) {
   auto& to = actor(mail.bot.empty() ? from : *find_bot(mail.bot), mail.actor);
   mail.bot = to.bot == from.id ? "" : from.name;
   mail.actor = name_as_actor(sender);

@@ -29,16 +29,20 @@ std::string resolve_location(const std::string& url, const std::string& location
   return location.starts_with('/') ? url.substr(0, url.find('/', url.find("//") + 2)) + location : location;
 }
 
-bots::http_response follow_redirects(const std::function<bots::http_response(const bots::http_request&)>& server, bots::http_request request) {
+bots::http_response follow_redirects(const std::function<bots::http_response(const bots::http_request&)>& server,
+                                     bots::http_request request) {
   for (std::uint32_t redirects = 0;; ++redirects) {
     auto response = with_lower_case_names(server(request));
     const auto method = bots::method_after_redirect(response.status, request.method);
     if (response.body.size() > bots::turn_outside_bytes_max)
-      throw rejected_answer{"the service answers with more than " + std::to_string(bots::turn_outside_bytes_max) + " bytes", is_safe(request.method)};
+      throw rejected_answer{"the service answers with more than " + std::to_string(bots::turn_outside_bytes_max) +
+                                " bytes",
+                            is_safe(request.method)};
     if (!method || !response.headers.contains("location"))
       return response;
     if (redirects == bots::redirects_max)
-      throw rejected_answer{"the service redirects more than " + std::to_string(bots::redirects_max) + " times", is_safe(*method)};
+      throw rejected_answer{"the service redirects more than " + std::to_string(bots::redirects_max) + " times",
+                            is_safe(*method)};
     request.url = resolve_location(request.url, response.headers["location"]);
     if (std::exchange(request.method, *method) != *method)
       request.body.clear();
@@ -47,13 +51,15 @@ bots::http_response follow_redirects(const std::function<bots::http_response(con
 
 } // namespace
 
-bots::turn_result node::call(conversation& where, const waiting& cause, const turn_plan& plan, bots::turn_request& request, bool may_fail) {
+bots::turn_result node::call(conversation& where, const waiting& cause, const turn_plan& plan,
+                             bots::turn_request& request, bool may_fail) {
   const auto outside_before = request.outside;
   bots::turn_result result;
   do {
-    result = bots::run_turn(*plan.release.program, request, [&](std::string_view name, const std::string& key, const auto& call) {
-      return call_outside(name, key, call, may_fail);
-    });
+    result = bots::run_turn(*plan.release.program, request,
+                            [&](std::string_view name, const std::string& key, const auto& call) {
+                              return call_outside(name, key, call, may_fail);
+                            });
     if (result.read && !result.error) {
       bots::range_reader range{*result.read, request.rows};
       for (auto row = where.rows.lower_bound(result.read->from); row != where.rows.end() && range.take(row->second);)
@@ -81,7 +87,8 @@ void node::fetch(bots::turn_result& asked, bool may_fail) {
   }
   asked.error = bots::judge_request(request);
   for (const auto prefix : {rejected_request, rejected_safe_request})
-    if (const auto earlier = std::ranges::find(asked.outside, std::string{prefix} + name, &bots::outside_call::name); earlier != asked.outside.end())
+    if (const auto earlier = std::ranges::find(asked.outside, std::string{prefix} + name, &bots::outside_call::name);
+        earlier != asked.outside.end())
       asked.error = earlier->answer;
   try {
     if (!asked.error)
@@ -92,24 +99,28 @@ void node::fetch(bots::turn_result& asked, bool may_fail) {
   } catch (const rejected_answer& answer) {
     asked.error = answer.why;
     asked.rule.attempts = 1;
-    asked.outside.push_back({std::string{answer.is_safe ? rejected_safe_request : rejected_request} + name, answer.why});
+    asked.outside.push_back(
+        {std::string{answer.is_safe ? rejected_safe_request : rejected_request} + name, answer.why});
   }
 }
 
 std::string node::call_server(const bots::http_wanted& wanted, bool may_fail) {
   auto& effect = effects[wanted.name];
   effect.reports_outage = false;
-  const auto answer = call_outside(wanted.name, wanted.key, [&](const std::string& key) {
-    if (!effect.server)
-      throw failure{"a world makes no requests: say answers(\"" + wanted.name + "\", …) or serves(…)"};
-    auto request = wanted.request;
-    request.headers.emplace("Idempotency-Key", key);
-    const auto response = follow_redirects(effect.server, std::move(request));
-    effect.reports_outage = bots::is_outage_status(response.status);
-    if (effect.reports_outage)
-      throw bots::error{wanted.name + " answers with " + std::to_string(response.status)};
-    return to_answer(response);
-  }, may_fail);
+  const auto answer = call_outside(
+      wanted.name, wanted.key,
+      [&](const std::string& key) {
+        if (!effect.server)
+          throw failure{"a world makes no requests: say answers(\"" + wanted.name + "\", …) or serves(…)"};
+        auto request = wanted.request;
+        request.headers.emplace("Idempotency-Key", key);
+        const auto response = follow_redirects(effect.server, std::move(request));
+        effect.reports_outage = bots::is_outage_status(response.status);
+        if (effect.reports_outage)
+          throw bots::error{wanted.name + " answers with " + std::to_string(response.status)};
+        return to_answer(response);
+      },
+      may_fail);
   return effect.service ? bots::to_answer({.body = answer}) : answer;
 }
 

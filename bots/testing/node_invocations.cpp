@@ -42,8 +42,8 @@ turn_plan node::plan_turn(const bot_at_work& bot, const conversation& where, con
   return out;
 }
 
-std::optional<std::string> node::follow_journal(conversation& where, const waiting& cause, const turn_plan& plan, const bots::turn_request& request,
-                                                const bots::turn_result& result) {
+std::optional<std::string> node::follow_journal(conversation& where, const waiting& cause, const turn_plan& plan,
+                                                const bots::turn_request& request, const bots::turn_result& result) {
   using enum bots::journal_update::kind;
   if (auto wrong = bots::judge_journal_update(cause.what, plan.resumed.has_value(), cause.letter != 0, result))
     return wrong;
@@ -56,7 +56,8 @@ std::optional<std::string> node::follow_journal(conversation& where, const waiti
     return std::nullopt;
   }
   auto step = bots::make_step(request, result);
-  auto next = plan.resumed.value_or(invocation{.release = {}, .steps = std::make_shared<std::vector<bots::journal_step>>(), .has_journal = true});
+  auto next = plan.resumed.value_or(
+      invocation{.release = {}, .steps = std::make_shared<std::vector<bots::journal_step>>(), .has_journal = true});
   if (auto excess = bots::judge_journal_size(next.size_bytes += size_of(step)))
     return excess;
   const auto* came = std::get_if<bots::actor_mail>(&cause.what);
@@ -73,7 +74,8 @@ std::optional<std::string> node::follow_journal(conversation& where, const waiti
   where.suspended = std::move(next);
   where.deadline.reset();
   if (call != nullptr) {
-    const bots::timer_fired timer{std::string{bots::call_timer}, call->deadline, to_bytes(as_bytes(call->bot + "/" + call->actor))};
+    const bots::timer_fired timer{std::string{bots::call_timer}, call->deadline,
+                                  to_bytes(as_bytes(call->bot + "/" + call->actor))};
     where.deadline = {value(call->deadline), ++last_order_, timer, 0, 0, true};
   }
   return std::nullopt;
@@ -83,7 +85,9 @@ void node::reject(bot_at_work& bot, conversation& where, const waiting& cause, c
   if (plan.start.what == start::is_skipped)
     return end_cause(where, cause);
   const auto* came = std::get_if<bots::actor_mail>(&cause.what);
-  const auto call = came != nullptr && came->kind == bots::mail_kind::call ? *came : plan.resumed ? plan.resumed->call : std::nullopt;
+  const auto call = came != nullptr && came->kind == bots::mail_kind::call ? *came
+                    : plan.resumed                                         ? plan.resumed->call
+                                                                           : std::nullopt;
   bots::turn_result result;
   result.error = plan.start.error;
   add_letter(bot, where, cause, plan, std::move(result), where.attempts + 1);
@@ -91,8 +95,8 @@ void node::reject(bot_at_work& bot, conversation& where, const waiting& cause, c
     post(bot, where, bots::refusal_of(*call, bots::erased_call_sentence), cause.depth + 1);
 }
 
-std::uint64_t node::add_letter(bot_at_work& bot, conversation& where, const waiting& cause, const turn_plan& plan, bots::turn_result result,
-                               std::uint32_t attempts) {
+std::uint64_t node::add_letter(bot_at_work& bot, conversation& where, const waiting& cause, const turn_plan& plan,
+                               bots::turn_result result, std::uint32_t attempts) {
   end_cause(where, cause);
   const auto number = cause.letter != 0 ? cause.letter : ++bot.letters_ever;
   if (cause.letter == 0) {

@@ -16,7 +16,8 @@ void erase_from_journal(invocation& of, const permalink& who) {
     return;
   auto steps = *of.steps;
   for (auto& step : steps)
-    step.lacks_rows = std::erase_if(step.rows, [&](const bots::table_row& row) { return row.about == who; }) > 0 || step.lacks_rows;
+    step.lacks_rows =
+        std::erase_if(step.rows, [&](const bots::table_row& row) { return row.about == who; }) > 0 || step.lacks_rows;
   of.steps = of.about == who ? nullptr : std::make_shared<std::vector<bots::journal_step>>(std::move(steps));
 }
 
@@ -53,7 +54,8 @@ void node::retry(bot_at_work& at, std::uint64_t letter) {
   auto& outside = found->second.outside;
   std::erase_if(outside, [](const bots::outside_call& call) { return call.name.starts_with(rejected_safe_request); });
   if (std::ranges::count(where.letters, letter, &waiting::letter) == 0)
-    where.letters.push_back({now_ms_, ++last_order_, found->second.cause.what, letter, 0, found->second.cause.is_deadline});
+    where.letters.push_back(
+        {now_ms_, ++last_order_, found->second.cause.what, letter, 0, found->second.cause.is_deadline});
   list(where);
 }
 

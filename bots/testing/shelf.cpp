@@ -6,7 +6,8 @@
 
 namespace signet::testing {
 
-shelf::shelf() : directory_{std::filesystem::temp_directory_path() / ("signet-world-" + std::to_string(std::random_device{}()))} {}
+shelf::shelf()
+    : directory_{std::filesystem::temp_directory_path() / ("signet-world-" + std::to_string(std::random_device{}()))} {}
 
 shelf::~shelf() {
   std::error_code ignored;
@@ -24,7 +25,8 @@ bots::outgoing shelf::put(std::string_view name, std::string_view content) {
   if (!std::filesystem::exists(directory_ / out.file.hex()))
     append_to(out.file.hex(), content);
   out.type = "signet.file";
-  out.body = to_bytes(as_bytes(nlohmann::json{{"name", name}, {"root", out.file.hex()}, {"size", content.size()}}.dump()));
+  out.body =
+      to_bytes(as_bytes(nlohmann::json{{"name", name}, {"root", out.file.hex()}, {"size", content.size()}}.dump()));
   return out;
 }
 
@@ -47,7 +49,8 @@ std::optional<std::string> shelf::judge(const std::vector<bots::outgoing>& messa
     if (version.number == 0)
       continue;
     const auto stored = newest_.find(version.object);
-    auto& newest = written.try_emplace(version.object, stored == newest_.end() ? bots::version_mark{} : stored->second).first->second;
+    auto& newest = written.try_emplace(version.object, stored == newest_.end() ? bots::version_mark{} : stored->second)
+                       .first->second;
     if (version != newest && (version.number != newest.number + 1 || version.previous != newest.link))
       return "a message was refused: object_fork";
     newest = version;

@@ -1,7 +1,10 @@
 import js from '@eslint/js'
 import globals from 'globals'
 
-export default [js.configs.recommended, {
-  languageOptions: { globals: { ...globals.node, ...globals.browser } },
-  rules: { 'no-unused-vars': ['error', { ignoreRestSiblings: true }] }
-}]
+export default [
+  js.configs.recommended,
+  {
+    languageOptions: { globals: { ...globals.node, ...globals.browser } },
+    rules: { 'no-unused-vars': ['error', { ignoreRestSiblings: true }] }
+  }
+]

@@ -76,7 +76,8 @@ void write_actor_parts(schema::TurnOfActor::Builder out, const bot_turn& turn) {
     to.setBefore(read->before);
     to.setRows(read++->rows);
   }
-  for (auto audience = turn.audiences.begin(); auto to : out.initAudiences(static_cast<unsigned>(turn.audiences.size()))) {
+  for (auto audience = turn.audiences.begin();
+       auto to : out.initAudiences(static_cast<unsigned>(turn.audiences.size()))) {
     bytes people;
     for (const auto& who : audience->people)
       append(people, who.view());
@@ -88,21 +89,25 @@ void write_actor_parts(schema::TurnOfActor::Builder out, const bot_turn& turn) {
 bool read_actor_parts(schema::TurnOfActor::Reader in, bot_turn& turn) {
   part_reader read;
   read.each(in.getMail(), [&](auto mail) {
-    const mail_head head{read.up_to(mail_head::kind::refusal, mail.getWhat()), mail.getCall(), wall_ms{mail.getDeadlineMs()}, read.who(mail.getAbout())};
+    const mail_head head{read.up_to(mail_head::kind::refusal, mail.getWhat()), mail.getCall(),
+                         wall_ms{mail.getDeadlineMs()}, read.who(mail.getAbout())};
     turn.mail.push_back({read.who(mail.getBot()), read.name(mail.getActor()), head, read.content(mail.getContent())});
   });
   read.each(in.getRows(), [&](auto row) {
-    turn.rows.push_back({read.name(row.getKey()), read.who(row.getAbout()), {row.getJson(), read.content(row.getValue())}});
+    turn.rows.push_back(
+        {read.name(row.getKey()), read.who(row.getAbout()), {row.getJson(), read.content(row.getValue())}});
   });
-  read.each(in.getReads(), [&](auto range) { turn.reads.push_back({read.name(range.getFrom()), read.name(range.getBefore()), range.getRows()}); });
+  read.each(in.getReads(), [&](auto range) {
+    turn.reads.push_back({read.name(range.getFrom()), read.name(range.getBefore()), range.getRows()});
+  });
   read.each(in.getAudiences(), [&](auto audience) {
     turn.audiences.push_back({audience.getMessage(), read.people(audience.getPeople())});
     read.good = read.good && audience.getMessage() < turn.messages;
   });
   turn.marks = {read.up_to(journal_change::ends, in.getJournal()), in.getResumes(), in.getBegun(), in.getMoved()};
   if (turn.what == bot_turn::outcome::failed)
-    return read.good && turn.marks != turn_marks{} && turn.marks.journal <= journal_change::begins && turn.mail.empty() && turn.rows.empty() &&
-           turn.reads.empty();
+    return read.good && turn.marks != turn_marks{} && turn.marks.journal <= journal_change::begins &&
+           turn.mail.empty() && turn.rows.empty() && turn.reads.empty();
   if (turn.what == bot_turn::outcome::set_aside)
     return read.good && turn.rows.empty() && turn.marks.journal == journal_change::unchanged;
   return read.good && !turn.is_begin_record();
@@ -119,7 +124,8 @@ void write_settings(schema::BotOrdered::Builder out, const std::vector<bot_setti
 bool read_settings(schema::BotOrdered::Reader in, std::vector<bot_setting>& settings) {
   part_reader read;
   read.each(in.getConfigure(), [&](auto one) {
-    settings.push_back({read.name(one.getName()), read.up_to(bot_setting::kind::secret, one.getWhat()), read.content(one.getValue())});
+    settings.push_back(
+        {read.name(one.getName()), read.up_to(bot_setting::kind::secret, one.getWhat()), read.content(one.getValue())});
   });
   return read.good;
 }

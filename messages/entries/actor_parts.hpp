@@ -1,5 +1,6 @@
 #pragma once
-// What keyed actors add to the turns in the log: mail between them, and rows of their tables. And the settings of a bot.
+// What keyed actors add to the turns in the log: mail between them, and rows of their tables. And the settings of a
+// bot.
 
 #include "messages/ids.hpp"
 
@@ -9,8 +10,9 @@
 
 namespace signet {
 
-inline constexpr std::size_t actor_text_bytes_max = 256;           ///< of the name of an actor or a setting, and of the key of a row
-inline constexpr std::size_t actor_content_bytes_max = 66 * 1024;  ///< of one mail, row or setting
+inline constexpr std::size_t actor_text_bytes_max =
+    256; ///< of the name of an actor or a setting, and of the key of a row
+inline constexpr std::size_t actor_content_bytes_max = 66 * 1024; ///< of one mail, row or setting
 
 /// Under which its conversation stands. Of "user/PERMALINK" it is that permalink.
 permalink id_of_actor(std::string_view name);
@@ -18,16 +20,16 @@ inline std::string actor_of_user(const permalink& user) { return "user/" + user.
 
 struct bot_memory {
   bool json = false;
-  bytes data;  ///< empty: nothing is remembered
+  bytes data; ///< empty: nothing is remembered
   bool operator==(const bot_memory&) const = default;
 };
 
 struct mail_head {
   enum class kind : std::uint8_t { tell, call, answer, refusal };
   kind what = kind::tell;
-  std::uint64_t call = 0;  ///< number of the turn that has called
+  std::uint64_t call = 0; ///< number of the turn that has called
   wall_ms deadline{};
-  permalink about{};       ///< the content goes with this person
+  permalink about{}; ///< the content goes with this person
   bool answers() const { return what >= kind::answer; }
   bool operator==(const mail_head&) const = default;
 };
@@ -35,7 +37,7 @@ struct bot_mail {
   permalink bot;
   std::string actor;
   mail_head head;
-  bytes content;  ///< type ‖ 0 ‖ body; empty: gone
+  bytes content; ///< type ‖ 0 ‖ body; empty: gone
   bool operator==(const bot_mail&) const = default;
 };
 /// Where the log holds a mail.
@@ -49,7 +51,7 @@ struct mail_place {
 struct bot_row_change {
   std::string key;
   permalink about;
-  bot_memory value;  ///< empty: the row is erased
+  bot_memory value; ///< empty: the row is erased
   bool operator==(const bot_row_change&) const = default;
 };
 struct bot_rows_read {
@@ -60,13 +62,13 @@ struct bot_rows_read {
 
 /// Who gets a message that is addressed to_many.
 struct bot_audience {
-  std::uint32_t message = 0;      ///< of its turn
-  std::vector<permalink> people;  ///< rising
+  std::uint32_t message = 0;     ///< of its turn
+  std::vector<permalink> people; ///< rising
   bool operator==(const bot_audience&) const = default;
 };
 
-/// Each mail and each row of an entry is an item that can go by itself (husk.hpp); they are counted on behind the turns.
-/// Calls visit(item, turn, mail or row), and gives the number of all items.
+/// Each mail and each row of an entry is an item that can go by itself (husk.hpp); they are counted on behind the
+/// turns. Calls visit(item, turn, mail or row), and gives the number of all items.
 std::size_t each_actor_part(auto& turns, const auto& visit) {
   auto item = turns.size();
   for (auto& turn : turns) {

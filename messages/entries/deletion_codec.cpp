@@ -37,12 +37,13 @@ bytes erasures_restored_entry(std::span<const erasure> what) {
 
 found_copies read_found_copies(field_reader& fields, schema::CopiesFound::Reader in) {
   found_copies out{log_index{in.getSearchedUpTo()}};
-  const auto copies = in.getCopies();  // once: each call counts the whole list against the traversal limit
+  const auto copies = in.getCopies(); // once: each call counts the whole list against the traversal limit
   fields.good = fields.good && copies.size() <= deletions_per_entry_max;
   for (unsigned i = 0; fields.good && i < copies.size(); ++i) {
     const auto copy = copies[i];
-    out.copies.push_back({log_index{copy.getIndex()}, copy.getPlace(), copy.getIsItem(), copy.getIsPost(), log_index{copy.getOriginalIndex()},
-                          fields.as<link>(copy.getLink()), fields.as<permalink>(copy.getAuthor()), wall_ms{copy.getExpiresMs()}});
+    out.copies.push_back({log_index{copy.getIndex()}, copy.getPlace(), copy.getIsItem(), copy.getIsPost(),
+                          log_index{copy.getOriginalIndex()}, fields.as<link>(copy.getLink()),
+                          fields.as<permalink>(copy.getAuthor()), wall_ms{copy.getExpiresMs()}});
   }
   return out;
 }
@@ -52,8 +53,8 @@ std::vector<erasure> read_restored_erasures(field_reader& fields, capnp::List<sc
   fields.good = fields.good && in.size() <= deletions_per_entry_max;
   for (unsigned i = 0; fields.good && i < in.size(); ++i) {
     fields.good = in[i].getWhat() <= schema::Erasure::What::MESSAGE;
-    out.push_back({static_cast<erasure::kind>(in[i].getWhat()), fields.as<permalink>(in[i].getWho()), fields.as_or_none<link>(in[i].getMessage()),
-                   in[i].getPlace(), wall_ms{in[i].getTimeMs()}});
+    out.push_back({static_cast<erasure::kind>(in[i].getWhat()), fields.as<permalink>(in[i].getWho()),
+                   fields.as_or_none<link>(in[i].getMessage()), in[i].getPlace(), wall_ms{in[i].getTimeMs()}});
   }
   return out;
 }

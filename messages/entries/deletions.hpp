@@ -15,10 +15,10 @@ inline constexpr std::size_t deletions_per_entry_max = 256;
 
 /// A signed message of a person inside a message, mail or row that a bot has written.
 struct message_copy {
-  log_index index{};        ///< the entry that holds the copy
-  std::uint16_t place = 0;  ///< a leaf of its batch, or one of its items
+  log_index index{};       ///< the entry that holds the copy
+  std::uint16_t place = 0; ///< a leaf of its batch, or one of its items
   bool is_item = false;
-  bool is_post = false;     ///< that entry sends the message to many
+  bool is_post = false; ///< that entry sends the message to many
   log_index original{};
   signet::link link{};
   permalink author{};
@@ -33,9 +33,9 @@ struct found_copies {
 struct erasure {
   enum class kind : std::uint8_t { person, inbox, message };
   kind what{};
-  permalink who{};          ///< person: who was erased. Otherwise who has erased
+  permalink who{}; ///< person: who was erased. Otherwise who has erased
   link message{};
-  std::uint64_t place = 0;  ///< message: its log index. inbox: the last position
+  std::uint64_t place = 0; ///< message: its log index. inbox: the last position
   wall_ms time{};
   bool operator==(const erasure&) const = default;
 };

@@ -26,13 +26,15 @@ inline bytes flat(capnp::MessageBuilder& message) {
 /// Builds one entry; `fill` gets the root. The first segment is sized for `payload` bytes so that there is one segment.
 template <class Fill>
 bytes build(std::size_t payload, Fill&& fill) {
-  capnp::MallocMessageBuilder message(static_cast<unsigned>(payload / 8 + 128), capnp::AllocationStrategy::GROW_HEURISTICALLY);
+  capnp::MallocMessageBuilder message(static_cast<unsigned>(payload / 8 + 128),
+                                      capnp::AllocationStrategy::GROW_HEURISTICALLY);
   auto entry = message.initRoot<schema::LogEntry>();
   fill(entry);
   if (message.getSegmentsForOutput().size() == 1)
     return flat(message);
   // Rare: the guess was too small. Copy into one segment.
-  capnp::MallocMessageBuilder whole(static_cast<unsigned>(entry.totalSize().wordCount + 16), capnp::AllocationStrategy::FIXED_SIZE);
+  capnp::MallocMessageBuilder whole(static_cast<unsigned>(entry.totalSize().wordCount + 16),
+                                    capnp::AllocationStrategy::FIXED_SIZE);
   whole.setRoot(entry.asReader());
   return flat(whole);
 }

@@ -44,7 +44,8 @@ std::optional<std::uint16_t> entry_kind_number(bytes_view entry) {
   entry = bare_entry(entry);
   if (!has_time(entry) || entry.size() < kind_offset + 8)
     return std::nullopt;
-  const bool has_kind = (static_cast<unsigned>(entry[12]) | static_cast<unsigned>(entry[13]) << 8) >= 2;  // words of data
+  const bool has_kind =
+      (static_cast<unsigned>(entry[12]) | static_cast<unsigned>(entry[13]) << 8) >= 2; // words of data
   return has_kind ? static_cast<std::uint16_t>(entry[kind_offset] | entry[kind_offset + 1] << 8) : std::uint16_t{0};
 }
 

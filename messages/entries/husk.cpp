@@ -5,7 +5,8 @@
 namespace signet {
 namespace {
 
-constexpr std::size_t remains_head_bytes = 32 + 4 + 4 + 2 + 2, gone_message_bytes = 2 + 4 + 32 + 8, gone_item_bytes = 2 + 8;
+constexpr std::size_t remains_head_bytes = 32 + 4 + 4 + 2 + 2, gone_message_bytes = 2 + 4 + 32 + 8,
+                      gone_item_bytes = 2 + 8;
 
 std::uint16_t u16_at(const std::uint8_t* at) { return static_cast<std::uint16_t>(at[0] << 8 | at[1]); }
 
@@ -30,9 +31,10 @@ constexpr bool is_one_of = (std::is_same_v<Content, Listed> || ...);
 /// The kinds of entries that are never rewritten: they hold ids, numbers, keys and what operators have decided.
 template <class Content>
 constexpr bool has_nothing_to_redact =
-  is_one_of<Content, std::monostate, founded_content, session_renewal, std::vector<session_closing>, std::vector<cursor_moved>, program_content,
-            bot_deployment, started_content, bot_order_given, inbox_taking, sealing_key_claim, tree_head, watch_grant, level_content, clock_content,
-            member_ordered, roster_change, node_vouched, forgetting, reader_record, file_change, found_copies, std::vector<erasure>>;
+    is_one_of<Content, std::monostate, founded_content, session_renewal, std::vector<session_closing>,
+              std::vector<cursor_moved>, program_content, bot_deployment, started_content, bot_order_given,
+              inbox_taking, sealing_key_claim, tree_head, watch_grant, level_content, clock_content, member_ordered,
+              roster_change, node_vouched, forgetting, reader_record, file_change, found_copies, std::vector<erasure>>;
 
 /// Takes parts out of one entry, and notes them.
 struct husker {
@@ -58,7 +60,7 @@ struct husker {
     std::size_t all_bytes = 0;
     for (std::uint16_t leaf = 0; leaf < batch->size(); ++leaf)
       all_bytes += (batch->size_of(leaf) + 15U) / 8 * 8;
-    const bool overlap = all_bytes + 136 > batch_bytes_max;  // bodies that share bytes would not fit side by side
+    const bool overlap = all_bytes + 136 > batch_bytes_max; // bodies that share bytes would not fit side by side
     std::vector<bytes> bare(batch->size());
     std::vector<bytes_view> bodies;
     for (std::uint16_t leaf = 0; leaf < batch->size(); ++leaf) {
@@ -120,7 +122,8 @@ struct husker {
   }
   template <class Content>
   bytes operator()(const Content&) {
-    static_assert(has_nothing_to_redact<Content>, "say how erasure and retention redact this kind of entry, or list it in has_nothing_to_redact");
+    static_assert(has_nothing_to_redact<Content>,
+                  "say how erasure and retention redact this kind of entry, or list it in has_nothing_to_redact");
     return {};
   }
 };
@@ -151,7 +154,8 @@ std::optional<remains> remains_of(bytes_view payload) {
     return std::nullopt;
   const auto* at = raw.data();
   const std::size_t messages = u16_at(at + 40), items = u16_at(at + 42);
-  if (messages + items == 0 || raw.size() != (remains_head_bytes + messages * gone_message_bytes + items * gone_item_bytes + 7) / 8 * 8)
+  if (messages + items == 0 ||
+      raw.size() != (remains_head_bytes + messages * gone_message_bytes + items * gone_item_bytes + 7) / 8 * 8)
     return std::nullopt;
   remains out{*digest::from(raw.first(32)), {}, read_u32(at + 32), read_u32(at + 36)};
   for (at += remains_head_bytes; out.messages.size() < messages; at += gone_message_bytes) {

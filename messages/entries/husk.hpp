@@ -1,5 +1,6 @@
 #pragma once
-// HUSK: a log entry of which contents have gone. It is an entry of the same kind, to which apply does the same, and behind it stand its remains:
+// HUSK: a log entry of which contents have gone. It is an entry of the same kind, to which apply does the same, and
+// behind it stand its remains:
 //
 //   hash 32 ‖ entry bytes u32 ‖ batch bytes u32 ‖ count u16 ‖ count u16 ‖ messages ‖ items ‖ zeros up to a word
 //   message = leaf u16 ‖ size u32 ‖ link 32 ‖ by u64        item = place u16 ‖ by u64
@@ -19,16 +20,16 @@ namespace signet {
 
 struct husk_parts {
   std::set<std::uint16_t> leaves{};
-  std::set<std::uint16_t> items{};  ///< turns with their mail and rows, or security events, by their place in the entry
+  std::set<std::uint16_t> items{}; ///< turns with their mail and rows, or security events, by their place in the entry
   bool empty() const { return leaves.empty() && items.empty(); }
 };
 
 struct remains {
-  digest hash;     ///< of the record as it was written
-  log_index by{};  ///< the newest entry that has taken something away
-  std::uint32_t entry_bytes = 0, batch_bytes = 0;  ///< as it was written
-  std::vector<gone_message> messages{};            ///< rising
-  std::map<std::uint16_t, log_index> leaves{}, items{};  ///< what has gone, and by which entry
+  digest hash;                                          ///< of the record as it was written
+  log_index by{};                                       ///< the newest entry that has taken something away
+  std::uint32_t entry_bytes = 0, batch_bytes = 0;       ///< as it was written
+  std::vector<gone_message> messages{};                 ///< rising
+  std::map<std::uint16_t, log_index> leaves{}, items{}; ///< what has gone, and by which entry
 };
 
 /// Without what stands behind its one segment.
@@ -39,7 +40,8 @@ void append(bytes& entry, const remains& what);
 
 /// Nothing: none of `parts` is there to go. `parts` grows by what cannot be kept without them.
 std::optional<bytes> make_husk(bytes_view aligned, const digest& hash, log_index by, husk_parts& parts);
-/// Without anything that can go. Parts that were still there after entry `as_of` name no entry: so it is the same whatever goes later.
+/// Without anything that can go. Parts that were still there after entry `as_of` name no entry: so it is the same
+/// whatever goes later.
 bytes barest_husk(bytes_view payload, const digest& hash, log_index as_of);
 
 } // namespace signet

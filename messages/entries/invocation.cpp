@@ -12,6 +12,8 @@ std::string journal_prefix(std::uint64_t id) {
   return "!j" + to_hex(number);
 }
 
-std::string timer_origin_key(std::string_view name, wall_ms due) { return "!t" + to_string(due) + " " + to_hex(as_bytes(name)); }
+std::string timer_origin_key(std::string_view name, wall_ms due) {
+  return "!t" + to_string(due) + " " + to_hex(as_bytes(name));
+}
 
 } // namespace signet

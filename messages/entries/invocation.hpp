@@ -1,8 +1,9 @@
 #pragma once
 // What a turn in the log says about its invocation, from feature level 3 on.
 //
-// An invocation is one run of a handler from its cause to its end. It takes one turn, and one more for each await. The steps of its journal
-// are rows of the actor under keys that no program can use, so erasure, retention, snapshots and backups treat them like all other rows.
+// An invocation is one run of a handler from its cause to its end. It takes one turn, and one more for each await. The
+// steps of its journal are rows of the actor under keys that no program can use, so erasure, retention, snapshots and
+// backups treat them like all other rows.
 
 #include "messages/ids.hpp"
 
@@ -12,22 +13,23 @@ namespace signet {
 
 enum class journal_change : std::uint8_t {
   unchanged,
-  begins,    ///< a "failed" turn that is no attempt: it records that the handler is about to act outside of Signet
-  suspends,  ///< the handler waits, and the rows of the turn hold one more step
+  begins,   ///< a "failed" turn that is no attempt: it records that the handler is about to act outside of Signet
+  suspends, ///< the handler waits, and the rows of the turn hold one more step
   ends,
 };
 
 struct turn_marks {
   journal_change journal = journal_change::unchanged;
-  bool resumes = false;  ///< the handler was given the journal of a suspended invocation
-  bool begun = false;    ///< the handler may have acted outside of Signet, so the turn is pinned to its release
-  bool moved = false;    ///< another release has made the recorded calls
+  bool resumes = false; ///< the handler was given the journal of a suspended invocation
+  bool begun = false;   ///< the handler may have acted outside of Signet, so the turn is pinned to its release
+  bool moved = false;   ///< another release has made the recorded calls
   bool operator==(const turn_marks&) const = default;
 };
 
 /// The deadline of a call with a journal. The name has 65 bytes, one more than a program may use.
 inline constexpr std::string_view deadline_timer = "signet:deadline of the call for which a suspended handler waits  ";
-/// The deadline of a call whose program keeps the suspended handler in its state, as those built with release c218285 do.
+/// The deadline of a call whose program keeps the suspended handler in its state, as those built with release c218285
+/// do.
 inline constexpr std::string_view legacy_deadline_timer = "signet:call";
 
 /// Keys of programs are TABLE/KEY.

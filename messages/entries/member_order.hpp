@@ -17,7 +17,7 @@ struct member_order {
   enum class kind : std::uint8_t { add, promote, remove, recover };
   kind what = kind::add;
   std::string node;
-  bool votes = false;  ///< it is to vote in the end
+  bool votes = false; ///< it is to vote in the end
   bool operator==(const member_order&) const = default;
 };
 
@@ -34,7 +34,7 @@ constexpr std::string_view name(member_order::kind what) {
 /// An order as the log holds it.
 struct member_ordered {
   member_order order;
-  peer::store_id store;  ///< that the node had then; zeros: unknown
+  peer::store_id store; ///< that the node had then; zeros: unknown
   bool over = false;
 };
 

@@ -9,15 +9,17 @@ namespace signet {
 namespace {
 
 constexpr std::uint8_t box_for_devices = 1, box_for_group = 2, padding_mark = 0x80;
-constexpr std::size_t key_hint_bytes = 4, sealed_key_bytes = digest::size + crypto_box_SEALBYTES, box_slot_bytes = key_hint_bytes + sealed_key_bytes;
+constexpr std::size_t key_hint_bytes = 4, sealed_key_bytes = digest::size + crypto_box_SEALBYTES,
+                      box_slot_bytes = key_hint_bytes + sealed_key_bytes;
 constexpr std::size_t box_frame_bytes = digest::size + crypto_aead_chacha20poly1305_ietf_ABYTES, padded_bytes_min = 256;
 /// Leaves room for all other fields of a message.
 constexpr std::size_t padded_box_bytes_max = body_bytes_max - 512;
 constexpr std::array<std::uint8_t, crypto_aead_chacha20poly1305_ietf_NPUBBYTES> zero_nonce{};
 
 digest derive_for_box(label which, const box_key& key, const message_header& at, const public_key& signer) {
-  return hash(which, {key.secret.view(), at.cluster.view(), at.author.view(), at.recipient.view(), signer.view(), big_endian(value(at.n)),
-                      at.previous.view(), big_endian(value(at.time)), big_endian(value(at.expires)), key.head});
+  return hash(which, {key.secret.view(), at.cluster.view(), at.author.view(), at.recipient.view(), signer.view(),
+                      big_endian(value(at.n)), at.previous.view(), big_endian(value(at.time)),
+                      big_endian(value(at.expires)), key.head});
 }
 
 std::size_t padded_size(std::size_t size) {
@@ -33,7 +35,8 @@ tl::expected<digest, std::string_view> unseal(bytes_view slots, std::span<const 
     for (const auto& each : mine) {
       if (!std::ranges::equal(slots.first(key_hint_bytes), each.key.view().first(key_hint_bytes)))
         continue;
-      if (digest out; crypto_box_seal_open(out.raw.data(), &slots[key_hint_bytes], sealed_key_bytes, each.key.raw.data(), each.secret.view().data()) == 0)
+      if (digest out; crypto_box_seal_open(out.raw.data(), &slots[key_hint_bytes], sealed_key_bytes,
+                                           each.key.raw.data(), each.secret.view().data()) == 0)
         return out;
       problem = "bad_key";
     }
@@ -42,7 +45,9 @@ tl::expected<digest, std::string_view> unseal(bytes_view slots, std::span<const 
 
 } // namespace
 
-reading_secret::reading_secret(secret_bytes from) : secret{std::move(from)} { crypto_scalarmult_base(key.raw.data(), secret.view().data()); }
+reading_secret::reading_secret(secret_bytes from) : secret{std::move(from)} {
+  crypto_scalarmult_base(key.raw.data(), secret.view().data());
+}
 
 result<box_key> make_box_key(std::span<const reading_key> readers) {
   if (readers.empty() || readers.size() > box_readers_max)
@@ -61,19 +66,22 @@ result<box_key> make_box_key(std::span<const reading_key> readers) {
 bytes make_box(const box_key& key, const message_header& place, const public_key& signer, const box_contents& what) {
   const auto or_none = [](const link& id) { return id.is_zero() ? bytes_view{} : id.view(); };
   bytes plain;
-  for (const auto field : {as_bytes(what.type), as_bytes(what.content_type), or_none(what.thread), or_none(what.reply_to)}) {
+  for (const auto field :
+       {as_bytes(what.type), as_bytes(what.content_type), or_none(what.thread), or_none(what.reply_to)}) {
     plain.push_back(static_cast<std::uint8_t>(field.size()));
     append(plain, field);
   }
   append(plain, what.body);
   plain.push_back(padding_mark);
-  plain.resize(std::max(plain.size(), std::min(padded_size(plain.size()), padded_box_bytes_max - key.head.size() - box_frame_bytes)));
+  plain.resize(std::max(plain.size(),
+                        std::min(padded_size(plain.size()), padded_box_bytes_max - key.head.size() - box_frame_bytes)));
 
   auto out = key.head;
   append(out, derive_for_box(label::private_check, key, place, signer).view());
   const auto begin = out.size();
   out.resize(key.head.size() + box_frame_bytes + plain.size());
-  crypto_aead_chacha20poly1305_ietf_encrypt(&out[begin], nullptr, plain.data(), plain.size(), nullptr, 0, nullptr, zero_nonce.data(),
+  crypto_aead_chacha20poly1305_ietf_encrypt(&out[begin], nullptr, plain.data(), plain.size(), nullptr, 0, nullptr,
+                                            zero_nonce.data(),
                                             derive_for_box(label::private_key, key, place, signer).raw.data());
   return out;
 }
@@ -91,14 +99,14 @@ std::optional<box_contents> parse_box_contents(bytes_view padded) {
     rest = rest.subspan(1 + field.size());
   }
   box_contents out{std::string{as_text(fields[0])}, std::string{as_text(fields[1])}, {}, {}, to_bytes(rest)};
-  if (!is_clean_text(fields[0], type_bytes_max) || !is_clean_text(fields[1], type_bytes_max) || !optional_id(data_of(fields[2]), out.thread) ||
-      !optional_id(data_of(fields[3]), out.reply_to))
+  if (!is_clean_text(fields[0], type_bytes_max) || !is_clean_text(fields[1], type_bytes_max) ||
+      !optional_id(data_of(fields[2]), out.thread) || !optional_id(data_of(fields[3]), out.reply_to))
     return std::nullopt;
   return out;
 }
 
-tl::expected<opened_box, std::string_view> open_box(bytes_view box, const message_header& place, const public_key& signer,
-                                                    std::span<const reading_secret> mine) {
+tl::expected<opened_box, std::string_view> open_box(bytes_view box, const message_header& place,
+                                                    const public_key& signer, std::span<const reading_secret> mine) {
   const auto refuse = [](std::string_view why) { return tl::make_unexpected(why); };
   if (!box.empty() && box[0] != box_for_devices)
     return refuse(box[0] == box_for_group ? "not_for_this_device" : "unknown_format");
@@ -109,11 +117,13 @@ tl::expected<opened_box, std::string_view> open_box(bytes_view box, const messag
   if (!secret)
     return refuse(secret.error());
   box_key key{*secret, to_bytes(box.first(head_bytes))};
-  if (sodium_memcmp(&box[head_bytes], derive_for_box(label::private_check, key, place, signer).raw.data(), digest::size) != 0)
+  if (sodium_memcmp(&box[head_bytes], derive_for_box(label::private_check, key, place, signer).raw.data(),
+                    digest::size) != 0)
     return refuse("moved");
   const auto locked = box.subspan(head_bytes + digest::size);
   bytes plain(box.size() - head_bytes - box_frame_bytes);
-  if (crypto_aead_chacha20poly1305_ietf_decrypt(plain.data(), nullptr, nullptr, locked.data(), locked.size(), nullptr, 0, zero_nonce.data(),
+  if (crypto_aead_chacha20poly1305_ietf_decrypt(plain.data(), nullptr, nullptr, locked.data(), locked.size(), nullptr,
+                                                0, zero_nonce.data(),
                                                 derive_for_box(label::private_key, key, place, signer).raw.data()) != 0)
     return refuse("damaged");
   auto contents = parse_box_contents(plain);

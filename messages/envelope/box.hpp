@@ -39,8 +39,8 @@ struct opened_box {
   box_contents contents;
 };
 /// Or the name of what is wrong. A box of a group is not_for_this_device.
-tl::expected<opened_box, std::string_view> open_box(bytes_view box, const message_header& place, const public_key& signer,
-                                                    std::span<const reading_secret> mine);
+tl::expected<opened_box, std::string_view> open_box(bytes_view box, const message_header& place,
+                                                    const public_key& signer, std::span<const reading_secret> mine);
 /// What stands in a box, with its padding.
 std::optional<box_contents> parse_box_contents(bytes_view padded);
 

@@ -17,7 +17,8 @@ std::uint64_t file_name::offset_of(std::uint32_t block) const {
     return 0;
   const std::uint64_t earlier = std::uint64_t{page_of(block)} * page_chunks;
   const auto hashes = std::min<std::uint64_t>(chunks(), is_chunk(block) ? earlier + page_chunks : earlier);
-  return (pages() + hashes) * digest::size + std::min(size_bytes, (is_chunk(block) ? chunk_of(block) : earlier) * chunk_bytes);
+  return (pages() + hashes) * digest::size +
+         std::min(size_bytes, (is_chunk(block) ? chunk_of(block) : earlier) * chunk_bytes);
 }
 
 std::optional<std::uint32_t> block_checker::lacks(std::uint32_t block) const {
@@ -27,12 +28,15 @@ std::optional<std::uint32_t> block_checker::lacks(std::uint32_t block) const {
   return is_chunk(block) && page != page_block_ ? std::optional{page} : std::nullopt;
 }
 
-status block_checker::check(std::uint32_t first, bytes_view blocks, const std::function<void(std::uint32_t, bytes_view)>& good) {
+status block_checker::check(std::uint32_t first, bytes_view blocks,
+                            const std::function<void(std::uint32_t, bytes_view)>& good) {
   for (auto at = first; !blocks.empty() || (at < of_.blocks() && of_.size_of(at) == 0); ++at) {
     if (at >= of_.blocks() || blocks.size() < of_.size_of(at) || lacks(at))
       return fail(ec::malformed, "block " + std::to_string(at) + " does not fit the size of its file");
     const auto block = blocks.first(of_.size_of(at));
-    if (!(at == 0 ? is_listed(of_.root.view(), 0, block) : is_chunk(at) ? is_listed(page_, chunk_of(at) % page_chunks, block) : is_listed(top_, page_of(at), block)))
+    if (!(at == 0        ? is_listed(of_.root.view(), 0, block)
+          : is_chunk(at) ? is_listed(page_, chunk_of(at) % page_chunks, block)
+                         : is_listed(top_, page_of(at), block)))
       return fail(ec::wrong_hash, "block " + std::to_string(at));
     if (!is_chunk(at)) {
       (at == 0 ? top_ : page_) = to_bytes(block);
@@ -47,7 +51,8 @@ status block_checker::check(std::uint32_t first, bytes_view blocks, const std::f
 
 void crypt_blocks(const file_name& of, const digest& key, std::uint32_t first, std::span<std::uint8_t> blocks) {
   for (auto at = first; !blocks.empty(); blocks = blocks.subspan(of.size_of(at++)))
-    crypto_stream_chacha20_xor(blocks.data(), blocks.data(), of.size_of(at), big_endian(std::uint64_t{at}).data(), key.raw.data());
+    crypto_stream_chacha20_xor(blocks.data(), blocks.data(), of.size_of(at), big_endian(std::uint64_t{at}).data(),
+                               key.raw.data());
 }
 
 result<file_tree> file_tree::make(const permalink& owner, std::uint64_t size_bytes, chunk_source chunks) {

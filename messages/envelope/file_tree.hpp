@@ -20,8 +20,12 @@ inline constexpr std::uint32_t private_chunk_bytes = chunk_bytes - 16;
 inline constexpr std::uint32_t piece_blocks_max = 15;
 inline constexpr std::uint64_t file_bytes_max = 2ULL << 30;
 
-constexpr std::uint64_t count_chunks(std::uint64_t size, std::uint32_t each) { return std::max<std::uint64_t>(1, (size + each - 1) / each); }
-constexpr std::uint64_t size_when_private(std::uint64_t size) { return size + (chunk_bytes - private_chunk_bytes) * count_chunks(size, private_chunk_bytes); }
+constexpr std::uint64_t count_chunks(std::uint64_t size, std::uint32_t each) {
+  return std::max<std::uint64_t>(1, (size + each - 1) / each);
+}
+constexpr std::uint64_t size_when_private(std::uint64_t size) {
+  return size + (chunk_bytes - private_chunk_bytes) * count_chunks(size, private_chunk_bytes);
+}
 
 /// `size_bytes`: of all chunks, at most size_when_private(file_bytes_max).
 struct file_name {

@@ -24,6 +24,8 @@ std::string bare_invitation(std::string_view word) {
   return out;
 }
 
-digest invitation_hash(std::string_view word) { return word.empty() ? digest{} : hash(label::invitation, as_bytes(bare_invitation(word))); }
+digest invitation_hash(std::string_view word) {
+  return word.empty() ? digest{} : hash(label::invitation, as_bytes(bare_invitation(word)));
+}
 
 } // namespace signet

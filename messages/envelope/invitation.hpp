@@ -1,6 +1,6 @@
 #pragma once
-// Invitations: a word that lets newcomers into a cluster. The log holds only its hash. People read it aloud and type it, so case, blanks
-// and dashes do not count.
+// Invitations: a word that lets newcomers into a cluster. The log holds only its hash. People read it aloud and type
+// it, so case, blanks and dashes do not count.
 #include "messages/envelope/labels.hpp"
 #include "messages/seams.hpp"
 

@@ -1,6 +1,6 @@
 #pragma once
-// PACE: how many blocks of files may be under way on a link. As many as fill it, and so few that nothing else waits behind them: the
-// window grows while answers come as fast as they ever did, and shrinks when they queue.
+// PACE: how many blocks of files may be under way on a link. As many as fill it, and so few that nothing else waits
+// behind them: the window grows while answers come as fast as they ever did, and shrinks when they queue.
 
 #include "messages/envelope/file_tree.hpp"
 
@@ -19,9 +19,10 @@ public:
   void answered(std::size_t size_bytes, std::uint64_t took_ms) {
     if (size_bytes < chunk_bytes)
       return;
-    fastest_ms_ = window_ < 2 ? took_ms : std::min(fastest_ms_, took_ms);  // alone it has not queued behind us
+    fastest_ms_ = window_ < 2 ? took_ms : std::min(fastest_ms_, took_ms); // alone it has not queued behind us
     const auto blocks = static_cast<double>(size_bytes) / chunk_bytes;
-    window_ = std::clamp<double>(window_ + (took_ms <= fastest_ms_ + fastest_ms_ / 10 + queue_ms_ ? blocks / 4 : -blocks / 2), 1, blocks_max_);
+    window_ = std::clamp<double>(
+        window_ + (took_ms <= fastest_ms_ + fastest_ms_ / 10 + queue_ms_ ? blocks / 4 : -blocks / 2), 1, blocks_max_);
   }
 
 private:

@@ -27,8 +27,13 @@ bytes encode(const reader_record& what) {
 std::optional<reader_record> parse_reader(bytes_view raw) {
   if (raw.size() != reader_record::size || raw[0] != reader_version)
     return std::nullopt;
-  return reader_record{*permalink::from(raw.subspan(1, 32)), *public_key::from(raw.subspan(33, 32)), read_u64(&raw[65]), wall_ms{read_u64(&raw[73])},
-                       read_u32(&raw[81]), *reading_key::from(raw.subspan(85, 32)), *signature::from(raw.subspan(117))};
+  return reader_record{*permalink::from(raw.subspan(1, 32)),
+                       *public_key::from(raw.subspan(33, 32)),
+                       read_u64(&raw[65]),
+                       wall_ms{read_u64(&raw[73])},
+                       read_u32(&raw[81]),
+                       *reading_key::from(raw.subspan(85, 32)),
+                       *signature::from(raw.subspan(117))};
 }
 
 reader_record signed_by(const signing_key& device, const cluster_id& cluster, reader_record what) {
@@ -36,6 +41,8 @@ reader_record signed_by(const signing_key& device, const cluster_id& cluster, re
   return what;
 }
 
-bool verify(const reader_record& what, const cluster_id& cluster) { return verify(what.device, label::reader, {cluster.view(), said_in(what)}, what.proof); }
+bool verify(const reader_record& what, const cluster_id& cluster) {
+  return verify(what.device, label::reader, {cluster.view(), said_in(what)}, what.proof);
+}
 
 } // namespace signet

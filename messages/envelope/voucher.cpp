@@ -33,8 +33,8 @@ std::optional<voucher> parse_voucher(std::string_view text) {
   if (!raw || raw->size() != 32 + 32 + 8 + 64)
     return std::nullopt;
   const bytes_view all{*raw};
-  return voucher{*public_key::from(all.first(32)), *public_key::from(all.subspan(32, 32)), wall_ms{read_u64(all.data() + 64)},
-                 *signature::from(all.last(64))};
+  return voucher{*public_key::from(all.first(32)), *public_key::from(all.subspan(32, 32)),
+                 wall_ms{read_u64(all.data() + 64)}, *signature::from(all.last(64))};
 }
 
 } // namespace signet

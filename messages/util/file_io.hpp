@@ -2,8 +2,8 @@
 // Whole reads and writes at a place of an open file.
 
 #include "messages/bytes.hpp"
-#include "messages/util/descriptor.hpp"
 #include "messages/errors.hpp"
+#include "messages/util/descriptor.hpp"
 
 namespace signet {
 

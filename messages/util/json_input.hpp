@@ -1,6 +1,7 @@
 #pragma once
-// The parser for all JSON that the node and the command line read. Copying, comparing and printing a value recurse, so a deeply nested
-// document would overflow the stack. The SDK is installed without this module, and checks the same in bots/sdk/json_fields.cpp.
+// The parser for all JSON that the node and the command line read. Copying, comparing and printing a value recurse, so
+// a deeply nested document would overflow the stack. The SDK is installed without this module, and checks the same in
+// bots/sdk/json_fields.cpp.
 
 #include "messages/errors.hpp"
 

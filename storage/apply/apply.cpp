@@ -1,15 +1,15 @@
 #include "storage/apply/apply.hpp"
 
 #include "messages/util/hooks.hpp"
-#include "storage/snapshot/earlier_rows.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/log/times.hpp"
 #include "storage/retention/copies.hpp"
 #include "storage/retention/earlier_deletions.hpp"
 #include "storage/retention/erasure.hpp"
-#include "storage/log/times.hpp"
 #include "storage/seals/sealing.hpp"
+#include "storage/snapshot/earlier_rows.hpp"
 #include "storage/views/batch_plan.hpp"
 #include "storage/views/files.hpp"
+#include "storage/views/folded.hpp"
 #include "storage/views/invocations.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/member_orders.hpp"
@@ -37,7 +37,9 @@ public:
   bytes_view writes() const { return writes_; }
 
   earlier_rows earlier;
-  void changes(const read_txn& txn, table_ref where, bytes_view key, std::optional<bytes_view> to) override { earlier.note(txn, where, key, to); }
+  void changes(const read_txn& txn, table_ref where, bytes_view key, std::optional<bytes_view> to) override {
+    earlier.note(txn, where, key, to);
+  }
   void put(table_ref where, bytes_view key, bytes_view value) override {
     if (!is_replicated(where))
       return;
@@ -87,8 +89,13 @@ void take_entry(applying& at, const founded_content& what, entry_result& out) {
 
 void take_entry(applying& at, const std::vector<security_event>& what, entry_result& out) {
   for (const auto& event : what)
-    at.write_event({{}, event.count, event.what.kind, event.what.subject, event.what.object, event.what.detail,
-                 event.what.source});
+    at.write_event({{},
+                    event.count,
+                    event.what.kind,
+                    event.what.subject,
+                    event.what.object,
+                    event.what.detail,
+                    event.what.source});
   out.code = ec::ok;
 }
 
@@ -115,7 +122,8 @@ void take_entry(applying& at, const watch_grant& what, entry_result& out) {
   const auto before = find_watcher(at.txn, what.watcher);
   out.code = take_grant(at.txn, at.index, at.now, *cluster, what);
   if (out.code == ec::ok && (!before || before->step != what.step))
-    at.note(value(what.ends) == 0 ? security_kind::watch_revoked : security_kind::watch_granted, what.watcher.view(), what.node.view());
+    at.note(value(what.ends) == 0 ? security_kind::watch_revoked : security_kind::watch_granted, what.watcher.view(),
+            what.node.view());
 }
 
 void take_entry(applying& at, const roster_change& what, entry_result& out) {
@@ -133,12 +141,18 @@ void take_entry(applying& at, const node_vouched& what, entry_result& out) {
     out.code = take_voucher(at.txn, *cluster, at.now, what);
 }
 
-void take_entry(applying& at, const reader_record& what, entry_result& out) { out.code = take_reader(at.txn, at.index, what); }
-void take_entry(applying& at, const file_change& what, entry_result& out) { out.code = change_file(at.txn, at.index, at.now, what); }
-void take_entry(applying& at, const member_ordered& what, entry_result& out) { out.code = take_member_order(at.txn, at.index, what); }
+void take_entry(applying& at, const reader_record& what, entry_result& out) {
+  out.code = take_reader(at.txn, at.index, what);
+}
+void take_entry(applying& at, const file_change& what, entry_result& out) {
+  out.code = change_file(at.txn, at.index, at.now, what);
+}
+void take_entry(applying& at, const member_ordered& what, entry_result& out) {
+  out.code = take_member_order(at.txn, at.index, what);
+}
 void take_entry(applying& at, const level_content& what, entry_result& out) {
   out.code = raise_level(at.txn, what.level);
-  if (at.level == level_first && what.level > level_first) {  // operators get one round's time to set their rules
+  if (at.level == level_first && what.level > level_first) { // operators get one round's time to set their rules
     folding_row first;
     first.began = at.now;
     put_folding(at.txn, first);
@@ -160,7 +174,8 @@ void applying::write_event(event_row event) {
   put<table::event_counters>(txn, {event.kind}, counter);
   put<table::security_events>(txn, {index, event_ordinal++}, event);
 }
-void applying::note(security_kind kind, bytes_view subject, bytes_view object, std::string_view detail, std::uint32_t count) {
+void applying::note(security_kind kind, bytes_view subject, bytes_view object, std::string_view detail,
+                    std::uint32_t count) {
   event_row event;
   event.count = count;
   event.kind = name(kind);
@@ -174,10 +189,11 @@ struct applier::state {
   state_fold fold;
   batch_plan batches;
   husk_listener on_husk;
-  digest state_hash;  ///< after the newest entry
+  digest state_hash; ///< after the newest entry
 
   /// Last of all, not part of the hash that it holds.
-  void write_applied(write_txn& txn, log_index index, wall_ms now, const digest& before, bytes_view writes, bool known) {
+  void write_applied(write_txn& txn, log_index index, wall_ms now, const digest& before, bytes_view writes,
+                     bool known) {
     bytes head;
     head.reserve(32 + 8 + 8);
     append(head, before.view());
@@ -198,8 +214,8 @@ struct applier::state {
     fold.earlier.begin(txn);
     auto before = read_applied(txn);
     if (index != next(before.index))
-      throw storage_failure(ec::internal, "entry " + to_string(index) + " cannot be applied after entry " +
-                                            to_string(before.index));
+      throw storage_failure(ec::internal,
+                            "entry " + to_string(index) + " cannot be applied after entry " + to_string(before.index));
     return before;
   }
 };
@@ -216,14 +232,22 @@ entry_result applier::apply(write_txn& txn, log_index index, bytes_view entry, c
   auto content = read_entry(entry);
   if (!content && content.error().code == ec::wrong_format)
     throw storage_failure(ec::wrong_format, content.error().context + " at index " + to_string(index) +
-                                              ": this version cannot go on; install the newer one");
+                                                ": this version cannot go on; install the newer one");
 
   entry_result out;
   out.index = index;
   const bool sets_clock = content && content->kind == entry_kind::clock_set;
   const auto now = sets_clock ? content->time : content ? std::max(content->time, before.last_time) : before.last_time;
   const entry_content unreadable;
-  applying at{txn, index, now, state_->batches, verified, content ? *content : unreadable, find_level(txn), state_->on_husk, state_->fold.earlier};
+  applying at{txn,
+              index,
+              now,
+              state_->batches,
+              verified,
+              content ? *content : unreadable,
+              find_level(txn),
+              state_->on_husk,
+              state_->fold.earlier};
   {
     observed while_applying{txn, state_->fold, at.level};
     if (content) {
@@ -240,7 +264,8 @@ entry_result applier::apply(write_txn& txn, log_index index, bytes_view entry, c
   const auto& left = at.entry.left;
   const bool rises = at.level == level_first && out.kind == entry_kind::level_raised && out.code == ec::ok;
   const bool lacks = at.level == level_first && left && (!left->items.empty() || left->batch_bytes == 0);
-  state_->write_applied(txn, index, now, rises ? digest{} : before.state_hash, state_->fold.writes(), rises || (state::is_known(before) && !lacks));
+  state_->write_applied(txn, index, now, rises ? digest{} : before.state_hash, state_->fold.writes(),
+                        rises || (state::is_known(before) && !lacks));
   return out;
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 // APPLY: what an entry of the log does to the views. A function of (state, entry): no clock, no random source, no I/O
-// besides the transaction, no iteration over unordered containers. Two nodes that have applied the same entries hold the
-// same rows and the same state hash.
+// besides the transaction, no iteration over unordered containers. Two nodes that have applied the same entries hold
+// the same rows and the same state hash.
 //
 // Everything that depends on the state is judged here and nowhere else for good; what sender and session ask beforehand
 // is only a courtesy. What does NOT depend on the state (signatures of batches, possession of keys, proofs of logins)
@@ -11,13 +11,14 @@
 // stands in the log, applies to nothing, and moves the applied index like any other. An identical entry again gives the
 // same answer and changes nothing but that (except what is single-use: the nonce of a token).
 //
-// Time is that of the entry, never below that of the entry before, unless the entry is there to set it right (clock_set).
+// Time is that of the entry, never below that of the entry before, unless the entry is there to set it right
+// (clock_set).
 //
 // Security events that apply records itself, because it is what judges (whoever refuses something BEFORE it becomes an
 // entry reports it through SECURITY instead, so that each attempt is one event):
-//   identity_created, key_collision (subject: who claims, object: who holds), bad_signature (a version not signed by a key
-//   that may), login_ok, replayed_login (a spent token), session_renewed, session_expired, session_revoked (also when a
-//   version revokes the key of a session), fork and gap (one for each lane and entry; subject: author, object:
+//   identity_created, key_collision (subject: who claims, object: who holds), bad_signature (a version not signed by a
+//   key that may), login_ok, replayed_login (a spent token), session_renewed, session_expired, session_revoked (also
+//   when a version revokes the key of a session), fork and gap (one for each lane and entry; subject: author, object:
 //   recipient), permission_denied (a batch under a key that is unknown, revoked or of another purpose), quota (more
 //   sessions than an identity may have: the one that ends first goes), watch_granted and watch_revoked (subject: the
 //   watcher, object: the node at which the operator has said so).
@@ -31,8 +32,8 @@
 
 namespace signet::storage {
 
-/// Not thread-safe; belongs to the thread that writes. Holds only scratch memory: after an aborted transaction it can be
-/// used on.
+/// Not thread-safe; belongs to the thread that writes. Holds only scratch memory: after an aborted transaction it can
+/// be used on.
 class applier {
 public:
   applier();

@@ -1,10 +1,10 @@
 #include "storage/backup/archive.hpp"
 
-#include "storage/views/folded.hpp"
+#include "storage/apply/apply.hpp"
 #include "storage/log/entry_proofs.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/tables/row_reader.hpp"
-#include "storage/apply/apply.hpp"
+#include "storage/views/folded.hpp"
 
 namespace signet::storage {
 namespace {
@@ -77,7 +77,8 @@ private:
       return each.index == index;
     });
     const auto loaded = record->type == 1 ? load_batch(record->payload) : std::nullopt;
-    tree_.add(loaded ? event_log_tree::leaf(*chain_, loaded->batch.signer(), loaded->batch.proof(), accepted) : event_log_tree::leaf(*chain_));
+    tree_.add(loaded ? event_log_tree::leaf(*chain_, loaded->batch.signer(), loaded->batch.proof(), accepted)
+                     : event_log_tree::leaf(*chain_));
     found.signatures += proven->verified;
     found.first = found.records++ == 0 ? index : found.first;
     return !how_.visit || how_.visit(index, *record);
@@ -92,7 +93,8 @@ private:
 
   void compare_roots() {
     std::erase_if(how_.checkpoints, [&](const tree_head& each) {
-      insist(each.size != tree_.size() || (each.root == tree_.root() && each.cluster == found.head.cluster), "goes on from another log than the tree head that was kept");
+      insist(each.size != tree_.size() || (each.root == tree_.root() && each.cluster == found.head.cluster),
+             "goes on from another log than the tree head that was kept");
       return each.size == tree_.size();
     });
   }
@@ -108,7 +110,8 @@ bytes earlier_leaves(const read_txn& txn, std::uint64_t& size, const digest& roo
   if (!has_root(txn, size))
     size = value(find_folded(txn, log_index{size})->last);
   else if (size > value(read_applied(txn).index) || (size != 0 && tree.root(txn, size) != root))
-    throw storage_failure(ec::version_conflict, "this log does not go on from the newest file there: it is behind, or was restored; wait, or name another directory");
+    throw storage_failure(ec::version_conflict, "this log does not go on from the newest file there: it is behind, or "
+                                                "was restored; wait, or name another directory");
   bytes out;
   for (unsigned level = 64; level-- > 0;)
     if ((size >> level & 1) != 0)
@@ -126,15 +129,18 @@ void add_leaves(bytes& out, const read_txn& txn, std::uint64_t& size, std::uint6
     }
     size = value(folded->last);
     if (folded->first() != index || size > end)
-      throw storage_failure(ec::overloaded, "records were folded while they were read; type it again, and archive earlier");
+      throw storage_failure(ec::overloaded,
+                            "records were folded while they were read; type it again, and archive earlier");
     add_subtree(out, folded->root.level, folded->root.hash);
   }
 }
 
 } // namespace
 
-result<archive_summary> write_archive(const backup_options& options, log_index after, const digest& root, bool contents) try {
-  const auto store = environment::open({.directory = options.data, .read_only = true, .encrypted_by = options.encrypted_by}, all_tables());
+result<archive_summary> write_archive(const backup_options& options, log_index after, const digest& root,
+                                      bool contents) try {
+  const auto store = environment::open(
+      {.directory = options.data, .read_only = true, .encrypted_by = options.encrypted_by}, all_tables());
   auto manifest = store.and_then([&](const auto& opened) { return begin_manifest(opened->read(), options); });
   if (!manifest)
     return tl::make_unexpected(manifest.error());
@@ -171,8 +177,8 @@ result<archive_summary> write_archive(const backup_options& options, log_index a
   return tl::make_unexpected(failure.why());
 }
 
-result<archive_summary> read_archive(const cluster_id& cluster, std::size_t parts, const std::function<result<bytes>(std::size_t)>& part,
-                                     archive_reading& how) try {
+result<archive_summary> read_archive(const cluster_id& cluster, std::size_t parts,
+                                     const std::function<result<bytes>(std::size_t)>& part, archive_reading& how) try {
   archive_check check{cluster, how};
   for (std::size_t number = 0; number < parts; ++number) {
     const auto content = part(number);

@@ -1,14 +1,14 @@
 #include "storage/backup/backup.hpp"
 
-#include "storage/snapshot/earlier_rows.hpp"
-#include "storage/snapshot/survey.hpp"
-#include "storage/views/folded.hpp"
-#include "storage/retention/husking.hpp"
+#include "storage/backup/file_upkeep.hpp"
 #include "storage/lmdb/data_file.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/metadata/rows.hpp"
-#include "storage/backup/file_upkeep.hpp"
+#include "storage/retention/husking.hpp"
+#include "storage/snapshot/earlier_rows.hpp"
+#include "storage/snapshot/survey.hpp"
 #include "storage/views/files.hpp"
+#include "storage/views/folded.hpp"
 #include "storage/views/read.hpp"
 
 #include <algorithm>
@@ -32,7 +32,8 @@ bool runs(const fs::path& data) {
   return lock && ::flock(lock.get(), LOCK_SH | LOCK_NB) != 0;
 }
 
-/// A stopped node may hold the entry that names the next beginning without having applied it. Replaying it needs that beginning as it was surveyed.
+/// A stopped node may hold the entry that names the next beginning without having applied it. Replaying it needs that
+/// beginning as it was surveyed.
 beginning_mark beginning_until(const read_txn& txn, log_index end) {
   const auto round = read_folding(txn);
   for (auto index = next(read_applied(txn).index); round.waits() && index <= end; index = next(index)) {
@@ -46,16 +47,20 @@ beginning_mark beginning_until(const read_txn& txn, log_index end) {
 /// The node had agreed to it before it was asked to wait.
 struct beginning_moved {};
 
-log_index let_go_by(const log_record& record) { return record.type == 1 ? remains_of(record.payload).value_or(remains{}).by : log_index{}; }
+log_index let_go_by(const log_record& record) {
+  return record.type == 1 ? remains_of(record.payload).value_or(remains{}).by : log_index{};
+}
 
-/// Records from `behind` on, as many as fit; `behind` moves on, and `needed` to the newest entry that has let go of any of them.
+/// Records from `behind` on, as many as fit; `behind` moves on, and `needed` to the newest entry that has let go of any
+/// of them.
 bytes read_part(const read_txn& txn, event_log::head& behind, log_index end, log_index& needed) {
   bytes out;
   const auto records = event_log::range(txn, next(behind.index), end, part_payload_bytes);
   if (records.empty())
     throw storage_failure(ec::corrupt, "log record " + to_string(next(behind.index)) + " is missing");
   if (records.front().record.previous != behind.hash)
-    throw storage_failure(ec::corrupt, "log record " + to_string(next(behind.index)) + " does not name the hash of the one before it");
+    throw storage_failure(ec::corrupt, "log record " + to_string(next(behind.index)) +
+                                           " does not name the hash of the one before it");
   for (const auto& each : records) {
     append_to_log_part(out, each.record);
     needed = std::max(needed, let_go_by(each.record));
@@ -67,7 +72,8 @@ bytes read_part(const read_txn& txn, event_log::head& behind, log_index end, log
 /// A transaction for each part: a long reader would make the node's file grow.
 class backup_run {
 public:
-  backup_run(const environment& store, const backup_options& options) : store_{store}, options_{options}, stood_{read_beginning(store.read())} {}
+  backup_run(const environment& store, const backup_options& options)
+      : store_{store}, options_{options}, stood_{read_beginning(store.read())} {}
 
   result<backup_manifest> write() {
     if (auto begun = reach_the_end(); !begun)
@@ -76,11 +82,13 @@ public:
     if (!out)
       return tl::make_unexpected(out.error());
     return write_beginning(*out)
-      .and_then([&] { return write_log(*out); })
-      .and_then([&] { return options_.with_files ? write_files(*out) : status{}; })
-      .and_then([&] { return options_.keys != nullptr ? out->add(backup_part_kind::keys, options_.keys->view()) : status{}; })
-      .and_then([&] { return out->finish(manifest_); })
-      .map([&] { return manifest_; });
+        .and_then([&] { return write_log(*out); })
+        .and_then([&] { return options_.with_files ? write_files(*out) : status{}; })
+        .and_then([&] {
+          return options_.keys != nullptr ? out->add(backup_part_kind::keys, options_.keys->view()) : status{};
+        })
+        .and_then([&] { return out->finish(manifest_); })
+        .map([&] { return manifest_; });
   }
 
 private:
@@ -103,7 +111,8 @@ private:
     if (options_.with_files)
       files_ = files_of_backup(txn, manifest_.index);
     if (manifest_.index < needed_ || read_folding(txn).beginning.index < stood_.index || lacks_contents(txn))
-      return fail(ec::overloaded, "this node has not caught up with its cluster; wait, or take the backup on another one");
+      return fail(ec::overloaded,
+                  "this node has not caught up with its cluster; wait, or take the backup on another one");
     return {};
   }
 
@@ -142,7 +151,8 @@ private:
     return reach_the_end();
   }
 
-  /// A file that is missing may have been deleted since: then the backup goes on to the entry that says so. Else the node gets time to fetch it.
+  /// A file that is missing may have been deleted since: then the backup goes on to the entry that says so. Else the
+  /// node gets time to fetch it.
   status write_files(backup_writer& out) {
     constexpr int rounds_max = 20;
     constexpr std::chrono::milliseconds fetch_time{500};
@@ -150,7 +160,8 @@ private:
     std::set<digest> packed;
     for (int round = 1;; ++round) {
       std::erase_if(files_, [&](const file_row& row) { return !packed.insert(row.name.id()).second; });
-      const auto missing = pack_files(files_, files, [&](bytes_view part) { return add(out, backup_part_kind::files, part, manifest_.index); });
+      const auto missing = pack_files(
+          files_, files, [&](bytes_view part) { return add(out, backup_part_kind::files, part, manifest_.index); });
       if (!missing)
         return tl::make_unexpected(missing.error());
       manifest_.files_missing = missing->size();
@@ -169,7 +180,8 @@ private:
 
   status write_log(backup_writer& out) {
     auto& behind = written_;
-    if (const auto first = value(behind.index) == 0 ? event_log::find_linked(read(), manifest_.beginning.index) : std::nullopt)
+    if (const auto first =
+            value(behind.index) == 0 ? event_log::find_linked(read(), manifest_.beginning.index) : std::nullopt)
       behind = {first->index, first->record.term, first->hash};
     status good;
     while (good && behind.index < manifest_.index) {
@@ -189,7 +201,7 @@ private:
   backup_manifest manifest_;
   log_index needed_{};
   event_log::head written_;
-  std::vector<file_row> files_;  // that the log up to the manifest's index names
+  std::vector<file_row> files_; // that the log up to the manifest's index names
   std::chrono::steady_clock::time_point rested_ = std::chrono::steady_clock::now();
 };
 
@@ -230,7 +242,8 @@ result<backup_manifest> take_backup(const backup_options& options) {
     return fail(ec::configuration, "keys are only kept in a backup that is locked");
   if (auto whole = check_length_at_rest(options.data); !whole)
     return tl::make_unexpected(whole.error());
-  auto store = environment::open({.directory = options.data, .read_only = true, .encrypted_by = options.encrypted_by}, all_tables());
+  auto store = environment::open({.directory = options.data, .read_only = true, .encrypted_by = options.encrypted_by},
+                                 all_tables());
   if (!store)
     return tl::make_unexpected(store.error());
   (*store)->hold_beginning();
@@ -240,7 +253,8 @@ result<backup_manifest> take_backup(const backup_options& options) {
     } catch (const beginning_moved&) {
       continue;
     } catch (const storage_failure& failure) {
-      return fail(failure.code(), failure.why().context + ". Next: stop the node, signet verify " + options.data.string());
+      return fail(failure.code(),
+                  failure.why().context + ". Next: stop the node, signet verify " + options.data.string());
     }
   }
 }

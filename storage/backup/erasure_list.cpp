@@ -1,10 +1,10 @@
 #include "storage/backup/erasure_list.hpp"
 
 #include "messages/util/json_input.hpp"
-#include "storage/views/folded.hpp"
 #include "storage/retention/copies.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/retention/husking.hpp"
+#include "storage/views/folded.hpp"
 #include "storage/views/read.hpp"
 
 #include <set>
@@ -15,7 +15,8 @@ namespace {
 constexpr std::string_view erasure_list_format = "signet-erasures-1";
 
 /// Every record that is not pruned, up to `end`.
-void each_kept_record(const environment& store, log_index end, const std::function<void(const read_txn&, const past_record&)>& visit) {
+void each_kept_record(const environment& store, log_index end,
+                      const std::function<void(const read_txn&, const past_record&)>& visit) {
   constexpr int records_per_transaction = 1'000;
   for (log_index index{}; index < end;) {
     const auto txn = store.read();
@@ -106,25 +107,29 @@ std::vector<erasure> find_unapplied(const environment& restored, std::vector<era
   for (const auto& each : erasures)
     if (each.what == erasure::kind::message)
       readable[each.message] = {};
-  each_kept_record(restored, readable.empty() ? log_index{} : applied.index, [&](const read_txn&, const past_record& record) {
-    const auto batch = batch_of(record.entry);
-    for (std::uint16_t leaf = 0; batch && leaf < batch->size(); ++leaf)
-      if (const auto found = readable.find(batch->link(leaf)); found != readable.end() && !batch->is_gone(leaf))
-        found->second = record.index;
-  });
+  each_kept_record(
+      restored, readable.empty() ? log_index{} : applied.index, [&](const read_txn&, const past_record& record) {
+        const auto batch = batch_of(record.entry);
+        for (std::uint16_t leaf = 0; batch && leaf < batch->size(); ++leaf)
+          if (const auto found = readable.find(batch->link(leaf)); found != readable.end() && !batch->is_gone(leaf))
+            found->second = record.index;
+      });
   for (auto& each : erasures)
     if (each.what == erasure::kind::message && value(readable.at(each.message)) != 0)
       each.place = value(readable.at(each.message));
   std::erase_if(erasures, [&, txn = restored.read()](const erasure& each) {
     if (each.what == erasure::kind::person)
       return is_erased(txn, each.who);
-    return each.time < applied.last_time && (each.what == erasure::kind::inbox || value(readable.at(each.message)) == 0);
+    return each.time < applied.last_time &&
+           (each.what == erasure::kind::inbox || value(readable.at(each.message)) == 0);
   });
   return erasures;
 }
 
 nlohmann::json to_json(const erasure& what) {
-  nlohmann::json out{{"what", erasure_names.at(static_cast<std::size_t>(what.what))}, {"who", what.who.hex()}, {"time_ms", value(what.time)}};
+  nlohmann::json out{{"what", erasure_names.at(static_cast<std::size_t>(what.what))},
+                     {"who", what.who.hex()},
+                     {"time_ms", value(what.time)}};
   if (what.what != erasure::kind::person)
     out["place"] = what.place;
   if (what.what == erasure::kind::message)
@@ -136,17 +141,22 @@ nlohmann::json to_json(const erasure_list& what) {
   auto erasures = nlohmann::json::array();
   for (const auto& each : what.erasures)
     erasures.push_back(to_json(each));
-  return {{"format", erasure_list_format}, {"cluster", what.cluster.hex()}, {"since_ms", value(what.since)}, {"time_ms", value(what.time)},
+  return {{"format", erasure_list_format},
+          {"cluster", what.cluster.hex()},
+          {"since_ms", value(what.since)},
+          {"time_ms", value(what.time)},
           {"erasures", std::move(erasures)}};
 }
 
 result<erasure_list> read_erasure_list(std::string_view text) try {
   const auto said = parse_json(text);
   if (said.is_discarded())
-    return fail(ec::malformed, check_json_limits(text) ? "it is not JSON, or is cut short" : "it is too large, or nested too deeply");
+    return fail(ec::malformed,
+                check_json_limits(text) ? "it is not JSON, or is cut short" : "it is too large, or nested too deeply");
   if (said.at("format") != erasure_list_format || !said.at("erasures").is_array())
     return fail(ec::malformed, "its format is not " + std::string{erasure_list_format});
-  erasure_list out{id_in<cluster_id>(said, "cluster"), wall_ms{said.at("since_ms").get<std::uint64_t>()}, wall_ms{said.at("time_ms").get<std::uint64_t>()}};
+  erasure_list out{id_in<cluster_id>(said, "cluster"), wall_ms{said.at("since_ms").get<std::uint64_t>()},
+                   wall_ms{said.at("time_ms").get<std::uint64_t>()}};
   for (const auto& each : said.at("erasures"))
     out.erasures.push_back(erasure_in(each));
   return out;

@@ -1,5 +1,6 @@
 #pragma once
-// ERASURE LIST: what people and operators have erased, exported from a store so that a restore from an older backup can erase it again.
+// ERASURE LIST: what people and operators have erased, exported from a store so that a restore from an older backup can
+// erase it again.
 //
 //   {"format": "signet-erasures-1", "cluster": HEX, "since_ms": N, "time_ms": N,
 //    "erasures": [{"what": "person" | "inbox" | "message", "who": HEX, "time_ms": N, "place": N, "link": HEX}]}
@@ -15,14 +16,15 @@ namespace signet::storage {
 
 struct erasure_list {
   cluster_id cluster{};
-  wall_ms since{};  ///< erasures of messages and inboxes before this time may be missing
-  wall_ms time{};   ///< later erasures are missing
+  wall_ms since{}; ///< erasures of messages and inboxes before this time may be missing
+  wall_ms time{};  ///< later erasures are missing
   std::vector<erasure> erasures{};
 };
 
 /// Reads the whole log in short transactions, also beside a running node. Throws storage_failure.
 erasure_list export_erasures(const environment& store);
-/// Those erasures that a restored store has not applied, with the places that their messages have there. Throws storage_failure.
+/// Those erasures that a restored store has not applied, with the places that their messages have there. Throws
+/// storage_failure.
 std::vector<erasure> find_unapplied(const environment& restored, std::vector<erasure> erasures);
 
 nlohmann::json to_json(const erasure& what);

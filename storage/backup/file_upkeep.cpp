@@ -26,7 +26,8 @@ status each_packed_piece(const backup_reader& from, const std::function<status(c
       const auto row = fits ? file_row::decode(rest.subspan(4, file_row_bytes)) : std::nullopt;
       if (!row)
         return fail(ec::corrupt, "part " + std::to_string(number + 1) + " of the backup holds no files");
-      const packed_piece piece{row->name, read_u32(&rest[head_bytes - 4]), rest.subspan(head_bytes, read_u32(rest.data()))};
+      const packed_piece piece{row->name, read_u32(&rest[head_bytes - 4]),
+                               rest.subspan(head_bytes, read_u32(rest.data()))};
       if (auto taken = visit(piece); !taken)
         return taken;
       rest = rest.subspan(head_bytes + piece.blocks.size());
@@ -45,7 +46,8 @@ std::vector<file_row> files_of_backup(const read_txn& txn, log_index end) {
   // A stopped node may hold acknowledged entries that it has not applied.
   for (auto index = next(read_applied(txn).index); index <= end; index = next(index)) {
     const auto record = read_past(txn, index);
-    if (const auto* change = std::get_if<file_change>(&record.entry.what); change && change->what == file_change::kind::stored)
+    if (const auto* change = std::get_if<file_change>(&record.entry.what);
+        change && change->what == file_change::kind::stored)
       rows.emplace(change->file.id(), file_row{change->file, index, true});
   }
   std::vector<file_row> out;
@@ -54,7 +56,8 @@ std::vector<file_row> files_of_backup(const read_txn& txn, log_index end) {
   return out;
 }
 
-result<std::vector<file_row>> pack_files(std::span<const file_row> rows, file_store& files, const std::function<status(bytes_view part)>& add) {
+result<std::vector<file_row>> pack_files(std::span<const file_row> rows, file_store& files,
+                                         const std::function<status(bytes_view part)>& add) {
   std::vector<file_row> missing;
   bytes part;
   status good;
@@ -89,7 +92,7 @@ result<std::vector<file_row>> restore_files(const backup_reader& from, const env
     if (!file || file->name() != piece.name) {
       const auto row = find_file(restored.read(), piece.name.id());
       if (!row)
-        return {};  // it was deleted while the backup was taken
+        return {}; // it was deleted while the backup was taken
       file.emplace(into, *row);
     }
     if (piece.first > file->held())
@@ -106,7 +109,8 @@ result<std::vector<file_row>> restore_files(const backup_reader& from, const env
 }
 
 status verify_files(const std::filesystem::path& data, const verify_options& options, verify_report& report) {
-  const auto store = environment::open({.directory = data, .read_only = true, .encrypted_by = options.encrypted_by}, all_tables());
+  const auto store =
+      environment::open({.directory = data, .read_only = true, .encrypted_by = options.encrypted_by}, all_tables());
   if (!store)
     return tl::make_unexpected(store.error());
   file_store files{data, options.encrypted_by};

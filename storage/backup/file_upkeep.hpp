@@ -1,10 +1,11 @@
 #pragma once
 // Files in backups, and under `signet verify`.
 //
-//   part `files` = pieces { size u32 ‖ row of table files ‖ first block u32 ‖ blocks }, those of one file in order. A file may begin again
+//   part `files` = pieces { size u32 ‖ row of table files ‖ first block u32 ‖ blocks }, those of one file in order. A
+//   file may begin again
 
-#include "storage/files/inventory.hpp"
 #include "storage/backup/backup_archive.hpp"
+#include "storage/files/inventory.hpp"
 #include "storage/verification/verify.hpp"
 
 namespace signet::storage {
@@ -12,9 +13,10 @@ namespace signet::storage {
 /// The files that a store restored from the log up to `end` must hold.
 std::vector<file_row> files_of_backup(const read_txn& txn, log_index end);
 /// Returns those that are missing or damaged here.
-result<std::vector<file_row>> pack_files(std::span<const file_row> rows, file_store& files, const std::function<status(bytes_view part)>& add);
-/// Writes the files that the restored store names. A copy that is there already is read, and replaced from its damage on.
-/// Returns the files of which there is no good copy afterwards.
+result<std::vector<file_row>> pack_files(std::span<const file_row> rows, file_store& files,
+                                         const std::function<status(bytes_view part)>& add);
+/// Writes the files that the restored store names. A copy that is there already is read, and replaced from its damage
+/// on. Returns the files of which there is no good copy afterwards.
 result<std::vector<file_row>> restore_files(const backup_reader& from, const environment& restored, file_store& into);
 /// Reads every stored file, and adds to the report. It changes nothing.
 status verify_files(const std::filesystem::path& data, const verify_options& options, verify_report& report);

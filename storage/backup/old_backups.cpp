@@ -4,12 +4,15 @@
 
 namespace signet::storage {
 
-result<std::uint32_t> read_backup_life_s(const std::filesystem::path& data, std::shared_ptr<const data_key> encrypted_by) {
-  return environment::open({.directory = data, .read_only = true, .encrypted_by = std::move(encrypted_by)}, all_tables())
-    .map([](const auto& store) { return read_lives(store->read()).rules.backups; });
+result<std::uint32_t> read_backup_life_s(const std::filesystem::path& data,
+                                         std::shared_ptr<const data_key> encrypted_by) {
+  return environment::open({.directory = data, .read_only = true, .encrypted_by = std::move(encrypted_by)},
+                           all_tables())
+      .map([](const auto& store) { return read_lives(store->read()).rules.backups; });
 }
 
-result<std::vector<std::string>> delete_backups_before(const std::filesystem::path& directory, const cluster_id& cluster, wall_ms time) {
+result<std::vector<std::string>> delete_backups_before(const std::filesystem::path& directory,
+                                                       const cluster_id& cluster, wall_ms time) {
   std::vector<std::string> out;
   std::error_code failed;
   for (const auto& each : std::filesystem::directory_iterator{directory, failed}) {

@@ -18,7 +18,8 @@ result<std::optional<erasure_list>> read_restore_note(const std::filesystem::pat
   std::ifstream in{file};
   auto note = read_erasure_list(std::string{std::istreambuf_iterator<char>{in}, {}});
   if (!note)
-    return fail(ec::corrupt, "cannot read " + file.string() + ": " + note.error().context + ". Restore the backup again");
+    return fail(ec::corrupt,
+                "cannot read " + file.string() + ": " + note.error().context + ". Restore the backup again");
   return std::move(*note);
 }
 

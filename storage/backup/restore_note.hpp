@@ -1,5 +1,6 @@
 #pragma once
-// DATA/restored: what `signet restore` leaves for the node to do before it serves. It is an erasure list whose time is that of the restore.
+// DATA/restored: what `signet restore` leaves for the node to do before it serves. It is an erasure list whose time is
+// that of the restore.
 
 #include "storage/backup/erasure_list.hpp"
 

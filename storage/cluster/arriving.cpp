@@ -1,4 +1,5 @@
-// A blank node becomes a member. If the log has a beginning it takes that first, from the voters that do not lead, and has no id until it is whole.
+// A blank node becomes a member. If the log has a beginning it takes that first, from the voters that do not lead, and
+// has no id until it is whole.
 #include "messages/util/hooks.hpp"
 #include "storage/cluster/state.hpp"
 
@@ -13,7 +14,8 @@ void replicator::state::tell_position() {
       outbox.emplace_back(node, own_position());
 }
 
-void replicator::state::take_assignment(const std::string& from, const peer::member_assigned& what, steady_ms now, replicator_turn& out) {
+void replicator::state::take_assignment(const std::string& from, const peer::member_assigned& what, steady_ms now,
+                                        replicator_turn& out) {
   if (what.store != store->name_of_store() || what.cluster != store->picture().cluster)
     return;
   // Told again: the leader has not heard that we know it.
@@ -35,10 +37,12 @@ void replicator::state::take_assignment(const std::string& from, const peer::mem
 std::vector<std::string> replicator::state::sources() const {
   std::vector<std::string> out;
   for (const auto& [node, each] : known.all())
-    if (each.vitals && each.vitals->beginning == arriving->as.beginning && std::ranges::count(arriving->as.voters, node) > 0)
+    if (each.vitals && each.vitals->beginning == arriving->as.beginning &&
+        std::ranges::count(arriving->as.voters, node) > 0)
       out.push_back(node);
   std::stable_partition(out.begin(), out.end(), [this](const std::string& node) { return node != arriving->leader; });
-  return 2 * out.size() > arriving->as.voters.size() || SIGNET_BUG("BEGINNING_OF_ONE") ? out : std::vector<std::string>{};
+  return 2 * out.size() > arriving->as.voters.size() || SIGNET_BUG("BEGINNING_OF_ONE") ? out
+                                                                                       : std::vector<std::string>{};
 }
 
 void replicator::state::arrive(steady_ms now, replicator_turn& out) {
@@ -60,14 +64,17 @@ void replicator::state::arrive(steady_ms now, replicator_turn& out) {
     arriving.reset();
     return tell_position();
   }
-  if (const auto size = at.rows->store()->measure(); store->room() >= peer::room::scarce || size.map_bytes - size.map_used_bytes < 16 * piece_bytes)
-    return alarm(out, "the disk or the map of this node has no room for the beginning of the log. Next: make room, or raise storage.map_bytes and restart it");
+  if (const auto size = at.rows->store()->measure();
+      store->room() >= peer::room::scarce || size.map_bytes - size.map_used_bytes < 16 * piece_bytes)
+    return alarm(out, "the disk or the map of this node has no room for the beginning of the log. Next: make room, or "
+                      "raise storage.map_bytes and restart it");
   at.source += std::exchange(at.answered, false) ? 0 : 1;
   at.due = now + piece_patience_ms;
   send(out, from[at.source % from.size()], {}, peer::piece_asked{at.as.beginning.index, at.rows->progress().place});
 }
 
-void replicator::state::take_piece(const std::string& from, peer::piece_given& what, steady_ms now, replicator_turn& out) {
+void replicator::state::take_piece(const std::string& from, peer::piece_given& what, steady_ms now,
+                                   replicator_turn& out) {
   if (!arriving || !arriving->rows || arriving->rows->progress().done ||
       what.asked != peer::piece_asked{arriving->as.beginning.index, arriving->rows->progress().place})
     return;
@@ -81,7 +88,8 @@ void replicator::state::take_piece(const std::string& from, peer::piece_given& w
   std::string givers;
   for (const auto& each : std::exchange(at.givers, {}))
     givers += (givers.empty() ? "" : ", ") + each;
-  alarm(out, "the beginning that came from node " + givers + " is not what a majority holds; it is taken again from another. Next: signet verify there");
+  alarm(out, "the beginning that came from node " + givers +
+                 " is not what a majority holds; it is taken again from another. Next: signet verify there");
   at.rows.reset();
   arrival::forget(options.store.directory);
 }

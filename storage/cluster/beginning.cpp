@@ -1,5 +1,5 @@
-// The leader makes a cut the beginning when every member has surveyed it alike. So each of them has applied it durably, and nobody will need what goes.
-// A member that is away holds this up until it is back or removed.
+// The leader makes a cut the beginning when every member has surveyed it alike. So each of them has applied it durably,
+// and nobody will need what goes. A member that is away holds this up until it is back or removed.
 #include "messages/util/hooks.hpp"
 #include "storage/cluster/state.hpp"
 
@@ -7,9 +7,11 @@ namespace signet::storage {
 
 const beginning_mark* replicator::state::surveyed_by(const std::string& node) const {
   const auto found = known.all().find(node);
-  const auto* told = node == options.node ? &store->beginning().surveyed
-                     : found != known.all().end() && found->second.vitals && found->second.position && !found->second.position->joining
-                       ? &found->second.vitals->surveyed : nullptr;
+  const auto* told =
+      node == options.node ? &store->beginning().surveyed
+      : found != known.all().end() && found->second.vitals && found->second.position && !found->second.position->joining
+          ? &found->second.vitals->surveyed
+          : nullptr;
   return told != nullptr && told->index == store->beginning().cut ? told : nullptr;
 }
 
@@ -43,7 +45,8 @@ void replicator::state::move_beginning(steady_ms now, replicator_turn& out) {
   using why = beginning_holder::reason;
   const auto& core = store->consensus();
   const auto cut = store->beginning().cut;
-  if (value(cut) == 0 || !core.leads_surely() || core.members_index() > store->applied() || (settled_cut == cut && settled_in == core.current_term()))
+  if (value(cut) == 0 || !core.leads_surely() || core.members_index() > store->applied() ||
+      (settled_cut == cut && settled_in == core.current_term()))
     return;
   auto holders = who_holds_beginning();
   if (SIGNET_BUG("BEGIN_UNASKED"))
@@ -51,12 +54,16 @@ void replicator::state::move_beginning(steady_ms now, replicator_turn& out) {
   if (std::ranges::any_of(holders, [](const beginning_holder& each) { return each.why <= why::surveys; }))
     return;
   if (const auto odd = std::ranges::find(holders, why::other_rows, &beginning_holder::why); odd != holders.end())
-    return alarm(out, "node " + odd->node + " had other rows at log index " + to_string(cut) + " than the others: nothing more is folded. Next: stop it, "
-                      "signet verify, then signet recover");
+    return alarm(out, "node " + odd->node + " had other rows at log index " + to_string(cut) +
+                          " than the others: nothing more is folded. Next: stop it, "
+                          "signet verify, then signet recover");
   const bool agreed = holders.empty() || SIGNET_BUG("CONTENTS_UNASKED");
   if (!agreed && now < next_cut)
     return;
-  const auto ticket = store->propose(forgetting_entry({.what = agreed ? forgetting::kind::beginning : forgetting::kind::cut, .mark = store->beginning().surveyed}), true);
+  const auto ticket =
+      store->propose(forgetting_entry({.what = agreed ? forgetting::kind::beginning : forgetting::kind::cut,
+                                       .mark = store->beginning().surveyed}),
+                     true);
   if (!ticket)
     return;
   beginning_ticket = *ticket;

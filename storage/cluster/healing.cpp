@@ -1,10 +1,10 @@
 // Who may put a damaged store aside: the others must be able to do without it, and it without them.
 //
-// The problem: a member that gives up its store forgets what it has promised and what it held. If two did so at once, entries
-// that were acknowledged could be gone.
-// The idea: it asks the leader first, and only one at a time is let go: when all the others that are needed for a majority are
-// linked, hold everything that is committed, and nobody else is being brought up to date. It is then a member whose disk was lost,
-// and the leader takes it in anew under another id (member_changes).
+// The problem: a member that gives up its store forgets what it has promised and what it held. If two did so at once,
+// entries that were acknowledged could be gone. The idea: it asks the leader first, and only one at a time is let go:
+// when all the others that are needed for a majority are linked, hold everything that is committed, and nobody else is
+// being brought up to date. It is then a member whose disk was lost, and the leader takes it in anew under another id
+// (member_changes).
 
 #include "storage/cluster/state.hpp"
 
@@ -21,7 +21,8 @@ constexpr std::uint64_t leave_ms = 30'000;
 bool replicator::state::is_back(const leave_of_member& who) const {
   const auto& core = store->consensus();
   return std::any_of(core.members().begin(), core.members().end(), [&](const raft::member& each) {
-    return each.address == who.node && each.id != who.id && each.role == who.role && core.match_index(each.id) >= core.commit_index();
+    return each.address == who.node && each.id != who.id && each.role == who.role &&
+           core.match_index(each.id) >= core.commit_index();
   });
 }
 
@@ -39,7 +40,8 @@ status replicator::state::may_spare(const std::string& node, steady_ms now) cons
   for (const auto& member : core.members()) {
     const auto found = known.all().find(member.address);
     const bool here = member.id == core.leader();
-    if (!here && member.address != node && found != known.all().end() && found->second.position && found->second.position->joining)
+    if (!here && member.address != node && found != known.all().end() && found->second.position &&
+        found->second.position->joining)
       return refused("node " + member.address + " waits to be taken in");
     if (member.role != raft::member_role::voter)
       continue;
@@ -64,7 +66,8 @@ status replicator::grant_leave(const std::string& node, steady_ms now) {
   if (!s.leads() || !s.store->consensus().leads_surely())
     return fail(ec::not_leader, "only the leader knows who can be spared");
   const auto& members = s.store->consensus().members();
-  const auto standing = std::find_if(members.begin(), members.end(), [&](const auto& each) { return each.address == node; });
+  const auto standing =
+      std::find_if(members.begin(), members.end(), [&](const auto& each) { return each.address == node; });
   if (standing == members.end() || standing->id == s.self())
     return fail(ec::configuration, "node " + node + (standing == members.end() ? " is no member" : " leads"));
   if (auto good = s.may_spare(node, now); !good)

@@ -11,12 +11,13 @@ std::uint32_t replicator::state::level_wanted() const { return std::max(store->l
 bool replicator::state::may_get_log(const std::string& node) const {
   const auto level = level_wanted();
   if (level == level_first)
-    return true;  // every release reads that, also before it has said so
+    return true; // every release reads that, also before it has said so
   const auto found = known.all().find(node);
   return found != known.all().end() && found->second.reads >= level;
 }
 
-/// Only between two changes of the members, and in the turn that appends it: so whoever is a member then has been asked.
+/// Only between two changes of the members, and in the turn that appends it: so whoever is a member then has been
+/// asked.
 void replicator::state::raise_level(replicator_turn& out) {
   const auto& core = store->consensus();
   if (!core.leads_surely())
@@ -24,8 +25,8 @@ void replicator::state::raise_level(replicator_turn& out) {
   for (const auto& [node, each] : known.all())
     if (each.linked && each.reads != 0 && each.reads < level_wanted())
       alarm(out, "node " + node + " runs an older release, which reads logs up to level " + std::to_string(each.reads) +
-                   ", and this cluster is at " + std::to_string(level_wanted()) +
-                   ": it is sent nothing. Next: install the release of the other nodes there");
+                     ", and this cluster is at " + std::to_string(level_wanted()) +
+                     ": it is sent nothing. Next: install the release of the other nodes there");
   if (level_wanted() >= options.reads || core.members_index() > store->applied())
     return;
   auto all_read = options.reads;
@@ -45,9 +46,11 @@ void replicator::state::raise_level(replicator_turn& out) {
 void replicator::state::tell_vitals(steady_ms now, replicator_turn& out) {
   if (store->joining() || options.reads < 2)
     return;
-  const peer::vitals here{value(machine_clock) != 0 ? machine_clock : wall, store->room(), wall, store->beginning().standing, store->beginning().surveyed};
+  const peer::vitals here{value(machine_clock) != 0 ? machine_clock : wall, store->room(), wall,
+                          store->beginning().standing, store->beginning().surveyed};
   // The leader must know of a disk that is full before the next second.
-  if (vitals_told && *vitals_told + tell_vitals_every_ms > now && here.room == told_vitals.room && here.surveyed == told_vitals.surveyed)
+  if (vitals_told && *vitals_told + tell_vitals_every_ms > now && here.room == told_vitals.room &&
+      here.surveyed == told_vitals.surveyed)
     return;
   vitals_told = now;
   told_vitals = here;

@@ -55,7 +55,8 @@ void replicator::state::weigh_room(steady_ms now, replicator_turn& out) {
   std::sort(linked.begin(), linked.end(), [](const voter& a, const voter& b) { return a.room < b.room; });
 
   room_of_majority found{voters > 1, peer::room::fine, {}};
-  // Who is not linked keeps nothing now, and may come back full: it is not counted on. Without a majority room is not the matter.
+  // Who is not linked keeps nothing now, and may come back full: it is not counted on. Without a majority room is not
+  // the matter.
   if (const auto needed = voters / 2 + 1; voters > 1 && linked.size() >= needed)
     found.room = linked[needed - 1].room;
   if (found.room != peer::room::fine)
@@ -77,15 +78,16 @@ void replicator::state::weigh_room(steady_ms now, replicator_turn& out) {
   if (next == nullptr)
     return;
   handed_over = now;
-  (void)store->hand_over(next->who->id, now);  // refused for now: tried again
+  (void)store->hand_over(next->who->id, now); // refused for now: tried again
 }
 
 void replicator::state::note_room(const std::string& node, peer::room room, replicator_turn& out) {
   auto& before = short_of_room[node];
   if (room > before)
     out.alarms.push_back("the disk or the map of node " + node +
-                         (room == peer::room::full ? " is full: it takes no new entries, and catches up when there is room"
-                                                   : " is nearly full") +
+                         (room == peer::room::full
+                              ? " is full: it takes no new entries, and catches up when there is room"
+                              : " is nearly full") +
                          ". Next: make room there, or raise storage.map_bytes and restart it");
   before = room;
 }

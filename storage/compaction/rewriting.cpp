@@ -1,9 +1,9 @@
 #include "storage/compaction/rewriting.hpp"
 
 #include "messages/util/failpoints.hpp"
-#include "storage/snapshot/arrival.hpp"
 #include "storage/lmdb/store_files.hpp"
 #include "storage/metadata/rows.hpp"
+#include "storage/snapshot/arrival.hpp"
 #include "storage/tables/tables.hpp"
 
 #include <algorithm>
@@ -17,16 +17,20 @@ constexpr std::size_t copied_bytes_per_commit = 32U << 20;
 
 fs::path workshop_of(const fs::path& data) { return data / "rewriting"; }
 
-[[noreturn]] void refuse_copy() { throw storage_failure(ec::io, "the new store does not hold what the old one does; the old one stands as it was"); }
+[[noreturn]] void refuse_copy() {
+  throw storage_failure(ec::io, "the new store does not hold what the old one does; the old one stands as it was");
+}
 
 } // namespace
 
-rewriter::rewriter(environment& store, environment_options to) : store_{store}, data_{std::exchange(to.directory, workshop_of(to.directory))} {
+rewriter::rewriter(environment& store, environment_options to)
+    : store_{store}, data_{std::exchange(to.directory, workshop_of(to.directory))} {
   forget_rewriting(data_);
   const auto txn = store.read();
   if (const auto live = txn.live_bytes(all_tables()), free = store.measure().disk_free_bytes; free < live + live / 2)
-    throw storage_failure(ec::disk_full, data_.string() + " needs room for a second store: " + std::to_string((live >> 20) * 3 / 2 + 1) + " MiB, and " +
-                                           std::to_string(free >> 20) + " are free");
+    throw storage_failure(
+        ec::disk_full, data_.string() + " needs room for a second store: " + std::to_string((live >> 20) * 3 / 2 + 1) +
+                           " MiB, and " + std::to_string(free >> 20) + " are free");
   for (const auto where : all_tables())
     total_ += 2 * txn.count(where);
   to.with_row_keys = to.with_row_keys || txn.has_row_keys();
@@ -82,7 +86,7 @@ void rewriter::pass_table(const read_txn& from, write_txn& to, std::size_t& left
   if (from.count(where) != to.count(where))
     refuse_copy();
   if (++table_ == tables.size())
-    left_bytes = 0;  // what is compared is read from the file
+    left_bytes = 0; // what is compared is read from the file
 }
 
 bool rewriter::step(std::size_t size_bytes) {
@@ -111,7 +115,8 @@ void forget_rewriting(const fs::path& data) { remove_store_directory(workshop_of
 void finish_shredding(const fs::path& data) {
   constexpr int waits_max = 100;
   auto state = shredding::goes_on;
-  for (int waits = 0; waits < waits_max && (state = shred_replaced(data)) != shredding::done; waits += state == shredding::waits ? 1 : 0)
+  for (int waits = 0; waits < waits_max && (state = shred_replaced(data)) != shredding::done;
+       waits += state == shredding::waits ? 1 : 0)
     std::this_thread::sleep_for(std::chrono::milliseconds{state == shredding::waits ? 50 : 0});
 }
 
@@ -122,9 +127,14 @@ status rewrite_store(const rewriting_options& options) try {
     return tl::make_unexpected(old.error());
   // Another version may have tables that this one would leave behind.
   if (const auto format = find_format((*old)->read()); !format || format->min_reader > format_version)
-    return fail(ec::wrong_format, "the store in " + options.data.string() + " was written by another version of signet; type this with that one");
-  arrival::forget(options.data);  // it has the old key
-  rewriter work{**old, {.directory = options.data, .map_bytes = ample_map_bytes(options.data), .encrypted_by = options.to, .with_row_keys = options.adds_row_keys}};
+    return fail(ec::wrong_format, "the store in " + options.data.string() +
+                                      " was written by another version of signet; type this with that one");
+  arrival::forget(options.data); // it has the old key
+  rewriter work{**old,
+                {.directory = options.data,
+                 .map_bytes = ample_map_bytes(options.data),
+                 .encrypted_by = options.to,
+                 .with_row_keys = options.adds_row_keys}};
   for (bool whole = false; !whole;) {
     whole = work.step(copied_bytes_per_commit);
     if (options.progress)

@@ -36,7 +36,8 @@ std::string file_set::text() const {
   std::string ids;
   for (std::size_t i = 0; i < std::min(shown_max, named.size()); ++i)
     ids += (i == 0 ? "" : ", ") + named[i].id().hex();
-  return std::to_string(count) + (count == 1 ? " file (" : " files (") + ids + (count > shown_max ? ", and more)" : ")");
+  return std::to_string(count) + (count == 1 ? " file (" : " files (") + ids +
+         (count > shown_max ? ", and more)" : ")");
 }
 
 file_set file_census::where(const std::function<bool(const node_set& holders)>& fits) const {
@@ -48,20 +49,28 @@ file_set file_census::where(const std::function<bool(const node_set& holders)>& 
 }
 
 file_set file_census::without_majority(const raft::configuration& members) const {
-  return where([voters = nodes_of(members, true)](const node_set& holders) { return !is_held_by_majority(holders, voters); });
+  return where(
+      [voters = nodes_of(members, true)](const node_set& holders) { return !is_held_by_majority(holders, voters); });
 }
 
 file_set file_census::endangered(const raft::configuration& members, const raft::configuration& next) const {
-  const auto before = nodes_of(members, false), after = nodes_of(next, false), voted = nodes_of(members, true), voters = nodes_of(next, true);
+  const auto before = nodes_of(members, false), after = nodes_of(next, false), voted = nodes_of(members, true),
+             voters = nodes_of(next, true);
   return where([&](const node_set& holders) {
-    const auto takes_a_copy = [&](const std::string& node) { return !after.contains(node) && (holders.contains(node) || silent.contains(node)); };
+    const auto takes_a_copy = [&](const std::string& node) {
+      return !after.contains(node) && (holders.contains(node) || silent.contains(node));
+    };
     // A file that nobody can give must not keep a new node from voting.
-    const auto votes_without_copy = [&](const std::string& node) { return !voted.contains(node) && !holders.contains(node) && !holders.empty(); };
-    return !is_held_by_majority(holders, voters) && (std::ranges::any_of(before, takes_a_copy) || std::ranges::any_of(voters, votes_without_copy));
+    const auto votes_without_copy = [&](const std::string& node) {
+      return !voted.contains(node) && !holders.contains(node) && !holders.empty();
+    };
+    return !is_held_by_majority(holders, voters) &&
+           (std::ranges::any_of(before, takes_a_copy) || std::ranges::any_of(voters, votes_without_copy));
   });
 }
 
-std::string file_census::objection(const raft::configuration& members, const raft::configuration& next, const std::string& accepted) const {
+std::string file_census::objection(const raft::configuration& members, const raft::configuration& next,
+                                   const std::string& accepted) const {
   const auto files = endangered(members, next);
   if (files.count == 0 || accepted == files.token())
     return {};
@@ -71,8 +80,11 @@ std::string file_census::objection(const raft::configuration& members, const raf
     if (lacking > 0)
       out += "; node " + node + (silent.contains(node) ? " does not answer" : " lacks " + std::to_string(lacking));
   }
-  return out + ". Nodes fetch files when they run and have free space; signet cluster files shows the details. To accept that these files may be "
-               "lost, repeat the command with --accept-file-loss " + files.token();
+  return out +
+         ". Nodes fetch files when they run and have free space; signet cluster files shows the details. To accept "
+         "that these files may be "
+         "lost, repeat the command with --accept-file-loss " +
+         files.token();
 }
 
 } // namespace signet::storage

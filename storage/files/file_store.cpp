@@ -36,7 +36,8 @@ bool file_store::shred(const std::filesystem::path& file, log_index applied) {
     return false;
   // It is not whole any more, should we crash.
   const auto part = std::filesystem::path{file}.replace_extension(".part");
-  if (::rename(file.c_str(), part.c_str()) == 0 && (file == part || sync_directory(file.parent_path())) && write_exactly(open, 0, bytes(file_head_bytes)))
+  if (::rename(file.c_str(), part.c_str()) == 0 && (file == part || sync_directory(file.parent_path())) &&
+      write_exactly(open, 0, bytes(file_head_bytes)))
     ::fdatasync(open.get());
   return ::unlink(part.c_str()) == 0;
 }
@@ -58,7 +59,10 @@ result<digest> file_store::key_of(const digest& salt, bool to_write) {
   return out;
 }
 
-stored_file::stored_file(file_store& in, const file_row& row) : store_{in}, row_{row}, id_{row.name.id()}, checker_{row.name}, is_whole_{in.has(id_)} { count_held(); }
+stored_file::stored_file(file_store& in, const file_row& row)
+    : store_{in}, row_{row}, id_{row.name.id()}, checker_{row.name}, is_whole_{in.has(id_)} {
+  count_held();
+}
 
 void stored_file::count_held() {
   held_ = is_whole_ ? name().blocks() : 0;
@@ -79,17 +83,20 @@ void stored_file::distrust() {
 }
 
 void stored_file::recheck() {
-  if (!is_whole_ && store_.has(id_)) {  // an operator has put a copy there
+  if (!is_whole_ && store_.has(id_)) { // an operator has put a copy there
     is_whole_ = true;
     count_held();
   }
   count_on();
-  (void)add(held_, {});  // with all blocks it becomes whole
+  (void)add(held_, {}); // with all blocks it becomes whole
 }
 
 bool stored_file::looks_whole() {
   std::error_code failed;
-  return is_whole_ && std::filesystem::file_size(store_.path_of(id_, true), failed) >= file_head_bytes + name().offset_of(name().blocks()) && !failed && read(0, 1);
+  return is_whole_ &&
+         std::filesystem::file_size(store_.path_of(id_, true), failed) >=
+             file_head_bytes + name().offset_of(name().blocks()) &&
+         !failed && read(0, 1);
 }
 
 result<descriptor> stored_file::open(bool to_write) {
@@ -97,7 +104,8 @@ result<descriptor> stored_file::open(bool to_write) {
   if (is_new && ::mkdir(store_.directory().c_str(), 0700) == 0)
     (void)sync_directory(store_.directory().parent_path());
   const auto path = store_.path_of(id_, is_whole_);
-  descriptor out{::open(path.c_str(), (to_write ? O_RDWR : O_RDONLY) | (is_new ? O_CREAT : 0) | O_CLOEXEC | O_NOFOLLOW, 0600)};
+  descriptor out{
+      ::open(path.c_str(), (to_write ? O_RDWR : O_RDONLY) | (is_new ? O_CREAT : 0) | O_CLOEXEC | O_NOFOLLOW, 0600)};
   if (!out)
     return io_failure("opening a file");
   if (is_new) {
@@ -106,10 +114,12 @@ result<descriptor> stored_file::open(bool to_write) {
     if (auto written = write_exactly(out, 0, head); !written)
       return tl::make_unexpected(written.error());
   }
-  return read_exactly(out, 0, digest::size).and_then([&](const bytes& salt) { return store_.key_of(*digest::from(salt), to_write); }).map([&](const digest& key) {
-    key_ = key;
-    return std::move(out);
-  });
+  return read_exactly(out, 0, digest::size)
+      .and_then([&](const bytes& salt) { return store_.key_of(*digest::from(salt), to_write); })
+      .map([&](const digest& key) {
+        key_ = key;
+        return std::move(out);
+      });
 }
 
 status stored_file::prepare_for(std::uint32_t block) {
@@ -122,12 +132,12 @@ status stored_file::prepare_for(std::uint32_t block) {
 result<bytes> stored_file::read(std::uint32_t first, std::uint32_t count) {
   const auto from = name().offset_of(first), end = name().offset_of(first + count);
   return prepare_for(first)
-    .and_then([&] { return open(false); })
-    .and_then([&](const descriptor& file) { return read_exactly(file, file_head_bytes + from, end - from); })
-    .and_then([&](bytes blocks) {
-      crypt_blocks(name(), key_, first, blocks);
-      return checker_.check(first, blocks).map([&] { return std::move(blocks); });
-    });
+      .and_then([&] { return open(false); })
+      .and_then([&](const descriptor& file) { return read_exactly(file, file_head_bytes + from, end - from); })
+      .and_then([&](bytes blocks) {
+        crypt_blocks(name(), key_, first, blocks);
+        return checker_.check(first, blocks).map([&] { return std::move(blocks); });
+      });
 }
 
 status stored_file::add(std::uint32_t first, bytes_view blocks) {
@@ -154,7 +164,8 @@ status stored_file::add(std::uint32_t first, bytes_view blocks) {
     ::sync_file_range(file->get(), 0, static_cast<off_t>(behind), SYNC_FILE_RANGE_WRITE);
   if (held_ < name().blocks())
     return checked;
-  if (!SIGNET_BUG("FILE_NOSYNC") && ::fsync(file->get()) != 0) {  // what the cache shows may not be on the disk, and a second sync would not say so
+  if (!SIGNET_BUG("FILE_NOSYNC") &&
+      ::fsync(file->get()) != 0) { // what the cache shows may not be on the disk, and a second sync would not say so
     const auto why = io_failure("syncing a file");
     ::unlink(store_.path_of(id_, false).c_str());
     held_ = 0;

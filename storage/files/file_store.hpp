@@ -1,11 +1,13 @@
 #pragma once
 // FILE STORE: the bytes of files, beside the log.
 //
-//   DATA/files/ID        salt 32 ‖ index of the entry that announced it u64 ‖ its blocks (messages/envelope/file_tree.hpp). Whole and synced
+//   DATA/files/ID        salt 32 ‖ index of the entry that announced it u64 ‖ its blocks
+//                        (messages/envelope/file_tree.hpp). Whole and synced
 //   DATA/files/ID.part   the same, of which only so much counts as its hashes confirm
 //
-// Each block is encrypted with ChaCha20, by its number and H(derived-key, keys/files.seed ‖ salt). So a file is as safe at rest as the node's
-// keys, and overwriting its salt destroys it. Nothing is read or written unchecked. One thread at a time.
+// Each block is encrypted with ChaCha20, by its number and H(derived-key, keys/files.seed ‖ salt). So a file is as safe
+// at rest as the node's keys, and overwriting its salt destroys it. Nothing is read or written unchecked. One thread at
+// a time.
 
 #include "messages/envelope/key_folder.hpp"
 #include "messages/util/file_io.hpp"
@@ -16,17 +18,19 @@ namespace signet::storage {
 class file_store {
 public:
   file_store(const std::filesystem::path& data, std::shared_ptr<const data_key> encrypted_by)
-    : directory_{data / "files"}, keys_{data / "keys", std::move(encrypted_by)} {}
+      : directory_{data / "files"}, keys_{data / "keys", std::move(encrypted_by)} {}
 
   const std::filesystem::path& directory() const { return directory_; }
-  std::filesystem::path path_of(const digest& id, bool whole) const { return directory_ / (id.hex() + (whole ? "" : ".part")); }
+  std::filesystem::path path_of(const digest& id, bool whole) const {
+    return directory_ / (id.hex() + (whole ? "" : ".part"));
+  }
   /// Before anything is promised: a process that was killed may have named a whole file without syncing that name.
   status sync_names() const;
   bool has(const digest& id) const;
   /// Unless it was announced behind `applied`: a store that catches up does not know it yet. Whether it is gone.
   static bool shred(const std::filesystem::path& file, log_index applied);
-  /// Without keys/files.seed, the seed is derived from keys/node.seed, so that a copy of the keys from before the first file opens all files.
-  /// It is saved with the first file that is written, because older releases need it there.
+  /// Without keys/files.seed, the seed is derived from keys/node.seed, so that a copy of the keys from before the first
+  /// file opens all files. It is saved with the first file that is written, because older releases need it there.
   result<digest> key_of(const digest& salt, bool to_write);
 
 private:
@@ -47,7 +51,8 @@ public:
   std::uint32_t held() const { return held_; }
   bool is_whole() const { return is_whole_; }
 
-  /// `first` is at most held(). What is good of them stays; with the last one it is synced and whole. wrong_hash, malformed, disk_full, io.
+  /// `first` is at most held(). What is good of them stays; with the last one it is synced and whole. wrong_hash,
+  /// malformed, disk_full, io.
   status add(std::uint32_t first, bytes_view blocks);
   /// All below held(). Any error: the disk does not give what was written.
   result<bytes> read(std::uint32_t first, std::uint32_t count);

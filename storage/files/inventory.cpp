@@ -28,7 +28,9 @@ result<copy_check::piece> copy_check::read_next() {
   if (file_.held() < file_.name().blocks())
     return fail(ec::not_found, "it is missing, or a part of it");
   const auto count = std::min(piece_blocks_max, file_.held() - checked_);
-  return file_.read(checked_, count).map([&](bytes blocks) { return piece{std::exchange(checked_, checked_ + count), std::move(blocks)}; });
+  return file_.read(checked_, count).map([&](bytes blocks) {
+    return piece{std::exchange(checked_, checked_ + count), std::move(blocks)};
+  });
 }
 
 status check_copy(file_store& files, const file_row& row, const std::function<void(const copy_check::piece&)>& take) {

@@ -1,6 +1,7 @@
 #pragma once
-// INVENTORY: which files a node must hold, and whether its copy of one is good. Status, scrub, repair, membership changes, backup, restore
-// and verify all ask here. The log says which files are stored; a copy counts only when its blocks have been read and match their hashes.
+// INVENTORY: which files a node must hold, and whether its copy of one is good. Status, scrub, repair, membership
+// changes, backup, restore and verify all ask here. The log says which files are stored; a copy counts only when its
+// blocks have been read and match their hashes.
 
 #include "storage/files/file_store.hpp"
 #include "storage/lmdb/environment.hpp"
@@ -34,6 +35,7 @@ private:
 };
 
 /// The whole check at once. `take` gets each good piece.
-status check_copy(file_store& files, const file_row& row, const std::function<void(const copy_check::piece&)>& take = {});
+status check_copy(file_store& files, const file_row& row,
+                  const std::function<void(const copy_check::piece&)>& take = {});
 
 } // namespace signet::storage

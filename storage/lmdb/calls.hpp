@@ -17,13 +17,13 @@ inline ec code_of(int rc) {
   switch (rc) {
     case MDB_CORRUPTED:
     case MDB_PAGE_NOTFOUND:
-    case MDB_CURSOR_FULL:  // pages that lead back to themselves
+    case MDB_CURSOR_FULL: // pages that lead back to themselves
     case MDB_PAGE_FULL:
     case MDB_BAD_TXN:
     case MDB_INVALID:
     case MDB_VERSION_MISMATCH:
     case MDB_INCOMPATIBLE: return ec::corrupt;
-    case EFBIG:  // unless a limit says so, a page number that lies beyond any file
+    case EFBIG: // unless a limit says so, a page number that lies beyond any file
       return rlimit_of_files() == RLIM_INFINITY ? ec::corrupt : ec::io;
     case MDB_MAP_FULL: return ec::disk_full;
     case MDB_BAD_VALSIZE: return ec::too_large;
@@ -35,14 +35,17 @@ inline std::string sentence(int rc, std::string_view doing) {
   std::string out{doing};
   out.append(": ").append(mdb_strerror(rc));
   if (rc == MDB_MAP_FULL)
-    out += ". The data file has reached the size of its map. Nothing committed is lost. Next: raise the map size in the "
-           "storage part of cluster.conf, check that the disk has room, and start the node again";
+    out +=
+        ". The data file has reached the size of its map. Nothing committed is lost. Next: raise the map size in the "
+        "storage part of cluster.conf, check that the disk has room, and start the node again";
   else if (rc == MDB_READERS_FULL)
     out += ". Too many programs read this store at once. Next: end some of them; fuser -v DATA/data.mdb names them";
   return out;
 }
 
-[[noreturn]] inline void give_up(int rc, std::string_view doing) { throw storage_failure(code_of(rc), sentence(rc, doing)); }
+[[noreturn]] inline void give_up(int rc, std::string_view doing) {
+  throw storage_failure(code_of(rc), sentence(rc, doing));
+}
 
 inline void must(int rc, std::string_view doing) {
   if (rc != MDB_SUCCESS)

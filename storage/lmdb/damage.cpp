@@ -58,8 +58,8 @@ void append_note(const char* what, std::size_t size) {
     ::pause();
 }
 
-/// While one thread is in execve, Linux refuses new threads to the others, and what they make of that may end the process first.
-/// Of several who call this, one returns.
+/// While one thread is in execve, Linux refuses new threads to the others, and what they make of that may end the
+/// process first. Of several who call this, one returns.
 void halt_other_threads() {
   static std::atomic<bool> taken{false};
   if (taken.exchange(true))
@@ -107,7 +107,7 @@ bool is_damage(ec code) { return code == ec::corrupt; }
 void note_damage(const storage_failure& why) {
   const auto& what = why.why().context;
   if (prepared && is_damage(why.code()))
-    append_note(what.data(), std::min(what.size(), what.find(". Next: ")));  // this process does it
+    append_note(what.data(), std::min(what.size(), what.find(". Next: "))); // this process does it
 }
 
 bool begins_anew() { return prepared && noted; }
@@ -119,7 +119,7 @@ void begin_anew() {
     ::sigemptyset(&faults);
     for (const int each : {SIGBUS, SIGSEGV, SIGABRT})
       ::sigaddset(&faults, each);
-    ::sigprocmask(SIG_UNBLOCK, &faults, nullptr);  // a handler may be running
+    ::sigprocmask(SIG_UNBLOCK, &faults, nullptr); // a handler may be running
     ::syscall(SYS_close_range, 3U, ~0U, CLOSE_RANGE_CLOEXEC);
     ::execve("/proc/self/exe", how_started().arguments.data(), how_started().environment.data());
     ::_exit(exit_not_begun);

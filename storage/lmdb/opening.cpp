@@ -16,8 +16,8 @@
 namespace signet::storage::lmdb {
 namespace {
 
-// An encrypted data file has one more table, with an encrypted row of nothing: so it says what it is, and a wrong key is known
-// before anything is read or written.
+// An encrypted data file has one more table, with an encrypted row of nothing: so it says what it is, and a wrong key
+// is known before anything is read or written.
 constexpr const char* mark_table = "encryption";
 constexpr std::string_view mark_key = "mark";
 
@@ -90,12 +90,12 @@ result<env_ptr> open_env(const environment_options& options, const fs::path& pat
   if (rc == 0)
     rc = mdb_env_set_maxreaders(raw, options.readers_max);
   if (rc == 0)
-    rc = mdb_env_set_maxdbs(raw, static_cast<MDB_dbi>(tables + row_keys::tables + 1));  // and the mark
+    rc = mdb_env_set_maxdbs(raw, static_cast<MDB_dbi>(tables + row_keys::tables + 1)); // and the mark
   if (rc == 0)
     rc = mdb_env_open(raw, path.c_str(), flags, 0600);
   if (rc != 0)
     return fail(rc == ENOENT ? ec::not_found : code_of(rc), sentence(rc, "open " + path.string()));
-  (void)mdb_reader_check(raw, nullptr);  // killed readers may hold all slots
+  (void)mdb_reader_check(raw, nullptr); // killed readers may hold all slots
   return env;
 }
 
@@ -105,7 +105,8 @@ status open_tables(MDB_env* env, std::span<const table_ref> tables, bool create,
   if (int rc = mdb_txn_begin(env, nullptr, create ? 0 : MDB_RDONLY, &txn); rc != 0)
     return fail(code_of(rc), sentence(rc, "begin"));
   for (auto table : tables)
-    if (int rc = mdb_dbi_open(txn, std::string{table.name}.c_str(), create ? MDB_CREATE : 0, &out[table.slot]); rc == MDB_NOTFOUND) {
+    if (int rc = mdb_dbi_open(txn, std::string{table.name}.c_str(), create ? MDB_CREATE : 0, &out[table.slot]);
+        rc == MDB_NOTFOUND) {
       out[table.slot] = absent;
     } else if (rc != 0) {
       mdb_txn_abort(txn);
@@ -146,14 +147,19 @@ status check_key(MDB_env* env, const environment_options& options) {
   if (!*mark && key == nullptr)
     return {};
   if (!*mark)
-    return fail(ec::configuration, "the store in " + data + " is not encrypted, but " + data + "/keys/data.key stands: encrypting or "
-                                     "decrypting it has broken off. Next: signet encryption on, or off, --data " + data);
+    return fail(ec::configuration, "the store in " + data + " is not encrypted, but " + data +
+                                       "/keys/data.key stands: encrypting or "
+                                       "decrypting it has broken off. Next: signet encryption on, or off, --data " +
+                                       data);
   if (key == nullptr)
-    return fail(ec::configuration, "the store in " + data + " is encrypted, and " + data + "/keys/data.key, which opens it, is not there; "
-                                     "put it back from your copy of the keys");
+    return fail(ec::configuration, "the store in " + data + " is encrypted, and " + data +
+                                       "/keys/data.key, which opens it, is not there; "
+                                       "put it back from your copy of the keys");
   if (!key->decrypt(row_name{mark_table, as_bytes(mark_key)}.view(), **mark))
-    return fail(ec::configuration, "the store in " + data + " was encrypted with another data.key than the one in " + data + "/keys; put "
-                                     "back the one that belongs to it");
+    return fail(ec::configuration, "the store in " + data + " was encrypted with another data.key than the one in " +
+                                       data +
+                                       "/keys; put "
+                                       "back the one that belongs to it");
   return {};
 }
 
@@ -189,7 +195,8 @@ void use_test_key([[maybe_unused]] environment_options& options) {
 #ifdef SIGNET_TEST_HOOKS
   static const bool wanted = std::getenv("SIGNET_ENCRYPTED_STORES") != nullptr;
   if (wanted && !options.encrypted_by)
-    options.encrypted_by = std::make_shared<const data_key>(data_key::from_bytes(std::array<std::uint8_t, data_key::size>{'t', 'e', 's', 't'}));
+    options.encrypted_by = std::make_shared<const data_key>(
+        data_key::from_bytes(std::array<std::uint8_t, data_key::size>{'t', 'e', 's', 't'}));
 #endif
 }
 

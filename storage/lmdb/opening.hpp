@@ -55,7 +55,8 @@ private:
   fs::path path_;
 };
 
-inline constexpr unsigned open_flags = MDB_NOTLS;  // says who owns a reader slot (the transaction); nothing about durability
+inline constexpr unsigned open_flags =
+    MDB_NOTLS; // says who owns a reader slot (the transaction); nothing about durability
 
 struct env_closer {
   void operator()(MDB_env* env) const { mdb_env_close(env); }

@@ -1,7 +1,9 @@
 #pragma once
-// PACKING: a sixth of a small log record are zeros. Rows with keys of their own do without them, by Cap'n Proto's packing.
+// PACKING: a sixth of a small log record are zeros. Rows with keys of their own do without them, by Cap'n Proto's
+// packing.
 //
-//   packed(zeros up to whole words ‖ value) ‖ size of the value u16      or, where that gains nothing:      value ‖ 0 u16
+//   packed(zeros up to whole words ‖ value) ‖ size of the value u16
+//   or, where that gains nothing: value ‖ 0 u16
 
 #include "messages/bytes.hpp"
 

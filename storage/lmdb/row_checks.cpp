@@ -1,6 +1,6 @@
 #include "storage/lmdb/row_checks.hpp"
 
-#define XXH_INLINE_ALL  // the header alone; nothing is linked
+#define XXH_INLINE_ALL // the header alone; nothing is linked
 #include <xxhash.h>
 
 namespace signet::storage::lmdb {
@@ -31,8 +31,8 @@ std::string about(table_ref where, bytes_view key) {
 
 void refuse_row(table_ref where, bytes_view key) {
   throw storage_failure(ec::corrupt, about(where, key) +
-                                       ". Next: stop the node and run: signet verify DATA; a cluster member is then "
-                                       "rebuilt from its peers");
+                                         ". Next: stop the node and run: signet verify DATA; a cluster member is then "
+                                         "rebuilt from its peers");
 }
 
 bytes_view checked(table_ref where, bytes_view key, bytes_view stored) {

@@ -9,7 +9,7 @@
 namespace signet::storage::lmdb {
 
 inline constexpr std::size_t check_bytes = 8;
-inline constexpr std::size_t key_bytes_max = 511;  // LMDB's own limit, compiled into it
+inline constexpr std::size_t key_bytes_max = 511; // LMDB's own limit, compiled into it
 
 using row_check = std::array<std::uint8_t, check_bytes>;
 
@@ -33,8 +33,8 @@ private:
   std::size_t size_ = 0;
 };
 
-/// XXH3(table ‖ 0x00 ‖ key ‖ XXH3(value)). It finds accidents, not forgers: against those stand the chain and the seals.
-/// Hashing the value on its own spares a copy of a large one.
+/// XXH3(table ‖ 0x00 ‖ key ‖ XXH3(value)). It finds accidents, not forgers: against those stand the chain and the
+/// seals. Hashing the value on its own spares a copy of a large one.
 row_check check_of(std::string_view table, bytes_view key, bytes_view value);
 /// Names a row in an error.
 std::string about(table_ref where, bytes_view key);

@@ -16,10 +16,10 @@
 namespace signet::storage {
 namespace {
 
-constexpr std::size_t page_head_bytes = sizeof(std::size_t) + 8;  // begins with the number of the page
+constexpr std::size_t page_head_bytes = sizeof(std::size_t) + 8; // begins with the number of the page
 /// Drawn ahead, so that a transaction that is cut off has used none of a block that was cut off with it.
 constexpr std::uint64_t spare_keys = 4'096;
-constexpr std::string_view next_name{"next row key\0", 13};  // with a zero byte, LMDB's tools take it for no table
+constexpr std::string_view next_name{"next row key\0", 13}; // with a zero byte, LMDB's tools take it for no table
 
 std::uint64_t slot_of(bytes_view stored) { return std::uint64_t{stored[0]} << 32 | read_u32(stored.data() + 1); }
 
@@ -66,7 +66,9 @@ std::optional<row> first_raw(MDB_txn* txn, MDB_dbi table) {
   return row{to_view(name), to_view(value)};
 }
 
-[[noreturn]] void refuse_keys() { throw storage_failure(ec::corrupt, "the keys of rows. Next: stop the node and run: signet verify DATA"); }
+[[noreturn]] void refuse_keys() {
+  throw storage_failure(ec::corrupt, "the keys of rows. Next: stop the node and run: signet verify DATA");
+}
 
 // A wrong number in one of these would destroy keys that are in use.
 std::uint64_t check_of_numbers(bytes_view key, bytes_view what) {
@@ -107,7 +109,8 @@ bool row_keys::open(MDB_env* env) {
   const reading_map here;
   auto txn = begin_own(env, MDB_RDONLY);
   must(mdb_dbi_open(txn.get(), nullptr, 0, &main_), "open the keys of rows");
-  const int blocks = mdb_dbi_open(txn.get(), "row_keys", 0, &blocks_), ended = mdb_dbi_open(txn.get(), "ended_keys", 0, &ended_);
+  const int blocks = mdb_dbi_open(txn.get(), "row_keys", 0, &blocks_),
+            ended = mdb_dbi_open(txn.get(), "ended_keys", 0, &ended_);
   if (blocks == MDB_NOTFOUND && ended == MDB_NOTFOUND)
     return false;
   if (blocks != 0 || ended != 0)
@@ -150,7 +153,8 @@ void row_keys::add_blocks(MDB_txn* txn, std::uint64_t up_to_slot) {
 }
 
 /// Of a block that an earlier transaction has committed.
-void row_keys::change_block(MDB_txn* txn, std::uint64_t number, const std::function<void(std::span<std::uint8_t>)>& change) {
+void row_keys::change_block(MDB_txn* txn, std::uint64_t number,
+                            const std::function<void(std::span<std::uint8_t>)>& change) {
   const auto keys = block(txn, number);
   if (keys.empty())
     refuse_keys();
@@ -171,7 +175,8 @@ void row_keys::draw_unused_anew(MDB_txn* txn) {
   next_ = read_u64(numbers_in({as_bytes(next_name), get_raw(txn, main_, as_bytes(next_name))}).data());
   auto used = next_ % keys_a_block_ * key_bytes;
   for (blocks_end_ = next_ / keys_a_block_; used > 0 || !block(txn, blocks_end_).empty(); ++blocks_end_, used = 0)
-    change_block(txn, blocks_end_, [&](std::span<std::uint8_t> keys) { randombytes_buf(keys.data() + used, keys.size() - used); });
+    change_block(txn, blocks_end_,
+                 [&](std::span<std::uint8_t> keys) { randombytes_buf(keys.data() + used, keys.size() - used); });
 }
 
 bytes_view row_keys::wrap(MDB_txn* txn, bytes_view inner) {
@@ -182,7 +187,7 @@ bytes_view row_keys::wrap(MDB_txn* txn, bytes_view inner) {
   const auto slot = big_endian(next_++);
   wrapped_.assign(slot.end() - slot_bytes, slot.end());
   append(wrapped_, inner);
-  if (!unwrap(txn, wrapped_, wrapped_.data() + slot_bytes))  // a stream cipher is its own inverse
+  if (!unwrap(txn, wrapped_, wrapped_.data() + slot_bytes)) // a stream cipher is its own inverse
     refuse_keys();
   return wrapped_;
 }
@@ -203,7 +208,7 @@ bool row_keys::can_destroy(MDB_txn* txn, std::size_t commit) const {
 
 void row_keys::destroy(MDB_txn* txn, std::size_t commit) {
   constexpr std::size_t blocks_max = 2'048;
-  std::map<std::uint64_t, std::vector<std::size_t>> places;  // by block
+  std::map<std::uint64_t, std::vector<std::size_t>> places; // by block
   while (places.size() < blocks_max && can_destroy(txn, commit)) {
     const auto first = *first_raw(txn, ended_);
     for (auto slots = numbers_in(first); !slots.empty(); slots = slots.subspan(slot_bytes))

@@ -1,14 +1,18 @@
 #pragma once
-// ROW KEYS: what makes a row that was replaced or erased unreadable, although LMDB leaves its bytes in free pages. For environment.cpp alone.
+// ROW KEYS: what makes a row that was replaced or erased unreadable, although LMDB leaves its bytes in free pages. For
+// environment.cpp alone.
 //
-//   a row of a perishable table   slot u40 ‖ AES-128-CTR, under the key of that slot, of what another row would store for the packed value (packing.hpp)
-//   table row_keys                block u64 → random keys. A block fills one overflow page, which LMDB never moves or copies
+//   a row of a perishable table   slot u40 ‖ AES-128-CTR, under the key of that slot, of what another row would store
+//                                 for the packed value (packing.hpp)
+//   table row_keys                block u64 → random keys. A block fills one overflow page, which LMDB never moves or
+//                                 copies
 //   table ended_keys              commit u64 → slots whose rows that commit took away
 //   "next row key", main table    the first slot that is not used
 //
-// A key encrypts one row, once. Blocks are changed only in place, past LMDB: ended keys become zeros when no reader sees their rows any more, and
-// after a transaction that did not commit the unused ones are drawn anew. Keys that stay are written as they were, so a torn write harms none. The
-// commit that follows syncs the file before it says that this was done.
+// A key encrypts one row, once. Blocks are changed only in place, past LMDB: ended keys become zeros when no reader
+// sees their rows any more, and after a transaction that did not commit the unused ones are drawn anew. Keys that stay
+// are written as they were, so a torn write harms none. The commit that follows syncs the file before it says that this
+// was done.
 #include "messages/bytes.hpp"
 
 #include <functional>
@@ -51,8 +55,8 @@ private:
   MDB_dbi main_ = 0, blocks_ = 0, ended_ = 0;
   std::size_t page_bytes_ = 0, keys_a_block_ = 0;
   std::uint64_t next_ = 0, blocks_end_ = 0;
-  bool used_ = false;    // by this transaction
-  bool unsure_ = true;   // keys from next_ on may have encrypted something
+  bool used_ = false;  // by this transaction
+  bool unsure_ = true; // keys from next_ on may have encrypted something
   bytes ending_, wrapped_;
 };
 

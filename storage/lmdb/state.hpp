@@ -39,11 +39,11 @@ public:
 private:
   std::vector<std::unique_ptr<std::uint8_t[]>> blocks_;
   std::uint8_t* next_ = nullptr;
-  std::size_t left_ = 0, block_bytes_ = 1024;  // most transactions read little
+  std::size_t left_ = 0, block_bytes_ = 1024; // most transactions read little
 };
 
-/// Of the rows that one transaction writes: 16 random bytes for all of them, and a number for each. So none comes again, also after
-/// a crash, in a copied directory or in a restored one.
+/// Of the rows that one transaction writes: 16 random bytes for all of them, and a number for each. So none comes
+/// again, also after a crash, in a copied directory or in a restored one.
 class row_nonces {
 public:
   const data_key::nonce& next() {
@@ -78,7 +78,7 @@ struct environment::state {
   bool has_row_keys = false;
   std::function<void(table_ref, bytes_view)> on_write;
   latency_histogram commits{latency_bounds};
-  std::atomic<bool> failed = false;  // a write or commit went wrong: nobody may write again
+  std::atomic<bool> failed = false; // a write or commit went wrong: nobody may write again
 
   // Reset read transactions that keep their reader slot: to renew one costs a tenth of beginning one.
   std::mutex idle_guard;
@@ -107,7 +107,7 @@ struct environment::state {
 #ifdef SIGNET_TEST_HOOKS
 /// Known bugs APPLIED_SPLIT and FANOUT_HALF: some rows of a transaction are committed by a second one behind it.
 struct split_commit {
-  std::map<std::pair<std::uint8_t, bytes>, std::optional<bytes>> before;  ///< stored bytes of those rows, or none
+  std::map<std::pair<std::uint8_t, bytes>, std::optional<bytes>> before; ///< stored bytes of those rows, or none
 
   static bool concerns(table_ref where, bytes_view key) {
     return (SIGNET_BUG("APPLIED_SPLIT") && where.name == "state" && as_text(key) == "applied") ||
@@ -152,11 +152,12 @@ struct read_txn::state {
 #ifdef SIGNET_TEST_HOOKS
   split_commit split;
 #endif
-  bytes scratch;  // the key and value of a put, out of the way of the pages that the put moves
+  bytes scratch; // the key and value of a put, out of the way of the pages that the put moves
   decrypted_rows decrypted;
   row_nonces nonces;
 
-  state(std::shared_ptr<environment::state> owner_, MDB_txn* txn_, bool writes_) : owner{std::move(owner_)}, txn{txn_}, writes{writes_} {}
+  state(std::shared_ptr<environment::state> owner_, MDB_txn* txn_, bool writes_)
+      : owner{std::move(owner_)}, txn{txn_}, writes{writes_} {}
   state(const state&) = delete;
   ~state() {
     if (txn == nullptr)
@@ -207,11 +208,12 @@ struct read_txn::state {
   bytes_view value_of(table_ref where, bytes_view key_, bytes_view stored) {
     if (!is_wrapped(where))
       return plain_of(where, key_, stored);
-    constexpr std::size_t row_bytes_max = 64U << 20;  // a damaged length may say anything
+    constexpr std::size_t row_bytes_max = 64U << 20; // a damaged length may say anything
     const auto size = stored.size() - row_keys::slot_bytes;
     auto* room = size <= row_bytes_max ? decrypted.room_for(size) : nullptr;
     if (room != nullptr && owner->keys.unwrap(live(), stored, room))
-      if (const auto value = unpack(plain_of(where, key_, {room, size}), [this](std::size_t wanted) { return decrypted.room_for(wanted); }))
+      if (const auto value = unpack(plain_of(where, key_, {room, size}),
+                                    [this](std::size_t wanted) { return decrypted.room_for(wanted); }))
         return *value;
     refuse_row(where, key_);
   }
@@ -230,9 +232,9 @@ struct read_txn::state {
   struct gap {
     std::optional<row> before, at_or_behind;
   };
-  /// LMDB finds a key by the order of its pages, which carry no checks: one flipped bit could hide a row, and what is missing would be
-  /// taken for new. So the rows on both sides of the gap are looked at: they must be what was written, and the key belong between them.
-  /// An empty key stands for the end of the table.
+  /// LMDB finds a key by the order of its pages, which carry no checks: one flipped bit could hide a row, and what is
+  /// missing would be taken for new. So the rows on both sides of the gap are looked at: they must be what was written,
+  /// and the key belong between them. An empty key stands for the end of the table.
   gap around(table_ref where, bytes_view wanted) {
     struct cursor_closer {
       void operator()(MDB_cursor* cursor) const { mdb_cursor_close(cursor); }
@@ -258,7 +260,8 @@ struct read_txn::state {
     if (!wanted.empty())
       out.at_or_behind = look(MDB_SET_RANGE);
     out.before = look(out.at_or_behind ? MDB_PREV : MDB_LAST);
-    if (MDB_stat about{}; !out.at_or_behind && !out.before && mdb_stat(live(), handle(where), &about) == 0 && about.ms_entries != 0)
+    if (MDB_stat about{};
+        !out.at_or_behind && !out.before && mdb_stat(live(), handle(where), &about) == 0 && about.ms_entries != 0)
       refuse_row(where, wanted);
     return out;
   }

@@ -32,7 +32,9 @@ std::optional<std::filesystem::path> find_replaced(const std::filesystem::path& 
 
 /// Gives the file a second name. A file system without hard links keeps nothing.
 void keep_for_shredding(const std::filesystem::path& file) {
-  for (int number = 1; ::link(file.c_str(), (file.string().append(replaced_suffix) + std::to_string(number)).c_str()) != 0 && errno == EEXIST;)
+  for (int number = 1;
+       ::link(file.c_str(), (file.string().append(replaced_suffix) + std::to_string(number)).c_str()) != 0 &&
+       errno == EEXIST;)
     ++number;
 }
 
@@ -94,7 +96,9 @@ shredding shred_replaced(const std::filesystem::path& directory) {
     return shredding::waits;
   const auto from = std::max<off_t>(0, about.st_size - slice_bytes);
   const bool is_hole = ::lseek(file.get(), from, SEEK_DATA) < 0 && errno == ENXIO;
-  const auto zeroed = is_hole ? status{} : write_exactly(file, static_cast<std::uint64_t>(from), bytes(static_cast<std::size_t>(about.st_size - from)));
+  const auto zeroed = is_hole ? status{}
+                              : write_exactly(file, static_cast<std::uint64_t>(from),
+                                              bytes(static_cast<std::size_t>(about.st_size - from)));
   // A full file system that copies on write cannot overwrite; then the space is what matters.
   if (zeroed ? ::fdatasync(file.get()) != 0 : zeroed.error().code != ec::disk_full)
     return shredding::waits;
@@ -119,10 +123,12 @@ status swap_files(const std::filesystem::path& from, const std::filesystem::path
   if (!alone)
     return fail(ec::locked);
   std::error_code failed;
-  std::filesystem::remove(directory / "lock.mdb", failed);  // it counts the old file's transactions; readers that are left keep theirs
+  std::filesystem::remove(directory / "lock.mdb",
+                          failed); // it counts the old file's transactions; readers that are left keep theirs
   const auto file = data_file_of(directory);
   keep_for_shredding(file);
-  for (const auto& [source, target] : {std::pair{data_file_of(from), file}, std::pair{from / "lock.mdb", directory / "lock.mdb"}}) {
+  for (const auto& [source, target] :
+       {std::pair{data_file_of(from), file}, std::pair{from / "lock.mdb", directory / "lock.mdb"}}) {
     SIGNET_FAILPOINT("swap_before_rename");
     std::filesystem::rename(source, target, failed);
     if (failed)

@@ -150,7 +150,8 @@ void write_txn::put(table_ref where, bytes_view key, bytes_view value) {
   if (s.key()) {
     const auto name = row_name{where.name, key};
     s.scratch.resize(value_end + size + data_key::box_overhead);
-    s.key()->encrypt(s.nonces.next(), name.view(), bytes_view{s.scratch}.subspan(key.size(), size), s.scratch.data() + value_end);
+    s.key()->encrypt(s.nonces.next(), name.view(), bytes_view{s.scratch}.subspan(key.size(), size),
+                     s.scratch.data() + value_end);
   } else {
     append(s.scratch, check_of(where.name, key, bytes_view{s.scratch}.last(size)));
   }
@@ -161,7 +162,7 @@ void write_txn::put(table_ref where, bytes_view key, bytes_view value) {
   if (SIGNET_BUG("VOTE_LOST") && as_text(safe_key) == "hard-state" && get(where, safe_key))
     return;
 #endif
-  if (s.observer != nullptr)  // first: `value` may lie in a page that is about to change
+  if (s.observer != nullptr) // first: `value` may lie in a page that is about to change
     s.observer->put(where, safe_key, value);
   const reading_map here;
   auto name = to_val(safe_key);
@@ -207,7 +208,7 @@ void write_txn::commit() {
   tell_commit(commit_moment::before, s.owner->options);
   s.split.commit_first(s.owner->env.get(), s.owner->tables, txn);
 #endif
-  s.txn = nullptr;  // freed by mdb_txn_commit, whatever it returns
+  s.txn = nullptr; // freed by mdb_txn_commit, whatever it returns
   const auto begun = std::chrono::steady_clock::now();
   if (int rc = mdb_txn_commit(txn); rc != 0 && !SIGNET_BUG("COMMIT_BLIND")) {
     s.owner->failed = true;

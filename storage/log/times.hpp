@@ -8,8 +8,8 @@
 
 namespace signet::storage {
 
-/// Whether an entry says a time behind `after`, up to `until`. Found by halving: where times have stepped back, because a wrong clock
-/// was set right, an entry may be overlooked.
+/// Whether an entry says a time behind `after`, up to `until`. Found by halving: where times have stepped back, because
+/// a wrong clock was set right, an entry may be overlooked.
 bool knows_time(const read_txn& txn, wall_ms after, wall_ms until);
 
 /// The newest entry that has set the time of the log back; what was said of times before it may be wrong.

@@ -1,9 +1,9 @@
 #include "storage/repair/log_repair.hpp"
 
-#include "storage/views/folded.hpp"
-#include "storage/retention/erasure.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/log/event_log.hpp"
+#include "storage/retention/erasure.hpp"
+#include "storage/views/folded.hpp"
 
 #include <algorithm>
 #include <map>
@@ -34,7 +34,8 @@ namespace {
 using given_records = std::map<log_index, bytes>;
 
 /// Throws for the next damaged record that it meets.
-status put_back(environment& store, const std::set<log_index>& which, given_records& given, const record_source& fetch) {
+status put_back(environment& store, const std::set<log_index>& which, given_records& given,
+                const record_source& fetch) {
   auto txn = store.write();
   // From the end: then the record that names the next one to be put back is sound.
   for (auto at = which.rbegin(); at != which.rend(); ++at) {
@@ -50,7 +51,8 @@ status put_back(environment& store, const std::set<log_index>& which, given_reco
     }
     const auto record = log_record::decode(given.at(*at));
     if (!record || record_hash(*at, *record) != named)
-      return fail(ec::bad_signature, "what another node holds as log record " + to_string(*at) + " is not what stood here");
+      return fail(ec::bad_signature,
+                  "what another node holds as log record " + to_string(*at) + " is not what stood here");
     put<table::log>(txn, {*at}, *record);
   }
   // If a length on the page was hit, too, putting the record has moved its neighbours.
@@ -72,8 +74,9 @@ status put_back(environment& store, const std::set<log_index>& which, given_reco
 
 result<std::vector<log_index>> repair_records(const replica_options& options, const std::vector<log_index>& which,
                                               const record_source& fetch) {
-  constexpr std::size_t records_max = 1'000;  // beyond it a new store is quicker
-  const reading_map throughout;  // it writes on pages that are known to be damaged: what that breaks may show at any free()
+  constexpr std::size_t records_max = 1'000; // beyond it a new store is quicker
+  const reading_map
+      throughout; // it writes on pages that are known to be damaged: what that breaks may show at any free()
   auto env = environment::open(environment_options_of(options), all_tables());
   if (!env)
     return tl::make_unexpected(env.error());

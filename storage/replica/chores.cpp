@@ -1,8 +1,8 @@
 // Work that takes long and that nobody waits for: a slice in a turn, and a rest behind each.
+#include "storage/replica/state.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
 #include "storage/snapshot/survey.hpp"
 #include "storage/views/folded.hpp"
-#include "storage/replica/state.hpp"
 
 namespace signet::storage {
 
@@ -29,7 +29,7 @@ void replica_store::state::do_chores(steady_ms now) {
   if (!has_chores() || now < *chores_due)
     return;
   bool moved = survey_on();
-  if (tidy && !disk_low(true)) {  // a compaction would only copy what is about to go
+  if (tidy && !disk_low(true)) { // a compaction would only copy what is about to go
     moved = true;
     if (!tidy->step(writing(), options.chore_bytes / bytes_of_a_deletion))
       tidy.reset();

@@ -1,9 +1,9 @@
 // How much room there is on this disk and in this map, and what may still be written.
 //
-// The problem: LMDB answers a disk without room like a broken one, and the process ends. In a cluster one node that is full
-// would come back, take the next entries, and end again.
-// The idea: a member that is full takes no entries. For consensus they were lost on the way, and are sent again when there is
-// room; what is left goes into terms and votes, so the member votes, answers and serves what it has.
+// The problem: LMDB answers a disk without room like a broken one, and the process ends. In a cluster one node that is
+// full would come back, take the next entries, and end again. The idea: a member that is full takes no entries. For
+// consensus they were lost on the way, and are sent again when there is room; what is left goes into terms and votes,
+// so the member votes, answers and serves what it has.
 
 #include "messages/entries/entry_reader.hpp"
 #include "storage/replica/disk_reserve.hpp"
@@ -17,17 +17,20 @@ namespace {
 
 /// What proposals from the reserve leave free, and entries of a leader: a sixteenth.
 constexpr std::uint64_t last_parts = 16;
-/// What comes without end leaves a quarter. So do the messages of a leader, until it has handed over to who has more room.
+/// What comes without end leaves a quarter. So do the messages of a leader, until it has handed over to who has more
+/// room.
 constexpr std::uint64_t routine_parts = 4;
 /// Below it nothing is written but terms and votes, a few pages each, however small the map is.
 constexpr std::uint64_t last_bytes = 128ULL << 10;
-/// What an entry takes with its effects, when many of them fall on pages of their own. Generous: the next turn measures again.
+/// What an entry takes with its effects, when many of them fall on pages of their own. Generous: the next turn measures
+/// again.
 constexpr std::uint64_t bytes_of_entry = 16ULL << 10, bytes_of_payload_byte = 16;
 
 /// A node does without writing these when it must: see actors/delivery/unwritten.hpp.
 bool is_routine(bytes_view entry) {
   using enum entry_kind;
-  constexpr entry_kind routine[] = {session_opened, session_renewed, sessions_closed, inbox_taken, cursors_advanced, security_events};
+  constexpr entry_kind routine[] = {session_opened, session_renewed,  sessions_closed,
+                                    inbox_taken,    cursors_advanced, security_events};
   return std::ranges::count(routine, static_cast<entry_kind>(entry_kind_number(entry).value_or(0))) > 0;
 }
 
@@ -55,13 +58,17 @@ const space& replica_store::state::measured() {
 
 std::uint64_t replica_store::state::free_above(std::uint64_t parts) {
   const auto& found = measured();
-  const auto kept = [parts](std::uint64_t reserve) { return std::max(reserve / parts, last_bytes * (last_parts / parts)); };
+  const auto kept = [parts](std::uint64_t reserve) {
+    return std::max(reserve / parts, last_bytes * (last_parts / parts));
+  };
   const auto on_disk = disk_reserve_bytes(found.disk_bytes, options.reserve_bytes, options.reserve_percent);
   const auto in_map = std::min(options.reserve_bytes, found.map_bytes / 100 * options.reserve_percent);
   const auto free_with = [&](std::uint64_t inside) {
-    return std::min(above(found.disk_free_bytes + inside, kept(on_disk)), above(above(found.map_bytes + inside, found.map_used_bytes), kept(in_map)));
+    return std::min(above(found.disk_free_bytes + inside, kept(on_disk)),
+                    above(above(found.map_bytes + inside, found.map_used_bytes), kept(in_map)));
   };
-  // A reader may hold free pages, and a large row may fit none: then the file grows, which it may do into half of the reserve.
+  // A reader may hold free pages, and a large row may fit none: then the file grows, which it may do into half of the
+  // reserve.
   return parts == 1 && free_with(0) == 0 ? std::min(free_with(reusable_bytes()), free_above(2)) : free_with(0);
 }
 
@@ -85,15 +92,19 @@ peer::room replica_store::state::room() {
 
 status replica_store::state::may_propose(bytes_view entry, bool from_reserve, bool leading) {
   const auto here = [&] {
-    return only_map_is_low() ? "the store has reached storage.map_bytes" : std::to_string(measured().disk_free_bytes >> 20) + " MiB free";
+    return only_map_is_low() ? "the store has reached storage.map_bytes"
+                             : std::to_string(measured().disk_free_bytes >> 20) + " MiB free";
   };
-  if (!leading)  // the leader's answer would be a place in the log that this node does not reach
+  if (!leading) // the leader's answer would be a place in the log that this node does not reach
     return room() == peer::room::full ? fail(ec::disk_full, std::string{left_behind}) : status{};
   const auto refused_at = !from_reserve ? peer::room::low : is_routine(entry) ? peer::room::scarce : peer::room::full;
   if (majority.room >= refused_at)
     return fail(ec::disk_full, "no majority has room for it: " + majority.short_of);
-  const auto parts = refused_at == peer::room::full ? last_parts : from_reserve || majority.of_several ? routine_parts : 1;
-  return free_above(parts) == 0 || free_above(last_parts) < bytes_to_let_go(entry) ? fail(ec::disk_full, here()) : status{};
+  const auto parts = refused_at == peer::room::full        ? last_parts
+                     : from_reserve || majority.of_several ? routine_parts
+                                                           : 1;
+  return free_above(parts) == 0 || free_above(last_parts) < bytes_to_let_go(entry) ? fail(ec::disk_full, here())
+                                                                                   : status{};
 }
 
 void replica_store::state::keep_what_fits(raft::append_entries& range) {
@@ -102,7 +113,8 @@ void replica_store::state::keep_what_fits(raft::append_entries& range) {
   const auto free = free_above(last_parts);
   std::size_t fit = 0;
   for (; fit < range.entries.size(); ++fit) {
-    const auto needed = bytes_of_entry + bytes_of_payload_byte * range.entries[fit].payload.size() + bytes_to_let_go(range.entries[fit].payload);
+    const auto needed = bytes_of_entry + bytes_of_payload_byte * range.entries[fit].payload.size() +
+                        bytes_to_let_go(range.entries[fit].payload);
     if (taken_bytes + needed > free) {
       missing_bytes = taken_bytes == 0 ? needed : 0;
       break;
@@ -115,7 +127,8 @@ void replica_store::state::keep_what_fits(raft::append_entries& range) {
 
 bool replica_store::state::may_apply() {
   const auto& found = measured();
-  return core->sole_voter() || std::min(found.disk_free_bytes, above(found.map_bytes, found.map_used_bytes)) >= last_bytes;
+  return core->sole_voter() ||
+         std::min(found.disk_free_bytes, above(found.map_bytes, found.map_used_bytes)) >= last_bytes;
 }
 
 } // namespace signet::storage

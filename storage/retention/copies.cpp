@@ -1,9 +1,9 @@
 #include "storage/retention/copies.hpp"
 
-#include "storage/views/folded.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/retention/husking.hpp"
 #include "storage/views/actors.hpp"
+#include "storage/views/folded.hpp"
 #include "storage/views/level.hpp"
 
 namespace signet::storage {
@@ -38,23 +38,27 @@ void forget_copy(write_txn& txn, const copy_key& key, const copy_row& row) {
   erase<table::originals>(txn, {row.original, key});
 }
 
-void look_at_copies(write_txn& txn, log_index index, wall_ms when) { put<table::dues>(txn, {when, index, due_kind::copies}, {}); }
+void look_at_copies(write_txn& txn, log_index index, wall_ms when) {
+  put<table::dues>(txn, {when, index, due_kind::copies}, {});
+}
 
 /// A room sends a post to a large audience in several turns, which timers drive and which read the history.
 bool has_overdue_timer(const read_txn& txn, const permalink& bot, const permalink& actor, wall_ms now) {
   bool out = false;
-  scan<table::bot_timer_names>(txn, encode_key(bot_timer_name_key{bot, actor, "\x01"}), [&](const bot_timer_name_key& key, const due_row& timer) {
-    const bool is_ours = key.bot == bot && key.user == actor;
-    out = is_ours && timer.due <= now;
-    return is_ours && !out;
-  });
+  scan<table::bot_timer_names>(txn, encode_key(bot_timer_name_key{bot, actor, "\x01"}),
+                               [&](const bot_timer_name_key& key, const due_row& timer) {
+                                 const bool is_ours = key.bot == bot && key.user == actor;
+                                 out = is_ours && timer.due <= now;
+                                 return is_ours && !out;
+                               });
   return out;
 }
 
 enum class copy_deletion : std::uint8_t { done, later, never };
 
 /// Whether the item may go from the log record. A history row is taken out of its table here.
-copy_deletion release_item(applying& at, const past_record& record, std::uint16_t place, bool is_post, bool by_retention) {
+copy_deletion release_item(applying& at, const past_record& record, std::uint16_t place, bool is_post,
+                           bool by_retention) {
   auto out = copy_deletion::never;
   const auto& entry = std::get<committed_content>(record.entry.what);
   each_actor_part(entry.turns, [&]<class Part>(std::uint16_t item, const bot_turn& turn, const Part& part) {
@@ -64,7 +68,8 @@ copy_deletion release_item(applying& at, const past_record& record, std::uint16_
       out = copy_deletion::done;
     } else if constexpr (std::is_same_v<Part, bot_mail>) {
       out = copy_deletion::later;
-    } else if (is_key_of_node(part.key) || (is_post && by_retention && has_overdue_timer(at.txn, entry.bot, turn.user, at.now))) {
+    } else if (is_key_of_node(part.key) ||
+               (is_post && by_retention && has_overdue_timer(at.txn, entry.bot, turn.user, at.now))) {
       out = copy_deletion::later;
     } else if (is_post) {
       erase_actor_row(at.txn, {entry.bot, turn.user, part.key});
@@ -76,7 +81,9 @@ copy_deletion release_item(applying& at, const past_record& record, std::uint16_
 
 } // namespace
 
-log_index read_copies_searched(const read_txn& txn) { return read_named<table::state, index_row>(txn, copies_searched_name).index; }
+log_index read_copies_searched(const read_txn& txn) {
+  return read_named<table::state, index_row>(txn, copies_searched_name).index;
+}
 
 bool has_tombstone(const read_txn& txn, const link& message) {
   return txn.count(table::tombstones::ref) > 0 && get<table::tombstones>(txn, {digest{message.raw}});
@@ -88,11 +95,13 @@ void delete_copies_in(husking& work, const past_record& record, wall_ms until, s
     return;
   for (const auto& [key, row] : copies_in(txn, record.index)) {
     work.spend(1);
-    const bool is_deleted = (value(row.expires) != 0 && row.expires <= until) || is_erased(txn, row.author) || has_tombstone(txn, key.link);
+    const bool is_deleted =
+        (value(row.expires) != 0 && row.expires <= until) || is_erased(txn, row.author) || has_tombstone(txn, key.link);
     const bool is_old_history = key.is_item && row.is_post && is_over(record.entry.time, read_s, until);
     if (!is_deleted && !is_old_history)
       continue;
-    const auto deletion = key.is_item ? release_item(work.at, record, key.place, row.is_post, !is_deleted) : copy_deletion::done;
+    const auto deletion =
+        key.is_item ? release_item(work.at, record, key.place, row.is_post, !is_deleted) : copy_deletion::done;
     if (deletion == copy_deletion::later) {
       look_at_copies(txn, record.index, after(work.at.now, needed_copy_wait_s));
       continue;

@@ -1,7 +1,8 @@
 #pragma once
 // COPIES: a signed message that a bot passes on or stores remains the message of its author, and is deleted with it.
 //
-// Apply never reads contents. So the leader searches what bots have written (copy_search.hpp), and an entry tells apply where the copies are.
+// Apply never reads contents. So the leader searches what bots have written (copy_search.hpp), and an entry tells apply
+// where the copies are.
 //
 //   copy                           is deleted by
 //   a message of the bot           expiry, unsend, erasure of the author. Retention treats it like any other message
@@ -26,7 +27,8 @@ class husking;
 log_index read_copies_searched(const read_txn& txn);
 void take_entry(applying& at, const found_copies& what, entry_result& out);
 
-/// Deletes the copies in this record whose originals are deleted by the time `until`. `read_s`: the rule for read messages.
+/// Deletes the copies in this record whose originals are deleted by the time `until`. `read_s`: the rule for read
+/// messages.
 void delete_copies_in(husking& work, const past_record& record, wall_ms until, std::uint32_t read_s);
 /// Deletes the copies of a message that has just got its tombstone; what exceeds the budget goes in the next steps.
 void delete_copies_of(husking& work, log_index original, const link& message);

@@ -2,9 +2,9 @@
 
 #include "messages/envelope/delivery.hpp"
 #include "messages/util/json_input.hpp"
-#include "storage/views/folded.hpp"
 #include "storage/retention/copies.hpp"
 #include "storage/retention/husking.hpp"
+#include "storage/views/folded.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
@@ -21,7 +21,8 @@ std::set<permalink> bots_with_signatures(const read_txn& txn) {
   std::set<permalink> out;
   for (const auto& each : read_bots(txn))
     for (const auto& release : read_releases(txn, each.bot))
-      if (auto manifest = parse_json(release.row.manifest); manifest.is_object() && manifest["wants_signatures"] == true)
+      if (auto manifest = parse_json(release.row.manifest);
+          manifest.is_object() && manifest["wants_signatures"] == true)
         out.insert(each.bot);
   return out;
 }
@@ -42,7 +43,8 @@ std::optional<delivered_message> read_signed_message(std::string_view text) {
 
 /// Adds a copy like `where` for each message to `bot` that `content` holds.
 void add_copies(bytes_view content, const permalink& bot, message_copy where, std::vector<message_copy>& out) {
-  constexpr std::string_view start = "AAAAA", alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+  constexpr std::string_view start = "AAAAA",
+                             alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
   auto rest = as_text(content);
   for (std::size_t at = 0; (at = rest.find(start)) != std::string_view::npos;) {
     rest.remove_prefix(at);
@@ -74,7 +76,8 @@ std::vector<message_copy> find_copies_in(const past_record& record, const commit
     } else {
       const auto first = out.size();
       add_copies(part.value.data, entry.bot, {record.index, item, true}, out);
-      if (out.size() == first + 1 && !is_key_of_node(part.key))  // a row of several messages is not deleted with one of them
+      if (out.size() == first + 1 &&
+          !is_key_of_node(part.key)) // a row of several messages is not deleted with one of them
         out.back().is_post = posted.contains(out.back().link);
     }
   });
@@ -100,10 +103,11 @@ std::optional<found_copies> copy_search::step(const read_txn& txn) {
     const auto record = read_past(txn, index);
     spent += 1'024 + record.size_bytes;
     const auto* entry = std::get_if<committed_content>(&record.entry.what);
-    for (const auto& copy : entry && bots.contains(entry->bot) ? find_copies_in(record, *entry) : std::vector<message_copy>{}) {
+    for (const auto& copy :
+         entry&& bots.contains(entry->bot) ? find_copies_in(record, *entry) : std::vector<message_copy>{}) {
       if (get<table::copies>(txn, {copy.index, copy.is_item, copy.place, copy.link}))
         continue;
-      if (out.copies.size() == deletions_per_entry_max) {  // the next entry names the rest of this record
+      if (out.copies.size() == deletions_per_entry_max) { // the next entry names the rest of this record
         is_at_end_ = false;
         return out;
       }

@@ -5,7 +5,8 @@
 
 namespace signet::storage {
 
-/// Releases the quota of the unread messages that entries before this one have deleted. Called once, when the level is raised.
+/// Releases the quota of the unread messages that entries before this one have deleted. Called once, when the level is
+/// raised.
 void release_earlier_deletions(applying& at);
 
 } // namespace signet::storage

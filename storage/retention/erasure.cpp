@@ -1,14 +1,14 @@
 #include "storage/retention/erasure.hpp"
 
 #include "messages/util/hooks.hpp"
-#include "storage/snapshot/earlier_rows.hpp"
-#include "storage/views/folded.hpp"
-#include "storage/retention/sweep.hpp"
 #include "storage/retention/copies.hpp"
 #include "storage/retention/husking.hpp"
 #include "storage/retention/steps.hpp"
+#include "storage/retention/sweep.hpp"
+#include "storage/snapshot/earlier_rows.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/bots.hpp"
+#include "storage/views/folded.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/readers.hpp"
@@ -27,7 +27,9 @@ bool is_acknowledged(const read_txn& txn, const permalink& recipient, inbox_posi
   return out;
 }
 
-bool is_own_post(const read_txn& txn, const forgetting& what) { return find_posts(txn, log_index{what.place}, what.who).contains(what.message); }
+bool is_own_post(const read_txn& txn, const forgetting& what) {
+  return find_posts(txn, log_index{what.place}, what.who).contains(what.message);
+}
 
 tl::expected<std::uint16_t, ec> find_own_message(const read_txn& txn, const forgetting& what) {
   const log_index index{what.place};
@@ -68,20 +70,25 @@ void erase_message(husking& work, const forgetting& what) {
     work.parts_of(log_index{what.place}).leaves.insert(*find_own_message(work.at.txn, what));
 }
 
-bool is_cleared(const read_txn& txn, const permalink& who, inbox_position up_to) { return up_to <= inbox_gone(txn, who); }
+bool is_cleared(const read_txn& txn, const permalink& who, inbox_position up_to) {
+  return up_to <= inbox_gone(txn, who);
+}
 
 void erase_person(applying& at, const permalink& who) {
   put<table::erased>(at.txn, {who}, {at.index});
   erase_sessions(at, who);
-  at.moved.clear();  // no bot is told of him any more
+  at.moved.clear(); // no bot is told of him any more
   for (const auto& each : read_bots(at.txn))
     forget_user(at.txn, each.bot, who);
   forget_about(at.txn, who);
   forget_readers(at.txn, at.index, who);
-  at.earlier.let_go(table::conversations::ref, {}, [who](const row& found) { return decode_key<table::conversations>(found).user == who; });
-  at.earlier.let_go(table::bot_timers::ref, {}, [who](const row& found) { return decode_key<table::bot_timers>(found).user == who; });
-  at.earlier.let_go(table::dead_letters::ref, {}, [who](const row& found) { return decode_value<table::dead_letters>(found).user == who; });
-  const auto newest = find_identity(at.txn, who);  // a restored store may never have known them
+  at.earlier.let_go(table::conversations::ref, {},
+                    [who](const row& found) { return decode_key<table::conversations>(found).user == who; });
+  at.earlier.let_go(table::bot_timers::ref, {},
+                    [who](const row& found) { return decode_key<table::bot_timers>(found).user == who; });
+  at.earlier.let_go(table::dead_letters::ref, {},
+                    [who](const row& found) { return decode_value<table::dead_letters>(found).user == who; });
+  const auto newest = find_identity(at.txn, who); // a restored store may never have known them
   for (auto version = newest ? newest->version : 0; version > 0; --version)
     erase<table::identity_versions>(at.txn, {who, version});
   clear_inbox(at.txn, who, read_inbox_head(at.txn, who));
@@ -111,8 +118,10 @@ void purge_record(husking& work, const past_record& record) {
   delete_copies_in(work, record, {}, 0);
   if (const auto version = version_of(record.entry); version && is_erased(txn, version->permalink()))
     work.parts_of(record).leaves.insert(0);
-  if (record.entry.kind == entry_kind::security_events)  // only these name addresses
-    work.drop_events(record, [&](const event_row& event) { return is_erased(txn, permalink::from(event.subject).value_or(permalink{})); });
+  if (record.entry.kind == entry_kind::security_events) // only these name addresses
+    work.drop_events(record, [&](const event_row& event) {
+      return is_erased(txn, permalink::from(event.subject).value_or(permalink{}));
+    });
 }
 
 ec judge_forgetting(const read_txn& txn, const forgetting& what) {
@@ -121,7 +130,9 @@ ec judge_forgetting(const read_txn& txn, const forgetting& what) {
     return !find_identity(txn, what.who) ? ec::unknown_identity : find_bot(txn, what.who) ? ec::not_authorized : ec::ok;
   if (what.what != kind::message && what.what != kind::inbox)
     return ec::ok;
-  if (const auto may = read_person(txn, what.who).banned ? ec::banned : judge_key(txn, what.who, what.device, key_purpose::sign); may != ec::ok)
+  if (const auto may =
+          read_person(txn, what.who).banned ? ec::banned : judge_key(txn, what.who, what.device, key_purpose::sign);
+      may != ec::ok)
     return may;
   if (what.what == kind::inbox || is_own_post(txn, what))
     return ec::ok;
@@ -152,7 +163,8 @@ tl::expected<std::optional<forgetting>, ec> settle_wish(const read_txn& txn, for
     wish.message = batch->link(0);
   if (posts.contains(wish.message))
     return wish;
-  return find_own_message(txn, wish).map([&](std::uint16_t leaf) { return batch->is_gone(leaf) ? std::nullopt : std::optional{wish}; });
+  return find_own_message(txn, wish).map(
+      [&](std::uint16_t leaf) { return batch->is_gone(leaf) ? std::nullopt : std::optional{wish}; });
 }
 
 void take_entry(applying& at, const forgetting& what, entry_result& out) {
@@ -166,7 +178,9 @@ void take_entry(applying& at, const forgetting& what, entry_result& out) {
   switch (what.what) {
     case kind::rules: standing.rules = what.rules; break;
     case kind::message: erase_message(work, what); break;
-    case kind::inbox: clear_inbox(at.txn, what.who, std::min(inbox_position{what.place}, read_inbox_head(at.txn, what.who))); break;
+    case kind::inbox:
+      clear_inbox(at.txn, what.who, std::min(inbox_position{what.place}, read_inbox_head(at.txn, what.who)));
+      break;
     case kind::step: take_step(work, standing, std::min(what.until, at.now)); break;
     case kind::cut:
     case kind::beginning: out.code = settle_cut(at, what); break;
@@ -206,7 +220,8 @@ void keep_only_what_counts(applying& at, const entry_result& out) {
   husking work{at};
   const auto* bot = std::get_if<committed_content>(&at.entry.what);
   for (std::uint16_t leaf = 0; leaf < out.outcomes.size(); ++leaf)
-    if (const auto code = out.outcomes[leaf].code; code != outcome_code::accepted && code != outcome_code::fork && !SIGNET_BUG("RESENT_STAYS"))
+    if (const auto code = out.outcomes[leaf].code;
+        code != outcome_code::accepted && code != outcome_code::fork && !SIGNET_BUG("RESENT_STAYS"))
       work.parts_of(at.index).leaves.insert(leaf);
   if (const auto refused = bot && out.code != ec::ok ? batch_of(at.entry) : std::nullopt)
     for (std::uint16_t leaf = 0; leaf < refused->size(); ++leaf)

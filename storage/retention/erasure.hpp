@@ -1,6 +1,6 @@
 #pragma once
-// ERASURE: contents go because somebody wants it. What is small goes with the entry that says so. An inbox or a person is not served from that entry
-// on, and goes in the steps that follow (steps.hpp).
+// ERASURE: contents go because somebody wants it. What is small goes with the entry that says so. An inbox or a person
+// is not served from that entry on, and goes in the steps that follow (steps.hpp).
 #include "storage/views/erased.hpp"
 
 namespace signet::storage {
@@ -9,14 +9,16 @@ struct applying;
 struct past_record;
 class husking;
 
-/// What apply would say. message: not_found (also: of somebody else), acknowledged. person: unknown_identity, not_authorized (a bot). Of the
-/// device: what judge_key says, banned.
+/// What apply would say. message: not_found (also: of somebody else), acknowledged. person: unknown_identity,
+/// not_authorized (a bot). Of the device: what judge_key says, banned.
 ec judge_forgetting(const read_txn& txn, const forgetting& what);
-/// What a client wants, made exact: the link of a record's only message, the end of the inbox. Nothing: it is gone already.
+/// What a client wants, made exact: the link of a record's only message, the end of the inbox. Nothing: it is gone
+/// already.
 tl::expected<std::optional<forgetting>, ec> settle_wish(const read_txn& txn, forgetting wish);
 void take_entry(applying& at, const forgetting& what, entry_result& out);
 void take_entry(applying& at, const std::vector<erasure>& what, entry_result& out);
-/// Behind every entry: what it holds of the erased goes at once, and so does what was refused in it, but for the evidence of forks.
+/// Behind every entry: what it holds of the erased goes at once, and so does what was refused in it, but for the
+/// evidence of forks.
 void keep_only_what_counts(applying& at, const entry_result& out);
 
 // -- for steps.cpp

@@ -11,7 +11,8 @@
 namespace signet::storage {
 namespace {
 
-/// The row that holds `number` and those before it, as far as all their runs are folded. One that was the last has waited for this.
+/// The row that holds `number` and those before it, as far as all their runs are folded. One that was the last has
+/// waited for this.
 template <class Table>
 void drop_runs(write_txn& txn, const auto& whose, auto number, auto last, const auto& before_erasing) {
   using key = typename Table::key;
@@ -20,7 +21,8 @@ void drop_runs(write_txn& txn, const auto& whose, auto number, auto last, const 
     auto begins = value(run->first);
     for (const auto& each : run->before)
       begins -= each.count;
-    if (at.last != last && is_folded(txn, run->index) && std::ranges::all_of(run->before, [&](const auto& each) { return is_folded(txn, each.index); })) {
+    if (at.last != last && is_folded(txn, run->index) &&
+        std::ranges::all_of(run->before, [&](const auto& each) { return is_folded(txn, each.index); })) {
       before_erasing(begins, at.last);
       erase<Table>(txn, at);
     } else if (!first) {
@@ -30,7 +32,8 @@ void drop_runs(write_txn& txn, const auto& whose, auto number, auto last, const 
   }
 }
 
-void move_edges(write_txn& txn, const lane_id& lane, lane_number first, lane_number last, inbox_position position, const link& last_link) {
+void move_edges(write_txn& txn, const lane_id& lane, lane_number first, lane_number last, inbox_position position,
+                const link& last_link) {
   const lane_run_key before{lane, lane_number{value(first) - 1}};
   if (const auto edge = get<table::lane_edges>(txn, before)) {
     erase<table::inbox_edges>(txn, {lane.recipient, edge->position});
@@ -44,7 +47,8 @@ void move_edges(write_txn& txn, const lane_id& lane, lane_number first, lane_num
 
 } // namespace
 
-std::size_t fold_runs(write_txn& txn, log_index index, const stored_batch& batch, const leaf_list& accepted, const audiences& many) {
+std::size_t fold_runs(write_txn& txn, log_index index, const stored_batch& batch, const leaf_list& accepted,
+                      const audiences& many) {
   struct run {
     lane_number first{}, last{};
     std::uint16_t last_leaf = 0;
@@ -58,8 +62,9 @@ std::size_t fold_runs(write_txn& txn, log_index index, const stored_batch& batch
   }
   const auto drop_from_inbox = [&](const permalink& who, inbox_position position) {
     if (value(position) != 0)
-      drop_runs<table::inbox>(txn, who, position, read_inbox_head(txn, who),
-                              [&](std::uint64_t first, inbox_position last) { count_folded(txn, who, inbox_position{first}, last); });
+      drop_runs<table::inbox>(
+          txn, who, position, read_inbox_head(txn, who),
+          [&](std::uint64_t first, inbox_position last) { count_folded(txn, who, inbox_position{first}, last); });
   };
   for (const auto& [recipient, each] : runs) {
     const lane_id lane{batch.signer(), recipient};

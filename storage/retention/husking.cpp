@@ -1,9 +1,9 @@
 #include "storage/retention/husking.hpp"
 
 #include "messages/util/hooks.hpp"
-#include "storage/views/folded.hpp"
 #include "storage/log/times.hpp"
 #include "storage/views/cargo.hpp"
+#include "storage/views/folded.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/quota.hpp"
 
@@ -26,7 +26,8 @@ void release_quota(write_txn& txn, log_index index, bytes_view entry, const std:
   std::map<permalink, std::map<std::uint16_t, std::uint64_t>> sizes;
   each_header(*batch, [&](std::uint16_t leaf, const message_header& header) {
     if (leaves.contains(leaf))
-      sizes[header.recipient][leaf] = batch->size_of(leaf) + (header.file.is_zero() ? 0 : carried_file_bytes(txn, index, leaf));
+      sizes[header.recipient][leaf] =
+          batch->size_of(leaf) + (header.file.is_zero() ? 0 : carried_file_bytes(txn, index, leaf));
   });
   for (const auto& [recipient, deleted] : sizes)
     count_deleted(txn, recipient, index, deleted);
@@ -52,7 +53,9 @@ past_record read_past(const read_txn& txn, log_index index) {
 
 wall_ms after(wall_ms time, std::uint32_t life_s) { return wall_ms{value(time) + std::uint64_t{life_s} * 1'000}; }
 
-bool is_over(wall_ms since, std::uint32_t life_s, wall_ms until) { return life_s != 0 && since <= until && after(since, life_s) <= until; }
+bool is_over(wall_ms since, std::uint32_t life_s, wall_ms until) {
+  return life_s != 0 && since <= until && after(since, life_s) <= until;
+}
 
 bool has_work(const read_txn& txn, log_index passed, log_index end, std::uint32_t life_s, wall_ms until) {
   // Steps and the tree heads over them are records, too. If each of them asked for a step, a cluster would never rest.
@@ -61,7 +64,9 @@ bool has_work(const read_txn& txn, log_index passed, log_index end, std::uint32_
     const auto entry = read_past(txn, passed).entry;
     if (!is_over(entry.time, life_s, until))
       return false;
-    if ((entry.kind != entry_kind::forgetting && entry.kind != entry_kind::tree_head_signed && value(entry.time) != 0) || idle == idle_records_max)
+    if ((entry.kind != entry_kind::forgetting && entry.kind != entry_kind::tree_head_signed &&
+         value(entry.time) != 0) ||
+        idle == idle_records_max)
       return true;
   }
   return false;
@@ -98,11 +103,12 @@ husk_parts& husking::parts_of(log_index index) {
 
 void husking::drop_events(const past_record& record, const std::function<bool(const event_row&)>& goes) {
   std::vector<event_key> keys;
-  scan<table::security_events>(at.txn, encode_key(event_key{record.index, 0}), [&](const event_key& key, const event_row& event) {
-    if (key.index == record.index && goes(event))
-      keys.push_back(key);
-    return key.index == record.index;
-  });
+  scan<table::security_events>(at.txn, encode_key(event_key{record.index, 0}),
+                               [&](const event_key& key, const event_row& event) {
+                                 if (key.index == record.index && goes(event))
+                                   keys.push_back(key);
+                                 return key.index == record.index;
+                               });
   spend(keys.size());
   if (!keys.empty())
     loosened_.push_back(record.index);
@@ -113,7 +119,8 @@ void husking::drop_events(const past_record& record, const std::function<bool(co
   }
 }
 
-bool husking::has_letter(const permalink& bot, const permalink& user, const std::function<bool(const dead_letter_row&)>& fits) {
+bool husking::has_letter(const permalink& bot, const permalink& user,
+                         const std::function<bool(const dead_letter_row&)>& fits) {
   const auto [known, is_new] = letters_.try_emplace(bot);
   if (is_new)
     for (auto& each : read_dead_letters(at.txn, bot, 0, SIZE_MAX))
@@ -134,11 +141,12 @@ bool husking::waits_for_seal(log_index index) {
       all.insert(key.index);
       return true;
     });
-    scan<table::dead_letters>(at.txn, {}, [&, rows = at.txn.rows_so_far()](const bot_number_key&, const dead_letter_row& letter) {
-      all.insert(letter.cause.seal.index);
-      at.txn.forget_rows(rows);
-      return true;
-    });
+    scan<table::dead_letters>(at.txn, {},
+                              [&, rows = at.txn.rows_so_far()](const bot_number_key&, const dead_letter_row& letter) {
+                                all.insert(letter.cause.seal.index);
+                                at.txn.forget_rows(rows);
+                                return true;
+                              });
   }
   return to_be_sealed_->contains(index);
 }

@@ -1,8 +1,9 @@
 #pragma once
-// HUSKING: what one entry reads of older records and takes away from them, within a budget. For this room and storage/retention.
+// HUSKING: what one entry reads of older records and takes away from them, within a budget. For this room and
+// storage/retention.
 //
-// A node that catches up meets records as husks that were whole for the others. So nothing that is decided or counted here may depend on whether
-// contents are still there.
+// A node that catches up meets records as husks that were whole for the others. So nothing that is decided or counted
+// here may depend on whether contents are still there.
 #include "storage/views/applying.hpp"
 
 #include <map>
@@ -12,11 +13,12 @@ namespace signet::storage {
 struct past_record {
   log_index index{};
   aligned_bytes raw;
-  entry_content entry{};  ///< unreadable, and of time 0, if it is no command
-  std::size_t size_bytes = 0;  ///< as it was written; 0: folded
+  entry_content entry{};      ///< unreadable, and of time 0, if it is no command
+  std::size_t size_bytes = 0; ///< as it was written; 0: folded
   bool changes_members = false;
 };
-/// A time that was set right later counts as the time of that correction. A folded record reads as one that is no command.
+/// A time that was set right later counts as the time of that correction. A folded record reads as one that is no
+/// command.
 past_record read_past(const read_txn& txn, log_index index);
 
 wall_ms after(wall_ms time, std::uint32_t life_s);
@@ -53,9 +55,9 @@ public:
 private:
   std::uint64_t budget_, spent_ = 0;
   std::map<log_index, husk_parts> wanted_;
-  husk_parts of_folded_;             // nobody looks at it
-  std::vector<log_index> loosened_;  // their events went
-  std::map<permalink, std::multimap<permalink, dead_letter_row>> letters_;  // by bot and user
+  husk_parts of_folded_;                                                   // nobody looks at it
+  std::vector<log_index> loosened_;                                        // their events went
+  std::map<permalink, std::multimap<permalink, dead_letter_row>> letters_; // by bot and user
   std::optional<std::set<log_index>> to_be_sealed_;
 };
 

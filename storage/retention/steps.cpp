@@ -1,14 +1,14 @@
 #include "storage/retention/steps.hpp"
 
-#include "storage/snapshot/earlier_rows.hpp"
-#include "storage/views/folded.hpp"
-#include "storage/retention/sweep.hpp"
 #include "storage/retention/copies.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/retention/husking.hpp"
+#include "storage/retention/sweep.hpp"
 #include "storage/seals/stored_tree.hpp"
+#include "storage/snapshot/earlier_rows.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/audiences.hpp"
+#include "storage/views/folded.hpp"
 #include "storage/views/invocations.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/runs.hpp"
@@ -23,19 +23,22 @@ std::optional<row> first_old_cursor(const read_txn& txn, std::uint32_t life_s, w
 
 std::optional<due_key> first_due(const read_txn& txn, wall_ms until) {
   const auto first = txn.at_or_after(table::dues::ref, {});
-  return first && decode_key<table::dues>(*first).time <= until ? std::optional{decode_key<table::dues>(*first)} : std::nullopt;
+  return first && decode_key<table::dues>(*first).time <= until ? std::optional{decode_key<table::dues>(*first)}
+                                                                : std::nullopt;
 }
 
 class step {
 public:
-  step(husking& work, lives_row& standing, wall_ms until) : work_{work}, txn_{work.at.txn}, standing_{standing}, until_{until} {}
+  step(husking& work, lives_row& standing, wall_ms until)
+      : work_{work}, txn_{work.at.txn}, standing_{standing}, until_{until} {}
 
   void pass_read(const past_record& record) {
     if (const auto* moves = std::get_if<std::vector<cursor_moved>>(&record.entry.what))
       for (const auto& each : *moves)
         if (was_taken(txn_, each, record.index))
           age({each.identity, each.device}, each.position);
-    if (const auto version = version_of(record.entry); version && !version->is_first())  // the device that was waited for may be gone
+    if (const auto version = version_of(record.entry);
+        version && !version->is_first()) // the device that was waited for may be gone
       clear_read(version->permalink());
     pass_handled(record);
     delete_copies_in(work_, record, until_, standing_.rules.read);
@@ -45,7 +48,7 @@ public:
   }
 
   void pass_unread(const past_record& record) {
-    std::map<permalink, inbox_position> positions;  // of the message before, in this record
+    std::map<permalink, inbox_position> positions; // of the message before, in this record
     std::map<permalink, inbox_position> read, gone;
     const auto many = audiences_of(record.entry);
     for (const auto& [leaf, header] : accepted_of(record)) {
@@ -61,7 +64,8 @@ public:
         if (!find_bot(txn_, who))
           read[who] = read_by_all(txn_, who);
       }
-      const auto position = positions[who] = many.empty() ? next(positions[who]) : position_of(txn_, who, record.index, leaf);
+      const auto position = positions[who] =
+          many.empty() ? next(positions[who]) : position_of(txn_, who, record.index, leaf);
       if (read.contains(who) ? position > read[who] : work_.waits_for_bot(who, header.author, position)) {
         work_.parts_of(record).leaves.insert(leaf);
         gone[who] = position;
@@ -78,7 +82,8 @@ public:
   void pass_events(const past_record& record) {
     using enum security_kind;
     work_.drop_events(record, [](const event_row& event) {
-      return std::ranges::count(std::array{backup, restore, watch_granted, watch_revoked, roster_changed}, find_security_kind(event.kind)) == 0;
+      return std::ranges::count(std::array{backup, restore, watch_granted, watch_revoked, roster_changed},
+                                find_security_kind(event.kind)) == 0;
     });
   }
 
@@ -106,7 +111,8 @@ public:
   }
 
   void walk(std::uint32_t life_s, log_index& passed, void (step::*pass)(const past_record&)) {
-    for (log_index index{}; life_s != 0 && work_.may_go_on() && (index = next_kept(txn_, passed)) < work_.at.index; passed = index) {
+    for (log_index index{}; life_s != 0 && work_.may_go_on() && (index = next_kept(txn_, passed)) < work_.at.index;
+         passed = index) {
       const auto record = work_.read(index);
       if (!is_over(record.entry.time, life_s, until_))
         return;
@@ -115,7 +121,8 @@ public:
   }
 
   void take_old_cursors() {
-    for (std::optional<row> first; work_.may_go_on() && (first = first_old_cursor(txn_, standing_.rules.read, until_));) {
+    for (std::optional<row> first;
+         work_.may_go_on() && (first = first_old_cursor(txn_, standing_.rules.read, until_));) {
       const auto key = decode_key<table::old_cursors>(*first);
       age(key.whose, decode_value<table::old_cursors>(*first).position);
       erase<table::old_cursors>(txn_, key);
@@ -132,7 +139,8 @@ public:
       scan_inbox(txn_, who, next(done), [&](const inbox_run& run) {
         done = std::clamp(inbox_position{value(run.first) - 1}, done, goal);
         for (; done < std::min(goal, last_of(run)); done = next(done))
-          if (const auto leaf = run.leaves.at(value(next(done)) - value(run.first)); is_held_by_many(txn_, run.index, leaf)) {
+          if (const auto leaf = run.leaves.at(value(next(done)) - value(run.first));
+              is_held_by_many(txn_, run.index, leaf)) {
             work_.spend(1);
             shared.emplace_back(run.index, leaf);
           } else {
@@ -160,7 +168,7 @@ public:
         pass_ends(record);
       else if (due->what == due_kind::copies)
         delete_copies_in(work_, record, until_, standing_.rules.read);
-      else if (!is_over(record.entry.time, life_s, until_))  // the rule has changed
+      else if (!is_over(record.entry.time, life_s, until_)) // the rule has changed
         look_again(record, due->what, life_s);
       else if (due->what == due_kind::turns)
         pass_turns(record);
@@ -185,7 +193,8 @@ private:
   std::vector<std::pair<std::uint16_t, message_header>> accepted_of(const past_record& record) {
     std::vector<std::pair<std::uint16_t, message_header>> out;
     if (const auto batch = batch_of(record.entry))
-      each_header(*batch, [&, accepted = find_sealed_batch(txn_, record.index).value().accepted](std::uint16_t leaf, const message_header& header) {
+      each_header(*batch, [&, accepted = find_sealed_batch(txn_, record.index).value().accepted](
+                              std::uint16_t leaf, const message_header& header) {
         if (out.size() < accepted.size() && accepted.at(out.size()) == leaf)
           out.emplace_back(leaf, header);
         else
@@ -227,7 +236,8 @@ private:
       stir(txn_, record.index);
     for (std::size_t i = 0; entry && i < entry->turns.size(); ++i) {
       const auto& turn = entry->turns[i];
-      if (turn.cause.what != bot_cause::kind::message || turn.what == bot_turn::outcome::failed || is_erased(txn_, turn.user))
+      if (turn.cause.what != bot_cause::kind::message || turn.what == bot_turn::outcome::failed ||
+          is_erased(txn_, turn.user))
         continue;
       if (work_.waits_for_bot(entry->bot, turn.user, turn.cause.position))
         look_again(record, due_kind::handled, standing_.rules.read);
@@ -242,11 +252,13 @@ private:
   void let_go_of_earlier(const permalink& bot, const bot_turn& turn, log_index index) {
     auto& earlier = work_.at.earlier;
     for (const auto& timer : turn.timers)
-      earlier.let_go(table::bot_timers::ref, encode_key(bot_timer_key{bot, timer.due, turn.user, timer.name}),
-                     [name = timer.name](const row& found) { return decode_key<table::bot_timers>(found).name == name; });
+      earlier.let_go(
+          table::bot_timers::ref, encode_key(bot_timer_key{bot, timer.due, turn.user, timer.name}),
+          [name = timer.name](const row& found) { return decode_key<table::bot_timers>(found).name == name; });
     if (turn.what == bot_turn::outcome::done)
       return;
-    earlier.let_go(table::conversations::ref, encode_key(bot_user_key{bot, turn.user}), [](const row&) { return true; });
+    earlier.let_go(table::conversations::ref, encode_key(bot_user_key{bot, turn.user}),
+                   [](const row&) { return true; });
     if (turn.what == bot_turn::outcome::set_aside)
       earlier.let_go(table::dead_letters::ref, bot.view(), [index, user = turn.user](const row& found) {
         const auto letter = decode_value<table::dead_letters>(found);
@@ -267,13 +279,16 @@ private:
       return true;
     return std::ranges::any_of(turn.timers, [&](const bot_timer& timer) {
       return get<table::bot_timers>(txn_, {bot, timer.due, turn.user, timer.name}) ||
-             work_.has_letter(bot, turn.user, [&](const dead_letter_row& letter) { return letter.cause.timer == timer.name && letter.cause.due == timer.due; });
+             work_.has_letter(bot, turn.user, [&](const dead_letter_row& letter) {
+               return letter.cause.timer == timer.name && letter.cause.due == timer.due;
+             });
     });
   }
 
   void look_again(const past_record& record, due_kind what, std::uint32_t life_s) {
     constexpr std::uint32_t wait_s_max = 7 * 86'400;
-    put<table::dues>(txn_, {after(until_, life_s == 0 ? wait_s_max : std::min(life_s, wait_s_max)), record.index, what}, {});
+    put<table::dues>(txn_, {after(until_, life_s == 0 ? wait_s_max : std::min(life_s, wait_s_max)), record.index, what},
+                     {});
   }
 
   husking& work_;
@@ -308,9 +323,12 @@ inbox_position read_by_all(const read_txn& txn, const permalink& who, table_ref 
       out = std::max(out, acknowledged[key.device] = decode_value<table::cursors>(found).position);
     return key.identity == who;
   });
-  for (const auto version = identity_version::open_stored(published->published).value(); const auto& device : version.devices())
-    if (device != version.recovery_key() && acknowledged[device] < out && judge_key(txn, who, device, key_purpose::sign) == ec::ok)
-      out = std::min(out, std::max(acknowledged[device], inbox_head_before(txn, who, find_key(txn, device).value().since)));
+  for (const auto version = identity_version::open_stored(published->published).value();
+       const auto& device : version.devices())
+    if (device != version.recovery_key() && acknowledged[device] < out &&
+        judge_key(txn, who, device, key_purpose::sign) == ec::ok)
+      out = std::min(out,
+                     std::max(acknowledged[device], inbox_head_before(txn, who, find_key(txn, device).value().since)));
   return out;
 }
 
@@ -327,12 +345,13 @@ bool is_step_due(const read_txn& txn, wall_ms until) {
 
 void take_step(husking& work, lives_row& standing, wall_ms until) {
   step one{work, standing, until};
-  std::vector<std::function<void()>> jobs{[&] { one.purge_people(); }, [&] { one.take_dues(); }, [&] { one.take_old_cursors(); }};
+  std::vector<std::function<void()>> jobs{[&] { one.purge_people(); }, [&] { one.take_dues(); },
+                                          [&] { one.take_old_cursors(); }};
   for (const auto& rule : rule_walks)
     jobs.emplace_back([&] { one.walk(standing.rules.*rule.life, standing.*rule.passed, rule.pass); });
   jobs.emplace_back([&] { one.clear_inboxes(); });
   jobs.emplace_back([&] { sweep(work, standing, until); });
-  for (std::size_t i = 0; i < jobs.size(); ++i)  // each is first in its turn, so a long one holds up no other
+  for (std::size_t i = 0; i < jobs.size(); ++i) // each is first in its turn, so a long one holds up no other
     jobs[(value(work.at.index) + i) % jobs.size()]();
 }
 

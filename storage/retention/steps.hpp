@@ -1,7 +1,9 @@
 #pragma once
-// STEPS: what is over goes, a bounded part with each entry. Every rule walks the log one life behind its end, so the log is the only index.
+// STEPS: what is over goes, a bounded part with each entry. Every rule walks the log one life behind its end, so the
+// log is the only index.
 //
-//   read     at acknowledgements: an inbox is cleared as far as all its devices had come then. At turns: what the bot has dealt with
+//   read     at acknowledgements: an inbox is cleared as far as all its devices had come then. At turns: what the bot
+//            has dealt with
 //   unread   at batches: what not all devices have acknowledged by now
 //   events   at every record: its security events, but for those about what operators did
 //   turns    at turns: those of which no row holds a part any more
@@ -12,7 +14,8 @@ namespace signet::storage {
 
 class husking;
 
-/// About 4,000 records read, or 240 records or 2 MiB written. Apply goes by it. The small one is for a disk that is nearly full.
+/// About 4,000 records read, or 240 records or 2 MiB written. Apply goes by it. The small one is for a disk that is
+/// nearly full.
 inline constexpr std::uint64_t step_budget = 4'096, small_step_budget = 64;
 
 /// Whether a step with this time has work.

@@ -1,12 +1,12 @@
 #include "storage/retention/sweep.hpp"
 
 #include "messages/util/failpoints.hpp"
-#include "storage/snapshot/earlier_rows.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/retention/copies.hpp"
 #include "storage/retention/folded_runs.hpp"
 #include "storage/retention/need.hpp"
-#include "storage/retention/copies.hpp"
 #include "storage/seals/sealing.hpp"
+#include "storage/snapshot/earlier_rows.hpp"
+#include "storage/views/folded.hpp"
 #include "storage/views/quota.hpp"
 
 namespace signet::storage {
@@ -22,12 +22,14 @@ log_index sealed_end(const read_txn& txn) { return log_index{find_tree_head(txn)
 
 bool is_login(const event_row& event) {
   using enum security_kind;
-  return std::ranges::count(std::array{login_ok, session_renewed, session_expired, takeover}, find_security_kind(event.kind)) > 0;
+  return std::ranges::count(std::array{login_ok, session_renewed, session_expired, takeover},
+                            find_security_kind(event.kind)) > 0;
 }
 
 class sweeper {
 public:
-  sweeper(husking& work, const lives_row& standing, wall_ms until) : work_{work}, txn_{work.at.txn}, standing_{standing}, until_{until} {}
+  sweeper(husking& work, const lives_row& standing, wall_ms until)
+      : work_{work}, txn_{work.at.txn}, standing_{standing}, until_{until} {}
 
   void look_at(const past_record& record) {
     if (standing_.rules.events == 0)
@@ -71,15 +73,17 @@ private:
     for (const auto& each : moves) {
       const old_cursor_key key{by, {each.identity, each.device}};
       work_.spend(4);
-      if (each.position > get<table::old_cursors>(txn_, key).value_or(cursor_row{}).position && was_taken(txn_, each, record.index))
+      if (each.position > get<table::old_cursors>(txn_, key).value_or(cursor_row{}).position &&
+          was_taken(txn_, each, record.index))
         put<table::old_cursors>(txn_, key, {each.position});
     }
   }
 
   void fold(const past_record& record) {
-    if (const auto* moves = std::get_if<std::vector<cursor_moved>>(&record.entry.what); moves && record.index > standing_.read)
+    if (const auto* moves = std::get_if<std::vector<cursor_moved>>(&record.entry.what);
+        moves && record.index > standing_.read)
       keep_cursors(record, *moves);
-    if (version_of(record.entry))  // no erasure would find this copy of a profile while it waits to be deleted
+    if (version_of(record.entry)) // no erasure would find this copy of a profile while it waits to be deleted
       work_.parts_of(record).leaves.insert(0);
     const auto batch = batch_of(record.entry);
     const auto accepted = batch ? find_sealed_batch(txn_, record.index).value().accepted : leaf_list{};
@@ -126,7 +130,8 @@ bool is_sweep_due(const read_txn& txn, const lives& rules, wall_ms until) {
   if (round.sweeps || round.waits() || rules.records == 0 || value(round.began) == 0)
     return round.sweeps;
   const auto every_ms = std::min(7 * day_ms, std::uint64_t{rules.records} * 1'000 / 8);
-  if (round.began <= read_applied(txn).last_time && value(until) < value(round.began) + every_ms)  // else the clock was set back
+  if (round.began <= read_applied(txn).last_time &&
+      value(until) < value(round.began) + every_ms) // else the clock was set back
     return false;
   return txn.count(table::stirred::ref) > 0 || has_work(txn, round.front, sealed_end(txn), rules.records, until);
 }

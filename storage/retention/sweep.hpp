@@ -1,8 +1,10 @@
 #pragma once
-// SWEEP: folds the records that are older than their life and that nobody needs, as a part of the steps in which contents go.
+// SWEEP: folds the records that are older than their life and that nobody needs, as a part of the steps in which
+// contents go.
 //
-// A round begins every eighth of that life, and every week at least. It looks again at what was stirred, moves the front, and ends with a cut. When all members
-// have surveyed the rows at that cut alike, it becomes the beginning (storage/snapshot), and the next round may begin.
+// A round begins every eighth of that life, and every week at least. It looks again at what was stirred, moves the
+// front, and ends with a cut. When all members have surveyed the rows at that cut alike, it becomes the beginning
+// (storage/snapshot), and the next round may begin.
 
 #include "storage/tables/tables.hpp"
 

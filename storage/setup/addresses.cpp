@@ -15,7 +15,8 @@ namespace {
 
 bool is_ip_address(const std::string& host) {
   in6_addr ignored{};
-  return ::inet_pton(AF_INET, host.c_str(), &ignored) == 1 || ::inet_pton(AF_INET6, host.substr(0, host.find('%')).c_str(), &ignored) == 1;
+  return ::inet_pton(AF_INET, host.c_str(), &ignored) == 1 ||
+         ::inet_pton(AF_INET6, host.substr(0, host.find('%')).c_str(), &ignored) == 1;
 }
 
 bool is_host_name(std::string_view host) {
@@ -50,17 +51,20 @@ result<endpoint> parse_endpoint(std::string_view text) {
   if (::strcasecmp(out.host.c_str(), "localhost") == 0)
     out.host = "127.0.0.1";
   if (out.host == "*")
-    return badly_written(text, "names no address; all of this machine are \"0.0.0.0:" + std::to_string(out.port) + "\"");
+    return badly_written(text,
+                         "names no address; all of this machine are \"0.0.0.0:" + std::to_string(out.port) + "\"");
   if (!is_ip_address(out.host) && !is_host_name(out.host))
-    return badly_written(host, "is neither an IP address nor a host name of A-Z a-z 0-9 . -; write other letters in their xn-- form");
+    return badly_written(
+        host, "is neither an IP address nor a host name of A-Z a-z 0-9 . -; write other letters in their xn-- form");
   return out;
 }
 
 result<endpoint> parse_listener(std::string_view text) {
   auto at = parse_endpoint(text);
   if (at && !is_ip_address(at->host))
-    return badly_written(at->host, "is no IP address; write one of this machine (`ip address` lists them), or \"0.0.0.0:" +
-                                     std::to_string(at->port) + "\" for all of them");
+    return badly_written(at->host,
+                         "is no IP address; write one of this machine (`ip address` lists them), or \"0.0.0.0:" +
+                             std::to_string(at->port) + "\" for all of them");
   return at;
 }
 
@@ -86,7 +90,8 @@ int try_listening(const endpoint& at) {
 
 bool address_range::holds(const address& which) const {
   const auto whole = bits / 8, rest = bits % 8;
-  return std::equal(first.begin(), first.begin() + whole, which.begin()) && (rest == 0 || (first[whole] ^ which[whole]) >> (8 - rest) == 0);
+  return std::equal(first.begin(), first.begin() + whole, which.begin()) &&
+         (rest == 0 || (first[whole] ^ which[whole]) >> (8 - rest) == 0);
 }
 
 result<address_range> parse_address_range(const std::string& text) {
@@ -95,8 +100,8 @@ result<address_range> parse_address_range(const std::string& text) {
   const unsigned width = four ? 32 : 128;
   address_range out{{}, width};
   if (::inet_pton(AF_INET6, ((four ? "::ffff:" : "") + text.substr(0, slash)).c_str(), out.first.data()) != 1 ||
-      (four && text.find('.') == std::string::npos) || (slash != std::string::npos && !read_number(text.substr(slash + 1), out.bits)) ||
-      out.bits > width)
+      (four && text.find('.') == std::string::npos) ||
+      (slash != std::string::npos && !read_number(text.substr(slash + 1), out.bits)) || out.bits > width)
     return badly_written(text, "is no IP address or range; write \"10.0.0.5\" or \"10.0.0.0/24\"");
   out.bits += 128 - width;
   return out;

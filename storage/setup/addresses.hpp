@@ -1,5 +1,6 @@
 #pragma once
-// Addresses as an operator writes them. The check of a file, the doctor and everything that listens ask here, so they agree.
+// Addresses as an operator writes them. The check of a file, the doctor and everything that listens ask here, so they
+// agree.
 #include "messages/errors.hpp"
 
 #include <array>
@@ -20,8 +21,8 @@ struct endpoint {
 result<endpoint> parse_endpoint(std::string_view text);
 /// The same for listening: its host is an IP address.
 result<endpoint> parse_listener(std::string_view text);
-/// Where a node listens that others dial as `link`: there, or for a name on all addresses. What a name stands for may lie beyond a
-/// NAT, change, or not be known yet.
+/// Where a node listens that others dial as `link`: there, or for a name on all addresses. What a name stands for may
+/// lie beyond a NAT, change, or not be known yet.
 std::string listener_for_link(const std::string& link);
 /// Takes the address as a node does, and gives it back. 0, or errno.
 int try_listening(const endpoint& at);

@@ -50,13 +50,16 @@ void stop_process(int code, const std::string& why) {
   if (storage::begins_anew())
     spdlog::error("store_damage_met reason=\"{}\" next=\"this process begins anew by itself and heals\"", why);
   else if (code == 72)
-    spdlog::critical("fenced reason=\"{}\" exit=72 next=\"keep the data directory for whoever looks into it, then: signet recover "
-                     "--config FILE --name NODE; the other nodes go on\"", why);
+    spdlog::critical(
+        "fenced reason=\"{}\" exit=72 next=\"keep the data directory for whoever looks into it, then: signet recover "
+        "--config FILE --name NODE; the other nodes go on\"",
+        why);
   else
-    spdlog::critical("{} reason=\"{}\" exit={} next=\"{}, then start the node again; what was acknowledged is durable\"",
-                     code == 71 ? "storage_failed" : "defect", why, code,
-                     code == 71 ? "check the disk" : "keep and report the lines above");
-  spdlog::default_logger_raw()->flush();  // it stays: other threads may be writing
+    spdlog::critical(
+        "{} reason=\"{}\" exit={} next=\"{}, then start the node again; what was acknowledged is durable\"",
+        code == 71 ? "storage_failed" : "defect", why, code,
+        code == 71 ? "check the disk" : "keep and report the lines above");
+  spdlog::default_logger_raw()->flush(); // it stays: other threads may be writing
   storage::leave_process(code);
 }
 

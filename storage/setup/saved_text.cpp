@@ -34,13 +34,16 @@ const char* kind_of_utf16(bytes_view saved) {
   return saved[1] == 0 && saved[3] == 0 ? "UTF-16LE" : saved[0] == 0 && saved[2] == 0 ? "UTF-16BE" : nullptr;
 }
 
-bytes_view first_line(bytes_view text) { return text.first(std::min({as_text(text).find('\n'), text.size(), first_line_bytes_max})); }
+bytes_view first_line(bytes_view text) {
+  return text.first(std::min({as_text(text).find('\n'), text.size(), first_line_bytes_max}));
+}
 
 secret_bytes composed(bytes_view words) {
-  secret_bytes room{3 * words.size() + 1};  // NFC never takes more
+  secret_bytes room{3 * words.size() + 1}; // NFC never takes more
   auto size = room.view().size();
-  const bool good = ::u8_check(words.data(), words.size()) == nullptr &&
-                    ::u8_normalize(UNINORM_NFC, words.data(), words.size(), room.span().data(), &size) == room.span().data();
+  const bool good =
+      ::u8_check(words.data(), words.size()) == nullptr &&
+      ::u8_normalize(UNINORM_NFC, words.data(), words.size(), room.span().data(), &size) == room.span().data();
   return secret_bytes::copy_of(good ? room.view().first(size) : words);
 }
 
@@ -54,7 +57,9 @@ secret_bytes between(std::string_view before, bytes_view words, std::string_view
 
 } // namespace
 
-bool is_marked_utf16(bytes_view saved) { return as_text(saved).starts_with("\xFF\xFE") || as_text(saved).starts_with("\xFE\xFF"); }
+bool is_marked_utf16(bytes_view saved) {
+  return as_text(saved).starts_with("\xFF\xFE") || as_text(saved).starts_with("\xFE\xFF");
+}
 
 secret_bytes as_utf8(bytes_view saved) {
   std::optional<secret_bytes> recoded;

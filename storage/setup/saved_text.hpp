@@ -10,8 +10,9 @@ bool is_marked_utf16(bytes_view saved);
 /// As UTF-8 without a byte order mark: from UTF-8, UTF-16, or else Windows-1252. What is none of them stays as it is.
 secret_bytes as_utf8(bytes_view saved);
 
-/// The key or the passphrase in the first line: the same whatever its encoding, line end, blanks behind it, and composition of accents.
-/// It also opens what release 0.1.0 has locked with the bytes of this file, or with the same words as Windows saves them.
+/// The key or the passphrase in the first line: the same whatever its encoding, line end, blanks behind it, and
+/// composition of accents. It also opens what release 0.1.0 has locked with the bytes of this file, or with the same
+/// words as Windows saves them.
 result<operator_key> operator_key_in(bytes_view saved);
 
 } // namespace signet

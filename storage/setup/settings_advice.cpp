@@ -14,11 +14,14 @@ void warn_of_listeners(const node_settings& settings, std::vector<std::string>& 
     if (key == "admin.listen")
       out.push_back(key + " = " + text + " is not loopback: whoever reaches it reads the status of this node");
     else if (key == "listen.mqtt" || key == "listen.ws")
-      out.push_back(key + " = " + text + " is not encrypted and not loopback: the network reads messages and connect tokens; use " + key + "s");
+      out.push_back(key + " = " + text +
+                    " is not encrypted and not loopback: the network reads messages and connect tokens; use " + key +
+                    "s");
   }
   for (const auto& each : settings.listen.proxies)
     if (each.ends_with("/0"))
-      out.push_back("listen.proxies holds " + each + ": everybody may claim any address, and no limit holds; name your proxies only");
+      out.push_back("listen.proxies holds " + each +
+                    ": everybody may claim any address, and no limit holds; name your proxies only");
 }
 
 std::string trimmed(const std::string& text, const char* of = " \t\r") {
@@ -50,7 +53,8 @@ std::string advice_on_value(const std::string& key, std::string written) {
     for (auto at = written.find(curly); at != std::string::npos; at = written.find(curly))
       written.erase(at, curly.size());
   const auto* quote = written.find('\\') == std::string::npos ? "\"" : "'";
-  return "a text stands between two straight quotes; write: " + key + " = " + quote + trimmed(written, " \t\"'") + quote;
+  return "a text stands between two straight quotes; write: " + key + " = " + quote + trimmed(written, " \t\"'") +
+         quote;
 }
 
 } // namespace
@@ -64,7 +68,8 @@ std::string advice_on_line(std::string_view text, std::size_t number, std::strin
     if (equals != std::string::npos)
       return key + " stands twice in its section; keep one of them";
     if (const auto first = std::ranges::find(lines, line); first + 1 != lines.end())
-      return line + " stands in line " + std::to_string(first - lines.begin() + 1) + " already; move the keys below this line there, in place of "
+      return line + " stands in line " + std::to_string(first - lines.begin() + 1) +
+             " already; move the keys below this line there, in place of "
              "those of the same name, and delete this line";
   }
   if (std::ranges::any_of(key, [](unsigned char c) { return c > '~'; }))
@@ -77,8 +82,8 @@ std::string advice_on_line(std::string_view text, std::size_t number, std::strin
 std::vector<std::string> settings_warnings(const node_settings& settings) {
   std::vector<std::string> out;
   warn_of_listeners(settings, out);
-  if (const auto& file = settings.storage.key_file;
-      std::filesystem::path(file).lexically_normal().string().starts_with((settings.data / "").lexically_normal().string()))
+  if (const auto& file = settings.storage.key_file; std::filesystem::path(file).lexically_normal().string().starts_with(
+          (settings.data / "").lexically_normal().string()))
     out.push_back("storage.key_file = " + file + " lies in the directory that it protects: whoever takes one has both");
   std::vector<cluster_node> linked;
   for (const auto& node : settings.nodes)
@@ -95,7 +100,7 @@ std::vector<std::string> settings_warnings(const node_settings& settings) {
   if (settings.cluster.empty())
     out.push_back("cluster.id is empty: nodes link only within a named cluster; signet node init prints one");
   std::size_t founders = 0;
-  std::map<std::string, std::size_t> zones;  // of founders, they vote
+  std::map<std::string, std::size_t> zones; // of founders, they vote
   for (const auto& node : linked)
     if (node.founder) {
       ++founders;

@@ -4,7 +4,8 @@
 
 namespace signet {
 
-/// What is allowed but seldom meant: an even number of founders, a zone whose loss stops the cluster, and so on. One sentence each.
+/// What is allowed but seldom meant: an even number of founders, a zone whose loss stops the cluster, and so on. One
+/// sentence each.
 std::vector<std::string> settings_warnings(const node_settings& settings);
 
 /// What to type instead of line `number` (from 1) of `text`, which is no TOML; `complaint` is that of the parser.

@@ -2,9 +2,9 @@
 
 #include "messages/util/failpoints.hpp"
 #include "messages/util/hooks.hpp"
+#include "storage/lmdb/store_files.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
 #include "storage/snapshot/survey.hpp"
-#include "storage/lmdb/store_files.hpp"
 
 namespace signet::storage {
 namespace {
@@ -12,7 +12,9 @@ namespace {
 constexpr std::string_view arriving_name = "arriving";
 
 std::unique_ptr<environment> open_arriving(const environment_options& options) {
-  auto opened = make_store_directory(options.directory, options.directory.parent_path()).and_then([&] { return environment::open(options, all_tables()); });
+  auto opened = make_store_directory(options.directory, options.directory.parent_path()).and_then([&] {
+    return environment::open(options, all_tables());
+  });
   if (!opened)
     throw storage_failure(opened.error().code, opened.error().context);
   return std::move(*opened);
@@ -45,7 +47,8 @@ void arrival::forget(const std::filesystem::path& data) { remove_store_directory
 bool arrival::take(const piece& what) {
   auto txn = store_->write();
   progress_.done = what.next.empty();
-  if ((!progress_.done && as_text(what.next) <= as_text(progress_.place)) || !load_rows(txn, progress_.so_far, what.rows))
+  if ((!progress_.done && as_text(what.next) <= as_text(progress_.place)) ||
+      !load_rows(txn, progress_.so_far, what.rows))
     return false;
   progress_.place = what.next;
   progress_.size_bytes += what.rows.size() + what.next.size();

@@ -1,6 +1,6 @@
 #pragma once
-// ARRIVAL: a blank node takes a beginning into a store of its own, DATA/arriving. Each piece is committed with how far it has come, so it goes on after a crash.
-// Nobody reads that store before its digests are those that were wanted.
+// ARRIVAL: a blank node takes a beginning into a store of its own, DATA/arriving. Each piece is committed with how far
+// it has come, so it goes on after a crash. Nobody reads that store before its digests are those that were wanted.
 
 #include "storage/snapshot/pieces.hpp"
 

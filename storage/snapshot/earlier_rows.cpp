@@ -2,8 +2,8 @@
 
 #include "messages/envelope/labels.hpp"
 #include "messages/util/hooks.hpp"
-#include "storage/views/folded.hpp"
 #include "storage/tables/row_reader.hpp"
+#include "storage/views/folded.hpp"
 
 namespace signet::storage {
 namespace {
@@ -24,7 +24,9 @@ row_versions versions_in(const row& found) {
   return out;
 }
 
-row_versions read_versions(const read_txn& txn, bytes_view key) { return versions_in({key, txn.get(table::earlier::ref, key).value_or(bytes_view{})}); }
+row_versions read_versions(const read_txn& txn, bytes_view key) {
+  return versions_in({key, txn.get(table::earlier::ref, key).value_or(bytes_view{})});
+}
 
 void put_versions(write_txn& txn, bytes_view key, const row_versions& all) {
   bytes raw;
@@ -63,14 +65,19 @@ std::optional<bytes> changed(bytes_view raw, const auto& change) {
 }
 
 bool is_carried_on(table_ref where) {
-  return where.slot == table::conversations::ref.slot || where.slot == table::bot_timers::ref.slot || where.slot == table::dead_letters::ref.slot;
+  return where.slot == table::conversations::ref.slot || where.slot == table::bot_timers::ref.slot ||
+         where.slot == table::dead_letters::ref.slot;
 }
 
 } // namespace
 
-beginning_mark read_beginning(const read_txn& txn) { return read_named<table::meta, beginning_row>(txn, "beginning").mark; }
+beginning_mark read_beginning(const read_txn& txn) {
+  return read_named<table::meta, beginning_row>(txn, "beginning").mark;
+}
 
-void put_beginning(write_txn& txn, const beginning_mark& mark) { put_named<table::meta>(txn, "beginning", beginning_row{mark}); }
+void put_beginning(write_txn& txn, const beginning_mark& mark) {
+  put_named<table::meta>(txn, "beginning", beginning_row{mark});
+}
 
 bytes earlier_key(table_ref where, bytes_view key) {
   bytes out(1 + key.size(), where.slot);
@@ -103,14 +110,20 @@ std::optional<bytes> without_contents(table_ref where, bytes_view value) {
         if (const auto version = identity_version::open_stored(what.published); version && !version->profile().empty())
           what.published = keys = version->without_profile();
       });
-    case table::security_events::ref.slot: return changed<table::security_events>(value, [](event_row& what) { what.source.clear(); });
-    case table::conversations::ref.slot: return changed<table::conversations>(value, [](conversation_row& what) { what.outside.clear(); });
-    case table::bot_states::ref.slot: return changed<table::bot_states>(value, [](bot_state_row& what) { what.state = {false, bytes(1)}; });
-    case table::actor_rows::ref.slot: return changed<table::actor_rows>(value, [](actor_row& what) { what.value = {false, bytes(1)}; });
+    case table::security_events::ref.slot:
+      return changed<table::security_events>(value, [](event_row& what) { what.source.clear(); });
+    case table::conversations::ref.slot:
+      return changed<table::conversations>(value, [](conversation_row& what) { what.outside.clear(); });
+    case table::bot_states::ref.slot:
+      return changed<table::bot_states>(value, [](bot_state_row& what) { what.state = {false, bytes(1)}; });
+    case table::actor_rows::ref.slot:
+      return changed<table::actor_rows>(value, [](actor_row& what) { what.value = {false, bytes(1)}; });
     case table::mail::ref.slot: return changed<table::mail>(value, [](mail_row& what) { what.content.clear(); });
     case table::bot_timers::ref.slot: return bytes{};
     case table::dead_letters::ref.slot:
-      return changed<table::dead_letters>(value, [](dead_letter_row& what) { what = {what.user, what.index, what.time, what.attempts, what.cause, {}, {}, {}, {}}; });
+      return changed<table::dead_letters>(value, [](dead_letter_row& what) {
+        what = {what.user, what.index, what.time, what.attempts, what.cause, {}, {}, {}, {}};
+      });
     default: return std::nullopt;
   }
 }
@@ -144,7 +157,10 @@ void earlier_rows::note(const read_txn& txn, table_ref where, bytes_view key, st
     const auto was = txn.get(where, key);
     if (was ? came_after(where, {key, *was}, cut_) : !to)
       return;
-    known = changes_.emplace(name, change{{cut_, was ? form::whole : form::absent, {}, to_bytes(was.value_or(bytes_view{}))}}).first;
+    known =
+        changes_
+            .emplace(name, change{{cut_, was ? form::whole : form::absent, {}, to_bytes(was.value_or(bytes_view{}))}})
+            .first;
   }
   known->second.stands = to.has_value();
 }
@@ -163,13 +179,14 @@ void earlier_rows::keep(write_txn& txn, bytes_view key, change what) const {
     all.front().how = form::bare;
   if (all.empty() || all.back().cut < cut_) {
     if (!all.empty())
-      std::erase_if(all, [beginning = read_beginning(txn).index](const row_version& each) { return each.cut < beginning; });
+      std::erase_if(all,
+                    [beginning = read_beginning(txn).index](const row_version& each) { return each.cut < beginning; });
     all.resize(all.empty() || SIGNET_BUG("EARLIER_LOST") ? 0 : 1);
     if (const auto where = all_tables()[key.front()]; !is_carried_on(where))
       make_bare(where, what.was);
     all.push_back(std::move(what.was));
     differs = true;
-  } else if (all.back().how == form::absent && !what.stands) {  // it is again as it was
+  } else if (all.back().how == form::absent && !what.stands) { // it is again as it was
     all.pop_back();
     differs = true;
   }
@@ -188,7 +205,9 @@ void earlier_rows::finish(write_txn& txn) {
       auto all = versions_in(found);
       bool any = false;
       for (auto& one : all)
-        any = (one.how == form::whole && each.fits({found.key.subspan(1), one.value}) && make_bare(all_tables()[found.key.front()], one)) || any;
+        any = (one.how == form::whole && each.fits({found.key.subspan(1), one.value}) &&
+               make_bare(all_tables()[found.key.front()], one)) ||
+              any;
       if (any)
         bared.emplace_back(to_bytes(found.key), std::move(all));
       txn.forget_rows(rows);

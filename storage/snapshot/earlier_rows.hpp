@@ -1,13 +1,16 @@
 #pragma once
-// EARLIER ROWS: how a store that goes on being written still shows its rows as they were at its beginning, and at the cut that is to become the next one.
+// EARLIER ROWS: how a store that goes on being written still shows its rows as they were at its beginning, and at the
+// cut that is to become the next one.
 //
-// The first entry that changes a row after a cut leaves the old value in table `earlier`. Rows that tell by which entry they came need nothing there.
+// The first entry that changes a row after a cut leaves the old value in table `earlier`. Rows that tell by which entry
+// they came need nothing there.
 //
 //   key      slot of the table u8 ‖ key of the row
 //   value    one or two of: cut u64 ‖ form u8 ‖ hash of the whole value 32, if it is bare ‖ size u32 ‖ value
 //
-// Contents must not outlive their rows here. So an old value stands bare, as a husk would have written it. Only what apply may carry from row to row (timers,
-// failed attempts, dead letters) stands whole, until its turn or its person goes.
+// Contents must not outlive their rows here. So an old value stands bare, as a husk would have written it. Only what
+// apply may carry from row to row (timers, failed attempts, dead letters) stands whole, until its turn or its person
+// goes.
 
 #include "storage/tables/tables.hpp"
 
@@ -26,7 +29,7 @@ struct row_version {
     absent,
     whole,
     bare,
-    lacking,  ///< bare, and so is the row itself: it came so, and the entry that changes it is still to come
+    lacking, ///< bare, and so is the row itself: it came so, and the entry that changes it is still to come
   };
   log_index cut{};
   form how{};
@@ -64,8 +67,8 @@ private:
   };
   void keep(write_txn& txn, bytes_view key, change what) const;
 
-  log_index cut_{};  // 0: there has been none
-  std::map<std::string, change> changes_;  // by their key in `earlier`
+  log_index cut_{};                       // 0: there has been none
+  std::map<std::string, change> changes_; // by their key in `earlier`
   std::vector<letting_go> to_go_;
 };
 

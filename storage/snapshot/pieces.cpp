@@ -1,13 +1,14 @@
 #include "storage/snapshot/pieces.hpp"
 
 #include "storage/snapshot/earlier_rows.hpp"
-#include "storage/views/folded.hpp"
 #include "storage/tables/row_reader.hpp"
+#include "storage/views/folded.hpp"
 
 namespace signet::storage {
 namespace {
 
-/// Stretches only grow: if the one that holds it now is younger than the cut, those that it was made of are among the earlier rows.
+/// Stretches only grow: if the one that holds it now is younger than the cut, those that it was made of are among the
+/// earlier rows.
 bool was_folded(const read_txn& txn, log_index index, log_index cut) {
   const auto now = find_folded(txn, index);
   if (!now)
@@ -16,7 +17,9 @@ bool was_folded(const read_txn& txn, log_index index, log_index cut) {
     const log_index last{((value(index) - 1) | ((std::uint64_t{1} << level) - 1)) + 1};
     const auto key = earlier_key(table::folded::ref, encode_key(index_key{last}));
     const auto then = version_at({key, txn.get(table::earlier::ref, key).value_or(bytes_view{})}, cut);
-    if (then ? then->how == row_version::form::whole && folded_stretch{last, decode_value<table::folded>({key, then->value})}.first() <= index : last == now->last)
+    if (then ? then->how == row_version::form::whole &&
+                   folded_stretch{last, decode_value<table::folded>({key, then->value})}.first() <= index
+             : last == now->last)
       return true;
   }
   return false;
@@ -43,7 +46,9 @@ public:
 
   void read_view(table_ref where, bytes_view from) {
     row_cursor standing{txn_, where}, changed{txn_, table::earlier::ref};
-    const auto own = [&](std::optional<row> found) { return found && found->key.front() == where.slot ? found : std::nullopt; };
+    const auto own = [&](std::optional<row> found) {
+      return found && found->key.front() == where.slot ? found : std::nullopt;
+    };
     for (auto now = standing.seek(from), old = own(changed.seek(earlier_key(where, from))); now || old;) {
       const int order = !old ? -1 : !now ? 1 : as_text(now->key).compare(as_text(old->key.subspan(1)));
       const auto key = order < 0 ? now->key : old->key.subspan(1);
@@ -51,7 +56,9 @@ public:
         return;
       const auto then = order >= 0 ? version_at(*old, cut_) : std::nullopt;
       if (then && then->how != row_version::form::absent)
-        add({where, {key, then->value}, then->how == row_version::form::whole ? std::nullopt : std::optional{then->whole_hash}});
+        add({where,
+             {key, then->value},
+             then->how == row_version::form::whole ? std::nullopt : std::optional{then->whole_hash}});
       else if (!then && order <= 0)
         add({where, *now, {}});
       now = order <= 0 ? standing.next() : now;
@@ -113,7 +120,8 @@ bool each_piece_row(bytes_view rows, const std::function<bool(const piece_row&)>
     const auto key = in.raw(in.u16());
     const auto whole_hash = in.flag() ? std::optional{in.as<digest>()} : std::nullopt;
     const auto content = in.raw(in.u32());
-    if (!in.good() || slot >= all_tables().size() || key.empty() || key.size() > key_bytes_max || !visit({all_tables()[slot], {key, content}, whole_hash}))
+    if (!in.good() || slot >= all_tables().size() || key.empty() || key.size() > key_bytes_max ||
+        !visit({all_tables()[slot], {key, content}, whole_hash}))
       return false;
   }
   return true;

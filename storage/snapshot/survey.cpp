@@ -1,9 +1,9 @@
 #include "storage/snapshot/survey.hpp"
 
-#include "messages/envelope/labels.hpp"
 #include "messages/entries/husk.hpp"
-#include "storage/snapshot/earlier_rows.hpp"
+#include "messages/envelope/labels.hpp"
 #include "storage/metadata/rows.hpp"
+#include "storage/snapshot/earlier_rows.hpp"
 
 namespace signet::storage {
 namespace {
@@ -38,26 +38,28 @@ bool survey(beginning_mark& so_far, bytes_view rows) {
     const auto bare = without_contents(one.where, one.what.value);
     if (!bare || (one.whole_hash && as_text(*bare) != as_text(one.what.value)))
       return false;
-    so_far.contents = hash(label::beginning, {so_far.contents.view(), one.whole_hash.value_or(hash(label::beginning, one.what.value)).view(), *bare});
+    so_far.contents =
+        hash(label::beginning,
+             {so_far.contents.view(), one.whole_hash.value_or(hash(label::beginning, one.what.value)).view(), *bare});
     return add({});
   });
 }
 
 bool load_rows(write_txn& txn, beginning_mark& so_far, bytes_view rows, const record_visitor& visit) {
   return survey(so_far, rows) && each_piece_row(rows, [&](const piece_row& one) {
-    txn.put(one.where, one.what.key, one.what.value);
-    if (one.whole_hash)
-      put_lacking(txn, one.where, one.what, so_far.index, *one.whole_hash);
-    if (one.where.slot != table::log::ref.slot)
-      return true;
-    const auto index = decode_key<table::log>(one.what).index;
-    const auto record = decode_value<table::log>(one.what);
-    if (record.type == static_cast<std::uint8_t>(raft::entry_type::change))
-      put_members(txn, index, record.payload);
-    if (visit)
-      visit(index, record);
-    return true;
-  });
+           txn.put(one.where, one.what.key, one.what.value);
+           if (one.whole_hash)
+             put_lacking(txn, one.where, one.what, so_far.index, *one.whole_hash);
+           if (one.where.slot != table::log::ref.slot)
+             return true;
+           const auto index = decode_key<table::log>(one.what).index;
+           const auto record = decode_value<table::log>(one.what);
+           if (record.type == static_cast<std::uint8_t>(raft::entry_type::change))
+             put_members(txn, index, record.payload);
+           if (visit)
+             visit(index, record);
+           return true;
+         });
 }
 
 } // namespace signet::storage

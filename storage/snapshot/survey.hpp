@@ -1,10 +1,12 @@
 #pragma once
 // SURVEY: the two digests of a beginning. Each is a chain of hashes over its rows, in their order.
 //
-//   rows       every key; the values of plain views; each record as its barest husk, which holds its hash and the links of its messages
+//   rows       every key; the values of plain views; each record as its barest husk, which holds its hash and the links
+//              of its messages
 //   contents   of each perishable view the bare value, and the hash of the whole one
 //
-// `rows` is the same on all sound nodes. `contents` may differ on one that passed the cut while it caught up, with husks of later entries.
+// `rows` is the same on all sound nodes. `contents` may differ on one that passed the cut while it caught up, with
+// husks of later entries.
 
 #include "storage/snapshot/pieces.hpp"
 

@@ -1,5 +1,6 @@
 #pragma once
-// TIDYING: deletes what only older beginnings needed: folded records, and earlier rows. Each node does it for itself; after a crash it begins again.
+// TIDYING: deletes what only older beginnings needed: folded records, and earlier rows. Each node does it for itself;
+// after a crash it begins again.
 
 #include "storage/tables/tables.hpp"
 
@@ -14,7 +15,7 @@ public:
 
 private:
   log_index beginning_;
-  bytes from_;  // in table `earlier`
+  bytes from_; // in table `earlier`
 };
 
 } // namespace signet::storage

@@ -1,5 +1,6 @@
 #pragma once
-// The tables of keyed actors, from level 2 on. An actor stands in the tables of conversations under id_of_actor(its name).
+// The tables of keyed actors, from level 2 on. An actor stands in the tables of conversations under id_of_actor(its
+// name).
 
 #include "storage/tables/bot_rows.hpp"
 #include "storage/tables/rows.hpp"
@@ -65,7 +66,7 @@ struct mail_row {
 
 /// source u64 ‖ about 32 ‖ json u8 ‖ value
 struct actor_row {
-  log_index source{};  ///< the entry that holds it
+  log_index source{}; ///< the entry that holds it
   permalink about;
   bot_memory value;
   bool operator==(const actor_row&) const = default;

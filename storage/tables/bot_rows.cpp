@@ -5,8 +5,8 @@
 namespace signet::storage {
 namespace {
 
-/// kind u8 ‖ position, due, change, or index of what is sealed, u64 ‖ letter u64 ‖ timer name, its length u16 before it; sealed:
-/// ‖ asked u64 ‖ leaf u32; mail: ‖ index u64 ‖ item u16 ‖ answers u8
+/// kind u8 ‖ position, due, change, or index of what is sealed, u64 ‖ letter u64 ‖ timer name, its length u16 before
+/// it; sealed: ‖ asked u64 ‖ leaf u32; mail: ‖ index u64 ‖ item u16 ‖ answers u8
 void append_cause(bytes& out, const bot_cause& cause) {
   const bool sealed = cause.what == bot_cause::kind::sealed;
   out.push_back(static_cast<std::uint8_t>(cause.what));
@@ -69,7 +69,9 @@ std::vector<bot_outside_call> outside_field(reader& in) {
   return out;
 }
 
-bool is_timer_name(std::string_view name) { return !name.empty() && (name.size() <= bot_timer_name_bytes_max || name == deadline_timer); }
+bool is_timer_name(std::string_view name) {
+  return !name.empty() && (name.size() <= bot_timer_name_bytes_max || name == deadline_timer);
+}
 
 } // namespace
 
@@ -85,7 +87,7 @@ struct own_field<std::vector<bot_outside_call>> {
 };
 static_assert(sizeof(conversation_status) == 1);
 
-// ---- keys ------------------------------------------------------------------------------------------------------------
+// ---- keys -----------------------------------------------------------------------------------------------------------
 
 SIGNET_KEY(bot_number_key)
 SIGNET_KEY(bot_user_key)
@@ -94,7 +96,7 @@ SIGNET_KEY(bot_timer_key, is_timer_name(row.name))
 SIGNET_KEY(bot_timer_name_key, is_timer_name(row.name))
 SIGNET_KEY(program_part_key)
 
-// ---- values ----------------------------------------------------------------------------------------------------------
+// ---- values ---------------------------------------------------------------------------------------------------------
 
 SIGNET_VALUE(bot_row)
 SIGNET_VALUE(charter_row)

@@ -1,5 +1,6 @@
 #pragma once
-// What deletion needs in order to reach copies and counters, from feature level 3 on. The order of a struct's fields is its format (row_codec.hpp).
+// What deletion needs in order to reach copies and counters, from feature level 3 on. The order of a struct's fields is
+// its format (row_codec.hpp).
 
 #include "storage/tables/forgetting_rows.hpp"
 #include "storage/tables/rows.hpp"
@@ -55,7 +56,8 @@ struct originals {
   using key = original_key;
   using value = empty_value;
 };
-/// Links of erased messages that may appear again, as a copy or from an author after a restore → the entry that has erased them.
+/// Links of erased messages that may appear again, as a copy or from an author after a restore → the entry that has
+/// erased them.
 struct tombstones {
   static constexpr table_ref ref{71, "tombstones"};
   using key = id_key<digest>;

@@ -9,9 +9,9 @@ namespace signet::storage {
 /// owner 32 ‖ root 32 ‖ size u64 ‖ since u64 ‖ stored u8 ‖ until u64
 struct file_row {
   file_name name;
-  log_index since{};    ///< the entry that has announced it
-  bool stored = false;  ///< synced on a majority
-  wall_ms until{};      ///< it waits for a message that names it; 0: one does
+  log_index since{};   ///< the entry that has announced it
+  bool stored = false; ///< synced on a majority
+  wall_ms until{};     ///< it waits for a message that names it; 0: one does
   bool operator==(const file_row&) const = default;
   void encode(bytes& out) const;
   static std::optional<file_row> decode(bytes_view raw);

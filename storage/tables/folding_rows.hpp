@@ -8,11 +8,11 @@ namespace signet::storage {
 
 /// A round sweeps, ends with a cut, and is over when that cut is the beginning.
 struct folding_row {
-  log_index front{};    ///< records behind it have not been looked at
-  wall_ms began{};      ///< the newest round; before the first one, the rise of the level
+  log_index front{}; ///< records behind it have not been looked at
+  wall_ms began{};   ///< the newest round; before the first one, the rise of the level
   bool sweeps = false;
-  bool has_folded = false;  ///< in this round
-  log_index stirred{};      ///< how far this round has come in that table
+  bool has_folded = false; ///< in this round
+  log_index stirred{};     ///< how far this round has come in that table
   log_index cut{};
   beginning_mark beginning;
   bool waits() const { return cut > beginning.index; }

@@ -44,7 +44,7 @@ struct inbox_edges {
 
 /// Local. Rows as they were at a cut: storage/snapshot/earlier_rows.hpp.
 struct earlier {
-  static constexpr table_ref ref{54, "earlier", true};  // read and written as bytes
+  static constexpr table_ref ref{54, "earlier", true}; // read and written as bytes
 };
 
 /// Local. A sweeping entry → the records that it has folded and that still lie in `log`: first u64 ‖ last u64 each.

@@ -7,9 +7,9 @@ namespace signet::storage {
 
 /// The walk over the log for people who were erased. One pass serves all who were erased before it began.
 struct purge {
-  log_index wanted{};  ///< the newest erasure
-  log_index done{};    ///< erasures up to here are carried out
-  log_index at{}, end{};  ///< of the pass that is under way
+  log_index wanted{};    ///< the newest erasure
+  log_index done{};      ///< erasures up to here are carried out
+  log_index at{}, end{}; ///< of the pass that is under way
 };
 
 enum class due_kind : std::uint8_t { expiry, turns, handled, copies };
@@ -19,7 +19,7 @@ struct lives_row {
   lives rules;
   log_index read{}, unread{}, events{}, turns{};
   purge people;
-  log_index newest{};  ///< entry of the kind Forgetting: older records may have changed with it
+  log_index newest{}; ///< entry of the kind Forgetting: older records may have changed with it
   void encode(bytes& out) const;
   static std::optional<lives_row> decode(bytes_view raw);
 };

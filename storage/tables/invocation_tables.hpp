@@ -1,5 +1,6 @@
 #pragma once
-// Invocations that span several turns or attempts, from feature level 3 on. The order of a struct's fields is its format (row_codec.hpp).
+// Invocations that span several turns or attempts, from feature level 3 on. The order of a struct's fields is its
+// format (row_codec.hpp).
 
 #include "storage/tables/bot_rows.hpp"
 
@@ -7,18 +8,18 @@ namespace signet::storage {
 
 struct invocation_key {
   permalink bot, user;
-  std::uint64_t letter = 0;  ///< 0: the invocation is suspended; otherwise it has ended in this dead letter
+  std::uint64_t letter = 0; ///< 0: the invocation is suspended; otherwise it has ended in this dead letter
   void encode(key_bytes& out) const;
   static std::optional<invocation_key> decode(bytes_view raw);
 };
 struct invocation_row {
-  std::uint64_t id = 0;     ///< number of its first turn
-  log_index release{};      ///< that has run its newest step, or to which it was moved
-  std::uint32_t steps = 0;  ///< in its journal; 0: there is none, or the program keeps it in its state
-  bool pinned = false;      ///< it has called an actor or acted outside of Signet, and so continues on `release`
-  bool calls = false;       ///< it waits for an actor, not for a person
-  bool moved = false;       ///< `release` has not run its newest step
-  bool retried = false;     ///< it has been a dead letter, so its caller has had a refusal
+  std::uint64_t id = 0;    ///< number of its first turn
+  log_index release{};     ///< that has run its newest step, or to which it was moved
+  std::uint32_t steps = 0; ///< in its journal; 0: there is none, or the program keeps it in its state
+  bool pinned = false;     ///< it has called an actor or acted outside of Signet, and so continues on `release`
+  bool calls = false;      ///< it waits for an actor, not for a person
+  bool moved = false;      ///< `release` has not run its newest step
+  bool retried = false;    ///< it has been a dead letter, so its caller has had a refusal
   bool operator==(const invocation_row&) const = default;
   void encode(bytes& out) const;
   static std::optional<invocation_row> decode(bytes_view raw);

@@ -19,13 +19,13 @@ struct roster_rules_row {
 
 /// Counts begin where the log has risen to level 2.
 struct person_row {
-  bool added = false;   ///< by name: needs no invitation
+  bool added = false; ///< by name: needs no invitation
   bool banned = false;
   quotas limits;
-  std::uint32_t day = 0;  ///< since 1970: of `today`
-  traffic today, sent;    ///< messages that were accepted, and bytes of all batches in the log
-  std::uint64_t received_bytes = 0;  ///< of bodies
-  std::uint64_t waiting_bytes = 0;   ///< of the runs of the inbox that end behind `read`
+  std::uint32_t day = 0;            ///< since 1970: of `today`
+  traffic today, sent;              ///< messages that were accepted, and bytes of all batches in the log
+  std::uint64_t received_bytes = 0; ///< of bodies
+  std::uint64_t waiting_bytes = 0;  ///< of the runs of the inbox that end behind `read`
   inbox_position read{};
   void encode(bytes& out) const;
   static std::optional<person_row> decode(bytes_view raw);
@@ -33,8 +33,8 @@ struct person_row {
 
 /// It stays when it is over, so its word is never given out again.
 struct invitation_row {
-  log_index index{};  ///< of its entry: what the operator calls it
-  wall_ms ends{};     ///< 0: withdrawn
+  log_index index{}; ///< of its entry: what the operator calls it
+  wall_ms ends{};    ///< 0: withdrawn
   std::uint32_t uses = 0, used = 0;
   void encode(bytes& out) const;
   static std::optional<invitation_row> decode(bytes_view raw);

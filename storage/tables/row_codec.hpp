@@ -1,6 +1,6 @@
 #pragma once
-// ROW CODEC: the bytes of a key or a value are its fields, in the order in which its struct declares them. So that order is the
-// format on disk. For the files that hold the codecs of tables.hpp, and nobody else.
+// ROW CODEC: the bytes of a key or a value are its fields, in the order in which its struct declares them. So that
+// order is the format on disk. For the files that hold the codecs of tables.hpp, and nobody else.
 //
 //   integer, enum    big-endian, of its own width         bool     one byte, 0 or 1
 //   id               its bytes                            struct   its fields
@@ -50,10 +50,10 @@ consteval std::size_t count_fields() {
 template <class Row>
 auto fields_of(Row& row) {
   constexpr auto count = count_fields<std::remove_const_t<Row>>();
-#define SIGNET_FIELDS(n, ...)     \
-  if constexpr (count == (n)) {   \
-    auto& [__VA_ARGS__] = row;    \
-    return std::tie(__VA_ARGS__); \
+#define SIGNET_FIELDS(n, ...)                                                                                          \
+  if constexpr (count == (n)) {                                                                                        \
+    auto& [__VA_ARGS__] = row;                                                                                         \
+    return std::tie(__VA_ARGS__);                                                                                      \
   }
   SIGNET_FIELDS(1, a)
   SIGNET_FIELDS(2, a, b)
@@ -70,14 +70,18 @@ auto fields_of(Row& row) {
 /// visit(field, whether it reaches to the end of the row)
 template <class Row, class Visit>
 void each_field(Row& row, bool last, Visit visit) {
-  std::apply([&](auto&... field) {
-    auto left = sizeof...(field);
-    (visit(field, --left == 0 && last), ...);
-  }, fields_of(row));
+  std::apply(
+      [&](auto&... field) {
+        auto left = sizeof...(field);
+        (visit(field, --left == 0 && last), ...);
+      },
+      fields_of(row));
 }
 
 template <class T>
-concept is_id = requires(const T& x) { x.is_zero(); };
+concept is_id = requires(const T& x) {
+  x.is_zero();
+};
 template <class T>
 concept is_run = std::same_as<T, std::string> || std::same_as<T, bytes> || std::same_as<T, bytes_view>;
 
@@ -128,15 +132,15 @@ void read(reader& in, T& what, bool last) {
 } // namespace codec
 
 /// Defines encode and decode of a key or a value. Behind it may stand what must hold of a `row` that was read.
-#define SIGNET_KEY(type, ...) SIGNET_CODEC(type, key_bytes, true __VA_OPT__(&& (__VA_ARGS__)))
-#define SIGNET_VALUE(type, ...) SIGNET_CODEC(type, bytes, true __VA_OPT__(&& (__VA_ARGS__)))
-#define SIGNET_CODEC(type, buffer, sound)                                                \
-  void type::encode(buffer& out) const { codec::write(out, *this, ends_open<type>); }    \
-  std::optional<type> type::decode(bytes_view raw) {                                     \
-    reader in{raw};                                                                      \
-    type row;                                                                            \
-    codec::read(in, row, ends_open<type>);                                               \
-    return (sound) ? whole(in, std::move(row)) : std::nullopt;                           \
+#define SIGNET_KEY(type, ...) SIGNET_CODEC(type, key_bytes, true __VA_OPT__(&&(__VA_ARGS__)))
+#define SIGNET_VALUE(type, ...) SIGNET_CODEC(type, bytes, true __VA_OPT__(&&(__VA_ARGS__)))
+#define SIGNET_CODEC(type, buffer, sound)                                                                              \
+  void type::encode(buffer& out) const { codec::write(out, *this, ends_open<type>); }                                  \
+  std::optional<type> type::decode(bytes_view raw) {                                                                   \
+    reader in{raw};                                                                                                    \
+    type row;                                                                                                          \
+    codec::read(in, row, ends_open<type>);                                                                             \
+    return (sound) ? whole(in, std::move(row)) : std::nullopt;                                                         \
   }
 
 } // namespace signet::storage

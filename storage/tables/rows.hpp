@@ -1,9 +1,10 @@
 #pragma once
-// Keys and values of the log, identities, lanes, sessions and events. The order of a struct's fields is its format (row_codec.hpp).
+// Keys and values of the log, identities, lanes, sessions and events. The order of a struct's fields is its format
+// (row_codec.hpp).
 
+#include "messages/entries/member_order.hpp"
 #include "messages/envelope/identity.hpp"
 #include "messages/envelope/token.hpp"
-#include "messages/entries/member_order.hpp"
 #include "storage/tables/row_parts.hpp"
 
 namespace signet::storage {
@@ -16,7 +17,7 @@ inline constexpr std::uint32_t format_oldest = 2;
 /// The log key starts with a group number, so that the log can be split into partitions later. One group today.
 inline constexpr std::uint16_t log_group = 0;
 
-// ---- keys and values -------------------------------------------------------------------------------------------------
+// ---- keys and values ------------------------------------------------------------------------------------------------
 
 /// group u16 ‖ index u64
 struct log_key {
@@ -29,13 +30,14 @@ struct log_key {
 /// term u64 ‖ type u8 ‖ previous 32 ‖ payload to the end
 struct log_record {
   signet::term term{};
-  std::uint8_t type = 0;  ///< raft::entry_type: 1 command (payload: serialised LogEntry), 2 barrier, 3 change
-  digest previous;        ///< hash of the record before (record_hash); zero for the first record
-  bytes_view payload;     ///< a view into the map as long as the row lives
+  std::uint8_t type = 0; ///< raft::entry_type: 1 command (payload: serialised LogEntry), 2 barrier, 3 change
+  digest previous;       ///< hash of the record before (record_hash); zero for the first record
+  bytes_view payload;    ///< a view into the map as long as the row lives
   void encode(bytes& out) const;
   static std::optional<log_record> decode(bytes_view raw);
 };
-/// The link of the chain: hash, label "log-record", over index u64 ‖ term u64 ‖ type u8 ‖ previous 32 ‖ payload. Of a husk: as it was.
+/// The link of the chain: hash, label "log-record", over index u64 ‖ term u64 ‖ type u8 ‖ previous 32 ‖ payload. Of a
+/// husk: as it was.
 digest record_hash(log_index index, const log_record& record);
 
 /// version u32 ‖ min_reader u32
@@ -58,9 +60,9 @@ struct applied_row {
 
 /// version u32 ‖ link 32 ‖ index u64 ‖ next update key commitment 32 (zero: none)
 struct identity_row {
-  std::uint32_t version = 0;  ///< newest
-  signet::link link;          ///< of the newest version
-  log_index index{};          ///< of the entry that published it
+  std::uint32_t version = 0; ///< newest
+  signet::link link;         ///< of the newest version
+  log_index index{};         ///< of the entry that published it
   digest next_update_key;
   bool operator==(const identity_row&) const = default;
   void encode(bytes& out) const;
@@ -79,7 +81,7 @@ struct identity_version_key {
 /// index u64 ‖ serialised IdentityVersion to the end
 struct identity_version_row {
   log_index index{};
-  bytes_view published;  ///< a view into the map as long as the row lives
+  bytes_view published; ///< a view into the map as long as the row lives
   void encode(bytes& out) const;
   static std::optional<identity_version_row> decode(bytes_view raw);
 };
@@ -88,8 +90,8 @@ struct identity_version_row {
 struct key_row {
   permalink identity;
   key_purpose purpose{};
-  log_index since{};    ///< first version that held it
-  log_index revoked{};  ///< first version that no longer held it; 0: it stands
+  log_index since{};   ///< first version that held it
+  log_index revoked{}; ///< first version that no longer held it; 0: it stands
   bool operator==(const key_row&) const = default;
   bool stands() const { return value(revoked) == 0; }
   void encode(bytes& out) const;
@@ -114,11 +116,12 @@ struct lane_run_key {
   static std::optional<lane_run_key> decode(bytes_view raw);
 };
 
-/// A run that had a row of its own until the next one came, and whose leaves follow each other: a row costs ten times as much.
+/// A run that had a row of its own until the next one came, and whose leaves follow each other: a row costs ten times
+/// as much.
 struct folded_run {
   log_index index{};
   std::uint16_t leaf = 0, count = 0;
-  std::uint32_t size_bytes = 0;  ///< 0 in a lane
+  std::uint32_t size_bytes = 0; ///< 0 in a lane
   bool operator==(const folded_run&) const = default;
 };
 
@@ -127,8 +130,8 @@ struct lane_run {
   log_index index{};
   lane_number first{};
   signet::link last_link;
-  leaf_list leaves;  ///< leaf i is the message first + i
-  std::vector<folded_run> before{};  ///< right before `first`, oldest first
+  leaf_list leaves;                 ///< leaf i is the message first + i
+  std::vector<folded_run> before{}; ///< right before `first`, oldest first
   bool operator==(const lane_run&) const = default;
   void encode(bytes& out) const;
   static std::optional<lane_run> decode(bytes_view raw);
@@ -147,9 +150,9 @@ struct inbox_run_key {
 struct inbox_run {
   log_index index{};
   inbox_position first{};
-  std::uint32_t size_bytes = 0;  ///< of the bodies of this run together
-  leaf_list leaves;              ///< leaf i stands at first + i
-  std::vector<folded_run> before{};  ///< right before `first`, oldest first
+  std::uint32_t size_bytes = 0;     ///< of the bodies of this run together
+  leaf_list leaves;                 ///< leaf i stands at first + i
+  std::vector<folded_run> before{}; ///< right before `first`, oldest first
   bool operator==(const inbox_run&) const = default;
   void encode(bytes& out) const;
   static std::optional<inbox_run> decode(bytes_view raw);
@@ -167,9 +170,9 @@ struct session_row_key {
 /// device key 32 ‖ epoch u64 ‖ opened u64 ‖ expires u64
 struct session_row {
   public_key device;
-  std::uint64_t epoch = 0;  ///< index of the entry that opened it
-  wall_ms opened{};         ///< time of that entry
-  wall_ms expires{};        ///< absolute end of the proof
+  std::uint64_t epoch = 0; ///< index of the entry that opened it
+  wall_ms opened{};        ///< time of that entry
+  wall_ms expires{};       ///< absolute end of the proof
   bool operator==(const session_row&) const = default;
   void encode(bytes& out) const;
   static std::optional<session_row> decode(bytes_view raw);
@@ -195,7 +198,7 @@ struct nonce_key {
 
 /// ends u64
 struct nonce_row {
-  wall_ms ends{};  ///< of the token; the row is dropped by the first entries at or after this time
+  wall_ms ends{}; ///< of the token; the row is dropped by the first entries at or after this time
   bool operator==(const nonce_row&) const = default;
   void encode(bytes& out) const;
   static std::optional<nonce_row> decode(bytes_view raw);
@@ -221,7 +224,7 @@ struct cursor_key {
 
 /// position u64
 struct cursor_row {
-  inbox_position position{};  ///< everything up to here has been acknowledged
+  inbox_position position{}; ///< everything up to here has been acknowledged
   bool operator==(const cursor_row&) const = default;
   void encode(bytes& out) const;
   static std::optional<cursor_row> decode(bytes_view raw);
@@ -230,7 +233,7 @@ struct cursor_row {
 /// index u64 ‖ ordinal u32
 struct event_key {
   log_index index{};
-  std::uint32_t ordinal = 0;  ///< among the events of one entry, from 0
+  std::uint32_t ordinal = 0; ///< among the events of one entry, from 0
   bool operator==(const event_key&) const = default;
   void encode(key_bytes& out) const;
   static std::optional<event_key> decode(bytes_view raw);
@@ -269,9 +272,9 @@ struct fork_key {
 
 /// index u64 ‖ leaf u16 ‖ standing index u64
 struct fork_row {
-  log_index index{};      ///< the entry whose batch holds the refused message and the signature over it
+  log_index index{}; ///< the entry whose batch holds the refused message and the signature over it
   std::uint16_t leaf = 0;
-  log_index standing{};   ///< the entry that holds the message that stands under the same n
+  log_index standing{}; ///< the entry that holds the message that stands under the same n
   bool operator==(const fork_row&) const = default;
   void encode(bytes& out) const;
   static std::optional<fork_row> decode(bytes_view raw);
@@ -279,13 +282,13 @@ struct fork_row {
 
 /// store 16 ‖ server id u64 ‖ term u64 ‖ promised u64 ‖ committed u64 ‖ seen u64 ‖ older stores, 16 each, to the end
 struct member_seen_row {
-  peer::store_id store;         ///< that it has now
-  std::uint64_t server_id = 0;  ///< that belongs to this store; 0: none seen yet
-  signet::term term{};          ///< the highest one that it has told us
-  log_index promised{};         ///< it has acknowledged entries up to here to the leader of that very term
-  log_index committed{};        ///< it holds everything up to here, and that is committed
-  wall_ms seen{};               ///< when one of these moved; data only
-  std::vector<peer::store_id> older_stores;  ///< that it had before, newest last; at most older_stores_max
+  peer::store_id store;                     ///< that it has now
+  std::uint64_t server_id = 0;              ///< that belongs to this store; 0: none seen yet
+  signet::term term{};                      ///< the highest one that it has told us
+  log_index promised{};                     ///< it has acknowledged entries up to here to the leader of that very term
+  log_index committed{};                    ///< it holds everything up to here, and that is committed
+  wall_ms seen{};                           ///< when one of these moved; data only
+  std::vector<peer::store_id> older_stores; ///< that it had before, newest last; at most older_stores_max
   static constexpr std::size_t older_stores_max = 8;
   bool operator==(const member_seen_row&) const = default;
   void encode(bytes& out) const;
@@ -294,10 +297,10 @@ struct member_seen_row {
 
 /// ends u64 ‖ step u64 ‖ node key 32 ‖ index u64
 struct watcher_row {
-  wall_ms ends{};          ///< of the grant; 0: it was revoked
-  std::uint64_t step = 0;  ///< of the newest entry about this watcher
-  public_key node;         ///< who signed that
-  log_index index{};       ///< where it stands
+  wall_ms ends{};         ///< of the grant; 0: it was revoked
+  std::uint64_t step = 0; ///< of the newest entry about this watcher
+  public_key node;        ///< who signed that
+  log_index index{};      ///< where it stands
   bool operator==(const watcher_row&) const = default;
   void encode(bytes& out) const;
   static std::optional<watcher_row> decode(bytes_view raw);

@@ -22,7 +22,8 @@ void strike_off(write_txn& txn, log_index index, const husk_parts& parts) {
     return;
   auto rest = to_bytes(row->first(8));
   for (auto each = row->subspan(8); !each.empty(); each = each.subspan(4))
-    if (const auto part = read_u32(each.data()); !(part >= item_bit ? parts.items : parts.leaves).contains(static_cast<std::uint16_t>(part)))
+    if (const auto part = read_u32(each.data());
+        !(part >= item_bit ? parts.items : parts.leaves).contains(static_cast<std::uint16_t>(part)))
       append_u32(rest, part);
   if (rest.size() > 8)
     txn.put(table::meta::ref, husk_key(index), rest);
@@ -36,15 +37,20 @@ std::string husk_doubt::text() const {
   switch (what) {
     case kind::still_there: return "holds contents that entry " + to_string(by) + " has let go";
     case kind::unasked: return "lacks contents that no entry has let go";
-    case kind::ahead: return "lacks contents for entry " + to_string(by) + ", which this log does not reach; a member of a cluster must catch up first";
-    case kind::bare_row: return "is a beginning with a row that lacks its contents; a member of a cluster must catch up first";
+    case kind::ahead:
+      return "lacks contents for entry " + to_string(by) +
+             ", which this log does not reach; a member of a cluster must catch up first";
+    case kind::bare_row:
+      return "is a beginning with a row that lacks its contents; a member of a cluster must catch up first";
     case kind::unsealed: break;
   }
   return "is a tree head that was signed over other records";
 }
 
 husk_audit::husk_audit(applier& apply, listener tell) : tell_{std::move(tell)} {
-  apply.listen([this](log_index index, const husk_parts& parts, bool was_there) { wanted_.push_back({index, parts, was_there}); });
+  apply.listen([this](log_index index, const husk_parts& parts, bool was_there) {
+    wanted_.push_back({index, parts, was_there});
+  });
 }
 
 void husk_audit::expect(write_txn& txn, log_index index, bytes_view entry, log_index beginning) {
@@ -79,7 +85,8 @@ void husk_audit::applied(write_txn& txn, bytes_view entry, const entry_result& o
 void husk_audit::finish(write_txn& txn) {
   if (lacks_contents(txn))
     tell_({husk_doubt::kind::bare_row, read_beginning(txn).index});
-  for (std::optional<row> found; (found = txn.at_or_after(table::meta::ref, as_bytes(husk_prefix))) && as_text(found->key).starts_with(husk_prefix);) {
+  for (std::optional<row> found; (found = txn.at_or_after(table::meta::ref, as_bytes(husk_prefix))) &&
+                                 as_text(found->key).starts_with(husk_prefix);) {
     const log_index index{read_u64(found->key.data() + husk_prefix.size())}, by{read_u64(found->value.data())};
     tell_({by > read_applied(txn).index ? husk_doubt::kind::ahead : husk_doubt::kind::unasked, index, by});
     txn.erase(table::meta::ref, husk_key(index));

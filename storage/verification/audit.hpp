@@ -1,5 +1,6 @@
 #pragma once
-// AUDIT: a log that is replayed must lack exactly what its entries have let go. A husk cannot be hashed, so the chain does not show this.
+// AUDIT: a log that is replayed must lack exactly what its entries have let go. A husk cannot be hashed, so the chain
+// does not show this.
 
 #include "messages/entries/husk.hpp"
 #include "storage/apply/apply.hpp"
@@ -14,7 +15,8 @@ struct husk_doubt {
   std::string text() const;
 };
 
-/// Keeps what waits for its entry in rows of the store that is made, since that may be all messages of a year. finish() leaves none.
+/// Keeps what waits for its entry in rows of the store that is made, since that may be all messages of a year. finish()
+/// leaves none.
 class husk_audit {
 public:
   using listener = std::function<void(const husk_doubt&)>;
@@ -33,7 +35,7 @@ private:
     bool was_there;
   };
   listener tell_;
-  std::vector<wanted> wanted_;  // by the entry at work
+  std::vector<wanted> wanted_; // by the entry at work
   bool met_husk_ = false;
 };
 

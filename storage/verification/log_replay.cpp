@@ -11,7 +11,7 @@ constexpr std::size_t bytes_per_commit = 32 << 20;
 } // namespace
 
 log_replay::log_replay(environment& into, husk_audit::listener on_doubt)
-  : into_{into}, txn_{std::make_unique<write_txn>(into.write())}, audit_{apply_, std::move(on_doubt)} {}
+    : into_{into}, txn_{std::make_unique<write_txn>(into.write())}, audit_{apply_, std::move(on_doubt)} {}
 
 bool log_replay::load(log_index beginning, bytes_view rows, const record_visitor& visit) {
   loaded_.index = beginning;
@@ -37,7 +37,8 @@ void log_replay::take(log_index index, const log_record& record) {
     audit_.applied(*txn_, record.payload, apply_.apply(*txn_, index, record.payload));
   else
     apply_.pass(*txn_, index);
-  const bool rewrites = record.type == 1 && entry_kind_number(record.payload) == static_cast<std::uint16_t>(entry_kind::forgetting);
+  const bool rewrites =
+      record.type == 1 && entry_kind_number(record.payload) == static_cast<std::uint16_t>(entry_kind::forgetting);
   written(rewrites ? bytes_per_commit / 64 : record.payload.size());
 }
 

@@ -16,9 +16,9 @@ patrol::slice patrol::next(std::uint64_t bytes_max) {
     txn.scan(table, from_, [&](const row& each) {
       if (!from_.empty() && as_text(each.key) <= as_text(from_)) {
         if (rows == 0 && as_text(each.key) == as_text(from_))
-          return true;  // read by the slice before
-        throw storage_failure(ec::corrupt, "table " + std::string{table.name} + ": key " + to_hex(each.key) + " stands behind " +
-                                             to_hex(from_));
+          return true; // read by the slice before
+        throw storage_failure(ec::corrupt, "table " + std::string{table.name} + ": key " + to_hex(each.key) +
+                                               " stands behind " + to_hex(from_));
       }
       from_.assign(each.key.begin(), each.key.end());
       ++rows;
@@ -30,8 +30,8 @@ patrol::slice patrol::next(std::uint64_t bytes_max) {
     if (!ended)
       return out;
     if (whole && rows != txn.count(table))
-      throw storage_failure(ec::corrupt, "table " + std::string{table.name} + " has " + std::to_string(rows) + " rows, and says " +
-                                           std::to_string(txn.count(table)));
+      throw storage_failure(ec::corrupt, "table " + std::string{table.name} + " has " + std::to_string(rows) +
+                                             " rows, and says " + std::to_string(txn.count(table)));
     from_.clear();
     if (++table_ == tables.size()) {
       table_ = 0;

@@ -11,20 +11,22 @@ mailbox_key box_of(const permalink& bot, const permalink& actor, const mail_plac
 }
 
 void write_part(write_txn& txn, const mail_key& item, const bot_turn& turn, const bot_mail& mail) {
-  if (mail.bot != item.bot && is_removed_bot(txn, mail.bot))  // an answer; apply has refused other mail
+  if (mail.bot != item.bot && is_removed_bot(txn, mail.bot)) // an answer; apply has refused other mail
     return;
   const auto to = id_of_actor(mail.actor);
   const mail_place place{item.place.index, item.place.item, mail.head.answers()};
   if (!place.answers && !get<table::actors>(txn, {mail.bot, to}))
     put<table::actors>(txn, {mail.bot, to}, {as_bytes(mail.actor)});
-  put<table::mail>(txn, {mail.bot, place}, {to, item.bot, turn.user, mail.head, is_erased(txn, mail.head.about) ? bytes{} : mail.content});
+  put<table::mail>(txn, {mail.bot, place},
+                   {to, item.bot, turn.user, mail.head, is_erased(txn, mail.head.about) ? bytes{} : mail.content});
   put<table::mailboxes>(txn, box_of(mail.bot, to, place), {});
 }
 
 void write_part(write_txn& txn, const mail_key& item, const bot_turn& turn, const bot_row_change& change) {
   const actor_row_key key{item.bot, turn.user, change.key};
   const bool stays = !change.value.data.empty() && !is_erased(txn, change.about);
-  const auto before = get<table::actor_rows>(txn, key).value_or(actor_row{}).about, after = stays ? change.about : permalink{};
+  const auto before = get<table::actor_rows>(txn, key).value_or(actor_row{}).about,
+             after = stays ? change.about : permalink{};
   if (before != after && !before.is_zero())
     erase<table::rows_about>(txn, {before, key});
   if (before != after && !after.is_zero())
@@ -81,7 +83,8 @@ bool is_in_use(const read_txn& txn, const mail_key& item, const bot_turn& turn, 
   return get<table::actor_rows>(txn, {item.bot, turn.user, row.key}).value_or(actor_row{}).source == item.place.index;
 }
 
-std::vector<mail_place> read_mailbox(const read_txn& txn, const permalink& bot, const permalink& actor, const mail_place& after, std::size_t max) {
+std::vector<mail_place> read_mailbox(const read_txn& txn, const permalink& bot, const permalink& actor,
+                                     const mail_place& after, std::size_t max) {
   std::vector<mail_place> out;
   const auto from = box_of(bot, actor, after);
   scan<table::mailboxes>(txn, encode_key(from), [&](const mailbox_key& key, empty_value) {
@@ -99,7 +102,8 @@ std::string find_actor_name(const read_txn& txn, const permalink& bot, const per
 
 void scan_actor_rows(const read_txn& txn, const actor_row_key& from, const std::function<bool(bot_row_change)>& visit) {
   scan<table::actor_rows>(txn, encode_key(from), [&](actor_row_key key, actor_row found) {
-    return key.bot == from.bot && key.actor == from.actor && visit({std::move(key.key), found.about, std::move(found.value)});
+    return key.bot == from.bot && key.actor == from.actor &&
+           visit({std::move(key.key), found.about, std::move(found.value)});
   });
 }
 

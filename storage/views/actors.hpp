@@ -1,8 +1,10 @@
 #pragma once
-// ACTORS in the views: their mail and their rows. Turns, state, timers and dead letters are those of any conversation (bots.hpp).
+// ACTORS in the views: their mail and their rows. Turns, state, timers and dead letters are those of any conversation
+// (bots.hpp).
 //
-// Mail is put into a mailbox by the entry of the turn that sends it, and taken out by the entry of the turn that handles it: so it
-// counts once. Apply never looks at contents. Who waits for which answer is the business of runner and program.
+// Mail is put into a mailbox by the entry of the turn that sends it, and taken out by the entry of the turn that
+// handles it: so it counts once. Apply never looks at contents. Who waits for which answer is the business of runner
+// and program.
 
 #include "storage/tables/tables.hpp"
 
@@ -21,7 +23,8 @@ bool is_in_use(const read_txn& txn, const mail_key& item, const bot_turn& turn, 
 bool is_in_use(const read_txn& txn, const mail_key& item, const bot_turn& turn, const bot_row_change& row);
 
 /// Answers, or the other mail, as `after` is; oldest first.
-std::vector<mail_place> read_mailbox(const read_txn& txn, const permalink& bot, const permalink& actor, const mail_place& after, std::size_t max);
+std::vector<mail_place> read_mailbox(const read_txn& txn, const permalink& bot, const permalink& actor,
+                                     const mail_place& after, std::size_t max);
 /// Empty: it is a person, or was never spoken to.
 std::string find_actor_name(const read_txn& txn, const permalink& bot, const permalink& actor);
 /// From this key on, until `visit` returns false. The rows of the node are included (messages/entries/invocation.hpp).

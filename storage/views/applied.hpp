@@ -24,7 +24,7 @@ using husk_listener = std::function<void(log_index, const husk_parts&, bool was_
 /// Applied index, state hash and last entry time; all zero in an empty store.
 struct applied_state {
   log_index index{};
-  digest state_hash;  ///< zero behind the first entry: unknown, since contents of level 1 that went into it are gone
+  digest state_hash; ///< zero behind the first entry: unknown, since contents of level 1 that went into it are gone
   wall_ms last_time{};
   bool operator==(const applied_state&) const = default;
 };

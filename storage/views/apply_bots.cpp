@@ -38,7 +38,9 @@ static void refuse_all(entry_result& out) {
 
 /// The runner then runs the turn again, and it fails visibly.
 static bool writes_to_removed_bot(const read_txn& txn, const committed_content& what) {
-  const auto is_lost = [&](const bot_mail& mail) { return mail.bot != what.bot && !mail.head.answers() && is_removed_bot(txn, mail.bot); };
+  const auto is_lost = [&](const bot_mail& mail) {
+    return mail.bot != what.bot && !mail.head.answers() && is_removed_bot(txn, mail.bot);
+  };
   return std::ranges::any_of(what.turns, [&](const bot_turn& turn) { return std::ranges::any_of(turn.mail, is_lost); });
 }
 
@@ -51,7 +53,8 @@ void take_entry(applying& at, const bot_deployment& what, entry_result& out) {
   auto publish = judge_publication(at, what.identity, out);
   if (!publish || !cluster)
     return;
-  out.code = publish->version.permalink() == what.bot ? judge_deployment(at.txn, *cluster, what, publish->version) : ec::not_authorized;
+  out.code = publish->version.permalink() == what.bot ? judge_deployment(at.txn, *cluster, what, publish->version)
+                                                      : ec::not_authorized;
   if (out.code != ec::ok)
     return;
   write_publication(at, *publish, out);
@@ -85,10 +88,13 @@ void take_entry(applying& at, const committed_content& what, entry_result& out) 
   out.identity = what.bot;
   auto bot = find_bot(at.txn, what.bot);
   out.epoch = bot ? bot->epoch : 0;
-  out.code = !bot ? ec::not_found : bot->epoch != what.epoch && !SIGNET_BUG("BOT_EPOCH") ? ec::taken_over : ec::malformed;
+  out.code = !bot                                                   ? ec::not_found
+             : bot->epoch != what.epoch && !SIGNET_BUG("BOT_EPOCH") ? ec::taken_over
+                                                                    : ec::malformed;
   if (out.code != ec::malformed || (at.level == level_first && std::ranges::any_of(what.turns, &bot_turn::has_more)))
     return;
-  if (at.level < level_of_journals && std::ranges::any_of(what.turns, [](const bot_turn& turn) { return turn.marks != turn_marks{}; }))
+  if (at.level < level_of_journals &&
+      std::ranges::any_of(what.turns, [](const bot_turn& turn) { return turn.marks != turn_marks{}; }))
     return;
   std::optional<stored_batch> batch;
   if (!what.batch.empty()) {

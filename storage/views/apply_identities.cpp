@@ -23,7 +23,8 @@ std::vector<public_key> keys_lost(const applying& at, const identity_version& be
   auto out = keys_standing(at, before);
   std::erase_if(out, [&, staying = keys_standing(at, now)](const public_key& key) {
     // At level 1 nobody has checked whose the absent keys are.
-    return std::ranges::count(staying, key) > 0 || (!before.find_purpose(key) && judge_key(at.txn, now.permalink(), key, key_purpose::sign) != ec::ok);
+    return std::ranges::count(staying, key) > 0 ||
+           (!before.find_purpose(key) && judge_key(at.txn, now.permalink(), key, key_purpose::sign) != ec::ok);
   });
   return out;
 }
@@ -52,7 +53,7 @@ std::optional<publication> judge_publication(applying& at, bytes_view published,
     auto row = get<table::identity_versions>(at.txn, {standing->identity, standing->version});
     if (!row)
       throw storage_failure(ec::corrupt, "identity " + standing->identity.hex() + " lacks version " +
-                                           std::to_string(standing->version) + "; run: signet verify DATA");
+                                             std::to_string(standing->version) + "; run: signet verify DATA");
     out.published = row->index;
     out.code = ec::ok;
     return publication{std::move(*version), {}, {}, true};
@@ -73,8 +74,8 @@ std::optional<publication> judge_publication(applying& at, bytes_view published,
     auto before = row ? identity_version::open_stored(row->published) : fail(ec::corrupt);
     if (!before)
       throw storage_failure(ec::corrupt, "identity " + version->permalink().hex() +
-                                           " lacks its newest version; run: signet verify DATA");
-    before->restore_link(newest->link);  // it may have come as a husk
+                                             " lacks its newest version; run: signet verify DATA");
+    before->restore_link(newest->link); // it may have come as a husk
     auto may = check_succession(*before, *version);
     if (may && knows_equals)
       may = check_equals(&*before, *version);

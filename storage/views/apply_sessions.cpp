@@ -113,8 +113,11 @@ void take_entry(applying& at, const opened_content& what, entry_result& out) {
     out.code = ec::session_expired;
     return;
   }
-  const auto comes = publish && publish->is_newcomer() ? judge_newcomer(at.txn, who, what.invitation, at.now) : entrance::free;
-  out.code = read_person(at.txn, who).banned ? ec::banned : comes == entrance::refused ? ec::not_invited : judge_token(at, who, device, what.token);
+  const auto comes =
+      publish && publish->is_newcomer() ? judge_newcomer(at.txn, who, what.invitation, at.now) : entrance::free;
+  out.code = read_person(at.txn, who).banned ? ec::banned
+             : comes == entrance::refused    ? ec::not_invited
+                                             : judge_token(at, who, device, what.token);
   if (out.code != ec::ok)
     return;
   if (comes == entrance::by_invitation)

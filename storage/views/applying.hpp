@@ -1,5 +1,6 @@
 #pragma once
-// One entry while it is applied, and what each subject does with it. For the files of apply and of storage/retention alone.
+// One entry while it is applied, and what each subject does with it. For the files of apply and of storage/retention
+// alone.
 
 #include "messages/entries/entry_reader.hpp"
 #include "messages/security_events.hpp"
@@ -15,9 +16,9 @@ struct applying {
   log_index index;
   wall_ms now;
   batch_plan& batches;
-  const verified_batch* verified;  ///< see applier::apply
+  const verified_batch* verified; ///< see applier::apply
   const entry_content& entry;
-  std::uint32_t level;             ///< before it
+  std::uint32_t level; ///< before it
   const husk_listener& on_husk;
   earlier_rows& earlier;
   std::uint32_t event_ordinal = 0;
@@ -25,16 +26,17 @@ struct applying {
   std::vector<std::pair<permalink, bool>> moved{};
 
   void write_event(event_row event);
-  void note(security_kind kind, bytes_view subject, bytes_view object = {}, std::string_view detail = {}, std::uint32_t count = 1);
+  void note(security_kind kind, bytes_view subject, bytes_view object = {}, std::string_view detail = {},
+            std::uint32_t count = 1);
 };
 
 // -- apply_identities.cpp
 /// A version that may be published, and what that changes. Nothing is written before all of an entry is judged.
 struct publication {
   identity_version version;
-  std::vector<public_key> fresh;    ///< keys that get a row
-  std::vector<public_key> revoked;  ///< keys of the version before that are missing
-  bool repeated = false;            ///< it stands already
+  std::vector<public_key> fresh;   ///< keys that get a row
+  std::vector<public_key> revoked; ///< keys of the version before that are missing
+  bool repeated = false;           ///< it stands already
   bool is_newcomer() const { return version.is_first() && !repeated; }
 };
 std::optional<publication> judge_publication(applying& at, bytes_view published, entry_result& out);

@@ -1,7 +1,6 @@
 #include "storage/views/audiences.hpp"
 #include "storage/views/erased.hpp"
 
-
 namespace signet::storage {
 
 audiences audiences_of(const entry_content& entry) {
@@ -15,13 +14,15 @@ audiences audiences_of(const entry_content& entry) {
   return out;
 }
 
-std::map<permalink, std::set<std::uint16_t>> share_out(write_txn& txn, log_index index, const audiences& all, const leaf_list& accepted) {
+std::map<permalink, std::set<std::uint16_t>> share_out(write_txn& txn, log_index index, const audiences& all,
+                                                       const leaf_list& accepted) {
   std::map<permalink, std::set<std::uint16_t>> out;
   for (std::size_t i = 0; i < accepted.size(); ++i) {
     const auto leaf = accepted.at(i);
     holders_row held;
     for (const auto& who : all.at(leaf))
-      if (txn.get(table::identities::ref, who.view()) && !txn.get(table::bots::ref, who.view()) && !is_erased(txn, who)) {
+      if (txn.get(table::identities::ref, who.view()) && !txn.get(table::bots::ref, who.view()) &&
+          !is_erased(txn, who)) {
         out[who].insert(leaf);
         ++held.inboxes;
       }

@@ -1,6 +1,6 @@
 #pragma once
-// MESSAGES TO MANY: a bot signs one, the log holds it once, and each inbox of its audience gets a position for it. It counts for no quota.
-// Its contents go when the last of these inboxes has let go of it.
+// MESSAGES TO MANY: a bot signs one, the log holds it once, and each inbox of its audience gets a position for it. It
+// counts for no quota. Its contents go when the last of these inboxes has let go of it.
 
 #include "messages/entries/entry_reader.hpp"
 #include "storage/tables/tables.hpp"
@@ -13,8 +13,10 @@ namespace signet::storage {
 using audiences = std::map<std::uint16_t, std::span<const permalink>>;
 audiences audiences_of(const entry_content& entry);
 
-/// Notes how many hold these accepted leaves, and gives those that each inbox is to get. Bots, the unknown and the erased get none.
-std::map<permalink, std::set<std::uint16_t>> share_out(write_txn& txn, log_index index, const audiences& all, const leaf_list& accepted);
+/// Notes how many hold these accepted leaves, and gives those that each inbox is to get. Bots, the unknown and the
+/// erased get none.
+std::map<permalink, std::set<std::uint16_t>> share_out(write_txn& txn, log_index index, const audiences& all,
+                                                       const leaf_list& accepted);
 bool is_held_by_many(const read_txn& txn, log_index index, std::uint32_t leaf);
 /// Once for each inbox, of any message. Whether nobody holds it any more.
 bool let_go_of(write_txn& txn, log_index index, std::uint16_t leaf);

@@ -15,7 +15,8 @@
 namespace signet::storage {
 
 /// The message that stands at `n`, which may be one that this very batch has just placed.
-standing_message batch_plan::find_standing(applying& at, const stored_batch& batch, const lane_plan& plan, lane_number n) {
+standing_message batch_plan::find_standing(applying& at, const stored_batch& batch, const lane_plan& plan,
+                                           lane_number n) {
   if (value(plan.first) != 0 && n >= plan.first)
     return {batch.link(plan.leaves.at(value(n) - value(plan.first))), at.index};
   const lane_id lane{batch.signer(), plan.recipient};
@@ -31,8 +32,8 @@ standing_message batch_plan::find_standing(applying& at, const stored_batch& bat
     if (place->leaf < earlier_->batch.size())
       return {earlier_->batch.link(place->leaf), place->index};
   }
-  throw storage_failure(ec::corrupt, "lane " + lane.signer.hex() + " to " + lane.recipient.hex() + " lacks n = " +
-                                       to_string(n) + "; run: signet verify DATA");
+  throw storage_failure(ec::corrupt, "lane " + lane.signer.hex() + " to " + lane.recipient.hex() +
+                                         " lacks n = " + to_string(n) + "; run: signet verify DATA");
 }
 
 /// Fills the plans and one outcome for each message; writes nothing.
@@ -90,27 +91,35 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
       if (!barred && at.txn.count(table::bots::ref) > 0 && is_removed_bot(at.txn, plan.recipient))
         plan.barred = outcome_code::not_for_here;
     }
-    // A batch that a ban has overtaken is put off like this, too: its client keeps it, and hears of the ban when it is closed.
-    if (may && !plan.barred && (may->is_banned() || !may->used_up().empty() || (is_new && may->is_full(plan.recipient))))
+    // A batch that a ban has overtaken is put off like this, too: its client keeps it, and hears of the ban when it is
+    // closed.
+    if (may && !plan.barred &&
+        (may->is_banned() || !may->used_up().empty() || (is_new && may->is_full(plan.recipient))))
       plan.barred = outcome_code::rate_limited;
     const auto n = message.header.n;
     const bool is_next = counts_ && !plan.barred && !plan.judge.stopped() && n == next(plan.judge.tail_n());
-    const auto why_not = is_next ? cargo_.judge(at.txn, message.header, out.kind == entry_kind::bot_committed) : plan.barred;
-    verdict = plan.judge.judge({n, message.header.previous, message.link}, at.index, why_not, [&](lane_number earlier_n) {
-      const auto stands = find_standing(at, batch, plan, earlier_n);
-      if (!stands.folded || at.level < level_of_copies || SIGNET_BUG("PRUNED_UNPROVEN"))
-        return stands;
-      if (!proven)
-        proven.emplace(batch.size(), [&](std::size_t other) { return batch.message(static_cast<std::uint32_t>(other)); },
-                       [&](const permalink& to, lane_number number) { return find_link(at.txn, {batch.signer(), to}, number); });
-      return proven->under_number_of(message.link);
-    });
+    const auto why_not =
+        is_next ? cargo_.judge(at.txn, message.header, out.kind == entry_kind::bot_committed) : plan.barred;
+    verdict =
+        plan.judge.judge({n, message.header.previous, message.link}, at.index, why_not, [&](lane_number earlier_n) {
+          const auto stands = find_standing(at, batch, plan, earlier_n);
+          if (!stands.folded || at.level < level_of_copies || SIGNET_BUG("PRUNED_UNPROVEN"))
+            return stands;
+          if (!proven)
+            proven.emplace(
+                batch.size(), [&](std::size_t other) { return batch.message(static_cast<std::uint32_t>(other)); },
+                [&](const permalink& to, lane_number number) {
+                  return find_link(at.txn, {batch.signer(), to}, number);
+                });
+          return proven->under_number_of(message.link);
+        });
     if (verdict.code == outcome_code::accepted) {
       if (value(plan.first) == 0)
         plan.first = n;
       plan.leaves.add(static_cast<std::uint16_t>(leaf));
       const auto file_bytes = counts_ ? cargo_.take(at.txn, leaf, message.header) : 0;
-      plan.size_bytes = static_cast<std::uint32_t>(std::min<std::uint64_t>(file_bytes + plan.size_bytes + batch.size_of(leaf), UINT32_MAX));
+      plan.size_bytes = static_cast<std::uint32_t>(
+          std::min<std::uint64_t>(file_bytes + plan.size_bytes + batch.size_of(leaf), UINT32_MAX));
       if (value(message.header.expires) != 0 && at.level > level_first)
         ends_.insert(message.header.expires);
       if (may)
@@ -120,17 +129,17 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
     } else if (verdict.code == outcome_code::fork) {
       ++plan.forks;
       // What stands: the message of the same n, or, if it follows another one, the tail.
-      const auto stands = n <= plan.judge.tail_n() ? find_standing(at, batch, plan, n).index
-                          : value(plan.judge.tail_n()) == 0
-                            ? log_index{}
-                            : find_standing(at, batch, plan, plan.judge.tail_n()).index;
+      const auto stands = n <= plan.judge.tail_n()          ? find_standing(at, batch, plan, n).index
+                          : value(plan.judge.tail_n()) == 0 ? log_index{}
+                                                            : find_standing(at, batch, plan, plan.judge.tail_n()).index;
       forks_.push_back({place, n, message.link, {at.index, static_cast<std::uint16_t>(leaf), stands}});
     }
   }
 }
 
 /// Only what is accepted. `author`: whose signing key it is.
-void batch_plan::write_messages(applying& at, const stored_batch& batch, std::size_t batch_bytes, const permalink& author) {
+void batch_plan::write_messages(applying& at, const stored_batch& batch, std::size_t batch_bytes,
+                                const permalink& author) {
   cargo_.write(at.txn, at.index);
   for (const auto end : ends_)
     put<table::dues>(at.txn, {end, at.index, due_kind::expiry}, {});
@@ -138,7 +147,7 @@ void batch_plan::write_messages(applying& at, const stored_batch& batch, std::si
   std::map<permalink, std::set<std::uint16_t>> shared;
   if (const auto plan = std::ranges::find(plans_.all(), to_many, &lane_plan::recipient); plan != plans_.all().end())
     shared = share_out(at.txn, at.index, audiences_of(at.entry), plan->leaves);
-  const auto with_shared = [&](const permalink& who, const leaf_list& own) {  // an entry adds one run to an inbox
+  const auto with_shared = [&](const permalink& who, const leaf_list& own) { // an entry adds one run to an inbox
     auto found = shared.extract(who);
     if (!found)
       return own;
@@ -154,12 +163,15 @@ void batch_plan::write_messages(applying& at, const stored_batch& batch, std::si
       continue;
     if (SIGNET_BUG("DEDUP_FORGET") && fresh_start_)
       continue;
-    add_run(at.txn, {batch.signer(), plan.recipient}, {at.index, plan.first, plan.judge.tail_link(), plan.leaves}, at.level > level_first);
+    add_run(at.txn, {batch.signer(), plan.recipient}, {at.index, plan.first, plan.judge.tail_link(), plan.leaves},
+            at.level > level_first);
     sent.messages += plan.leaves.size();
     if (plan.recipient == to_many)
       continue;
     const auto head = value(read_inbox_head(at.txn, plan.recipient));
-    add_run(at.txn, plan.recipient, {at.index, inbox_position{head + 1}, plan.size_bytes, with_shared(plan.recipient, plan.leaves)}, at.level > level_first);
+    add_run(at.txn, plan.recipient,
+            {at.index, inbox_position{head + 1}, plan.size_bytes, with_shared(plan.recipient, plan.leaves)},
+            at.level > level_first);
     const bool to_bot = at.txn.get(table::bots::ref, plan.recipient.view()).has_value();
     if (counts_)
       count_received(at.txn, plan.recipient, inbox_position{head}, plan.size_bytes, !to_bot);
@@ -190,11 +202,11 @@ void batch_plan::write_refusals(applying& at, const stored_batch& batch, const e
       at.note(security_kind::gap, author, plan.recipient.view(), {}, plan.gaps);
   }
   for (auto code : {outcome_code::bad_signature, outcome_code::revoked_key, outcome_code::wrong_key_purpose}) {
-    const auto count = std::count_if(out.outcomes.begin(), out.outcomes.end(),
-                                     [&](const outcome& each) { return each.code == code; });
+    const auto count =
+        std::count_if(out.outcomes.begin(), out.outcomes.end(), [&](const outcome& each) { return each.code == code; });
     if (count > 0)
       at.note(security_kind::permission_denied, author, batch.signer().view(),
-           code == outcome_code::bad_signature ? "foreign_author" : name(code), static_cast<std::uint32_t>(count));
+              code == outcome_code::bad_signature ? "foreign_author" : name(code), static_cast<std::uint32_t>(count));
   }
 }
 

@@ -12,10 +12,10 @@ namespace signet::storage {
 struct lane_plan {
   permalink recipient;
   lane_judge judge;
-  lane_state stored;                    ///< before this batch
-  std::optional<outcome_code> barred;   ///< no new message may be accepted, because
-  lane_number first{};                  ///< first n accepted here; 0: none
-  leaf_list leaves;                     ///< of what is accepted
+  lane_state stored;                  ///< before this batch
+  std::optional<outcome_code> barred; ///< no new message may be accepted, because
+  lane_number first{};                ///< first n accepted here; 0: none
+  leaf_list leaves;                   ///< of what is accepted
   std::uint32_t size_bytes = 0;
   std::uint32_t gaps = 0, forks = 0;
 };
@@ -67,12 +67,12 @@ private:
   lane_plans plans_;
   cargo_plan cargo_;
   std::vector<fork_found> forks_;
-  std::set<wall_ms> ends_;  ///< that authors have given to what is accepted
+  std::set<wall_ms> ends_; ///< that authors have given to what is accepted
   /// The batch of an earlier entry, kept while one entry is judged: re-sent messages mostly stand together.
   std::optional<loaded_batch> earlier_;
   log_index earlier_index_{};
-  bool counts_ = false;      ///< for quotas
-  bool fresh_start_ = true;  ///< no batch has been applied since the process began
+  bool counts_ = false;     ///< for quotas
+  bool fresh_start_ = true; ///< no batch has been applied since the process began
 };
 
 /// What is known of it already is not found out again.

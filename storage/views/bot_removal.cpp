@@ -10,10 +10,11 @@ namespace {
 constexpr std::size_t rows_per_removal_max = 20'000;
 
 /// The keys of these tables begin with the bot, and no other table refers to their rows.
-constexpr std::array plain_tables{table::bot_states::ref,     table::memory_sources::ref,   table::bot_timers::ref,       table::bot_timer_names::ref,
-                                  table::mail::ref,           table::mailboxes::ref,        table::actors::ref,           table::invocations::ref,
-                                  table::begun_turns::ref,    table::dead_letters::ref,     table::letter_retries::ref,   table::resting_letters::ref,
-                                  table::bot_seals::ref,      table::presence_changes::ref, table::presence_watches::ref, table::bot_settings::ref};
+constexpr std::array plain_tables{
+    table::bot_states::ref,  table::memory_sources::ref,   table::bot_timers::ref,       table::bot_timer_names::ref,
+    table::mail::ref,        table::mailboxes::ref,        table::actors::ref,           table::invocations::ref,
+    table::begun_turns::ref, table::dead_letters::ref,     table::letter_retries::ref,   table::resting_letters::ref,
+    table::bot_seals::ref,   table::presence_changes::ref, table::presence_watches::ref, table::bot_settings::ref};
 
 template <class Table>
 void each_row_of(const read_txn& txn, const permalink& bot, const auto& visit) {
@@ -42,7 +43,9 @@ conversation_row only_numbers(const conversation_row& row) {
 /// False: rows remain.
 bool delete_some_rows(write_txn& txn, const permalink& bot) {
   auto budget = rows_per_removal_max;
-  const auto take = [&](table_ref where) { return budget > 0 && --budget > 0 ? txn.last_with_prefix(where, bot.view()) : std::nullopt; };
+  const auto take = [&](table_ref where) {
+    return budget > 0 && --budget > 0 ? txn.last_with_prefix(where, bot.view()) : std::nullopt;
+  };
   while (const auto last = take(table::bot_queue::ref)) {
     const auto key = decode_key<table::bot_queue>(*last);
     auto conversation = read_conversation(txn, bot, key.user);
@@ -95,11 +98,15 @@ bot_holdings count_holdings(const read_txn& txn, const permalink& bot) {
                    .settings = count_rows<table::bot_settings>(txn, bot),
                    .releases = count_rows<table::bot_releases>(txn, bot)};
   each_row_of<table::bot_queue>(txn, bot, [&](const bot_queue_key& key, const bot_queue_row& run) {
-    out.messages += value(key.last) - std::max(value(run.first) - 1, value(read_conversation(txn, bot, key.user).handled));
+    out.messages +=
+        value(key.last) - std::max(value(run.first) - 1, value(read_conversation(txn, bot, key.user).handled));
   });
-  each_row_of<table::bot_timer_names>(txn, bot, [&](const bot_timer_name_key& key, const due_row&) { out.timers += key.name != deadline_timer; });
-  each_row_of<table::invocations>(txn, bot, [&](const invocation_key& key, const invocation_row&) { out.invocations += key.letter == 0; });
-  each_row_of<table::actor_rows>(txn, bot, [&](const actor_row_key& key, const actor_row&) { out.rows += !is_key_of_node(key.key); });
+  each_row_of<table::bot_timer_names>(
+      txn, bot, [&](const bot_timer_name_key& key, const due_row&) { out.timers += key.name != deadline_timer; });
+  each_row_of<table::invocations>(
+      txn, bot, [&](const invocation_key& key, const invocation_row&) { out.invocations += key.letter == 0; });
+  each_row_of<table::actor_rows>(
+      txn, bot, [&](const actor_row_key& key, const actor_row&) { out.rows += !is_key_of_node(key.key); });
   return out;
 }
 

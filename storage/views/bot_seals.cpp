@@ -17,14 +17,15 @@ bot_seal_key key_of(const permalink& bot, const permalink& user, const sealed_pl
 
 } // namespace
 
-void ask_for_seals(write_txn& txn, log_index index, const permalink& bot, const bot_turn& turn, std::uint32_t first_leaf) {
+void ask_for_seals(write_txn& txn, log_index index, const permalink& bot, const bot_turn& turn,
+                   std::uint32_t first_leaf) {
   for (const auto which : turn.seals) {
     sealed_place place{index, index, first_leaf + which - 1};
-    if (which == 0) {  // the message that came
+    if (which == 0) { // the message that came
       const auto came = read_inbox(txn, bot, turn.cause.position, 1, 1);
       if (came.empty())
-        throw storage_failure(ec::corrupt, "the inbox of bot " + bot.hex() + " lacks position " + to_string(turn.cause.position) +
-                                             "; run: signet verify DATA");
+        throw storage_failure(ec::corrupt, "the inbox of bot " + bot.hex() + " lacks position " +
+                                               to_string(turn.cause.position) + "; run: signet verify DATA");
       place.index = came.front().index;
       place.leaf = came.front().leaves.front();
     }
@@ -51,8 +52,8 @@ void cancel_seals(write_txn& txn, const permalink& bot, const permalink& user) {
     erase<table::bot_seals>(txn, key);
 }
 
-std::vector<bot_seal_found> read_bot_seals(const read_txn& txn, const permalink& bot, const std::optional<bot_seal_found>& from,
-                                           std::size_t max) {
+std::vector<bot_seal_found> read_bot_seals(const read_txn& txn, const permalink& bot,
+                                           const std::optional<bot_seal_found>& from, std::size_t max) {
   std::vector<bot_seal_found> out;
   const auto newest = find_sealed_end(txn);
   if (!newest)

@@ -17,8 +17,11 @@ bool is_party_to(const read_txn& txn, const event_key& message, const carrier_ro
 }
 
 /// Rising, from this version on.
-void each_carrier(const read_txn& txn, const digest& what, std::uint32_t from, const std::function<bool(const carrier_key&, const carrier_row&)>& visit) {
-  scan<table::carriers>(txn, encode_key(carrier_key{what, from}), [&](const carrier_key& key, const carrier_row& row) { return key.what == what && visit(key, row); });
+void each_carrier(const read_txn& txn, const digest& what, std::uint32_t from,
+                  const std::function<bool(const carrier_key&, const carrier_row&)>& visit) {
+  scan<table::carriers>(txn, encode_key(carrier_key{what, from}), [&](const carrier_key& key, const carrier_row& row) {
+    return key.what == what && visit(key, row);
+  });
 }
 
 /// 0: none.
@@ -27,14 +30,17 @@ std::uint32_t highest_carried(const read_txn& txn, const digest& object) {
   return last ? decode_key<table::carriers>(*last).version : 0;
 }
 
-/// Whether this version follows the newest one that still exists, after later ones were deleted. Its author can have read no other.
+/// Whether this version follows the newest one that still exists, after later ones were deleted. Its author can have
+/// read no other.
 bool follows_deleted_head(const read_txn& txn, const message_header& message, const object_row& head) {
   const digest object{message.version.object.raw};
   const auto highest = highest_carried(txn, object);
-  if (highest == 0 || highest >= head.version || message.version.number != highest + 1 || find_level(txn) < level_of_journals)
+  if (highest == 0 || highest >= head.version || message.version.number != highest + 1 ||
+      find_level(txn) < level_of_journals)
     return false;
   const auto carrier = find_carrier(txn, {object, highest}, message.author);
-  return carrier && load_batch(txn, carrier->index).batch.message(carrier->ordinal).header.version.own == message.version.previous;
+  return carrier &&
+         load_batch(txn, carrier->index).batch.message(carrier->ordinal).header.version.own == message.version.previous;
 }
 
 } // namespace
@@ -49,16 +55,19 @@ std::optional<event_key> find_carrier(const read_txn& txn, const carrier_key& wh
   return out;
 }
 
-std::optional<carrier_key> find_version_for(const read_txn& txn, const permalink& object, const permalink& who, std::uint32_t up_to) {
+std::optional<carrier_key> find_version_for(const read_txn& txn, const permalink& object, const permalink& who,
+                                            std::uint32_t up_to) {
   std::optional<carrier_key> out;
   // Rows are read forwards only: so ever longer stretches, back from the end.
-  for (std::uint64_t last = std::min(up_to, highest_carried(txn, {object.raw})), stretch = 1; last > 0 && !out; stretch *= 2) {
+  for (std::uint64_t last = std::min(up_to, highest_carried(txn, {object.raw})), stretch = 1; last > 0 && !out;
+       stretch *= 2) {
     const auto before = last - std::min(last, stretch);
-    each_carrier(txn, {object.raw}, static_cast<std::uint32_t>(before + 1), [&](const carrier_key& key, const carrier_row& row) {
-      if (key.version <= last && (!out || out->version < key.version) && is_party_to(txn, key.message, row, who))
-        out = key;
-      return key.version <= last;
-    });
+    each_carrier(
+        txn, {object.raw}, static_cast<std::uint32_t>(before + 1), [&](const carrier_key& key, const carrier_row& row) {
+          if (key.version <= last && (!out || out->version < key.version) && is_party_to(txn, key.message, row, who))
+            out = key;
+          return key.version <= last;
+        });
     last = before;
   }
   return out;
@@ -81,11 +90,14 @@ std::optional<outcome_code> cargo_plan::judge(const read_txn& txn, const message
   const auto here = newest_.find(object);
   const auto newest = here != newest_.end() ? here->second : get<table::objects>(txn, {object}).value_or(object_row{});
   if (newest == object_row{version.number, version.own, version.previous, message.author})
-    return std::nullopt;  // the same, to one more recipient
+    return std::nullopt; // the same, to one more recipient
   if (here == newest_.end() && follows_deleted_head(txn, message, newest))
     return std::nullopt;
-  const bool may = newest.version == 0 || newest.author == message.author || find_carrier(txn, {object, highest_carried(txn, object)}, message.author);
-  return may && version.number - 1 == newest.version && version.previous == newest.own ? std::nullopt : std::optional{outcome_code::object_fork};
+  const bool may = newest.version == 0 || newest.author == message.author ||
+                   find_carrier(txn, {object, highest_carried(txn, object)}, message.author);
+  return may && version.number - 1 == newest.version && version.previous == newest.own
+             ? std::nullopt
+             : std::optional{outcome_code::object_fork};
 }
 
 std::uint64_t cargo_plan::take(const read_txn& txn, std::uint32_t leaf, const message_header& message) {
@@ -94,7 +106,8 @@ std::uint64_t cargo_plan::take(const read_txn& txn, std::uint32_t leaf, const me
   if (version.number != 0)
     newest_[{version.object.raw}] = {version.number, version.own, version.previous, message.author};
   if (file || version.number != 0)
-    taken_.emplace_back(leaf, cargo_row{file ? message.file : digest{}, {version.object.raw}, version.number}, carrier_row{message.author, message.recipient});
+    taken_.emplace_back(leaf, cargo_row{file ? message.file : digest{}, {version.object.raw}, version.number},
+                        carrier_row{message.author, message.recipient});
   return file ? file->name.size_bytes : 0;
 }
 
@@ -114,7 +127,9 @@ void cargo_plan::write(write_txn& txn, log_index index) const {
 }
 
 std::uint64_t carried_file_bytes(const read_txn& txn, log_index index, std::uint16_t leaf) {
-  return find_file(txn, get<table::cargo>(txn, {index, leaf}).value_or(cargo_row{}).file).value_or(file_row{}).name.size_bytes;
+  return find_file(txn, get<table::cargo>(txn, {index, leaf}).value_or(cargo_row{}).file)
+      .value_or(file_row{})
+      .name.size_bytes;
 }
 
 void drop_cargo(write_txn& txn, log_index index, const std::set<std::uint16_t>& leaves) {
@@ -125,11 +140,13 @@ void drop_cargo(write_txn& txn, log_index index, const std::set<std::uint16_t>& 
     if (!what)
       continue;
     erase<table::cargo>(txn, {index, leaf});
-    if (erase<table::carriers>(txn, {what->object, what->version, {index, leaf}}) && highest_carried(txn, what->object) == 0)
+    if (erase<table::carriers>(txn, {what->object, what->version, {index, leaf}}) &&
+        highest_carried(txn, what->object) == 0)
       erase<table::objects>(txn, {what->object});
     auto of_file = to_bytes(what->file.view());
     append_u32(of_file, 0);
-    if (erase<table::carriers>(txn, {what->file, 0, {index, leaf}}) && !txn.last_with_prefix(table::carriers::ref, of_file))
+    if (erase<table::carriers>(txn, {what->file, 0, {index, leaf}}) &&
+        !txn.last_with_prefix(table::carriers::ref, of_file))
       erase<table::files>(txn, {what->file});
   }
 }

@@ -9,7 +9,8 @@ namespace signet::storage {
 class cargo_plan {
 public:
   void clear();
-  /// file_missing, object_fork, malformed. A bot's message is taken without its file: that may go at any moment, and the bot could do nothing.
+  /// file_missing, object_fork, malformed. A bot's message is taken without its file: that may go at any moment, and
+  /// the bot could do nothing.
   std::optional<outcome_code> judge(const read_txn& txn, const message_header& message, bool of_bot) const;
   /// It is accepted. Gives the size of its file.
   std::uint64_t take(const read_txn& txn, std::uint32_t leaf, const message_header& message);
@@ -28,6 +29,7 @@ void drop_cargo(write_txn& txn, log_index index, const std::set<std::uint16_t>& 
 /// A message from or to `who` that carries this. Of `what` the message does not count.
 std::optional<event_key> find_carrier(const read_txn& txn, const carrier_key& what, const permalink& who);
 /// The highest version that `who` may read, up to `up_to`.
-std::optional<carrier_key> find_version_for(const read_txn& txn, const permalink& object, const permalink& who, std::uint32_t up_to = UINT32_MAX);
+std::optional<carrier_key> find_version_for(const read_txn& txn, const permalink& object, const permalink& who,
+                                            std::uint32_t up_to = UINT32_MAX);
 
 } // namespace signet::storage

@@ -6,10 +6,13 @@ namespace signet::storage {
 
 lives_row read_lives(const read_txn& txn) { return read_named<table::state, lives_row>(txn, "lives"); }
 
-bool is_erased(const read_txn& txn, const permalink& who) { return txn.count(table::erased::ref) > 0 && get<table::erased>(txn, {who}); }
+bool is_erased(const read_txn& txn, const permalink& who) {
+  return txn.count(table::erased::ref) > 0 && get<table::erased>(txn, {who});
+}
 
 inbox_position inbox_gone(const read_txn& txn, const permalink& who) {
-  return std::max(get<table::clearing>(txn, {who}).value_or(cursor_row{}).position, get<table::cleared>(txn, {who}).value_or(cursor_row{}).position);
+  return std::max(get<table::clearing>(txn, {who}).value_or(cursor_row{}).position,
+                  get<table::cleared>(txn, {who}).value_or(cursor_row{}).position);
 }
 
 bool is_signed_by_erased(const read_txn& txn, const stored_batch& batch) {

@@ -18,18 +18,19 @@ ec judge_file_change(const read_txn& txn, wall_ms now, const file_change& what) 
   const auto& owner = what.file.owner;
   const auto row = find_file(txn, what.file.id());
   if (what.what == file_change::kind::dropped)
-    return !row || (value(row->until) != 0 && (row->until <= now || is_erased(txn, owner))) ? ec::ok : ec::already_exists;
+    return !row || (value(row->until) != 0 && (row->until <= now || is_erased(txn, owner))) ? ec::ok
+                                                                                            : ec::already_exists;
   if (what.what == file_change::kind::lost && find_level(txn) < level_of_copies)
     return ec::malformed;
   if (row || what.what != file_change::kind::announced)
     return row ? ec::ok : ec::not_found;
   allowance may{txn, owner, now};
-  may.spend(what.file.size_bytes);  // something must be left for the message that names it
+  may.spend(what.file.size_bytes); // something must be left for the message that names it
   return may.is_banned() ? ec::banned : may.used_up().empty() || find_bot(txn, owner) ? ec::ok : ec::quota;
 }
 
 ec change_file(write_txn& txn, log_index index, wall_ms now, const file_change& what) {
-  constexpr std::uint64_t counted_bytes_min = 4'096;  // what the smallest takes on a disk
+  constexpr std::uint64_t counted_bytes_min = 4'096; // what the smallest takes on a disk
   if (const auto may = judge_file_change(txn, now, what); may != ec::ok)
     return may;
   const auto id = what.file.id();

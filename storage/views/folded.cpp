@@ -1,6 +1,5 @@
-#include "messages/envelope/seal.hpp"
 #include "storage/views/folded.hpp"
-
+#include "messages/envelope/seal.hpp"
 
 namespace signet::storage {
 
@@ -37,9 +36,11 @@ void fold_leaf(write_txn& txn, log_index index, const digest& leaf) {
   folded_row root{0, leaf};
   auto number = value(index) - 1;
   const auto end_of = [&](std::uint64_t subtree) { return index_key{log_index{(subtree + 1) << root.level}}; };
-  for (std::optional<folded_row> beside; (beside = get<table::folded>(txn, end_of(number ^ 1))) && beside->level == root.level;) {
+  for (std::optional<folded_row> beside;
+       (beside = get<table::folded>(txn, end_of(number ^ 1))) && beside->level == root.level;) {
     erase<table::folded>(txn, end_of(number ^ 1));
-    root.hash = number % 2 == 0 ? event_log_tree::node(root.hash, beside->hash) : event_log_tree::node(beside->hash, root.hash);
+    root.hash =
+        number % 2 == 0 ? event_log_tree::node(root.hash, beside->hash) : event_log_tree::node(beside->hash, root.hash);
     number /= 2;
     if (++root.level >= stored_level)
       erase<table::log_nodes>(txn, {root.level, number});

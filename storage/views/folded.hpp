@@ -1,6 +1,7 @@
 #pragma once
-// FOLDED: records that nobody needs any more. Of each stretch of them the roots of its subtrees stay, so the tree over the log is what it was.
-// They lie in table `log` until the beginning has moved past the entry that folded them. No decision may look at them.
+// FOLDED: records that nobody needs any more. Of each stretch of them the roots of its subtrees stay, so the tree over
+// the log is what it was. They lie in table `log` until the beginning has moved past the entry that folded them. No
+// decision may look at them.
 
 #include "storage/tables/tables.hpp"
 

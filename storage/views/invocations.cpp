@@ -11,7 +11,8 @@ namespace {
 
 /// Whether the turn sets this timer, or removes it, as `is_set` says.
 bool changes_timer(const bot_turn& turn, std::string_view name, bool is_set) {
-  return std::ranges::any_of(turn.timers, [&](const bot_timer& timer) { return timer.name == name && (value(timer.due) != 0) == is_set; });
+  return std::ranges::any_of(
+      turn.timers, [&](const bot_timer& timer) { return timer.name == name && (value(timer.due) != 0) == is_set; });
 }
 
 bool ends_call(const invocation_row& waiting, const bot_turn& turn) {
@@ -50,13 +51,14 @@ void write_change(write_txn& txn, const typename Table::key& key, const auto& be
 template <class Table>
 auto rows_of(const read_txn& txn, const permalink& bot, const permalink& user = {}) {
   std::vector<std::pair<typename Table::key, typename Table::value>> out;
-  scan<Table>(txn, encode_key(bot_user_key{bot, user}), [&, rows = txn.rows_so_far()](const auto& key, const auto& row) {
-    txn.forget_rows(rows);
-    const bool is_wanted = key.bot == bot && (user.is_zero() || key.user == user);
-    if (is_wanted)
-      out.emplace_back(key, row);
-    return is_wanted;
-  });
+  scan<Table>(txn, encode_key(bot_user_key{bot, user}),
+              [&, rows = txn.rows_so_far()](const auto& key, const auto& row) {
+                txn.forget_rows(rows);
+                const bool is_wanted = key.bot == bot && (user.is_zero() || key.user == user);
+                if (is_wanted)
+                  out.emplace_back(key, row);
+                return is_wanted;
+              });
   return out;
 }
 
@@ -75,7 +77,8 @@ open_work read_open_work(const read_txn& txn, const permalink& bot, const permal
   return out;
 }
 
-std::optional<invocation_row> find_invocation_of_letter(const read_txn& txn, const permalink& bot, const permalink& user, std::uint64_t letter) {
+std::optional<invocation_row> find_invocation_of_letter(const read_txn& txn, const permalink& bot,
+                                                        const permalink& user, std::uint64_t letter) {
   return letter == 0 ? std::nullopt : get<table::invocations>(txn, {bot, user, letter});
 }
 
@@ -88,7 +91,8 @@ invocation_row follow_turn(open_work& work, const bot_turn& turn, const std::opt
   work.begun.reset();
   auto& suspended = work.suspended;
   const invocation_row fresh{turn.number, turn.release};
-  const auto answered = suspended && ends_call(*suspended, turn) ? std::exchange(suspended, std::nullopt) : std::nullopt;
+  const auto answered =
+      suspended && ends_call(*suspended, turn) ? std::exchange(suspended, std::nullopt) : std::nullopt;
   const bool has_own_journal = retried && retried->steps > 0;
   if (turn.what == bot_turn::outcome::set_aside) {
     auto kept = retried ? *retried : answered.value_or(fresh);
@@ -96,11 +100,18 @@ invocation_row follow_turn(open_work& work, const bot_turn& turn, const std::opt
     return kept;
   }
   if (turn.marks.journal == journal_change::suspends)
-    suspended = suspend(!turn.marks.resumes ? fresh : has_own_journal ? *retried : answered ? *answered : suspended.value_or(fresh), turn);
+    suspended = suspend(!turn.marks.resumes ? fresh
+                        : has_own_journal   ? *retried
+                        : answered          ? *answered
+                                            : suspended.value_or(fresh),
+                        turn);
   else if (turn.marks.journal == journal_change::ends && !has_own_journal)
     suspended.reset();
   else if (makes_call(turn) && changes_timer(turn, legacy_deadline_timer, true))
-    suspended = invocation_row{.id = turn.number, .release = turn.release, .pinned = true, .calls = true,
+    suspended = invocation_row{.id = turn.number,
+                               .release = turn.release,
+                               .pinned = true,
+                               .calls = true,
                                .retried = turn.cause.letter != 0 || (answered && answered->retried)};
   return {};
 }
@@ -116,11 +127,14 @@ void write_invocation(write_txn& txn, const permalink& bot, const bot_turn& turn
     kept.steps = SIGNET_BUG("LETTER_FORGETS") ? 0 : kept.steps;
     put<table::invocations>(txn, {bot, turn.user, letter}, kept);
   }
-  const auto is_kept = [&](const invocation_row& row) { return row.id == kept.id || (after.suspended && after.suspended->id == row.id); };
+  const auto is_kept = [&](const invocation_row& row) {
+    return row.id == kept.id || (after.suspended && after.suspended->id == row.id);
+  };
   if (before.suspended && !is_kept(*before.suspended))
     erase_journal(txn, {bot, turn.user}, *before.suspended);
   if (retried && turn.what == bot_turn::outcome::done && is_kept(*retried))
-    erase<table::invocations>(txn, {bot, turn.user, turn.cause.letter});  // the journal now belongs to the suspended invocation
+    erase<table::invocations>(
+        txn, {bot, turn.user, turn.cause.letter}); // the journal now belongs to the suspended invocation
 }
 
 void erase_invocation(write_txn& txn, const invocation_key& key) {
@@ -152,8 +166,11 @@ void pin_waiting_calls(write_txn& txn) {
     return true;
   });
   for (const auto& key : callers)
-    put<table::invocations>(txn, key, {.id = read_conversation(txn, key.bot, key.user).turn, .release = find_bot(txn, key.bot).value_or(bot_row{}).release,
-                                       .pinned = true, .calls = true});
+    put<table::invocations>(txn, key,
+                            {.id = read_conversation(txn, key.bot, key.user).turn,
+                             .release = find_bot(txn, key.bot).value_or(bot_row{}).release,
+                             .pinned = true,
+                             .calls = true});
 }
 
 std::map<log_index, std::vector<permalink>> read_pins(const read_txn& txn, const permalink& bot) {

@@ -1,5 +1,6 @@
 #pragma once
-// INVOCATIONS in the views: which handlers are suspended or have begun, on which release, and when their journals are deleted.
+// INVOCATIONS in the views: which handlers are suspended or have begun, on which release, and when their journals are
+// deleted.
 //
 // Apply never reads a journal. It follows the marks of the turns (messages/entries/invocation.hpp).
 
@@ -16,12 +17,13 @@ struct open_work {
 };
 open_work read_open_work(const read_txn& txn, const permalink& bot, const permalink& user);
 /// Nothing: the letter is from before feature level 3, or `letter` is 0.
-std::optional<invocation_row> find_invocation_of_letter(const read_txn& txn, const permalink& bot, const permalink& user, std::uint64_t letter);
+std::optional<invocation_row> find_invocation_of_letter(const read_txn& txn, const permalink& bot,
+                                                        const permalink& user, std::uint64_t letter);
 
 /// Also true of a call that would deadlock, which is in the log as a refusal that keeps its deadline.
 bool makes_call(const bot_turn& turn);
-/// The effect of a turn on the unfinished work, for apply and for the runner, which is ahead of it. `retried`: of the dead letter that the turn
-/// tries again. Returns what the dead letter keeps, if the turn is set aside.
+/// The effect of a turn on the unfinished work, for apply and for the runner, which is ahead of it. `retried`: of the
+/// dead letter that the turn tries again. Returns what the dead letter keeps, if the turn is set aside.
 invocation_row follow_turn(open_work& work, const bot_turn& turn, const std::optional<invocation_row>& retried);
 /// `letter`: what the turn has become, if it is set aside. Call it before the letter of a successful retry is deleted.
 void write_invocation(write_txn& txn, const permalink& bot, const bot_turn& turn, std::uint64_t letter);

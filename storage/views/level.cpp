@@ -1,14 +1,14 @@
 #include "storage/views/level.hpp"
 
 #include "messages/entries/entries.hpp"
+#include "messages/entries/entry_reader.hpp"
 #include "messages/envelope/aligned.hpp"
 #include "storage/tables/tables.hpp"
-#include "messages/entries/entry_reader.hpp"
 
 namespace signet::storage {
 
 std::uint32_t level_of(entry_kind kind) {
-  switch (kind) {  // without a default, so that a new kind does not compile until it is listed
+  switch (kind) { // without a default, so that a new kind does not compile until it is listed
     using enum entry_kind;
     case founded:
     case identity_published:
@@ -62,9 +62,11 @@ ec raise_level(write_txn& txn, std::uint32_t level) {
 status check_readable(bytes_view entry, std::uint32_t level) {
   const auto number = entry_kind_number(entry);
   if (!number)
-    return {};  // no entry at all: apply refuses it on every node
-  if (*number >= static_cast<std::uint16_t>(entry_kind::unreadable) || level_of(static_cast<entry_kind>(*number)) > level)
-    return fail(ec::wrong_format, "a log entry of kind " + std::to_string(*number) + ", which a newer release has written");
+    return {}; // no entry at all: apply refuses it on every node
+  if (*number >= static_cast<std::uint16_t>(entry_kind::unreadable) ||
+      level_of(static_cast<entry_kind>(*number)) > level)
+    return fail(ec::wrong_format,
+                "a log entry of kind " + std::to_string(*number) + ", which a newer release has written");
   const auto kind = static_cast<entry_kind>(*number);
   if (kind != entry_kind::bot_started && kind != entry_kind::level_raised)
     return {};
@@ -73,8 +75,10 @@ status check_readable(bytes_view entry, std::uint32_t level) {
   const auto content = read_entry(copy.view());
   if (!content && content.error().code == ec::wrong_format)
     return tl::make_unexpected(content.error());
-  if (const auto* raised = content ? std::get_if<level_content>(&content->what) : nullptr; raised != nullptr && raised->level > level)
-    return fail(ec::wrong_format, "level " + std::to_string(raised->level) + ", and this node reads " + std::to_string(level));
+  if (const auto* raised = content ? std::get_if<level_content>(&content->what) : nullptr;
+      raised != nullptr && raised->level > level)
+    return fail(ec::wrong_format,
+                "level " + std::to_string(raised->level) + ", and this node reads " + std::to_string(level));
   return {};
 }
 
@@ -86,8 +90,8 @@ status check_writable(bytes_view entry, std::uint32_t level) {
   const auto kind = static_cast<entry_kind>(entry_kind_number(entry).value_or(0));
   if (level_of(kind) > level)
     return fail(ec::wrong_format, std::string{name(kind)} + " needs level " + std::to_string(level_of(kind)) +
-                                    ", and the cluster is at " + std::to_string(level) +
-                                    ": a member runs an older release; see signet cluster status");
+                                      ", and the cluster is at " + std::to_string(level) +
+                                      ": a member runs an older release; see signet cluster status");
   return {};
 }
 

@@ -1,22 +1,28 @@
 #pragma once
 // LEVEL: what a cluster may write into its log.
 //
-// The problem: a release adds kinds of entries and changes rules of apply, and during an upgrade nodes of the release before
-// still run. What they cannot read stops them, and what they apply otherwise makes their state another one.
-// The idea: rules follow the log, never the program. The log says at which level the cluster is; every node tells the others
-// the highest level it reads; the leader raises the level when all members read the next one. Until then nobody writes what
-// only the new release knows, and a node can go back to the old one. From then on a node that is too old gets nothing that it
-// could apply, and is named.
+// The problem: a release adds kinds of entries and changes rules of apply, and during an upgrade nodes of the release
+// before still run. What they cannot read stops them, and what they apply otherwise makes their state another one. The
+// idea: rules follow the log, never the program. The log says at which level the cluster is; every node tells the
+// others the highest level it reads; the leader raises the level when all members read the next one. Until then nobody
+// writes what only the new release knows, and a node can go back to the old one. From then on a node that is too old
+// gets nothing that it could apply, and is named.
 //
 //   level   since                          adds
 //   1       the first release (df0bb4f)
-//   2       c218285                        levels; vitals between members; clock_set; member_ordered; roster_changed and quotas; node_vouched;
-//                                          forgetting and husks; folded runs; a state hash without contents; a beginning that moves;
-//                                          mail, rows and last words in turns; settings of bots; reader records; equal devices; files; objects
-//   3       the release after c218285      deletion reaches copies and quotas; restored erasures; lost files; a pruned number is no proof of a duplicate;
-//                                          journals and pinned releases of invocations; removal of bots; objects stay writable after erasure
+//   2       c218285                        levels; vitals between members; clock_set; member_ordered; roster_changed
+//                                          and quotas; node_vouched;
+//                                          forgetting and husks; folded runs; a state hash without contents; a
+//                                          beginning that moves;
+//                                          mail, rows and last words in turns; settings of bots; reader records; equal
+//                                          devices; files; objects
+//   3       the release after c218285      deletion reaches copies and quotas; restored erasures; lost files; a pruned
+//                                          number is no proof of a duplicate;
+//                                          journals and pinned releases of invocations; removal of bots; objects stay
+//                                          writable after erasure
 //
-// A store whose log is at level n has format n + 1 (tables.hpp), so an older program refuses it, and its backups, by name.
+// A store whose log is at level n has format n + 1 (tables.hpp), so an older program refuses it, and its backups, by
+// name.
 
 #include "messages/entries/entries.hpp"
 #include "storage/lmdb/environment.hpp"
@@ -34,10 +40,11 @@ std::uint32_t find_level(const read_txn& txn);
 /// Effect of an entry that says that all members read `level`. ok; version_conflict: a higher one stands.
 ec raise_level(write_txn& txn, std::uint32_t level);
 
-/// Whether a node that reads up to `level` can apply a log entry: looks at its kind, not at its content. wrong_format and a
-/// sentence: it cannot.
+/// Whether a node that reads up to `level` can apply a log entry: looks at its kind, not at its content. wrong_format
+/// and a sentence: it cannot.
 status check_readable(bytes_view entry, std::uint32_t level = level_newest);
-/// Whether it may be appended to a log at `level`. wrong_format and a sentence: not yet, or this program does not know it.
+/// Whether it may be appended to a log at `level`. wrong_format and a sentence: not yet, or this program does not know
+/// it.
 status check_writable(bytes_view entry, std::uint32_t level);
 
 } // namespace signet::storage

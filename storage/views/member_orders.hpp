@@ -1,10 +1,11 @@
 #pragma once
-// MEMBER ORDERS: what is to become of nodes and is not done yet. They stand in the state, so whoever leads goes on with them.
+// MEMBER ORDERS: what is to become of nodes and is not done yet. They stand in the state, so whoever leads goes on with
+// them.
 //
 // Rows "order NODE" of table state: kind u8 ‖ votes u8 ‖ store 16 ‖ since u64.
 
-#include "messages/errors.hpp"
 #include "messages/entries/member_order.hpp"
+#include "messages/errors.hpp"
 #include "storage/lmdb/environment.hpp"
 
 #include <map>
@@ -14,7 +15,7 @@ namespace signet::storage {
 struct standing_order {
   member_order order;
   peer::store_id store;
-  log_index since{};  ///< from this entry on, orders about the node have named that store and no other
+  log_index since{}; ///< from this entry on, orders about the node have named that store and no other
 };
 /// By node.
 using standing_orders = std::map<std::string, standing_order>;

@@ -1,8 +1,9 @@
 #pragma once
 // Tells a message that is sent again from another one under the same number, when the record of that number is pruned.
 //
-// A lane always keeps the link of its last message, and each message names the link of the one before. So a message with a pruned number is
-// a duplicate if later messages of its batch lead from it to a link that the lane still has. Nothing else proves it.
+// A lane always keeps the link of its last message, and each message names the link of the one before. So a message
+// with a pruned number is a duplicate if later messages of its batch lead from it to a link that the lane still has.
+// Nothing else proves it.
 
 #include "messages/envelope/batch.hpp"
 #include "storage/views/lane_judge.hpp"
@@ -21,7 +22,8 @@ public:
 
   proven_links(std::size_t messages, const message_at& message, const link_at& known) {
     for (auto leaf = messages; leaf > 0; --leaf)
-      if (const auto each = message(leaf - 1); !each.problem && (links_.contains(each.link) || known(each.header.recipient, each.header.n) == each.link))
+      if (const auto each = message(leaf - 1);
+          !each.problem && (links_.contains(each.link) || known(each.header.recipient, each.header.n) == each.link))
         links_.insert({each.link, each.header.previous});
   }
 

@@ -11,16 +11,18 @@ namespace {
 using counted_runs = std::vector<std::pair<log_index, std::uint64_t>>;
 
 /// Of one log record, or of all.
-std::vector<std::pair<released_key, std::uint64_t>> find_released(const read_txn& txn, const permalink& reader, std::optional<log_index> index) {
+std::vector<std::pair<released_key, std::uint64_t>> find_released(const read_txn& txn, const permalink& reader,
+                                                                  std::optional<log_index> index) {
   std::vector<std::pair<released_key, std::uint64_t>> out;
   if (txn.count(table::released::ref) == 0)
     return out;
-  scan<table::released>(txn, encode_key(released_key{reader, index.value_or(log_index{})}), [&](const released_key& key, const released_row& row) {
-    const bool fits = key.recipient == reader && key.index == index.value_or(key.index);
-    if (fits)
-      out.emplace_back(key, row.size_bytes);
-    return fits;
-  });
+  scan<table::released>(txn, encode_key(released_key{reader, index.value_or(log_index{})}),
+                        [&](const released_key& key, const released_row& row) {
+                          const bool fits = key.recipient == reader && key.index == index.value_or(key.index);
+                          if (fits)
+                            out.emplace_back(key, row.size_bytes);
+                          return fits;
+                        });
   return out;
 }
 
@@ -48,9 +50,12 @@ quotas quotas_in_force(const quotas& own, const quotas& everybody) {
   return out;
 }
 
-traffic sent_today(const person_row& person, wall_ms now) { return person.day == value(now) / day_ms ? person.today : traffic{}; }
+traffic sent_today(const person_row& person, wall_ms now) {
+  return person.day == value(now) / day_ms ? person.today : traffic{};
+}
 
-allowance::allowance(const read_txn& txn, const permalink& author, wall_ms now) : txn_{txn}, everybody_{read_roster_rules(txn).limits} {
+allowance::allowance(const read_txn& txn, const permalink& author, wall_ms now)
+    : txn_{txn}, everybody_{read_roster_rules(txn).limits} {
   const auto person = read_person(txn, author);
   limits_ = quotas_in_force(person.limits, everybody_);
   today_ = sent_today(person, now);
@@ -58,7 +63,9 @@ allowance::allowance(const read_txn& txn, const permalink& author, wall_ms now) 
 }
 
 std::string_view allowance::used_up() const {
-  return today_.messages >= limits_.messages_per_day ? "messages_per_day" : today_.size_bytes >= limits_.bytes_per_day ? "bytes_per_day" : "";
+  return today_.messages >= limits_.messages_per_day  ? "messages_per_day"
+         : today_.size_bytes >= limits_.bytes_per_day ? "bytes_per_day"
+                                                      : "";
 }
 
 void allowance::spend(std::size_t body_bytes) {
@@ -82,10 +89,11 @@ void count_sent(write_txn& txn, const permalink& author, wall_ms now, traffic wh
   put<table::people>(txn, {author}, person);
 }
 
-void count_received(write_txn& txn, const permalink& recipient, inbox_position head, std::uint64_t size_bytes, bool waits) {
+void count_received(write_txn& txn, const permalink& recipient, inbox_position head, std::uint64_t size_bytes,
+                    bool waits) {
   auto person = read_person(txn, recipient);
   if (person.waiting_bytes == 0)
-    person.read = head;  // what had come before the counting began is never taken off
+    person.read = head; // what had come before the counting began is never taken off
   person.received_bytes += size_bytes;
   person.waiting_bytes += waits ? size_bytes : 0;
   put<table::people>(txn, {recipient}, person);
@@ -108,7 +116,8 @@ void count_read(write_txn& txn, const permalink& reader, inbox_position position
   stop_counting(txn, reader, person, passed);
 }
 
-void count_deleted(write_txn& txn, const permalink& reader, log_index index, const std::map<std::uint16_t, std::uint64_t>& sizes) {
+void count_deleted(write_txn& txn, const permalink& reader, log_index index,
+                   const std::map<std::uint16_t, std::uint64_t>& sizes) {
   auto person = read_person(txn, reader);
   if (person.waiting_bytes == 0)
     return;

@@ -1,9 +1,10 @@
 #pragma once
-// QUOTAS: how much a person sends in a day, and how much waits for one. Apply counts and refuses, so the limits hold over all nodes
-// together; the sender asks first, so that what is refused mostly costs no entry. Nothing is counted below level 2, and bots have no limits.
+// QUOTAS: how much a person sends in a day, and how much waits for one. Apply counts and refuses, so the limits hold
+// over all nodes together; the sender asks first, so that what is refused mostly costs no entry. Nothing is counted
+// below level 2, and bots have no limits.
 //
-// A message is taken as long as anything is left, so no size is refused for ever. Bytes of a day are those of whole batches as the log holds
-// them, with what was refused in them.
+// A message is taken as long as anything is left, so no size is refused for ever. Bytes of a day are those of whole
+// batches as the log holds them, with what was refused in them.
 #include "storage/views/roster.hpp"
 
 #include <map>
@@ -37,12 +38,15 @@ private:
 
 void count_sent(write_txn& txn, const permalink& author, wall_ms now, traffic what);
 /// A run of so many bytes has come to stand behind `head`.
-void count_received(write_txn& txn, const permalink& recipient, inbox_position head, std::uint64_t size_bytes, bool waits);
+void count_received(write_txn& txn, const permalink& recipient, inbox_position head, std::uint64_t size_bytes,
+                    bool waits);
 /// A device has acknowledged up to there.
 void count_read(write_txn& txn, const permalink& reader, inbox_position position);
 
-/// These messages of one log record are deleted: leaf → the bytes that it counted for. Each is released once, if it was still waiting.
-void count_deleted(write_txn& txn, const permalink& reader, log_index index, const std::map<std::uint16_t, std::uint64_t>& sizes);
+/// These messages of one log record are deleted: leaf → the bytes that it counted for. Each is released once, if it was
+/// still waiting.
+void count_deleted(write_txn& txn, const permalink& reader, log_index index,
+                   const std::map<std::uint16_t, std::uint64_t>& sizes);
 /// The runs of these positions lose their row: read or not, they wait no more.
 void count_folded(write_txn& txn, const permalink& reader, inbox_position first, inbox_position last);
 

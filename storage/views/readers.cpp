@@ -19,11 +19,15 @@ log_index oldest_reader_change(const read_txn& txn) {
 } // namespace
 
 ec judge_reader(const read_txn& txn, const reader_record& what) {
-  if (const auto may = read_person(txn, what.who).banned ? ec::banned : judge_key(txn, what.who, what.device, key_purpose::sign); may != ec::ok)
+  if (const auto may =
+          read_person(txn, what.who).banned ? ec::banned : judge_key(txn, what.who, what.device, key_purpose::sign);
+      may != ec::ok)
     return may;
   if (!verify(what, find_cluster(txn).value_or(cluster_id{})))
     return ec::bad_signature;
-  const auto is_newer = [&](const reader_record& each) { return each.device == what.device && each.step >= what.step && each != what; };
+  const auto is_newer = [&](const reader_record& each) {
+    return each.device == what.device && each.step >= what.step && each != what;
+  };
   return std::ranges::any_of(read_readers(txn, what.who), is_newer) ? ec::version_conflict : ec::ok;
 }
 
@@ -59,7 +63,8 @@ std::vector<reader_record> read_readers(const read_txn& txn, const permalink& wh
 }
 
 std::optional<std::set<std::string>> readers_changed(const read_txn& txn, log_index since) {
-  if (since > read_applied(txn).index || (txn.count(table::reader_changes::ref) == reader_changes_max && since < oldest_reader_change(txn)))
+  if (since > read_applied(txn).index ||
+      (txn.count(table::reader_changes::ref) == reader_changes_max && since < oldest_reader_change(txn)))
     return std::nullopt;
   std::set<std::string> out;
   scan<table::reader_changes>(txn, encode_key(index_key{next(since)}), [&](const index_key&, raw_value row) {

@@ -5,7 +5,8 @@
 
 namespace signet::storage {
 
-/// ok, also if it stands; as judge_key(); banned; bad_signature; version_conflict: another one has this step, or a higher one.
+/// ok, also if it stands; as judge_key(); banned; bad_signature; version_conflict: another one has this step, or a
+/// higher one.
 ec judge_reader(const read_txn& txn, const reader_record& what);
 ec take_reader(write_txn& txn, log_index index, const reader_record& what);
 /// The identity has changed at this entry, and has lost these devices.

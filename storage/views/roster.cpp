@@ -67,7 +67,9 @@ roster_rules_row read_roster_rules(const read_txn& txn) {
   return *rules;
 }
 
-person_row read_person(const read_txn& txn, const permalink& who) { return get<table::people>(txn, {who}).value_or(person_row{}); }
+person_row read_person(const read_txn& txn, const permalink& who) {
+  return get<table::people>(txn, {who}).value_or(person_row{});
+}
 
 entrance judge_newcomer(const read_txn& txn, const permalink& who, const digest& invitation, wall_ms now) {
   const auto rule = read_roster_rules(txn).admission;
@@ -77,7 +79,8 @@ entrance judge_newcomer(const read_txn& txn, const permalink& who, const digest&
   if (rule == admission_rule::open || person.added)
     return entrance::free;
   const auto row = get<table::invitations>(txn, {invitation});
-  return rule == admission_rule::invitation && row && now < row->ends && row->used < row->uses ? entrance::by_invitation : entrance::refused;
+  return rule == admission_rule::invitation && row && now < row->ends && row->used < row->uses ? entrance::by_invitation
+                                                                                               : entrance::refused;
 }
 
 void use_invitation(write_txn& txn, const digest& invitation) {

@@ -1,6 +1,7 @@
 #pragma once
-// ROSTER: who is in. Whoever is published is; so closing a cluster keeps them. A ban ends sessions and refuses new ones, and leaves all that
-// was said. Sessions ask the same questions before they propose, so that what is refused costs no entry.
+// ROSTER: who is in. Whoever is published is; so closing a cluster keeps them. A ban ends sessions and refuses new
+// ones, and leaves all that was said. Sessions ask the same questions before they propose, so that what is refused
+// costs no entry.
 #include "storage/tables/tables.hpp"
 
 namespace signet::storage {
@@ -13,8 +14,8 @@ enum class entrance : std::uint8_t { refused, free, by_invitation };
 entrance judge_newcomer(const read_txn& txn, const permalink& who, const digest& invitation, wall_ms now);
 void use_invitation(write_txn& txn, const digest& invitation);
 
-/// ok; malformed; already_exists (the word was given out before), not_found (no such invitation), unknown_identity (of a ban or a quota),
-/// not_authorized (that is a bot).
+/// ok; malformed; already_exists (the word was given out before), not_found (no such invitation), unknown_identity (of
+/// a ban or a quota), not_authorized (that is a bot).
 ec change_roster(write_txn& txn, log_index index, const roster_change& what);
 
 } // namespace signet::storage

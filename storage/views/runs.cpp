@@ -30,8 +30,12 @@ std::optional<inbox_run> run_at(const read_txn& txn, const permalink& who, std::
 
 } // namespace
 
-void add_run(write_txn& txn, const lane_id& lane, lane_run run, bool folds) { put_run<table::lanes>(txn, lane, std::move(run), folds); }
-void add_run(write_txn& txn, const permalink& recipient, inbox_run run, bool folds) { put_run<table::inbox>(txn, recipient, std::move(run), folds); }
+void add_run(write_txn& txn, const lane_id& lane, lane_run run, bool folds) {
+  put_run<table::lanes>(txn, lane, std::move(run), folds);
+}
+void add_run(write_txn& txn, const permalink& recipient, inbox_run run, bool folds) {
+  put_run<table::inbox>(txn, recipient, std::move(run), folds);
+}
 
 std::optional<lane_place> find_place(const read_txn& txn, const lane_id& lane, lane_number n) {
   const auto found = txn.at_or_after(table::lanes::ref, encode_key(lane_run_key{lane, n}));
@@ -41,16 +45,22 @@ std::optional<lane_place> find_place(const read_txn& txn, const lane_id& lane, l
   const auto last = decode_key<table::lanes>(*found).last;
   auto first = value(run.first);
   if (n >= run.first && value(last) - first + 1 == run.leaves.size())
-    return is_folded(txn, run.index) ? lane_place{} : lane_place{run.index, run.leaves.at(value(n) - first), n == last ? run.last_link : link{}};
+    return is_folded(txn, run.index)
+               ? lane_place{}
+               : lane_place{run.index, run.leaves.at(value(n) - first), n == last ? run.last_link : link{}};
   for (auto each = run.before.rbegin(); n < run.first && each != run.before.rend(); ++each)
     if (first -= each->count; value(n) >= first)
-      return is_folded(txn, each->index) ? lane_place{} : lane_place{each->index, static_cast<std::uint32_t>(each->leaf + value(n) - first)};
+      return is_folded(txn, each->index)
+                 ? lane_place{}
+                 : lane_place{each->index, static_cast<std::uint32_t>(each->leaf + value(n) - first)};
   if (value(n) < first && has_folded(txn))
     return lane_place{};
-  throw storage_failure(ec::corrupt, "lane " + lane.signer.hex() + " to " + lane.recipient.hex() + " lacks n = " + to_string(n) + "; run: signet verify DATA");
+  throw storage_failure(ec::corrupt, "lane " + lane.signer.hex() + " to " + lane.recipient.hex() +
+                                         " lacks n = " + to_string(n) + "; run: signet verify DATA");
 }
 
-void scan_inbox(const read_txn& txn, const permalink& who, inbox_position from, const std::function<bool(const inbox_run&)>& visit) {
+void scan_inbox(const read_txn& txn, const permalink& who, inbox_position from,
+                const std::function<bool(const inbox_run&)>& visit) {
   scan<table::inbox>(txn, encode_key(inbox_run_key{who, from}), [&](const inbox_run_key& key, const inbox_run& newest) {
     if (key.recipient != who)
       return false;
@@ -74,7 +84,8 @@ void scan_inbox(const read_txn& txn, const permalink& who, inbox_position from, 
 
 inbox_position inbox_head_before(const read_txn& txn, const permalink& who, log_index index) {
   std::uint64_t low = 0, high = value(read_inbox_head(txn, who));
-  for (auto probe = std::uint64_t{1}; low < high; probe = (low + high + 1) / 2) {  // most devices are older than their first message
+  for (auto probe = std::uint64_t{1}; low < high;
+       probe = (low + high + 1) / 2) { // most devices are older than their first message
     const auto run = run_at(txn, who, probe).value();
     if (run.index == index)
       return inbox_position{value(run.first) - 1};

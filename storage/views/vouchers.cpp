@@ -27,9 +27,10 @@ std::vector<voucher> read_vouchers(const read_txn& txn, wall_ms now) {
   return out;
 }
 
-std::vector<node_vouched> missing_vouchers(const read_txn& txn, const std::string& self, const signing_key& key, std::span<const std::string> nodes,
-                                           wall_ms now) {
-  // A node that is gone leads its clients to the others for 60 days at least; one that was removed is believed for 90 at most.
+std::vector<node_vouched> missing_vouchers(const read_txn& txn, const std::string& self, const signing_key& key,
+                                           std::span<const std::string> nodes, wall_ms now) {
+  // A node that is gone leads its clients to the others for 60 days at least; one that was removed is believed for 90
+  // at most.
   const wall_ms ends{value(now) + 90 * day_ms}, soon{value(now) + 60 * day_ms};
   const auto cluster = find_cluster(txn);
   std::vector<node_vouched> out;

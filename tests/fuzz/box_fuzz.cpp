@@ -1,4 +1,5 @@
-// The same bytes as a box, as what stands in one, and as a reader record. What parses comes out the same when it is made again.
+// The same bytes as a box, as what stands in one, and as a reader record. What parses comes out the same when it is
+// made again.
 #include "messages/envelope/box.hpp"
 
 #include <cstdlib>
@@ -10,7 +11,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   static const auto key = make_box_key({&mine.key, 1}).value();
   const bytes_view raw{data, size};
   static_cast<void>(open_box(raw, {}, {}, {&mine, 1}));
-  if (const auto contents = parse_box_contents(raw); contents && open_box(make_box(key, {}, {}, *contents), {}, {}, {&mine, 1}).value().contents != *contents)
+  if (const auto contents = parse_box_contents(raw);
+      contents && open_box(make_box(key, {}, {}, *contents), {}, {}, {&mine, 1}).value().contents != *contents)
     std::abort();
   if (const auto record = parse_reader(raw); record && !std::ranges::equal(encode(*record), raw))
     std::abort();

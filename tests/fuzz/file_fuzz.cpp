@@ -16,13 +16,15 @@ void require(bool condition) {
 
 /// Of a true file only its own blocks pass, wherever `change` is laid over them.
 void check_blocks(bytes_view change) {
-  static const auto tree = *file_tree::make({}, chunk_bytes + 5, [](std::uint32_t chunk) { return bytes(chunk == 0 ? chunk_bytes : 5); });
+  static const auto tree =
+      *file_tree::make({}, chunk_bytes + 5, [](std::uint32_t chunk) { return bytes(chunk == 0 ? chunk_bytes : 5); });
   const auto whole = *tree.read(0, tree.name().blocks());
   auto blocks = whole;
   const auto at = read_u32(change.data()) % whole.size();
   blocks.resize(std::max(at + change.size() - 4, change[0] % 2 == 0 ? whole.size() : 0));
   std::copy(change.begin() + 4, change.end(), blocks.begin() + static_cast<std::ptrdiff_t>(at));
-  const auto passed = block_checker{tree.name()}.check(0, blocks, [](std::uint32_t block, bytes_view content) { require(to_bytes(content) == *tree.read(block, 1)); });
+  const auto passed = block_checker{tree.name()}.check(
+      0, blocks, [](std::uint32_t block, bytes_view content) { require(to_bytes(content) == *tree.read(block, 1)); });
   require(passed ? as_text(whole).starts_with(as_text(blocks)) : blocks != whole);
 }
 
@@ -33,7 +35,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto card = cli::read_file_card(input)) {
     require(cli::read_file_card(as_bytes(to_json_text(*card))).value().stored() == card->stored());
     const auto name = cli::safe_file_name(card->name);
-    require(!name.empty() && name.size() < 240 && name[0] != '.' && name[0] != '-' && name.find_first_of(std::string{'/', '\n', '\0'}) == std::string::npos);
+    require(!name.empty() && name.size() < 240 && name[0] != '.' && name[0] != '-' &&
+            name.find_first_of(std::string{'/', '\n', '\0'}) == std::string::npos);
   }
   if (const auto request = websocket::read_plain_request(input))
     if (const auto range = read_range(request->range, size))

@@ -1,4 +1,5 @@
-// What a proxy says of its client, read as a connection reads it: never a byte beyond the header, and never without end.
+// What a proxy says of its client, read as a connection reads it: never a byte beyond the header, and never without
+// end.
 #include "actors/bridge/proxied.hpp"
 
 #include <cstdlib>
@@ -19,7 +20,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string list{as_text(all)};
   (void)proxied::read_forwarded_for(list, proxies);
   (void)parse_address_range(list);
-  if (proxied::read_forwarded_for(list + ", 192.0.2.7, 10.1.2.3", proxies) != boost::asio::ip::make_address("192.0.2.7"))
+  if (proxied::read_forwarded_for(list + ", 192.0.2.7, 10.1.2.3", proxies) !=
+      boost::asio::ip::make_address("192.0.2.7"))
     std::abort();
   return 0;
 }

@@ -30,13 +30,19 @@ def module_of(path):
 def find_problems(sources, order):
     modules = set(map(module_of, sources))
     problems = [f"{module} is not listed in ARCHITECTURE.md" for module in sorted(modules - set(order))]
-    problems += [f"{module} is listed in ARCHITECTURE.md and has no sources" for module in order if module not in modules]
-    problems += [f"{module} is listed twice in ARCHITECTURE.md" for module in sorted(modules) if order.count(module) > 1]
+    problems += [
+        f"{module} is listed in ARCHITECTURE.md and has no sources" for module in order if module not in modules
+    ]
+    problems += [
+        f"{module} is listed twice in ARCHITECTURE.md" for module in sorted(modules) if order.count(module) > 1
+    ]
     if problems:
         return problems
     for path, text in sorted(sources.items()):
         for name in re.findall(r'^#\s*include ["<]([^">]+)[">]', text, re.MULTILINE):
-            candidates = (posixpath.normpath(posixpath.join(base, name)) for base in (posixpath.dirname(path), *INCLUDE_PATH))
+            candidates = (
+                posixpath.normpath(posixpath.join(base, name)) for base in (posixpath.dirname(path), *INCLUDE_PATH)
+            )
             target = next((each for each in candidates if each in sources), path)
             if order.index(module_of(target)) > order.index(module_of(path)):
                 problems.append(f"{path} includes {target}, but {module_of(target)} is listed after {module_of(path)}")

@@ -17,10 +17,13 @@ namespace {
 constexpr std::int64_t accounts = 4, tellers = 3;
 constexpr std::uint64_t bank_operator = 900;
 
-permalink bank_actor(const char* kind, std::int64_t key) { return id_of_actor(kind + ("/" + bots::typed_key{key}.encoded())); }
+permalink bank_actor(const char* kind, std::int64_t key) {
+  return id_of_actor(kind + ("/" + bots::typed_key{key}.encoded()));
+}
 
 /// Of one table of all actors of a kind, by transfer.
-std::map<std::int64_t, std::int64_t> read_ledgers(const read_txn& txn, const char* kind, std::int64_t actors, const std::string& table) {
+std::map<std::int64_t, std::int64_t> read_ledgers(const read_txn& txn, const char* kind, std::int64_t actors,
+                                                  const std::string& table) {
   std::map<std::int64_t, std::int64_t> out;
   for (std::int64_t key = 0; key < actors; ++key)
     scan_actor_rows(txn, {bank::identity().id(), bank_actor(kind, key), table}, [&](const bot_row_change& row) {
@@ -62,9 +65,11 @@ void bank::act(const read_txn& txn) {
     const bool is_broken = !world_.lets_go() && how_.percent(40);
     deploy(std::string{how_.percent(50) ? "1" : "2"} + (is_broken ? " broken" : ""));
   } else if (const auto releases = read_releases(txn, identity().id()); what < 97 && !releases.empty()) {
-    operate(bot_ordered_entry({identity().id(), bot_order_given::kind::release, value(releases[how_.below(releases.size())].index), {}}));
+    operate(bot_ordered_entry(
+        {identity().id(), bot_order_given::kind::release, value(releases[how_.below(releases.size())].index), {}}));
   } else if (auto& last = clerks_.back(); last.is_known && !last.is_sending && !std::exchange(last.is_erased, true)) {
-    operate(forgetting_entry({.what = forgetting::kind::person, .node = "n0", .who = cast::get().of_bank(clerks_.size()).id()}));
+    operate(forgetting_entry(
+        {.what = forgetting::kind::person, .node = "n0", .who = cast::get().of_bank(clerks_.size()).id()}));
   }
 }
 
@@ -74,10 +79,11 @@ void bank::order_transfer(std::size_t clerk) {
   if (state.is_erased || std::exchange(state.is_sending, true))
     return;
   if (!state.is_known)
-    return world_.insist({who.identity_entry, false, true}, bank_operator + 1 + clerk, [&state](std::size_t, const entry_result&) {
-      state.is_known = true;
-      state.is_sending = false;
-    });
+    return world_.insist({who.identity_entry, false, true}, bank_operator + 1 + clerk,
+                         [&state](std::size_t, const entry_result&) {
+                           state.is_known = true;
+                           state.is_sending = false;
+                         });
   message_draft draft;
   draft.cluster = the_cluster;
   draft.author = who.id();
@@ -89,34 +95,43 @@ void bank::order_transfer(std::size_t clerk) {
   draft.body = to_bytes(as_bytes(text));
   const auto message = make_message(draft, state.tail).value();
   const auto entry = batch_entry(make_batch(who.sign, std::span{&message, 1}).value().serialised);
-  world_.insist({entry, false, true}, bank_operator + 1 + clerk, [this, clerk, id = last_id_](std::size_t, const entry_result& said) {
-    if (!said.outcomes.at(0).good())
-      throw finding("the order of a clerk was refused: " + std::string{name(said.outcomes.at(0).code)});
-    clerks_[clerk].is_sending = false;
-    acknowledged_[id] = clerk;
-  });
+  world_.insist({entry, false, true}, bank_operator + 1 + clerk,
+                [this, clerk, id = last_id_](std::size_t, const entry_result& said) {
+                  if (!said.outcomes.at(0).good())
+                    throw finding("the order of a clerk was refused: " + std::string{name(said.outcomes.at(0).code)});
+                  clerks_[clerk].is_sending = false;
+                  acknowledged_[id] = clerk;
+                });
 }
 
-/// Only the repaired release of its own version can resume a letter. While there are faults, the operator also tries others.
+/// Only the repaired release of its own version can resume a letter. While there are faults, the operator also tries
+/// others.
 void bank::tend_letters(const read_txn& txn) {
   const auto letters = read_dead_letters(txn, identity().id(), 0, SIZE_MAX);
   if (letters.empty())
     return;
   const auto& letter = letters[how_.below(letters.size())];
   const auto& error = letter.row.error;
-  const bool is_expected = error == "a bug" || error == bots::late_answer_error || error.starts_with("this version of the bot does not go on") ||
+  const bool is_expected = error == "a bug" || error == bots::late_answer_error ||
+                           error.starts_with("this version of the bot does not go on") ||
                            find_actor_name(txn, identity().id(), letter.row.user).starts_with("diary/");
   if (!is_expected)
     throw finding("the bank has a dead letter: " + error);
   if (error.starts_with("this version") && letter.row.attempts <= 2)
     throw finding("an invocation has not continued on its own release: " + error);
-  const auto order = [&](bot_order_given::kind what) { return bot_ordered_entry({identity().id(), what, letter.number, {}}); };
+  const auto order = [&](bot_order_given::kind what) {
+    return bot_ordered_entry({identity().id(), what, letter.number, {}});
+  };
   if (bots::is_rejection(error))
     return operate(order(bot_order_given::kind::drop));
   if (txn.count(table::letter_retries::ref) > 0)
     return;
-  const auto begun_on = find_invocation_of_letter(txn, identity().id(), letter.row.user, letter.number).value_or(invocation_row{}).release;
-  const auto version_of = [&](log_index release) { return bots::read_manifest(find_release(txn, identity().id(), release).value().manifest).version; };
+  const auto begun_on = find_invocation_of_letter(txn, identity().id(), letter.row.user, letter.number)
+                            .value_or(invocation_row{})
+                            .release;
+  const auto version_of = [&](log_index release) {
+    return bots::read_manifest(find_release(txn, identity().id(), release).value().manifest).version;
+  };
   const auto fitting = version_of(begun_on).substr(0, 1);
   if (version_of({}) != fitting && (world_.quiet() || ++repairs_ % 2 == 0))
     return deploy(fitting);
@@ -126,16 +141,18 @@ void bank::tend_letters(const read_txn& txn) {
 
 void bank::deploy(std::string_view version) {
   const auto manifest = bots::to_text(bank_release(version).manifest());
-  operate(bot_deployed_entry(testing::deployment_of(identity().version, "bank", manifest)), [this] { is_deployed_ = true; });
+  operate(bot_deployed_entry(testing::deployment_of(identity().version, "bank", manifest)),
+          [this] { is_deployed_ = true; });
 }
 
 void bank::operate(bytes entry, std::function<void()> then) {
   is_operating_ = true;
-  world_.insist({std::move(entry), false, true}, bank_operator, [this, then = std::move(then)](std::size_t, const entry_result&) {
-    is_operating_ = false;
-    if (then)
-      then();
-  });
+  world_.insist({std::move(entry), false, true}, bank_operator,
+                [this, then = std::move(then)](std::size_t, const entry_result&) {
+                  is_operating_ = false;
+                  if (then)
+                    then();
+                });
 }
 
 std::optional<bots::http_response> bank::pay(const bots::http_wanted& request) {
@@ -152,7 +169,8 @@ std::optional<bots::http_response> bank::pay(const bots::http_wanted& request) {
 std::optional<std::string> bank::find_unfinished(const read_txn& txn) const {
   if (!read_users_waiting(txn, identity().id(), {}, 1).empty())
     return "the bank has not read all orders";
-  for (const auto where : {table::mail::ref, table::dead_letters::ref, table::invocations::ref, table::begun_turns::ref, table::bot_timers::ref})
+  for (const auto where : {table::mail::ref, table::dead_letters::ref, table::invocations::ref, table::begun_turns::ref,
+                           table::bot_timers::ref})
     if (txn.last_with_prefix(where, identity().id().view()))
       return "the bank has rows in the table " + std::string{where.name};
   return std::nullopt;
@@ -161,16 +179,19 @@ std::optional<std::string> bank::find_unfinished(const read_txn& txn) const {
 void bank::check(const read_txn& txn) const {
   std::int64_t gained = 0;
   for (std::int64_t key = 0; key < accounts; ++key)
-    gained += ledger_amount(find_bot_memory(txn, identity().id(), bank_actor("account", key)).value_or(bot_memory{}).data);
+    gained +=
+        ledger_amount(find_bot_memory(txn, identity().id(), bank_actor("account", key)).value_or(bot_memory{}).data);
   if (gained != 0)
     throw finding("the accounts of the bank have gained " + std::to_string(gained) + " in total");
-  auto ended = read_ledgers(txn, "teller", tellers, "ended/"), debits = read_ledgers(txn, "account", accounts, "debits/");
+  auto ended = read_ledgers(txn, "teller", tellers, "ended/"),
+       debits = read_ledgers(txn, "account", accounts, "debits/");
   for (const auto& [id, clerk] : acknowledged_)
     if (ended[id] > 1 || (ended[id] == 0 && !clerks_[clerk].is_erased && !world_.lets_go()))
       throw finding("transfer " + std::to_string(id) + " has ended " + std::to_string(ended[id]) + " times");
   for (const auto& [id, key] : keys_)
     if (debits[id] != 1)
-      throw finding("the fee of transfer " + std::to_string(id) + " was paid, and its debit is booked " + std::to_string(debits[id]) + " times");
+      throw finding("the fee of transfer " + std::to_string(id) + " was paid, and its debit is booked " +
+                    std::to_string(debits[id]) + " times");
   scan<table::actor_rows>(txn, {}, [](const actor_row_key& key, const actor_row&) {
     return is_key_of_node(key.key) ? throw finding("the bank has left the journal row " + key.key) : true;
   });

@@ -1,6 +1,6 @@
 #pragma once
-// BANK: keyed actors in a run. Clerks order transfers while an operator deploys, rolls back, erases a clerk, and retries dead letters.
-// The program is bank_program.hpp, and the SDK runs it. At the end:
+// BANK: keyed actors in a run. Clerks order transfers while an operator deploys, rolls back, erases a clerk, and
+// retries dead letters. The program is bank_program.hpp, and the SDK runs it. At the end:
 //
 //   the accounts have gained nothing in total
 //   every acknowledged transfer has ended once, unless its clerk was erased or retention has deleted the order first
@@ -45,8 +45,8 @@ private:
   bool is_deployed_ = false, is_operating_ = false;
   std::array<clerk_state, 2> clerks_;
   std::int64_t last_id_ = 0;
-  std::map<std::int64_t, std::size_t> acknowledged_;  ///< transfer → clerk
-  std::map<std::int64_t, std::string> keys_;          ///< of the fees that were paid
+  std::map<std::int64_t, std::size_t> acknowledged_; ///< transfer → clerk
+  std::map<std::int64_t, std::string> keys_;         ///< of the fees that were paid
   std::uint64_t repairs_ = 0;
 };
 

@@ -37,7 +37,7 @@ dialogue run_transfer(context& c, bool checks_first, bool is_broken) {
       throw bots::error{"a bug"};
     co_await c.call("account", order.to, c.impersonal(text + " check"));
   } catch (const call_failed&) {
-    if (!is_debited)  // a debit that is late may still count
+    if (!is_debited) // a debit that is late may still count
       c.tell("account", order.from, c.impersonal(text + " undo"));
   }
   if (is_debited)
@@ -69,7 +69,8 @@ public:
       c.tell("teller", read_transfer(c.text()).id % 3, c.impersonal(c.text()));
       c.tell("diary", 0, c.text());
     });
-    actor_kind("diary").on_text([](context& c) { c.table<Ledger>("orders").put(read_transfer(c.text()).id, c.user()); });
+    actor_kind("diary").on_text(
+        [](context& c) { c.table<Ledger>("orders").put(read_transfer(c.text()).id, c.user()); });
     actor_kind("account").on_text([=](context& c) { book(c, is_second ? "charge" : "pay"); });
     auto& teller = actor_kind("teller");
     teller.on_text([=](context& c) { return run_transfer(c, is_second, is_broken); });
@@ -86,7 +87,8 @@ const bots::program& bank_release(std::string_view version) {
 }
 
 std::int64_t ledger_amount(bytes_view stored) {
-  return stored.empty() ? 0 : std::stoll(nlohmann::json::parse(bots::show_state(stored)).at("fields").value("amount", "0"));
+  return stored.empty() ? 0
+                        : std::stoll(nlohmann::json::parse(bots::show_state(stored)).at("fields").value("amount", "0"));
 }
 
 } // namespace signet::simulation

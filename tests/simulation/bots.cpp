@@ -26,9 +26,10 @@ bot_rules quick_rules() {
 } // namespace
 
 bot_seat::bot_seat(world& in, std::size_t node, std::uint64_t life, bank* runs)
-  : world_{in}, node_{node}, bank_{runs}, who_{runs != nullptr ? bank::identity() : cast::get().who(cast::bot)},
-    how_{in.seed(), runs != nullptr ? 64U : 63U, node * 1'000 + life}, reads_{in.store(node), who_.id(), who_.device()},
-    core_{who_.id(), the_cluster, who_.sign, reads_, how_, quick_rules()} {}
+    : world_{in}, node_{node}, bank_{runs}, who_{runs != nullptr ? bank::identity() : cast::get().who(cast::bot)},
+      how_{in.seed(), runs != nullptr ? 64U : 63U, node * 1'000 + life},
+      reads_{in.store(node), who_.id(), who_.device()}, core_{who_.id(), the_cluster, who_.sign,
+                                                              reads_,    how_,        quick_rules()} {}
 
 void bot_seat::turned(const shown& now, bool leads_surely) {
   const bool moved = std::exchange(applied_, now.applied) != now.applied;
@@ -93,10 +94,11 @@ void bot_seat::feed_later(micros after, bot_event event) {
 
 void bot_seat::carry_out(const propose_for_bot& order) {
   said_ = order.entry;
-  world_.ask(node_, {*order.entry}, [me = weak_from_this(), number = order.number](std::size_t, const result<entry_result>& said) {
-    if (auto self = me.lock())
-      self->feed(bot_answered{number, said});
-  });
+  world_.ask(node_, {*order.entry},
+             [me = weak_from_this(), number = order.number](std::size_t, const result<entry_result>& said) {
+               if (auto self = me.lock())
+                 self->feed(bot_answered{number, said});
+             });
 }
 
 void bot_seat::carry_out(const start_bot_host& order) {
@@ -120,14 +122,16 @@ void bot_seat::carry_out(const run_bot_turn& order) {
 
 void bot_seat::carry_out(const fetch_for_bot& order) {
   const auto answer = bank_->pay(order.wanted);
-  feed_later(how_.between(1, 80) * ms, answer ? bot_fetched{order.id, bot_fetched::kind::answered, bots::to_answer(*answer)}
-                                              : bot_fetched{order.id, bot_fetched::kind::away, "the service is away"});
+  feed_later(how_.between(1, 80) * ms,
+             answer ? bot_fetched{order.id, bot_fetched::kind::answered, bots::to_answer(*answer)}
+                    : bot_fetched{order.id, bot_fetched::kind::away, "the service is away"});
 }
 
 bots::turn_result bot_seat::run_bank(const bots::turn_request& asked, log_index release) {
-  return bots::run_turn(bank_release(reads_.program_of(release).value().version), asked, [&](auto, const auto& key, const auto& call) {
-    return bank_->is_printer_away() ? throw bots::error{"the printer is away"} : call(key);
-  });
+  return bots::run_turn(bank_release(reads_.program_of(release).value().version), asked,
+                        [&](auto, const auto& key, const auto& call) {
+                          return bank_->is_printer_away() ? throw bots::error{"the printer is away"} : call(key);
+                        });
 }
 
 void bot_seat::carry_out(const wake_bot_at& order) {

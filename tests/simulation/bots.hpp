@@ -1,7 +1,8 @@
 #pragma once
-// BOT SEAT: the product's bot core on one node, in one of its lives. Its program is played: it answers each message once, fails now and
-// then, and takes its process with it. While there are faults, a node believes at times that it leads, and old entries come again:
-// whatever they say, each message is answered once. The seat of the bank runs a real program.
+// BOT SEAT: the product's bot core on one node, in one of its lives. Its program is played: it answers each message
+// once, fails now and then, and takes its process with it. While there are faults, a node believes at times that it
+// leads, and old entries come again: whatever they say, each message is answered once. The seat of the bank runs a real
+// program.
 
 #include "actors/bots/bot_core.hpp"
 #include "actors/bots/stored_bot.hpp"
@@ -35,19 +36,19 @@ private:
 
   world& world_;
   std::size_t node_;
-  bank* bank_;  ///< null: this is the seat of the played bot
+  bank* bank_; ///< null: this is the seat of the played bot
   const character& who_;
   chance how_;
   stored_bot reads_;
   bot_core core_;
-  std::map<std::uint64_t, log_index> hosts_;  ///< with their releases
+  std::map<std::uint64_t, log_index> hosts_; ///< with their releases
   std::array<std::uint64_t, 4> orders_seen_{};
   std::deque<bot_event> events_;
   bool feeding_ = false, leads_ = false, believes_ = false;
-  std::uint64_t told_ = 0;  ///< in which term it leads, as it was told; 0: it does not
+  std::uint64_t told_ = 0; ///< in which term it leads, as it was told; 0: it does not
   std::uint64_t term_ = 0, wakes_ = 0;
   log_index applied_{};
-  shared_bytes said_;  ///< proposed last
+  shared_bytes said_; ///< proposed last
 };
 
 } // namespace signet::simulation

@@ -9,7 +9,7 @@ namespace signet::simulation {
 
 using namespace storage;
 
-// ---- decisions -------------------------------------------------------------------------------------------------------
+// ---- decisions ------------------------------------------------------------------------------------------------------
 
 void world::do_deed(const decision& planned) {
   if (healed_)
@@ -81,9 +81,7 @@ bool world::carry_out(const decision& d) {
     case deed::isolate:
       cut_groups([&](auto i, auto j) { return (d.x & 1 && j == d.a) || (d.x & 2 && i == d.a); }, d.lasts);
       break;
-    case deed::partition:
-      cut_groups([&](auto i, auto j) { return (d.a >> i & 1) != (d.a >> j & 1); }, d.lasts);
-      break;
+    case deed::partition: cut_groups([&](auto i, auto j) { return (d.a >> i & 1) != (d.a >> j & 1); }, d.lasts); break;
     case deed::one_way: cut_groups([&](auto i, auto j) { return i == d.a && j == d.b; }, d.lasts); break;
     case deed::half_open:
       ++between(d.a, d.b).muted;
@@ -93,20 +91,20 @@ bool world::carry_out(const decision& d) {
       // Node i has its place in a circle; the step is prime to every size drawn here.
       auto place = [&](std::size_t i) { return (i * (1 + d.a % (n - 1)) + d.a) % n; };
       cut_groups(
-        [&](auto i, auto j) {
-          auto apart = (place(i) + n - place(j)) % n;
-          return apart != 1 && apart != n - 1;
-        },
-        d.lasts);
+          [&](auto i, auto j) {
+            auto apart = (place(i) + n - place(j)) % n;
+            return apart != 1 && apart != n - 1;
+          },
+          d.lasts);
       break;
     }
     case deed::bridge:
       cut_groups(
-        [&](auto i, auto j) {
-          auto side = [&](std::size_t k) { return (k + n - d.a) % n <= n / 2; };
-          return i != d.a && j != d.a && side(i) != side(j);
-        },
-        d.lasts);
+          [&](auto i, auto j) {
+            auto side = [&](std::size_t k) { return (k + n - d.a) % n <= n / 2; };
+            return i != d.a && j != d.a && side(i) != side(j);
+          },
+          d.lasts);
       break;
     case deed::clog: between(d.a, d.b).held_until = now_ + d.lasts; break;
     case deed::hand_over:

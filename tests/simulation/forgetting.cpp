@@ -21,7 +21,9 @@ static bytes next_sealing(const environment& store) {
   static chance random{0x5ea1};
   static const testing::test_sealer sealer{random};
   const auto log = read_sealing(store.read(), sealer.key.public_half());
-  return log.cluster.is_zero() || !log.waits_since ? bytes{} : log.key_stands ? tree_head_entry(sealer.head(store)) : sealer.name(log.cluster);
+  return log.cluster.is_zero() || !log.waits_since ? bytes{}
+         : log.key_stands                          ? tree_head_entry(sealer.head(store))
+                                                   : sealer.name(log.cluster);
 }
 
 /// What operator, reaper and people do. Before level 2 it is refused.
@@ -32,12 +34,16 @@ void world::let_go() {
     return;
   chance dice{frame_.seed, 15, now_};
   const auto& who = cast::get().who(dice.below(cast::get().size()));
-  std::vector<forgetting> wanted{{.what = kind::step, .place = dice.percent(50) ? small_step_budget : step_budget, .until = true_time()}};
+  std::vector<forgetting> wanted{
+      {.what = kind::step, .place = dice.percent(50) ? small_step_budget : step_budget, .until = true_time()}};
   if (const auto txn = store(*leader).read(); read_lives(txn).rules == lives{}) {
     wanted.push_back({.what = kind::rules, .node = node_name(*leader), .rules = {1, 2, 1, 1, 0, folds() ? 1U : 0U}});
   } else {
     const auto place = dice.below(value(read_applied(txn).index));
-    if (const auto wish = settle_wish(txn, {.what = dice.percent(20) ? kind::inbox : kind::message, .who = who.id(), .device = who.device(), .place = place});
+    if (const auto wish = settle_wish(txn, {.what = dice.percent(20) ? kind::inbox : kind::message,
+                                            .who = who.id(),
+                                            .device = who.device(),
+                                            .place = place});
         wish && *wish)
       wanted.push_back(**wish);
   }

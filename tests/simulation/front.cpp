@@ -41,8 +41,8 @@ batch_answer answer_with(const digest& root, std::span<const outcome> outcomes, 
 } // namespace
 
 front::front(world& in, std::size_t node, std::uint64_t life)
-  : world_{in}, node_{node}, store_{in.store(node)}, key_{cast::get().who(node % cast::people).encrypt},
-    random_{in.seed(), 60, node * 1'000 + life} {
+    : world_{in}, node_{node}, store_{in.store(node)}, key_{cast::get().who(node % cast::people).encrypt},
+      random_{in.seed(), 60, node * 1'000 + life} {
   settings_.absolute_s = static_cast<std::uint32_t>(in.session_s());
   settings_.no_quorum_ms = 1'000;
 }
@@ -54,12 +54,12 @@ front::~front() {
 }
 
 front::connection::connection(front& at, std::uint64_t n, phone& whose)
-  : number{n}, far{whose}, reads{at.store_},
-    core{{{at.settings_, at.key_, the_cluster, channel_kind::tcp, std::nullopt, false}, at.random_, reads, at}} {}
+    : number{n}, far{whose}, reads{at.store_},
+      core{{{at.settings_, at.key_, the_cluster, channel_kind::tcp, std::nullopt, false}, at.random_, reads, at}} {}
 
 moment front::now() const { return world_.clock(node_); }
 
-// ---- connections -----------------------------------------------------------------------------------------------------
+// ---- connections ----------------------------------------------------------------------------------------------------
 
 std::uint64_t front::connect(phone& whose) {
   const auto number = world_.next_connection();
@@ -82,7 +82,7 @@ void front::step(std::uint64_t number, session_input input) {
     return;
   auto& c = *found->second;
   auto outputs = c.core.step(std::move(input), now());
-  c.reads.release();  // what follows reads, too
+  c.reads.release(); // what follows reads, too
   for (auto& one : outputs)
     std::visit([&](auto& what) { act(c, what); }, one);
   if (!c.core.finished())
@@ -114,7 +114,8 @@ void front::propose(bytes entry, bool from_reserve, bool idempotent, Then then) 
 }
 
 void front::act(connection& c, out::send& what) {
-  world_.at(world_.now() + 300, [&far = c.far, number = c.number, packet = std::move(what.packet)] { far.hear(number, packet); });
+  world_.at(world_.now() + 300,
+            [&far = c.far, number = c.number, packet = std::move(what.packet)] { far.hear(number, packet); });
 }
 void front::act(connection& c, out::close_link&) {
   world_.at(world_.now() + 300, [&far = c.far, number = c.number] { far.hung_up(number); });
@@ -126,29 +127,34 @@ void front::act(connection&, out::report& what) {
 void front::act(connection& c, out::verify& what) { post(c.number, in::verified{findings_of(what.task, key_)}, 100); }
 
 void front::act(connection& c, out::open_session& what) {
-  propose(session_opened_entry(what.opening), what.opening.identity.empty(), false,
-          [number = c.number](front& me, entry_outcome said) { me.post(number, in::opening_answered{std::move(said)}); });
+  propose(
+      session_opened_entry(what.opening), what.opening.identity.empty(), false,
+      [number = c.number](front& me, entry_outcome said) { me.post(number, in::opening_answered{std::move(said)}); });
 }
 void front::act(connection& c, out::renew_session& what) {
-  propose(session_renewed_entry(what.renewal), true, false,
-          [number = c.number](front& me, entry_outcome said) { me.post(number, in::renewal_answered{std::move(said)}); });
+  propose(session_renewed_entry(what.renewal), true, false, [number = c.number](front& me, entry_outcome said) {
+    me.post(number, in::renewal_answered{std::move(said)});
+  });
 }
 void front::act(connection& c, out::publish_identity& what) {
-  propose(identity_entry(what.version), false, true, [number = c.number, slot = what.slot](front& me, entry_outcome said) {
-    me.post(number, in::identity_answered{slot, std::move(said)});
-  });
+  propose(identity_entry(what.version), false, true,
+          [number = c.number, slot = what.slot](front& me, entry_outcome said) {
+            me.post(number, in::identity_answered{slot, std::move(said)});
+          });
 }
 
 void front::act(connection& c, out::erase& what) {
-  propose(forgetting_entry(what.wish), true, true, [number = c.number, slot = what.slot](front& me, const entry_outcome& said) {
-    const auto& [problem, applied, no_room] = said;
-    me.post(number, in::erasure_answered{slot, problem != ec::ok ? problem : applied.code});
-  });
+  propose(forgetting_entry(what.wish), true, true,
+          [number = c.number, slot = what.slot](front& me, const entry_outcome& said) {
+            const auto& [problem, applied, no_room] = said;
+            me.post(number, in::erasure_answered{slot, problem != ec::ok ? problem : applied.code});
+          });
 }
 
 /// As a sender does it.
 void front::act(connection& c, out::submit& what) {
-  const auto answer = [number = c.number, slot = what.slot, attempt = what.attempt](front& me, ec problem, batch_answer said) {
+  const auto answer = [number = c.number, slot = what.slot, attempt = what.attempt](front& me, ec problem,
+                                                                                    batch_answer said) {
     me.post(number, in::batch_answered{slot, attempt, problem, std::move(said)});
   };
   auto opened = unverified_batch::open(*what.batch.raw);
@@ -177,8 +183,8 @@ void front::act(connection& c, out::submit& what) {
   if (!verdict.anything_to_write)
     return answer(*this, ec::ok, answer_with(batch->root(), verdict.outcomes, links));
   propose(batch_entry(*what.batch.raw), verdict.maybe, true,
-          [author, answer, number = c.number, slot = what.slot, attempt = what.attempt, ticket = verdict.ticket, signer, links,
-           sent = std::make_shared<const verified_batch>(std::move(*batch)),
+          [author, answer, number = c.number, slot = what.slot, attempt = what.attempt, ticket = verdict.ticket, signer,
+           links, sent = std::make_shared<const verified_batch>(std::move(*batch)),
            judged = verdict.outcomes](front& me, const entry_outcome& said) {
             auto& gate = me.gates_.at(author);
             if (said.problem != ec::ok) {
@@ -201,7 +207,7 @@ void front::act(connection& c, out::submit& what) {
           });
 }
 
-// ---- who is attached, as the session registry keeps it ---------------------------------------------------------------
+// ---- who is attached, as the session registry keeps it --------------------------------------------------------------
 
 void front::act(connection& c, out::attach& what) {
   const auto who = name_of(what.key);
@@ -243,7 +249,8 @@ void front::act(connection& c, out::leave& what) {
   if (found != places_.end() && found->second.epoch > epoch)
     return;
   if (what.park_s > 0)
-    parked_.park(who, std::move(what.state), now().steady + (taken_over ? hand_over_ms : std::uint64_t{what.park_s} * 1000));
+    parked_.park(who, std::move(what.state),
+                 now().steady + (taken_over ? hand_over_ms : std::uint64_t{what.park_s} * 1000));
   if (!taken_over && (expired || what.park_s == 0 || what.reason == name(close_reason::revoked_key)))
     close_row(c.core.key(), epoch, std::string{what.reason});
   if (found != places_.end() && found->second.epoch == epoch)
@@ -300,7 +307,7 @@ void front::end_reader(std::optional<std::uint64_t> epoch) {
       post(each.connection, in::close{close_reason::inbox_taken});
 }
 
-// ---- what the log says -----------------------------------------------------------------------------------------------
+// ---- what the log says ----------------------------------------------------------------------------------------------
 
 void front::turned(const shown& now, bool leads_surely) {
   leads_ = leads_surely;
@@ -315,7 +322,8 @@ void front::read_log(log_index upto) {
   if (!connections_.empty()) {
     const auto txn = store_.read();
     for (auto i = next(read_); i <= upto; i = next(i))
-      if (const auto record = event_log::find(txn, i); record && record->type == static_cast<std::uint8_t>(raft::entry_type::command))
+      if (const auto record = event_log::find(txn, i);
+          record && record->type == static_cast<std::uint8_t>(raft::entry_type::command))
         all.push_back(news_of(record->payload, i));
   }
   read_ = upto;
@@ -346,7 +354,8 @@ void front::changed(const session_changed& what) {
       break;
     case session_changed::kind::closed:
       if (here != places_.end() && here->second.epoch == what.epoch)
-        if (const auto why = judge_standing(what.epoch, row, stored_reads{store_}.find_key(here->second.key.device), what.reason))
+        if (const auto why =
+                judge_standing(what.epoch, row, stored_reads{store_}.find_key(here->second.key.device), what.reason))
           post(here->second.connection, in::close{*why});
       break;
     case session_changed::kind::inbox_taken:
@@ -355,7 +364,7 @@ void front::changed(const session_changed& what) {
   }
 }
 
-// ---- what is written in batches --------------------------------------------------------------------------------------
+// ---- what is written in batches -------------------------------------------------------------------------------------
 
 void front::tick() {
   world_.on_node(node_, world_.now() + tick_every, [me = weak_from_this()] {
@@ -376,11 +385,12 @@ void front::write_closings() {
   if (closing_ || closings_.empty())
     return;
   closing_ = true;
-  propose(sessions_closed_entry(closings_), true, true, [count = closings_.size()](front& me, const entry_outcome& said) {
-    me.closing_ = false;
-    if (said.problem == ec::ok)
-      me.closings_.erase(me.closings_.begin(), me.closings_.begin() + static_cast<std::ptrdiff_t>(count));
-  });
+  propose(sessions_closed_entry(closings_), true, true,
+          [count = closings_.size()](front& me, const entry_outcome& said) {
+            me.closing_ = false;
+            if (said.problem == ec::ok)
+              me.closings_.erase(me.closings_.begin(), me.closings_.begin() + static_cast<std::ptrdiff_t>(count));
+          });
 }
 
 void front::act(connection&, out::move_cursor& what) {

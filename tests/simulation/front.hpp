@@ -1,7 +1,7 @@
 #pragma once
-// FRONT: what stands between people and the replica of one node, in one of its lives. Decided by the product: session cores, lane gates,
-// deliveries, the book of inbox readers, parked sessions. Played here: the actors around them, that is who asks whom, and what
-// becomes of it when time is up.
+// FRONT: what stands between people and the replica of one node, in one of its lives. Decided by the product: session
+// cores, lane gates, deliveries, the book of inbox readers, parked sessions. Played here: the actors around them, that
+// is who asks whom, and what becomes of it when time is up.
 
 #include "actors/sender/lane_gate.hpp"
 #include "actors/session/core.hpp"
@@ -91,7 +91,9 @@ private:
   void end_reader(std::optional<std::uint64_t> epoch);
   void read_log(log_index upto);
   void changed(const session_changed& what);
-  void close_row(const session_key& key, std::uint64_t epoch, std::string reason) { closings_.push_back({key, epoch, std::move(reason)}); }
+  void close_row(const session_key& key, std::uint64_t epoch, std::string reason) {
+    closings_.push_back({key, epoch, std::move(reason)});
+  }
   void tick();
   void write_closings();
   void gather_cursors();
@@ -110,9 +112,9 @@ private:
   parking_lot parked_{1'000};
   std::vector<session_closing> closings_;
   std::map<std::pair<permalink, public_key>, inbox_position> cursors_;
-  std::vector<std::function<void(front&)>> drained_;  ///< who wait until those are written
+  std::vector<std::function<void(front&)>> drained_; ///< who wait until those are written
   bool closing_ = false, moving_ = false, gathering_ = false, leads_ = false;
-  log_index read_{};  ///< the log, up to here
+  log_index read_{}; ///< the log, up to here
   std::uint64_t ticks_ = 0;
 };
 

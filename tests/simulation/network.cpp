@@ -9,7 +9,7 @@ namespace signet::simulation {
 
 using namespace storage;
 
-// ---- network ---------------------------------------------------------------------------------------------------------
+// ---- network --------------------------------------------------------------------------------------------------------
 
 void world::cut(std::size_t from, std::size_t to, int by) {
   auto& way = between(from, to);
@@ -36,7 +36,7 @@ void world::dial(std::size_t from, std::size_t to, micros after) {
     auto& mine = between(from, to);
     auto& x = nodes_[from];
     if (x.life != life)
-      return;  // its next life dials for itself
+      return; // its next life dials for itself
     mine.dialing = false;
     if (!x.software || !nodes_[to].software || !passable(from, to) || x.paused_until > now_ ||
         nodes_[to].paused_until > now_)
@@ -71,7 +71,7 @@ void world::lose_links_of(std::size_t node) {
     if (other == node)
       continue;
     auto& own = between(node, other);
-    own.up = own.dialing = false;  // what it has sent may still arrive
+    own.up = own.dialing = false; // what it has sent may still arrive
     auto& towards = between(other, node);
     at(now_ + (towards.life.percent(80) ? towards.life.between(1'000, 10'000) : 500 * ms),
        [=, this, connection = towards.connection] {

@@ -16,7 +16,7 @@ constexpr std::uint64_t spinning_turns = 3'000;
 
 } // namespace
 
-// ---- nodes -----------------------------------------------------------------------------------------------------------
+// ---- nodes ----------------------------------------------------------------------------------------------------------
 
 member_options world::options_of(const node& x) {
   member_options out;
@@ -60,8 +60,8 @@ void world::start_node(std::size_t number) {
   }
   auto seen = x.software->show();
   if (traced())
-    say(node_name(number) + " starts: term " + to_string(seen.term) + ", vote " + to_string(seen.voted_for) + ", applied " +
-        to_string(seen.applied));
+    say(node_name(number) + " starts: term " + to_string(seen.term) + ", vote " + to_string(seen.voted_for) +
+        ", applied " + to_string(seen.applied));
   note(x, seen);
   judge_.restarted(seen);
   wake(x, now_);
@@ -247,7 +247,7 @@ void world::release(node& x, std::uint64_t life, member::turned done) {
     x.bank->turned(seen, leads);
 }
 
-// ---- disks -----------------------------------------------------------------------------------------------------------
+// ---- disks ----------------------------------------------------------------------------------------------------------
 
 std::uint64_t world::stored_bytes(const node& x) { return std::filesystem::file_size(x.directory / "data.mdb"); }
 
@@ -276,7 +276,8 @@ void world::put_new_disk(node& x) {
   member::make_blank(options_of(x));
 }
 
-/// A log can do without a disk as long as, of each configuration that may decide, a majority of the voters still has theirs.
+/// A log can do without a disk as long as, of each configuration that may decide, a majority of the voters still has
+/// theirs.
 bool world::bears_loss_of(const node& lost) const {
   log_index decided{};
   for (const auto& x : nodes_)
@@ -300,7 +301,8 @@ bool world::bears_loss_of(const node& lost) const {
 
 /// False: that would be one too many.
 bool world::lose_disk(node& x, micros down_for) {
-  const bool another = std::any_of(nodes_.begin(), nodes_.end(), [&](const node& each) { return each.arriving && &each != &x; });
+  const bool another =
+      std::any_of(nodes_.begin(), nodes_.end(), [&](const node& each) { return each.arriving && &each != &x; });
   if (x.off || !bears_loss_of(x))
     return false;
   if (another)
@@ -312,7 +314,7 @@ bool world::lose_disk(node& x, micros down_for) {
   if (x.software)
     fell(x, down_for, "loses its disk");
   if (!x.arriving && x.wanted != station::out)
-    x.ordered = risen_;  // the cluster recovers it unasked
+    x.ordered = risen_; // the cluster recovers it unasked
   put_new_disk(x);
   at(now_ + down_for, [this, number = x.number] { start_node(number); });
   return true;
@@ -337,8 +339,8 @@ void world::roll_back(std::size_t number) {
   at(now_ + 20 * ms, [this, number] { start_node(number); });
 }
 
-/// All machines go, and everything they know with them but one backup: of the node whose log goes furthest, because what was acknowledged
-/// stands there. New ones are restored from it; who was waiting to be taken in waits again.
+/// All machines go, and everything they know with them but one backup: of the node whose log goes furthest, because
+/// what was acknowledged stands there. New ones are restored from it; who was waiting to be taken in waits again.
 bool world::move_house(micros down_for) {
   if (std::any_of(nodes_.begin(), nodes_.end(), [](const node& x) { return x.rolled_back; }))
     return false;
@@ -358,7 +360,7 @@ bool world::move_house(micros down_for) {
   const auto file = scratch_ / "backup";
   std::filesystem::remove(file);
   const auto there = furthest == nullptr ? std::set<std::string>{} : member::take_backup(options_of(*furthest), file);
-  if (there.empty()) {  // nothing has been applied yet
+  if (there.empty()) { // nothing has been applied yet
     for (auto& x : nodes_)
       start_node(x.number);
     return false;

@@ -20,7 +20,8 @@ bool world::take_in(node& x, station as) {
 
 /// Of three voters none goes: two are no better than one.
 bool world::take_out(node& x) {
-  const auto voters = std::count_if(nodes_.begin(), nodes_.end(), [](const node& each) { return each.wanted == station::voter && !each.arriving; });
+  const auto voters = std::count_if(nodes_.begin(), nodes_.end(),
+                                    [](const node& each) { return each.wanted == station::voter && !each.arriving; });
   if (x.wanted == station::out || !grown_ || (x.wanted == station::voter && voters <= 3))
     return false;
   x.wanted = station::out;
@@ -70,13 +71,15 @@ void world::hand_over_from(node& leader) {
 }
 
 bool world::install(node& x, bool older) {
-  const bool held_back = std::any_of(nodes_.begin(), nodes_.end(), [](const node& each) { return each.older && each.wanted == station::voter; });
+  const bool held_back = std::any_of(nodes_.begin(), nodes_.end(),
+                                     [](const node& each) { return each.older && each.wanted == station::voter; });
   if (x.off || x.older == older || (older && (!held_back || changes_wait())))
     return false;
   if (x.software)
     fell(x, 20 * ms, older ? "goes back to the release before" : "is upgraded");
   x.older = older;
-  for (const auto& other : nodes_) {  // nothing that the other program has said, or was to hear, outlives its connections
+  for (const auto& other :
+       nodes_) { // nothing that the other program has said, or was to hear, outlives its connections
     ++between(x.number, other.number).connection;
     lose_link(other.number, x.number);
   }
@@ -98,11 +101,14 @@ void world::note_orders(node& x, const shown& seen, const member::turned& done) 
   for (auto& each : nodes_) {
     for (const auto& order : picture.orders)
       if (order.node == node_name(each.number) && seen.applied == judge_.committed() &&
-          each.wanted == (order.what == member_order::kind::remove ? station::out : order.votes ? station::voter : station::standby))
+          each.wanted == (order.what == member_order::kind::remove ? station::out
+                          : order.votes                            ? station::voter
+                                                                   : station::standby))
         each.ordered = true;
     for (const auto& ended : done.changes)
-      if (ended.order.node == node_name(each.number) && !ended.outcome && ended.outcome.error().code == ec::configuration)
-        each.ordered = false;  // refused by name
+      if (ended.order.node == node_name(each.number) && !ended.outcome &&
+          ended.outcome.error().code == ec::configuration)
+        each.ordered = false; // refused by name
   }
 }
 
@@ -157,7 +163,7 @@ void world::operate() {
     if (member_now)
       return order(at_work, {member_order::kind::promote, place->node, false});
     if (listed)
-      continue;  // the leader recovers it by itself
+      continue; // the leader recovers it by itself
     if (x.software->joining())
       return order(at_work, {member_order::kind::add, node_name(x.number), x.wanted == station::voter && grown_});
     // Taken out before it could be taken in again: recovered once more, as `signet recover` does.

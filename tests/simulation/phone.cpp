@@ -30,13 +30,14 @@ void phone::publish_identities(std::size_t from) {
     connect();
     return write();
   }
-  world_.insist({cast::get().who(all[from]).identity_entry, false, true}, number_, [=, this](std::size_t, const entry_result&) {
-    world_.published[all[from]] = true;
-    publish_identities(from + 1);
-  });
+  world_.insist({cast::get().who(all[from]).identity_entry, false, true}, number_,
+                [=, this](std::size_t, const entry_result&) {
+                  world_.published[all[from]] = true;
+                  publish_identities(from + 1);
+                });
 }
 
-// ---- connections -----------------------------------------------------------------------------------------------------
+// ---- connections ----------------------------------------------------------------------------------------------------
 
 void phone::connect_after(micros pause) {
   connection_ = 0;
@@ -67,7 +68,8 @@ void phone::connect() {
   mqtt::connect packet;
   packet.version = number_ % 2 == 0 ? mqtt::protocol_version::v5 : mqtt::protocol_version::v311;
   packet.clean_start = chance_.percent(30);
-  subscribed_ = subscribed_ && std::exchange(answered_, false);  // a CONNECT without an answer may have begun a new session
+  subscribed_ =
+      subscribed_ && std::exchange(answered_, false); // a CONNECT without an answer may have begun a new session
   packet.keep_alive_s = 60;
   packet.client_id = claims.client_id;
   packet.user_name = me.id().hex();
@@ -114,21 +116,23 @@ void phone::hear(std::uint64_t connection, const mqtt::packet& packet) {
     return;
   heard_ = world_.now();
   if (world_.traced())
-    world_.say("phone " + std::to_string(number_) + " hears packet " + std::to_string(packet.index()) + " from " + node_name(node_) + "; has read " +
-               std::to_string(inbox_.size()) + ", waits for " + std::to_string(out_.size()));
+    world_.say("phone " + std::to_string(number_) + " hears packet " + std::to_string(packet.index()) + " from " +
+               node_name(node_) + "; has read " + std::to_string(inbox_.size()) + ", waits for " +
+               std::to_string(out_.size()));
   std::visit([this](const auto& what) { take(what); }, packet);
 }
 
 void phone::take(const mqtt::connack& packet) {
   if (mqtt::is_refusal(packet.code))
-    return;  // it hangs up, too
+    return; // it hangs up, too
   attached_ = answered_ = true;
   subscribed_ = subscribed_ && packet.session_present;
   if (!subscribed_) {
     mqtt::subscribe wanted;
     wanted.id = ++last_id_;
     for (const auto role : {topic_role::inbox, topic_role::receipts, topic_role::session})
-      wanted.filters.push_back({std::string{topic_of(role)}, mqtt::qos::at_least_once, false, false, mqtt::retain_handling::always});
+      wanted.filters.push_back(
+          {std::string{topic_of(role)}, mqtt::qos::at_least_once, false, false, mqtt::retain_handling::always});
     say(std::move(wanted));
   }
   for (auto& each : out_)
@@ -141,7 +145,7 @@ void phone::take(const mqtt::disconnect& packet) {
     throw finding("a client that keeps the rules is told: " + std::string{why.value_or("a protocol error")});
 }
 
-// ---- what it writes --------------------------------------------------------------------------------------------------
+// ---- what it writes -------------------------------------------------------------------------------------------------
 
 void phone::write() {
   if (world_.quiet())
@@ -199,15 +203,16 @@ void phone::take(const mqtt::puback& packet) {
   for (const auto& [n, own] : found->messages) {
     accepted_.emplace_back(found->lane, std::pair{n, own});
     if (!world_.up(node_) || world_.software(node_).joining())
-      continue;  // since it said so
+      continue; // since it said so
     const auto seen = world_.store(node_).read();
     const auto stands = find_message(seen, found->lane, n);
-    world_.judge().acknowledged_message(seen, found->lane, value(n), own, stands ? stands->index : log_index{}, found->floor);
+    world_.judge().acknowledged_message(seen, found->lane, value(n), own, stands ? stands->index : log_index{},
+                                        found->floor);
   }
   out_.erase(found);
 }
 
-// ---- what it reads ---------------------------------------------------------------------------------------------------
+// ---- what it reads --------------------------------------------------------------------------------------------------
 
 void phone::take(const mqtt::publish& packet) {
   if (role_of(packet.topic) == topic_role::inbox)
@@ -222,8 +227,9 @@ void phone::read_inbox(const mqtt::publish& packet) {
     const auto* reference = std::get_if<delivered_reference>(&item);
     if (reference && !(reference->gone && world_.lets_go()))
       throw finding("a short message is delivered by reference");
-    const auto messages = reference ? std::vector{delivered_message{reference->position, reference->index, {}, reference->link, {}, {}}}
-                                    : verify_bundle(std::get<unverified_bundle>(item));
+    const auto messages =
+        reference ? std::vector{delivered_message{reference->position, reference->index, {}, reference->link, {}, {}}}
+                  : verify_bundle(std::get<unverified_bundle>(item));
     if (!messages)
       throw finding("a delivery does not verify: " + render(messages.error()));
     for (const auto& each : *messages) {
@@ -245,7 +251,7 @@ void phone::read_inbox(const mqtt::publish& packet) {
   });
 }
 
-// ---- the end ---------------------------------------------------------------------------------------------------------
+// ---- the end --------------------------------------------------------------------------------------------------------
 
 bool phone::content(const environment& store) const {
   return out_.empty() && inbox_.size() == value(read_inbox_head(store.read(), cast::get().who(number_).id()));
@@ -259,7 +265,8 @@ void phone::check(const environment& store) const {
       throw finding("message " + to_string(message.first) + " got its PUBACK and does not stand");
   }
   std::size_t place = 0;
-  for (const auto& slice : storage::read_inbox(from, cast::get().who(number_).id(), inbox_position{1}, 1U << 20, 1U << 30)) {
+  for (const auto& slice :
+       storage::read_inbox(from, cast::get().who(number_).id(), inbox_position{1}, 1U << 20, 1U << 30)) {
     if (slice.is_folded()) {
       place += slice.leaves.size();
       continue;

@@ -1,9 +1,10 @@
 #pragma once
-// PHONE: a person with one device and an MQTT client. It attaches to any node with a fresh token, goes elsewhere when nothing is answered,
-// sends what was not acknowledged again with the identical bytes and in the same order, reads its inbox and acknowledges what it has read.
+// PHONE: a person with one device and an MQTT client. It attaches to any node with a fresh token, goes elsewhere when
+// nothing is answered, sends what was not acknowledged again with the identical bytes and in the same order, reads its
+// inbox and acknowledges what it has read.
 //
-// It keeps what it was told: a message that got its PUBACK stands; positions of its inbox come without gaps, and each holds the same
-// message whenever and wherever it is shown.
+// It keeps what it was told: a message that got its PUBACK stands; positions of its inbox come without gaps, and each
+// holds the same message whenever and wherever it is shown.
 
 #include "tests/simulation/world.hpp"
 
@@ -32,8 +33,8 @@ private:
     bytes raw;
     lane_id lane;
     std::vector<std::pair<lane_number, link>> messages;
-    log_index floor{};       ///< acknowledged to anybody before it was sent
-    mqtt::packet_id id = 0;  ///< on this connection; 0: not sent on it
+    log_index floor{};      ///< acknowledged to anybody before it was sent
+    mqtt::packet_id id = 0; ///< on this connection; 0: not sent on it
   };
   void publish_identities(std::size_t from);
   void connect();
@@ -56,15 +57,15 @@ private:
   std::size_t number_;
   chance chance_;
   std::uint64_t connection_ = 0, tokens_ = 0, tries_ = 0;
-  micros heard_ = 0;  ///< something of that connection
+  micros heard_ = 0; ///< something of that connection
   std::size_t node_ = 0;
   bool attached_ = false, answered_ = false, subscribed_ = false;
   mqtt::packet_id last_id_ = 0;
   std::map<permalink, lane_tail> tails_;
-  std::deque<sent> out_;                      ///< not acknowledged, oldest first
-  std::deque<mqtt::packet_id> unanswered_;    ///< publishes of this connection
+  std::deque<sent> out_;                   ///< not acknowledged, oldest first
+  std::deque<mqtt::packet_id> unanswered_; ///< publishes of this connection
   std::vector<std::pair<lane_id, std::pair<lane_number, link>>> accepted_;
-  std::vector<link> inbox_;                   ///< what each position holds, from 1 on
+  std::vector<link> inbox_; ///< what each position holds, from 1 on
 };
 
 } // namespace signet::simulation

@@ -24,7 +24,11 @@ struct forgetting_world : view_world {
     apply(cursors_entry(std::array{cursor_moved{bob.id(), device, inbox_position{position}}}));
   }
   std::string_view erase_as(const person& who, log_index at, std::uint32_t leaf = 0) {
-    return want({.what = kind::message, .who = who.id(), .device = who.device(), .message = load_batch(txn(), at).batch.link(leaf), .place = value(at)});
+    return want({.what = kind::message,
+                 .who = who.id(),
+                 .device = who.device(),
+                 .message = load_batch(txn(), at).batch.link(leaf),
+                 .place = value(at)});
   }
   /// How many steps it takes.
   int wait(std::uint64_t seconds, std::uint64_t budget = step_budget) {

@@ -13,7 +13,8 @@ struct stored_value {
 
 /// Of a small record, in every leaf page that holds a copy.
 inline std::vector<stored_value> find_on_disk(std::string_view file, log_index index) {
-  const auto node = std::string{"\0\0\12\0", 4}.append(as_text(storage::encode_key(storage::log_key{index}).view()));  // no flags, size of the key
+  const auto node = std::string{"\0\0\12\0", 4}.append(
+      as_text(storage::encode_key(storage::log_key{index}).view())); // no flags, size of the key
   std::vector<stored_value> out;
   for (auto at = file.find(node); at != file.npos; at = file.find(node, at + 1)) {
     std::uint32_t size = 0;

@@ -7,7 +7,8 @@
 
 namespace signet::testing {
 
-inline beginning_mark surveyed(const storage::read_txn& txn, log_index cut, std::size_t piece_bytes = storage::piece_bytes) {
+inline beginning_mark surveyed(const storage::read_txn& txn, log_index cut,
+                               std::size_t piece_bytes = storage::piece_bytes) {
   beginning_mark out{cut};
   storage::piece read;
   do

@@ -13,7 +13,8 @@ struct walk {
 };
 /// Walks the chain from the first record on, without throwing for what is damaged. `visit` sees
 /// every sound record. The first record must have index 1 and name nothing, unless `before` says what it follows.
-inline walk verify(const read_txn& txn, const head& before = {}, const std::function<void(const stored_record&)>& visit = {}) {
+inline walk verify(const read_txn& txn, const head& before = {},
+                   const std::function<void(const stored_record&)>& visit = {}) {
   walk out;
   out.last = before;
   try {

@@ -28,13 +28,19 @@ class Reader:
 
 
 def is_receipt_for(receipt, root, links):
-    return receipt["root"] == root.hex() and [line["link"] for line in receipt["outcomes"]] == [link.hex() for link in links]
+    return receipt["root"] == root.hex() and [line["link"] for line in receipt["outcomes"]] == [
+        link.hex() for link in links
+    ]
 
 
 def goes_on_from(known, shown):
     """Does a chain hold what a client has seen of it, or published?"""
-    return shown[:len(known)] == known
+    return shown[: len(known)] == known
 
 
 def is_seal_of(seal, asked, cluster):
-    return (seal["message"], seal["log"]["index"], seal["head"]["cluster"]) == (asked["message"], asked["index"], cluster)
+    return (seal["message"], seal["log"]["index"], seal["head"]["cluster"]) == (
+        asked["message"],
+        asked["index"],
+        cluster,
+    )

@@ -26,9 +26,13 @@ const auto cluster = filled<cluster_id>(0xc1);
 /// An author, with one device and a second one later.
 struct writer {
   signing_key update = seeded(81), device = seeded(82), second = seeded(83);
-  identity_version first = make_first_identity({{{key_purpose::update, &update}, {key_purpose::sign, &device}}, {}, {}}).value();
+  identity_version first =
+      make_first_identity({{{key_purpose::update, &update}, {key_purpose::sign, &device}}, {}, {}}).value();
   identity_version next =
-    make_next_identity(first, {{{key_purpose::update, &update}, {key_purpose::sign, &device}, {key_purpose::sign, &second}}, {}, {}}, update).value();
+      make_next_identity(
+          first, {{{key_purpose::update, &update}, {key_purpose::sign, &device}, {key_purpose::sign, &second}}, {}, {}},
+          update)
+          .value();
 
   message_draft draft(const std::string& text) const {
     message_draft out;
@@ -94,7 +98,11 @@ json receipts(const writer& who) {
     good.lines.push_back({{outcome_code::accepted, log_index{7}, {}}, each.link});
   json out = json::array();
   const auto add = [&](bool holds, const std::string& why, const receipt& said) {
-    out.push_back({{"check", "receipt"}, {"why", why}, {"batch", to_hex(sent.serialised)}, {"receipt", to_hex(make_receipt(said))}, {"holds", holds}});
+    out.push_back({{"check", "receipt"},
+                   {"why", why},
+                   {"batch", to_hex(sent.serialised)},
+                   {"receipt", to_hex(make_receipt(said))},
+                   {"holds", holds}});
   };
   add(true, "both messages accepted", good);
   auto wrong = good;
@@ -114,15 +122,25 @@ json receipts(const writer& who) {
 
 json identities(const writer& who) {
   const auto first = to_hex(who.first.serialised()), next = to_hex(who.next.serialised());
-  const auto other = make_next_identity(who.first, {{{key_purpose::update, &who.update}, {key_purpose::sign, &who.second}}, {}, {}}, who.update).value();
+  const auto other =
+      make_next_identity(who.first, {{{key_purpose::update, &who.update}, {key_purpose::sign, &who.second}}, {}, {}},
+                         who.update)
+          .value();
   json out = json::array();
-  const auto add = [&](const std::string& check, const std::string& why, std::vector<std::string> known, std::vector<std::string> shown, bool holds) {
-    out.push_back({{"check", check}, {"why", why}, {"permalink", who.first.permalink().hex()}, {"known", std::move(known)}, {"shown", std::move(shown)}, {"holds", holds}});
+  const auto add = [&](const std::string& check, const std::string& why, std::vector<std::string> known,
+                       std::vector<std::string> shown, bool holds) {
+    out.push_back({{"check", check},
+                   {"why", why},
+                   {"permalink", who.first.permalink().hex()},
+                   {"known", std::move(known)},
+                   {"shown", std::move(shown)},
+                   {"holds", holds}});
   };
   add("published", "the version that was published stands in the answer", {first, next}, {first, next}, true);
   add("published", "\"ok\", and the version that was to be published is missing", {first, next}, {first}, false);
   add("chain", "an identity that has changed since", {first}, {first, next}, true);
-  add("chain", "another second version than the one that is known", {first, next}, {first, to_hex(other.serialised())}, false);
+  add("chain", "another second version than the one that is known", {first, next}, {first, to_hex(other.serialised())},
+      false);
   add("chain", "the chain of nobody", {first}, {}, false);
   return out;
 }
@@ -130,7 +148,11 @@ json identities(const writer& who) {
 json seals(const json& seal) {
   json out = json::array();
   const auto add = [&](const std::string& why, const json& message, const json& index, bool holds) {
-    out.push_back({{"check", "seal"}, {"why", why}, {"asked", {{"index", index}, {"message", message}}}, {"seal", seal}, {"holds", holds}});
+    out.push_back({{"check", "seal"},
+                   {"why", why},
+                   {"asked", {{"index", index}, {"message", message}}},
+                   {"seal", seal},
+                   {"holds", holds}});
   };
   add("the seal of the message that was asked for", seal["message"], seal["log"]["index"], true);
   add("a good seal of another message", filled<link>(1).hex(), seal["log"]["index"], false);
@@ -141,8 +163,10 @@ json seals(const json& seal) {
 
 json client_vectors(const json& seal) {
   const writer who;
-  return {{"about", "All of this is well-formed and well signed. What does not hold is found out only by the check that is named: the table in "
-                    "section 13.1 of docs/protocol.md. Of `deliveries` with a `check` the last one does not hold. `known`: versions that the client "
+  return {{"about", "All of this is well-formed and well signed. What does not hold is found out only by the check "
+                    "that is named: the table in "
+                    "section 13.1 of docs/protocol.md. Of `deliveries` with a `check` the last one does not hold. "
+                    "`known`: versions that the client "
                     "has seen or made, `shown`: what the node answers"},
           {"reader", reader.hex()},
           {"cluster_id", cluster.hex()},

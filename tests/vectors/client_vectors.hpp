@@ -1,5 +1,6 @@
 #pragma once
-// tests/vectors/envelope/client.json: what a client is told in good form and well signed, and must not believe all the same.
+// tests/vectors/envelope/client.json: what a client is told in good form and well signed, and must not believe all the
+// same.
 
 #include <nlohmann/json.hpp>
 

@@ -20,7 +20,9 @@ class Chronicle:
     def follow(self) -> None:
         while not self.over.wait(0.5):
             for node in self.cluster.nodes:
-                with contextlib.suppress(AttributeError, OSError, ValueError, subprocess.SubprocessError):  # it is being killed, or damaged
+                with contextlib.suppress(
+                    AttributeError, OSError, ValueError, subprocess.SubprocessError
+                ):  # it is being killed, or damaged
                     if node.running():
                         self.read(node)
 

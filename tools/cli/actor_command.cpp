@@ -21,7 +21,8 @@ int list_actors(const bot_flags& flags, const common_flags& common) {
       if (common.json)
         print(each);
       else
-        std::cout << of_bots::text(each, "actor") << "  turn " << each["turn"] << "  " << of_bots::text(each, "status") << "  waiting " << each["waiting"] << "\n";
+        std::cout << of_bots::text(each, "actor") << "  turn " << each["turn"] << "  " << of_bots::text(each, "status")
+                  << "  waiting " << each["waiting"] << "\n";
     }
     after = (*page)["after"];
   }
@@ -46,17 +47,20 @@ int tail_actor(const bot_flags& flags, const permalink& who, const common_flags&
 
 auto order_actor(const char* what, const char* done) {
   return [=](const bot_flags& flags, const permalink& who, const common_flags& common) {
-    return of_bots::answer(flags, common, {{"do", what}, {"user", who.hex()}}, [=](const nlohmann::json&) { std::cout << done << "\n"; });
+    return of_bots::answer(flags, common, {{"do", what}, {"user", who.hex()}},
+                           [=](const nlohmann::json&) { std::cout << done << "\n"; });
   };
 }
 
 result<permalink> find_actor(const bot_flags& flags) {
   const auto who = id_of_actor(of_bots::encoded_key(flags.user));
-  return of_bots::ask(flags, {{"do", "conversation"}, {"user", who.hex()}}).and_then([&](const nlohmann::json& stands) -> result<permalink> {
-    if (!stands.contains("actor") && stands["turn"] == 0)
-      return fail(ec::not_found, "nobody has spoken to " + flags.user + "; signet actor list " + flags.bot + " names all");
-    return who;
-  });
+  return of_bots::ask(flags, {{"do", "conversation"}, {"user", who.hex()}})
+      .and_then([&](const nlohmann::json& stands) -> result<permalink> {
+        if (!stands.contains("actor") && stands["turn"] == 0)
+          return fail(ec::not_found,
+                      "nobody has spoken to " + flags.user + "; signet actor list " + flags.bot + " names all");
+        return who;
+      });
 }
 
 } // namespace
@@ -65,7 +69,8 @@ void add_actor_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<bot_flags>();
   auto* actor = app.add_subcommand("actor", "look into the keyed actors of a bot, and stop one")->require_subcommand(1);
   const auto of_bot = [&](const char* name, const char* help, const std::string& more, std::function<int()> run) {
-    auto* out = of_bots::add_subcommand(*actor, *flags, call, name, help, std::string{"signet actor "} + name + " clinic " + more, std::move(run));
+    auto* out = of_bots::add_subcommand(*actor, *flags, call, name, help,
+                                        std::string{"signet actor "} + name + " clinic " + more, std::move(run));
     out->add_option("BOT", flags->bot, "the bot")->required();
     return out;
   };
@@ -77,14 +82,16 @@ void add_actor_commands(CLI::App& app, invocation& call) {
     out->add_option("ACTOR", flags->user, "KIND/KEY, as list prints it")->required();
     return out;
   };
-  of_bot("list", "all actors that were spoken to", "day", [=, &call] { return list_actors(*flags, call.flags); })
-    ->add_option("KIND", flags->user, "of this kind alone");
+  of_bot("list", "all actors that were spoken to", "day", [=, &call] {
+    return list_actors(*flags, call.flags);
+  })->add_option("KIND", flags->user, "of this kind alone");
   auto* state = of_one("state", "what an actor remembers, whom it has called, and what waits", of_bots::show_one);
   state->add_option("--table", flags->table, "with 20 rows of this table")->option_text("NAME");
   state->add_option("--after", flags->after, "those behind this key")->option_text("KEY");
   auto* tail = of_one("tail", "the failures of an actor, and how it stands", tail_actor);
   tail->add_flag("-f,--follow", flags->follow, "again after each change, until interrupted");
-  of_one("stop", "begin no turn of this actor; its mail waits", order_actor("pause", "stopped: what has begun ends, mail waits"));
+  of_one("stop", "begin no turn of this actor; its mail waits",
+         order_actor("pause", "stopped: what has begun ends, mail waits"));
   of_one("resume", "let it go on", order_actor("resume", "it goes on"));
 }
 

@@ -23,10 +23,16 @@ public:
       return fail(ec::configuration, "this is a backup; signet restore checks it");
     if (from && from->locked() && !key_)
       key_ = read_operator_key(key_file_.empty() ? "-" : key_file_, "passphrase of this archive");
-    return from.and_then([&](auto& opened) { return opened.locked() ? key_.and_then([&](const operator_key& with) { return opened.unlock(with); }) : status{}; })
-      .and_then([&] {
-        return storage::read_archive(from->manifest().cluster, from->manifest().parts.size(), [&](std::size_t part) { return from->read(part); }, how);
-      });
+    return from
+        .and_then([&](auto& opened) {
+          return opened.locked() ? key_.and_then([&](const operator_key& with) { return opened.unlock(with); })
+                                 : status{};
+        })
+        .and_then([&] {
+          return storage::read_archive(
+              from->manifest().cluster, from->manifest().parts.size(),
+              [&](std::size_t part) { return from->read(part); }, how);
+        });
   }
 
 private:
@@ -35,15 +41,25 @@ private:
 };
 
 /// `after`: where the file before ends.
-void show_archive(const fs::path& file, const storage::archive_summary& what, std::uint64_t after, const common_flags& common) {
+void show_archive(const fs::path& file, const storage::archive_summary& what, std::uint64_t after,
+                  const common_flags& common) {
   const auto missing = what.head.size - std::min(what.head.size, after + what.records);
   if (common.json)
-    return print({{"file", fs::absolute(file).string()}, {"first", value(what.first)}, {"last", what.head.size}, {"records", what.records}, {"missing", missing},
-                  {"cluster", what.head.cluster.hex()}, {"sealing_key", what.head.key.hex()}, {"time_ms", value(what.head.time)}});
-  std::cout << harmless(file.string()) << "\n  " << what.records << " log records from " << value(what.first) << " to " << what.head.size << ", "
-            << what.signatures << " signatures\n  sealed at " << utc_text(value(what.head.time)) << " by " << what.head.key.hex() << "\n";
+    return print({{"file", fs::absolute(file).string()},
+                  {"first", value(what.first)},
+                  {"last", what.head.size},
+                  {"records", what.records},
+                  {"missing", missing},
+                  {"cluster", what.head.cluster.hex()},
+                  {"sealing_key", what.head.key.hex()},
+                  {"time_ms", value(what.head.time)}});
+  std::cout << harmless(file.string()) << "\n  " << what.records << " log records from " << value(what.first) << " to "
+            << what.head.size << ", " << what.signatures << " signatures\n  sealed at "
+            << utc_text(value(what.head.time)) << " by " << what.head.key.hex() << "\n";
   if (missing > 0)
-    std::cout << "  " << missing << " earlier records are not here: they were folded before they were archived, or stand in another file\n";
+    std::cout
+        << "  " << missing
+        << " earlier records are not here: they were folded before they were archived, or stand in another file\n";
 }
 
 struct archive_flags {
@@ -55,7 +71,8 @@ status archive(const archive_flags& flags, const common_flags& common) {
   storage::exit_on_map_fault(flags.data);
   std::error_code failed;
   if (!fs::is_directory(flags.directory, failed) || fs::exists(fs::path{flags.directory} / "data.mdb", failed))
-    return fail(ec::configuration, flags.directory + " is no directory for archives; make one, on another disk than the node's");
+    return fail(ec::configuration,
+                flags.directory + " is no directory for archives; make one, on another disk than the node's");
   auto unlocked = unlock_data(flags.data, common);
   if (!unlocked)
     return tl::make_unexpected(unlocked.error());
@@ -66,17 +83,23 @@ status archive(const archive_flags& flags, const common_flags& common) {
     unlocked->with = std::move(*with);
   }
   const auto files = archives_in(flags.directory);
-  const auto before = files.empty() ? storage::backup_manifest{} : storage::backup_reader::open(files.back()).map([](const auto& one) { return one.manifest(); });
+  const auto before =
+      files.empty() ? storage::backup_manifest{}
+                    : storage::backup_reader::open(files.back()).map([](const auto& one) { return one.manifest(); });
   if (!before)
     return tl::make_unexpected(before.error());
-  const storage::backup_options how{.data = flags.data, .file = fs::path{flags.directory} / fmt::format("signet-{:015}.archive", value(before->index) + 1),
-                                    .locked_with = unlocked->with ? &*unlocked->with : nullptr, .encrypted_by = unlocked->key};
-  return storage::write_archive(how, before->index, before->head, flags.contents).map([&](const storage::archive_summary& written) {
-    if (written.records > 0)
-      show_archive(how.file, written, value(before->index), common);
-    else
-      common.json ? print({{"records", 0}}) : void(std::cout << "nothing new is sealed\n");
-  });
+  const storage::backup_options how{.data = flags.data,
+                                    .file = fs::path{flags.directory} /
+                                            fmt::format("signet-{:015}.archive", value(before->index) + 1),
+                                    .locked_with = unlocked->with ? &*unlocked->with : nullptr,
+                                    .encrypted_by = unlocked->key};
+  return storage::write_archive(how, before->index, before->head, flags.contents)
+      .map([&](const storage::archive_summary& written) {
+        if (written.records > 0)
+          show_archive(how.file, written, value(before->index), common);
+        else
+          common.json ? print({{"records", 0}}) : void(std::cout << "nothing new is sealed\n");
+      });
 }
 
 } // namespace
@@ -104,22 +127,29 @@ int verify_archives(const std::vector<fs::path>& files, storage::archive_reading
     const auto read = opener.read(file, how);
     if (!read) {
       const int code = report({read.error().code, file.filename().string() + ": " + read.error().context}, common);
-      return read.error().code == ec::corrupt || read.error().code == ec::malformed ? static_cast<int>(storage::verify_level::needs_resync) : code;
+      return read.error().code == ec::corrupt || read.error().code == ec::malformed
+                 ? static_cast<int>(storage::verify_level::needs_resync)
+                 : code;
     }
     std::erase(how.checkpoints, before);
     show_archive(file, *read, before.size, common);
     before = read->head;
   }
   if (!how.heads.empty() || !how.checkpoints.empty())
-    return report({ec::not_found, "these files are sound, but none holds the record of a head that you named; name the whole directory"}, common);
+    return report(
+        {ec::not_found,
+         "these files are sound, but none holds the record of a head that you named; name the whole directory"},
+        common);
   common.json ? print({{"level", "clean"}}) : void(std::cout << paint(colour::green, "verify OK") << "\n");
   return exit_good;
 }
 
-status visit_archives(const std::vector<fs::path>& files, const decltype(storage::archive_reading::visit)& visit, const common_flags& common) {
+status visit_archives(const std::vector<fs::path>& files, const decltype(storage::archive_reading::visit)& visit,
+                      const common_flags& common) {
   archive_opener opener{common};
   bool more = true;
-  storage::archive_reading how{.visit = [&](log_index index, const storage::log_record& record) { return more = visit(index, record); }};
+  storage::archive_reading how{
+      .visit = [&](log_index index, const storage::log_record& record) { return more = visit(index, record); }};
   for (auto file = files.begin(); more && file != files.end(); ++file)
     if (const auto read = opener.read(*file, how); !read)
       return tl::make_unexpected(read.error());
@@ -128,11 +158,19 @@ status visit_archives(const std::vector<fs::path>& files, const decltype(storage
 
 void add_archive_command(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<archive_flags>();
-  auto* command = app.add_subcommand("archive", "keep log records before they are folded, in files that signet verify and signet log read for ever");
-  command->add_option("DIRECTORY", flags->directory, "gets one more file, with all that is sealed and not there yet")->required();
-  command->add_option("--data", flags->data, "the node's data directory; it may run")->capture_default_str()->option_text("DIR");
-  command->add_flag("--contents", flags->contents, "with messages, profiles, memories of bots and addresses: no erasure reaches them there");
-  command->add_option("--passphrase-file", flags->passphrase_file, "lock it with this; else it is locked as the node is")->check(not_empty())->option_text("FILE");
+  auto* command = app.add_subcommand(
+      "archive", "keep log records before they are folded, in files that signet verify and signet log read for ever");
+  command->add_option("DIRECTORY", flags->directory, "gets one more file, with all that is sealed and not there yet")
+      ->required();
+  command->add_option("--data", flags->data, "the node's data directory; it may run")
+      ->capture_default_str()
+      ->option_text("DIR");
+  command->add_flag("--contents", flags->contents,
+                    "with messages, profiles, memories of bots and addresses: no erasure reaches them there");
+  command
+      ->add_option("--passphrase-file", flags->passphrase_file, "lock it with this; else it is locked as the node is")
+      ->check(not_empty())
+      ->option_text("FILE");
   add_key_file(*command, call);
   add_json(*command, call);
   example(*command, "signet archive /var/archives/signet --data signet-data");

@@ -10,7 +10,9 @@ namespace signet::cli {
 std::vector<std::filesystem::path> archives_in(const std::filesystem::path& place);
 
 /// Exit codes are those of signet verify.
-int verify_archives(const std::vector<std::filesystem::path>& files, storage::archive_reading how, const common_flags& common);
-status visit_archives(const std::vector<std::filesystem::path>& files, const decltype(storage::archive_reading::visit)& visit, const common_flags& common);
+int verify_archives(const std::vector<std::filesystem::path>& files, storage::archive_reading how,
+                    const common_flags& common);
+status visit_archives(const std::vector<std::filesystem::path>& files,
+                      const decltype(storage::archive_reading::visit)& visit, const common_flags& common);
 
 } // namespace signet::cli

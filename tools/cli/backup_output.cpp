@@ -9,7 +9,8 @@ storage::backup_progress progress_on_terminal(const char* doing, const common_fl
   if (!is_terminal(2) || common.json)
     return nullptr;
   return [doing](std::uint64_t done, std::uint64_t total) {
-    std::cerr << "\r" << doing << " " << done << " of " << total << " log records" << (done == total ? "\n" : "") << std::flush;
+    std::cerr << "\r" << doing << " " << done << " of " << total << " log records" << (done == total ? "\n" : "")
+              << std::flush;
   };
 }
 
@@ -18,10 +19,16 @@ std::string head_text(const storage::backup_manifest& what) {
 }
 
 nlohmann::json manifest_json(const storage::backup_manifest& what) {
-  return {{"cluster", what.cluster.hex()}, {"node", what.node},       {"time_ms", value(what.time)},
-          {"index", value(what.index)},    {"head", what.head.hex()}, {"term", value(what.term)},
-          {"keys", what.holds_keys()},     {"locked", !what.lock.empty()},
-          {"file_bytes", what.size_bytes(storage::backup_part_kind::files)}, {"files_missing", what.files_missing},
+  return {{"cluster", what.cluster.hex()},
+          {"node", what.node},
+          {"time_ms", value(what.time)},
+          {"index", value(what.index)},
+          {"head", what.head.hex()},
+          {"term", value(what.term)},
+          {"keys", what.holds_keys()},
+          {"locked", !what.lock.empty()},
+          {"file_bytes", what.size_bytes(storage::backup_part_kind::files)},
+          {"files_missing", what.files_missing},
           {"complete", what.files_missing == 0}};
 }
 
@@ -35,7 +42,8 @@ std::vector<std::string> ids_of(std::span<const storage::file_row> files) {
 void list_missing_files(std::span<const storage::file_row> files) {
   constexpr std::size_t listed_max = 20;
   for (const auto& each : files.first(std::min(files.size(), listed_max)))
-    std::cerr << "  missing file " << each.name.id().hex() << ", " << each.name.size_bytes << " bytes, from " << each.name.owner.hex() << "\n";
+    std::cerr << "  missing file " << each.name.id().hex() << ", " << each.name.size_bytes << " bytes, from "
+              << each.name.owner.hex() << "\n";
   if (files.size() > listed_max)
     std::cerr << "  and " << files.size() - listed_max << " more; --json lists all\n";
 }

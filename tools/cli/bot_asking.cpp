@@ -18,7 +18,8 @@ result<json> ask(const bot_flags& flags, json what) {
   return ask_node(flags.data, "/bots", what.dump());
 }
 
-int answer(const bot_flags& flags, const common_flags& common, json what, const std::function<void(const json&)>& show) {
+int answer(const bot_flags& flags, const common_flags& common, json what,
+           const std::function<void(const json&)>& show) {
   auto said = ask(flags, std::move(what));
   if (!said)
     return report(said.error(), common);
@@ -38,10 +39,12 @@ std::uint64_t number(const json& from, const char* key) {
   return found != from.end() && found->is_number_unsigned() ? found->get<std::uint64_t>() : 0;
 }
 
-CLI::App* add_subcommand(CLI::App& to, bot_flags& flags, invocation& call, const char* name, const char* help, const std::string& shown,
-                         std::function<int()> run) {
+CLI::App* add_subcommand(CLI::App& to, bot_flags& flags, invocation& call, const char* name, const char* help,
+                         const std::string& shown, std::function<int()> run) {
   auto* out = to.add_subcommand(name, help);
-  out->add_option("--data", flags.data, "data directory of a running node of this machine")->capture_default_str()->option_text("DIR");
+  out->add_option("--data", flags.data, "data directory of a running node of this machine")
+      ->capture_default_str()
+      ->option_text("DIR");
   add_json(*out, call);
   example(*out, shown);
   out->callback([run = std::move(run), &call] { call.code = run(); });
@@ -119,7 +122,8 @@ namespace {
 result<json> ask_program(const bot_flags& flags, const json& state, result<bytes>& program) {
   if (program && program->empty())
     program = load_program(flags);
-  return program.and_then([&](const bytes& file) { return show_state(file, from_base64url(state.value("$bytes", "")).value_or(bytes{})); });
+  return program.and_then(
+      [&](const bytes& file) { return show_state(file, from_base64url(state.value("$bytes", "")).value_or(bytes{})); });
 }
 
 /// Fields in place of bytes; if that cannot be, "unreadable" says why.
@@ -127,7 +131,8 @@ void show_fields(const bot_flags& flags, json& conversation, result<bytes>& prog
   const auto state = conversation.value("state", json());
   if (!state.is_object() || !state.contains("$bytes"))
     return;
-  const auto shown = conversation.contains("shown") ? result<json>{conversation["shown"]} : ask_program(flags, state, program);
+  const auto shown =
+      conversation.contains("shown") ? result<json>{conversation["shown"]} : ask_program(flags, state, program);
   conversation.erase("shown");
   if (!shown || shown->contains("unreadable")) {
     conversation["unreadable"] = shown ? text(*shown, "unreadable") : shown.error().context;
@@ -139,7 +144,8 @@ void show_fields(const bot_flags& flags, json& conversation, result<bytes>& prog
 }
 
 void show_conversation(const json& what) {
-  std::cout << "turn " << number(what, "turn") << "  " << text(what, "status") << "  waiting messages " << number(what, "waiting");
+  std::cout << "turn " << number(what, "turn") << "  " << text(what, "status") << "  waiting messages "
+            << number(what, "waiting");
   if (const auto attempts = number(what, "attempts"); attempts > 0)
     std::cout << "  failed attempts " << attempts;
   if (what.contains("letter"))
@@ -159,13 +165,16 @@ void show_conversation(const json& what) {
   std::cout << "  state " << type << (type.empty() ? "" : " ") << harmless(what.value("state", json()).dump())
             << (unreadable.empty() ? "" : "  not readable: " + unreadable) << "\n";
   for (const auto& row : what.value("rows", json::array()))
-    std::cout << "  row " << text(row, "key") << "  " << harmless(row["state"].dump()) << (row["about"].is_null() ? "" : "  about " + text(row, "about")) << "\n";
+    std::cout << "  row " << text(row, "key") << "  " << harmless(row["state"].dump())
+              << (row["about"].is_null() ? "" : "  about " + text(row, "about")) << "\n";
 }
 
 } // namespace
 
 int show_one(const bot_flags& flags, const permalink& who, const common_flags& common) {
-  auto said = ask(flags, {{"do", "conversation"}, {"user", who.hex()}, {"table", flags.table}, {"after", encoded_key(flags.after)}});
+  auto said =
+      ask(flags,
+          {{"do", "conversation"}, {"user", who.hex()}, {"table", flags.table}, {"after", encoded_key(flags.after)}});
   if (!said)
     return report(said.error(), common);
   result<bytes> program;

@@ -15,14 +15,15 @@ struct bot_flags {
 
 result<nlohmann::json> ask(const bot_flags& flags, nlohmann::json what);
 /// Asks, and shows the answer as JSON or through `show`.
-int answer(const bot_flags& flags, const common_flags& common, nlohmann::json what, const std::function<void(const nlohmann::json&)>& show);
+int answer(const bot_flags& flags, const common_flags& common, nlohmann::json what,
+           const std::function<void(const nlohmann::json&)>& show);
 /// Harmless on a terminal.
 std::string text(const nlohmann::json& from, const char* key);
 std::uint64_t number(const nlohmann::json& from, const char* key);
 
 /// With --data and --json.
-CLI::App* add_subcommand(CLI::App& to, bot_flags& flags, invocation& call, const char* name, const char* help, const std::string& shown,
-                         std::function<int()> run);
+CLI::App* add_subcommand(CLI::App& to, bot_flags& flags, invocation& call, const char* name, const char* help,
+                         const std::string& shown, std::function<int()> run);
 
 /// The program that runs now.
 result<bytes> load_program(const bot_flags& flags);

@@ -17,14 +17,16 @@ struct bot_config_flags : of_bots::bot_flags {
 result<std::string> read_bot_secret(const std::string& source) {
   constexpr std::size_t bytes_max = 64UL * 1024;
   if (source != "-" && !source.starts_with('@'))
-    return fail(ec::configuration, "others can read a command line: say --secret NAME=- for standard input, or NAME=@FILE");
-  std::string typed(source == "-" ? 2 * bytes_max + 2 : 0, 0);  // the node refuses what is cut here
+    return fail(ec::configuration,
+                "others can read a command line: say --secret NAME=- for standard input, or NAME=@FILE");
+  std::string typed(source == "-" ? 2 * bytes_max + 2 : 0, 0); // the node refuses what is cut here
   typed.resize(static_cast<std::size_t>(std::cin.read(typed.data(), std::ssize(typed)).gcount()));
   if (source == "-" && std::ferror(stdin) != 0)
     return fail(ec::io, "cannot read the secret from standard input; nothing was changed");
-  return (source == "-" ? to_bytes(as_utf8(as_bytes(typed)).view()) : read_saved_text(source.substr(1), bytes_max)).map([](const bytes& raw) {
-    return std::string{as_text(raw).substr(0, as_text(raw).find_last_not_of("\r\n") + 1)};
-  });
+  return (source == "-" ? to_bytes(as_utf8(as_bytes(typed)).view()) : read_saved_text(source.substr(1), bytes_max))
+      .map([](const bytes& raw) {
+        return std::string{as_text(raw).substr(0, as_text(raw).find_last_not_of("\r\n") + 1)};
+      });
 }
 
 void print_bot_settings(const nlohmann::json& all) {
@@ -35,7 +37,8 @@ void print_bot_settings(const nlohmann::json& all) {
 }
 
 int configure_bot(const bot_config_flags& flags, const common_flags& common) {
-  nlohmann::json request{{"do", "configure"}, {"unset", flags.unset}, {"hosts", flags.hosts}, {"addresses", flags.addresses}};
+  nlohmann::json request{
+      {"do", "configure"}, {"unset", flags.unset}, {"hosts", flags.hosts}, {"addresses", flags.addresses}};
   for (const bool secret : {false, true})
     for (const auto& word : secret ? flags.secrets : flags.set) {
       const auto end = word.find('=');
@@ -48,16 +51,18 @@ int configure_bot(const bot_config_flags& flags, const common_flags& common) {
     }
   if (flags.set.size() + flags.secrets.size() + flags.unset.size() + flags.hosts.size() + flags.addresses.size() == 0)
     return of_bots::answer(flags, common, {{"do", "settings"}}, print_bot_settings);
-  return of_bots::answer(flags, common, request, [](const nlohmann::json&) { std::cout << "changed; it holds from the next turn on\n"; });
+  return of_bots::answer(flags, common, request,
+                         [](const nlohmann::json&) { std::cout << "changed; it holds from the next turn on\n"; });
 }
 
 } // namespace
 
 void add_bot_config(CLI::App& bot, invocation& call) {
   auto flags = std::make_shared<bot_config_flags>();
-  auto* config = of_bots::add_subcommand(bot, *flags, call, "config", "show or change the settings of a bot, and the hosts that it may ask",
-                                         "signet bot config rates currency=EUR --secret token=- --allow-host api.example.com",
-                                         [=, &call] { return configure_bot(*flags, call.flags); });
+  auto* config = of_bots::add_subcommand(
+      bot, *flags, call, "config", "show or change the settings of a bot, and the hosts that it may ask",
+      "signet bot config rates currency=EUR --secret token=- --allow-host api.example.com",
+      [=, &call] { return configure_bot(*flags, call.flags); });
   config->add_option("NAME", flags->bot, "the bot")->required();
   config->add_option("SETTINGS", flags->set, "KEY=VALUE, for c.config(KEY)");
   const auto many = [&](const char* name, std::vector<std::string>& into, const char* shown, const char* help) {

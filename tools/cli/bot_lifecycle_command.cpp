@@ -22,27 +22,31 @@ int move_invocations(const lifecycle_flags& flags, const common_flags& common) {
     return report({ec::configuration, "say which invocations to move: --actor KIND/KEY, --user WHO, or --all"}, common);
   nlohmann::json request{{"do", "move"}, {"index", flags.bot.release}, {"from", flags.from}};
   if (!flags.bot.all) {
-    const auto who = flags.actor.empty() ? home::find(common.home).resolve(flags.bot.user) : id_of_actor(of_bots::encoded_key(flags.actor));
+    const auto who = flags.actor.empty() ? home::find(common.home).resolve(flags.bot.user)
+                                         : id_of_actor(of_bots::encoded_key(flags.actor));
     if (!who)
       return report(who.error(), common);
     request["user"] = who->hex();
   }
   return of_bots::answer(flags.bot, common, std::move(request), [&](const nlohmann::json& said) {
-    std::cout << "invocations moved to release " << of_bots::number(said, "release") << ": " << of_bots::number(said, "moved")
-              << "\n  One whose journal does not match that release becomes a dead letter: signet bot dead-letters " << flags.bot.bot << "\n";
+    std::cout << "invocations moved to release " << of_bots::number(said, "release") << ": "
+              << of_bots::number(said, "moved")
+              << "\n  One whose journal does not match that release becomes a dead letter: signet bot dead-letters "
+              << flags.bot.bot << "\n";
   });
 }
 
 void print_holdings(std::ostream& out, const nlohmann::json& holdings) {
-  constexpr std::array<std::pair<const char*, const char*>, 9> lines{{{"messages", "messages that it has not handled"},
-                                                                      {"mail", "tells and calls that it has not handled"},
-                                                                      {"invocations", "suspended handlers"},
-                                                                      {"timers", "timers"},
-                                                                      {"dead_letters", "dead letters"},
-                                                                      {"states", "states of users and actors"},
-                                                                      {"rows", "rows of tables"},
-                                                                      {"settings", "settings, secrets and grants"},
-                                                                      {"releases", "releases"}}};
+  constexpr std::array<std::pair<const char*, const char*>, 9> lines{
+      {{"messages", "messages that it has not handled"},
+       {"mail", "tells and calls that it has not handled"},
+       {"invocations", "suspended handlers"},
+       {"timers", "timers"},
+       {"dead_letters", "dead letters"},
+       {"states", "states of users and actors"},
+       {"rows", "rows of tables"},
+       {"settings", "settings, secrets and grants"},
+       {"releases", "releases"}}};
   for (const auto& [key, meaning] : lines)
     out << "  " << meaning << ": " << of_bots::number(holdings, key) << "\n";
 }
@@ -69,14 +73,17 @@ int remove_deployed_bot(const lifecycle_flags& flags, const common_flags& common
   while (said)
     said = of_bots::ask(flags.bot, {{"do", "remove"}});
   if (said.error().code != ec::not_found)
-    return report({said.error().code, said.error().context + "; the removal may have begun, so give the same command again"}, common);
+    return report(
+        {said.error().code, said.error().context + "; the removal may have begun, so give the same command again"},
+        common);
   if (common.json) {
     print({{"bot", name}, {"deleted", *holdings}});
     return exit_good;
   }
   std::cout << name << " is removed. Deleted:\n";
   print_holdings(std::cout, *holdings);
-  std::cout << "Messages to it are refused. Deploying the name again starts an empty bot with the same identity and owner.\n";
+  std::cout
+      << "Messages to it are refused. Deploying the name again starts an empty bot with the same identity and owner.\n";
   return exit_good;
 }
 
@@ -84,18 +91,25 @@ int remove_deployed_bot(const lifecycle_flags& flags, const common_flags& common
 
 void add_bot_lifecycle(CLI::App& bot, invocation& call) {
   auto flags = std::make_shared<lifecycle_flags>();
-  auto* move = of_bots::add_subcommand(bot, flags->bot, call, "move", "let invocations that are pinned to a release continue on another one",
-                                       "signet bot move bank --actor teller/7", [=, &call] { return move_invocations(*flags, call.flags); });
+  auto* move = of_bots::add_subcommand(
+      bot, flags->bot, call, "move", "let invocations that are pinned to a release continue on another one",
+      "signet bot move bank --actor teller/7", [=, &call] { return move_invocations(*flags, call.flags); });
   move->add_option("NAME", flags->bot.bot, "the bot")->required();
-  move->add_option("--actor", flags->actor, "the invocation of this actor")->check(not_empty())->option_text("KIND/KEY");
-  move->add_option("--user", flags->bot.user, "that of this conversation: a name that this home knows, or a permalink")->check(not_empty())->option_text("WHO");
+  move->add_option("--actor", flags->actor, "the invocation of this actor")
+      ->check(not_empty())
+      ->option_text("KIND/KEY");
+  move->add_option("--user", flags->bot.user, "that of this conversation: a name that this home knows, or a permalink")
+      ->check(not_empty())
+      ->option_text("WHO");
   move->add_flag("--all", flags->bot.all, "all pinned invocations");
   move->add_option("--from", flags->from, "only those that are pinned to this release")->option_text("N");
-  move->add_option("--release", flags->bot.release, "the release to move them to; without it, the one that runs")->option_text("N");
+  move->add_option("--release", flags->bot.release, "the release to move them to; without it, the one that runs")
+      ->option_text("N");
   add_home(*move, call);
 
-  auto* remove = of_bots::add_subcommand(bot, flags->bot, call, "remove", "delete a bot with its state, its waiting work and its releases",
-                                         "signet bot remove greeter", [=, &call] { return remove_deployed_bot(*flags, call.flags); });
+  auto* remove = of_bots::add_subcommand(
+      bot, flags->bot, call, "remove", "delete a bot with its state, its waiting work and its releases",
+      "signet bot remove greeter", [=, &call] { return remove_deployed_bot(*flags, call.flags); });
   remove->add_option("NAME", flags->bot.bot, "the bot")->required();
   remove->add_flag("--yes", flags->yes, "do not ask for confirmation");
 }

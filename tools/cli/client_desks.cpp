@@ -10,7 +10,8 @@ namespace {
 error desk_refusal(const nlohmann::json& answer) {
   for (auto code = ec::malformed; code <= ec::behind; code = static_cast<ec>(static_cast<int>(code) + 1))
     if (answer["error"] == std::string{name(code)})
-      return {code, answer.contains("detail") && answer["detail"].is_string() ? answer["detail"].get<std::string>() : ""};
+      return {code,
+              answer.contains("detail") && answer["detail"].is_string() ? answer["detail"].get<std::string>() : ""};
   return {ec::unknown_outcome, "the node answers " + answer.dump()};
 }
 
@@ -58,7 +59,8 @@ result<client::desk_answer> client::answer_to(std::uint64_t id) {
 result<client::desk_answer> client::ask_desk(const std::string& desk, const nlohmann::json& request) {
   for (const auto until = in(options_.patience);; std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
     auto out = post(desk, request).and_then([&](std::uint64_t id) { return answer_to(id); });
-    if (out || (out.error().code != ec::rate_limited && out.error().code != ec::overloaded) || std::chrono::steady_clock::now() > until)
+    if (out || (out.error().code != ec::rate_limited && out.error().code != ec::overloaded) ||
+        std::chrono::steady_clock::now() > until)
       return out;
   }
 }

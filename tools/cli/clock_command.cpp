@@ -26,7 +26,8 @@ int show(const std::string& data, const common_flags& common) {
             << "this machine says  " << time_text(clock, "machine_ms")
             << (clock.value("synchronised", false) ? "" : "  (nothing keeps it right)") << "\n";
   for (const auto& other : clock.value("others", json::array()))
-    std::cout << harmless(other.value("node", "")) << " is " << std::lround(other.value("machine_ahead_s", 0.0)) << " s ahead\n";
+    std::cout << harmless(other.value("node", "")) << " is " << std::lround(other.value("machine_ahead_s", 0.0))
+              << " s ahead\n";
   if (clock.value("asks", false))
     std::cout << paint(colour::red, "which is right?")
               << "  If it is that of this machine: signet clock accept. Else set it: timedatectl\n";
@@ -59,7 +60,8 @@ void add_clock_commands(CLI::App& app, invocation& call) {
     if (clock->get_subcommands().empty())
       call.code = show(*data, call.flags);
   });
-  auto* accepted = clock->add_subcommand("accept", "say that the clock of this machine is right, however far it has jumped");
+  auto* accepted =
+      clock->add_subcommand("accept", "say that the clock of this machine is right, however far it has jumped");
   add_data(*accepted);
   example(*accepted, "signet clock accept --data signet-data");
   accepted->callback([=, &call] { call.code = accept(*data, call.flags); });

@@ -1,11 +1,11 @@
 // signet compact: the store of a node in a new file, which has no free pages, and keys for its rows.
 
 #include "actors/replica/operator_desk.hpp"
+#include "storage/compaction/rewriting.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/lmdb/store_files.hpp"
 #include "storage/setup/encryption.hpp"
 #include "storage/tables/tables.hpp"
-#include "storage/compaction/rewriting.hpp"
 #include "storage/views/level.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
@@ -19,21 +19,26 @@ namespace {
 
 /// Before that the release before must be able to open it again.
 result<bool> has_risen(const storage::rewriting_options& of) {
-  return storage::environment::open({.directory = of.data, .read_only = true, .encrypted_by = of.from}, storage::all_tables())
-    .map([](const auto& store) { return storage::find_level(store->read()) > level_first; });
+  return storage::environment::open({.directory = of.data, .read_only = true, .encrypted_by = of.from},
+                                    storage::all_tables())
+      .map([](const auto& store) { return storage::find_level(store->read()) > level_first; });
 }
 
 status compact_at_rest(const std::filesystem::path& data, const common_flags& common) {
   storage::exit_on_map_fault(data);
-  return may_change(data).and_then([&] { return unlock_data(data, common); }).and_then([&](const unlocked_data& unlocked) {
-    storage::rewriting_options how{.data = data, .from = unlocked.key, .to = unlocked.key, .progress = rewriting_progress(common)};
-    return has_risen(how).and_then([&](bool risen) {
-      how.adds_row_keys = risen;
-      if (!risen)
-        std::cerr << "signet: not all nodes have run this release yet. If contents shall leave no trace here, compact again when they have\n";
-      return storage::rewrite_store(how);
-    });
-  });
+  return may_change(data)
+      .and_then([&] { return unlock_data(data, common); })
+      .and_then([&](const unlocked_data& unlocked) {
+        storage::rewriting_options how{
+            .data = data, .from = unlocked.key, .to = unlocked.key, .progress = rewriting_progress(common)};
+        return has_risen(how).and_then([&](bool risen) {
+          how.adds_row_keys = risen;
+          if (!risen)
+            std::cerr << "signet: not all nodes have run this release yet. If contents shall leave no trace here, "
+                         "compact again when they have\n";
+          return storage::rewrite_store(how);
+        });
+      });
 }
 
 /// The node does it, also if this command ends.
@@ -46,16 +51,19 @@ status wait_for_node(const std::string& data, result<nlohmann::json> said, const
       progress(said->at("rows_done"), said->at("rows"));
   }
   if (said && said->at("rows") == 0)
-    return fail(ec::unknown_outcome, "the node has started anew, or is no member yet; its store is whole. Type it again");
+    return fail(ec::unknown_outcome,
+                "the node has started anew, or is no member yet; its store is whole. Type it again");
   return said.map([](const auto&) {});
 }
 
-/// The old file holds the keys of its rows until the node has overwritten it, which waits for processes that still read it.
+/// The old file holds the keys of its rows until the node has overwritten it, which waits for processes that still read
+/// it.
 void wait_for_shredding(const std::string& data) {
   constexpr int looks_max = 100;
   for (int looks = 0; storage::has_replaced_file(data); ++looks) {
     if (looks == looks_max)
-      return void(std::cerr << "signet: the old data file is not overwritten and released yet; the node does that, and signet status names it until then\n");
+      return void(std::cerr << "signet: the old data file is not overwritten and released yet; the node does that, and "
+                               "signet status names it until then\n");
     std::this_thread::sleep_for(std::chrono::milliseconds{100});
   }
 }
@@ -72,7 +80,9 @@ int compact(const std::string& data, const common_flags& common) {
   if (common.json)
     print({{"before_bytes", before}, {"after_bytes", size()}});
   else
-    std::cout << paint(colour::green, "compacted") << "  from " << (before >> 20) << " MiB to " << (size() >> 20) << " MiB\n" << (runs ? "" : "next:  start the node\n");
+    std::cout << paint(colour::green, "compacted") << "  from " << (before >> 20) << " MiB to " << (size() >> 20)
+              << " MiB\n"
+              << (runs ? "" : "next:  start the node\n");
   return exit_good;
 }
 
@@ -80,7 +90,9 @@ int compact(const std::string& data, const common_flags& common) {
 
 void add_compact_command(CLI::App& app, invocation& call) {
   const auto data = std::make_shared<std::string>("signet-data");
-  auto* command = app.add_subcommand("compact", "give the free space in the store of a node, which may run, back to the disk; broken off, the old store stands");
+  auto* command = app.add_subcommand(
+      "compact",
+      "give the free space in the store of a node, which may run, back to the disk; broken off, the old store stands");
   command->add_option("--data", *data, "the node's data directory")->capture_default_str()->option_text("DIR");
   add_key_file(*command, call);
   add_json(*command, call);

@@ -21,7 +21,8 @@ void warn_of_this_machine(const node_settings& settings, std::vector<std::string
   for (const auto& [key, text] : settings.listeners())
     if (const auto at = parse_listener(text); at && try_listening({at->host, 0}) != 0)
       add(key + " = " + text + " is none of its addresses" +
-          (key.starts_with("nodes.") ? "; behind a NAT set listen.link = \"0.0.0.0:" + std::to_string(at->port) + "\"" : ""));
+          (key.starts_with("nodes.") ? "; behind a NAT set listen.link = \"0.0.0.0:" + std::to_string(at->port) + "\""
+                                     : ""));
   if (!settings.listen.mqtts.empty() || !settings.listen.wss.empty())
     if (const auto tls = tls_context::load(settings.listen.certificate, settings.listen.key); !tls)
       add(tls.error().context);
@@ -38,7 +39,8 @@ int check_config(const config_flags& flags, const common_flags& common) {
   auto warnings = settings_warnings(*settings);
   warn_of_this_machine(*settings, warnings);
   if (common.json) {
-    print({{"good", true}, {"node", settings->name}, {"warnings", warnings}, {"overridden_by_environment", overridden}});
+    print(
+        {{"good", true}, {"node", settings->name}, {"warnings", warnings}, {"overridden_by_environment", overridden}});
     return exit_good;
   }
   std::cout << flags.file << " is good for node " << settings->name << "\n";
@@ -92,21 +94,25 @@ void add_config_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<config_flags>();
   auto* config = app.add_subcommand("config", "settings of a node: check, show, reload");
   config->require_subcommand(1);
-  const auto add = [&](const std::string& name, const char* what, int (*run)(const config_flags&, const common_flags&)) {
+  const auto add = [&](const std::string& name, const char* what,
+                       int (*run)(const config_flags&, const common_flags&)) {
     auto* command = config->add_subcommand(name, what);
     auto* file = command->add_option("FILE,--config", flags->file, "a cluster.conf");
     command->add_option("--name", flags->name, "as this node")->capture_default_str()->option_text("NODE");
     if (run == check_config)
       file->required();
     else
-      command->add_option("--data", flags->data, "instead of FILE: the data directory of a running node")->option_text("DIR")->excludes(file);
+      command->add_option("--data", flags->data, "instead of FILE: the data directory of a running node")
+          ->option_text("DIR")
+          ->excludes(file);
     add_json(*command, call);
     example(*command, "signet config " + name + " cluster.conf --name node-1");
     command->callback([flags, run, &call] { call.code = run(*flags, call.flags); });
   };
   add("check", "read FILE as the node would; every mistake is listed", check_config);
   add("show", "every setting, and where it comes from: as FILE says, or as a running node has them", show_config);
-  add("reload", "let a running node read certificates, log level, limits and node table again, as SIGHUP does", reload_config);
+  add("reload", "let a running node read certificates, log level, limits and node table again, as SIGHUP does",
+      reload_config);
 }
 
 } // namespace signet::cli

@@ -1,7 +1,7 @@
 // signet encode: a signed batch for a stock MQTT client to publish.
 //
-// It sees no receipts, so an earlier batch may never have arrived. Each batch therefore begins with the earlier messages that the node is not
-// known to have; a node that has them answers `duplicate`.
+// It sees no receipts, so an earlier batch may never have arrived. Each batch therefore begins with the earlier
+// messages that the node is not known to have; a node that has them answers `duplicate`.
 
 #include "tools/cli/lane_signing.hpp"
 #include "tools/cli/message_input.hpp"
@@ -15,10 +15,11 @@ namespace {
 constexpr std::size_t repeated_max = 256;
 constexpr std::chrono::milliseconds confirming_timeout{1'000};
 
-/// Afterwards the messages wait that the node lacks, also those that a restore has taken from it. Without an answer nothing changes.
+/// Afterwards the messages wait that the node lacks, also those that a restore has taken from it. Without an answer
+/// nothing changes.
 void confirm_waiting(lane_file& lane, const own_lane& place, client_options options) {
   options.patience = std::min(options.patience, confirming_timeout);
-  options.client_id.clear();  // that of the flags may be attached
+  options.client_id.clear(); // that of the flags may be attached
   const auto node = client::connect(place.where, place.between.who, options);
   if (!node)
     return;
@@ -48,8 +49,10 @@ result<built_batch> encode_next(const own_lane& place, const message_flags& flag
   if (batch && end != lane->waiting.size())
     return fail(ec::too_large, "one batch takes at most 1024 messages and 1 MiB; ask for fewer with --count");
   if (batch && leaves_out)
-    std::cerr << "signet: " << earlier << " earlier messages are not confirmed and do not fit into this batch, which the node refuses until it has "
-              << "them. Publish their batches first, or deliver them with: signet send\n";
+    std::cerr
+        << "signet: " << earlier
+        << " earlier messages are not confirmed and do not fit into this batch, which the node refuses until it has "
+        << "them. Publish their batches first, or deliver them with: signet send\n";
   return batch.and_then([&](built_batch made) { return place.save(*lane).map([&] { return std::move(made); }); });
 }
 
@@ -57,7 +60,9 @@ result<built_batch> encode_next(const own_lane& place, const message_flags& flag
 
 int encode(const message_flags& flags, const common_flags& common) {
   if (is_terminal(1))
-    return report({ec::configuration, "a batch is binary; send it into a file or a pipe: signet encode … | mosquitto_pub -s …"}, common);
+    return report(
+        {ec::configuration, "a batch is binary; send it into a file or a pipe: signet encode … | mosquitto_pub -s …"},
+        common);
   const auto where = home::find(common.home);
   const auto between = find_correspondence(where, flags);
   if (!between)
@@ -73,7 +78,12 @@ int encode(const message_flags& flags, const common_flags& common) {
   if (!batch)
     return report(batch.error(), common);
   std::cout << as_text(batch->serialised) << std::flush;
-  return std::cout ? exit_good : report({ec::io, "standard output; the message is kept and goes first with the next signet encode or signet send"}, common);
+  return std::cout
+             ? exit_good
+             : report(
+                   {ec::io,
+                    "standard output; the message is kept and goes first with the next signet encode or signet send"},
+                   common);
 }
 
 } // namespace signet::cli

@@ -1,7 +1,7 @@
 // signet erase: a person lets one message go, or an inbox.
 
-#include "messages/envelope/canonical.hpp"
 #include "messages/entries/forgetting.hpp"
+#include "messages/envelope/canonical.hpp"
 #include "messages/schema/session.capnp.h"
 #include "tools/cli/messages.hpp"
 #include "tools/cli/unsent.hpp"
@@ -16,7 +16,8 @@ error erasure_refused(const std::string& reason) {
   if (reason == name(ec::acknowledged))
     return {ec::acknowledged, "ask its recipient to erase it: the same command with --ask WHO and --link"};
   if (reason == name(ec::not_found))
-    return {ec::not_found, "no such message of yours at this index; where several stand there, add --link, as send and inbox print it with --json"};
+    return {ec::not_found, "no such message of yours at this index; where several stand there, add --link, as send and "
+                           "inbox print it with --json"};
   return {ec::unknown_outcome, "the node says " + reason + "; try again later"};
 }
 
@@ -25,7 +26,10 @@ error erasure_refused(const std::string& reason) {
 int erase(const message_flags& flags, const common_flags& common) {
   const auto which = link::parse(flags.reply_to);
   if ((!flags.whole_inbox && flags.index == 0) || (!which && !flags.reply_to.empty()))
-    return report({ec::configuration, "name a message with --index N, and --link with 64 hexadecimal digits if you have it; or say --inbox"}, common);
+    return report(
+        {ec::configuration,
+         "name a message with --index N, and --link with 64 hexadecimal digits if you have it; or say --inbox"},
+        common);
   if (!flags.to.empty()) {
     auto plea = flags;
     plea.type = erase_type;
@@ -42,7 +46,8 @@ int erase(const message_flags& flags, const common_flags& common) {
   }
   const auto where = home::find(common.home);
   const auto own = where.load(flags.as);
-  const auto node = own.and_then([&](const own_identity& who) { return client::connect(where, who, options_from(flags, common)); });
+  const auto node =
+      own.and_then([&](const own_identity& who) { return client::connect(where, who, options_from(flags, common)); });
   const auto acked = node.and_then([&](const auto& to) { return to->publish("signet/v1/session", request.finish()); });
   if (!acked)
     return report(acked.error(), common);
@@ -50,7 +55,9 @@ int erase(const message_flags& flags, const common_flags& common) {
   if (acked->code != mqtt::reason_code::success)
     return report(erasure_refused(acked->reason), common);
   if (const auto noted = flags.whole_inbox ? status{} : note_unsent(*own, which, log_index{flags.index}); !noted)
-    return report({noted.error().code, "the message is erased, but this home could send it again after a restore: " + noted.error().context}, common);
+    return report({noted.error().code, "the message is erased, but this home could send it again after a restore: " +
+                                           noted.error().context},
+                  common);
   common.json ? print({{"erased", flags.whole_inbox ? "inbox" : "message"}}) : void(std::cout << "erased\n");
   return exit_good;
 }

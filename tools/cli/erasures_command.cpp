@@ -1,8 +1,8 @@
 // signet retention erasures: the list that signet restore --erasures takes.
 
+#include "storage/backup/erasure_list.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/tables/tables.hpp"
-#include "storage/backup/erasure_list.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/unlocking.hpp"
 
@@ -12,7 +12,8 @@ namespace {
 int print_erasures(const std::string& data, const common_flags& common) {
   storage::exit_on_map_fault(data);
   const auto store = unlock_data(data, common).and_then([&](const unlocked_data& unlocked) {
-    return storage::environment::open({.directory = data, .read_only = true, .encrypted_by = unlocked.key}, storage::all_tables());
+    return storage::environment::open({.directory = data, .read_only = true, .encrypted_by = unlocked.key},
+                                      storage::all_tables());
   });
   if (!store)
     return report(store.error(), common);
@@ -27,12 +28,15 @@ int print_erasures(const std::string& data, const common_flags& common) {
 
 void add_erasures_command(CLI::App& retention, invocation& call) {
   const auto data = std::make_shared<std::string>("signet-data");
-  auto* command = retention.add_subcommand("erasures", "print what people and operators have erased, for signet restore --erasures; the node may be stopped");
+  auto* command = retention.add_subcommand(
+      "erasures",
+      "print what people and operators have erased, for signet restore --erasures; the node may be stopped");
   command->add_option("--data", *data, "the node's data directory")->capture_default_str()->option_text("DIR");
   add_key_file(*command, call);
   add_json(*command, call);
   example(*command, "signet retention erasures --data signet-data > erasures.json");
-  command->callback([data, &call] { call.code = guarded(call.flags, [&] { return print_erasures(*data, call.flags); }); });
+  command->callback(
+      [data, &call] { call.code = guarded(call.flags, [&] { return print_erasures(*data, call.flags); }); });
 }
 
 } // namespace signet::cli

@@ -20,7 +20,8 @@ bytes file_card::lock(std::uint32_t chunk, bytes plain) const {
   if (key.is_zero())
     return plain;
   bytes out(plain.size() + chunk_bytes - private_chunk_bytes);
-  crypto_aead_chacha20poly1305_ietf_encrypt(out.data(), nullptr, plain.data(), plain.size(), nullptr, 0, nullptr, nonce_of_chunk(chunk).data(), key.raw.data());
+  crypto_aead_chacha20poly1305_ietf_encrypt(out.data(), nullptr, plain.data(), plain.size(), nullptr, 0, nullptr,
+                                            nonce_of_chunk(chunk).data(), key.raw.data());
   return out;
 }
 
@@ -28,14 +29,16 @@ result<bytes> file_card::unlock(std::uint32_t chunk, bytes_view locked) const {
   auto out = to_bytes(locked);
   unsigned long long size = out.size();
   if (!key.is_zero() &&
-      crypto_aead_chacha20poly1305_ietf_decrypt(out.data(), &size, nullptr, out.data(), out.size(), nullptr, 0, nonce_of_chunk(chunk).data(), key.raw.data()) != 0)
+      crypto_aead_chacha20poly1305_ietf_decrypt(out.data(), &size, nullptr, out.data(), out.size(), nullptr, 0,
+                                                nonce_of_chunk(chunk).data(), key.raw.data()) != 0)
     return fail(ec::bad_signature, "the file does not open with the key that its author has sent");
   out.resize(size);
   return out;
 }
 
 std::string to_json_text(const file_card& card) {
-  json_fields::json out{{"name", card.name}, {"size", card.size_bytes}, {"owner", card.owner.hex()}, {"root", card.root.hex()}};
+  json_fields::json out{
+      {"name", card.name}, {"size", card.size_bytes}, {"owner", card.owner.hex()}, {"root", card.root.hex()}};
   if (!card.key.is_zero())
     out["key"] = card.key.hex();
   if (!card.text.empty())
@@ -60,15 +63,20 @@ std::optional<file_card> read_file_card(bytes_view body) try {
 
 std::string safe_file_name(std::string_view said) {
   constexpr std::size_t name_bytes_max = 200;
-  said.remove_prefix(said.size() - std::min(said.size(), name_bytes_max));  // its end says what it is
+  said.remove_prefix(said.size() - std::min(said.size(), name_bytes_max)); // its end says what it is
   while (!said.empty() && (said.front() & 0xC0) == 0x80)
     said.remove_prefix(1);
   std::string out;
   while (!said.empty()) {
-    const auto is_among = [&](std::string_view first, std::string_view last) { return said.substr(0, first.size()) >= first && said.substr(0, first.size()) <= last; };
-    const std::size_t odd = is_among("\xE2\x80\xA8", "\xE2\x80\xAE") || is_among("\xE2\x81\xA6", "\xE2\x81\xA9") ? 3 : is_among("\xC2\x80", "\xC2\x9F") ? 2 : 0;
+    const auto is_among = [&](std::string_view first, std::string_view last) {
+      return said.substr(0, first.size()) >= first && said.substr(0, first.size()) <= last;
+    };
+    const std::size_t odd = is_among("\xE2\x80\xA8", "\xE2\x80\xAE") || is_among("\xE2\x81\xA6", "\xE2\x81\xA9") ? 3
+                            : is_among("\xC2\x80", "\xC2\x9F")                                                   ? 2
+                                                                                                                 : 0;
     const char c = said.front();
-    const bool is_bad = odd > 0 || static_cast<unsigned char>(c) < ' ' || std::string_view{"/\\:*?\"<>|\x7F"}.find(c) != std::string_view::npos;
+    const bool is_bad = odd > 0 || static_cast<unsigned char>(c) < ' ' ||
+                        std::string_view{"/\\:*?\"<>|\x7F"}.find(c) != std::string_view::npos;
     out += is_bad || (out.empty() && (c == '.' || c == '-' || c == '~')) ? '_' : c;
     said.remove_prefix(std::clamp<std::size_t>(odd, 1, said.size()));
   }
@@ -76,11 +84,22 @@ std::string safe_file_name(std::string_view said) {
 }
 
 std::string media_type_of(std::string_view name) {
-  static constexpr auto known = std::to_array<std::pair<std::string_view, std::string_view>>(
-    {{".jpg", "image/jpeg"}, {".jpeg", "image/jpeg"}, {".png", "image/png"}, {".gif", "image/gif"}, {".webp", "image/webp"}, {".heic", "image/heic"},
-     {".pdf", "application/pdf"}, {".zip", "application/zip"}, {".txt", "text/plain"}, {".csv", "text/csv"}, {".mp3", "audio/mpeg"}, {".mp4", "video/mp4"}});
+  static constexpr auto known =
+      std::to_array<std::pair<std::string_view, std::string_view>>({{".jpg", "image/jpeg"},
+                                                                    {".jpeg", "image/jpeg"},
+                                                                    {".png", "image/png"},
+                                                                    {".gif", "image/gif"},
+                                                                    {".webp", "image/webp"},
+                                                                    {".heic", "image/heic"},
+                                                                    {".pdf", "application/pdf"},
+                                                                    {".zip", "application/zip"},
+                                                                    {".txt", "text/plain"},
+                                                                    {".csv", "text/csv"},
+                                                                    {".mp3", "audio/mpeg"},
+                                                                    {".mp4", "video/mp4"}});
   std::string lower;
-  std::ranges::transform(name, std::back_inserter(lower), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  std::ranges::transform(name, std::back_inserter(lower),
+                         [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
   const auto* found = std::ranges::find_if(known, [&](const auto& each) { return lower.ends_with(each.first); });
   return std::string{found == known.end() ? "application/octet-stream" : found->second};
 }

@@ -8,8 +8,8 @@ namespace signet::cli {
 struct file_card {
   permalink owner;
   digest root;
-  std::uint64_t size_bytes = 0;  ///< before encryption
-  digest key;                    ///< zero: in the clear
+  std::uint64_t size_bytes = 0; ///< before encryption
+  digest key;                   ///< zero: in the clear
   std::string name, text;
 
   file_name stored() const { return {owner, root, key.is_zero() ? size_bytes : size_when_private(size_bytes)}; }
@@ -21,7 +21,8 @@ struct file_card {
 std::string to_json_text(const file_card& card);
 std::optional<file_card> read_file_card(bytes_view body);
 
-/// One name in a directory, whatever somebody has called it: no path, not hidden, no option, nothing that turns text around.
+/// One name in a directory, whatever somebody has called it: no path, not hidden, no option, nothing that turns text
+/// around.
 std::string safe_file_name(std::string_view said);
 /// By the end of its name.
 std::string media_type_of(std::string_view name);

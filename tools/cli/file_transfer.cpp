@@ -27,7 +27,8 @@ std::uint32_t block_number(const client::desk_answer& answer, const char* name) 
 result<file_tree> tree_of(const descriptor& file, const file_card& card) {
   return file_tree::make(card.owner, card.stored().size_bytes, [&file, card](std::uint32_t chunk) {
     const auto at = std::uint64_t{chunk} * card.plain_chunk_bytes();
-    return read_exactly(file, at, std::min<std::uint64_t>(card.plain_chunk_bytes(), card.size_bytes - at)).map([&](bytes plain) { return card.lock(chunk, std::move(plain)); });
+    return read_exactly(file, at, std::min<std::uint64_t>(card.plain_chunk_bytes(), card.size_bytes - at))
+        .map([&](bytes plain) { return card.lock(chunk, std::move(plain)); });
   });
 }
 
@@ -38,7 +39,8 @@ result<file_tree> private_tree_of(const descriptor& file, file_card& card, const
   for (const auto& each : fs::directory_iterator{kept_in.parent_path(), ignored})
     if (each.last_write_time(ignored) + upload_keys_kept < fs::file_time_type::clock::now())
       fs::remove(each, ignored);
-  if (const auto before = read_file_card(read_file(kept_in, body_bytes_max).value_or(bytes{})); before && before->size_bytes == card.size_bytes) {
+  if (const auto before = read_file_card(read_file(kept_in, body_bytes_max).value_or(bytes{}));
+      before && before->size_bytes == card.size_bytes) {
     card.key = before->key;
     if (auto same = tree_of(file, card); !same || same->name().root == before->root)
       return same;
@@ -70,7 +72,9 @@ bool hold_the_same(const fs::path& one, const fs::path& other) {
 
 result<fs::path> give_name(const fs::path& part, const fs::path& name) {
   for (int number = 1;; ++number) {
-    auto path = part.parent_path() / (number == 1 ? name.string() : name.stem().string() + " (" + std::to_string(number) + ")" + name.extension().string());
+    auto path = part.parent_path() /
+                (number == 1 ? name.string()
+                             : name.stem().string() + " (" + std::to_string(number) + ")" + name.extension().string());
     std::error_code none;
     if (fs::exists(fs::symlink_status(path, none)) && !hold_the_same(part, path))
       continue;
@@ -82,8 +86,9 @@ result<fs::path> give_name(const fs::path& part, const fs::path& name) {
 
 } // namespace
 
-file_transfer::file_transfer(const home& where, const own_identity& who, client_options options, std::function<void()> meanwhile)
-  : where_{where}, who_{who}, options_{std::move(options)}, meanwhile_{std::move(meanwhile)} {
+file_transfer::file_transfer(const home& where, const own_identity& who, client_options options,
+                             std::function<void()> meanwhile)
+    : where_{where}, who_{who}, options_{std::move(options)}, meanwhile_{std::move(meanwhile)} {
   options_.client_id.clear();
 }
 
@@ -94,11 +99,13 @@ void file_transfer::moved(const file_name& of, std::uint32_t block) {
   if (!is_terminal(2) || (in({}) < shows_at_ && block < of.blocks()))
     return;
   shows_at_ = in(std::chrono::milliseconds(200));
-  std::cerr << "\r" << 100 * block / of.blocks() << " % of " << of.size_bytes / 1'000 << " kB" << (block < of.blocks() ? "" : "\n") << std::flush;
+  std::cerr << "\r" << 100 * block / of.blocks() << " % of " << of.size_bytes / 1'000 << " kB"
+            << (block < of.blocks() ? "" : "\n") << std::flush;
 }
 
 status file_transfer::persist(const std::function<status()>& work) {
-  constexpr std::array passing{ec::io, ec::unknown_outcome, ec::session_expired, ec::not_leader, ec::not_authorized, ec::overloaded};
+  constexpr std::array passing{ec::io,         ec::unknown_outcome, ec::session_expired,
+                               ec::not_leader, ec::not_authorized,  ec::overloaded};
   for (gives_up_at_ = in(3 * options_.patience);; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
     auto done = node_ ? work() : client::connect(where_, who_, options_).and_then([&](std::unique_ptr<client> node) {
       node_ = std::move(node);
@@ -109,12 +116,15 @@ status file_transfer::persist(const std::function<status()>& work) {
     if (done || std::ranges::count(passing, done.error().code) == 0)
       return done;
     if (in({}) > gives_up_at_)
-      return fail(done.error().code, done.error().context + "; the same command goes on where this has stopped, also at another node");
+      return fail(done.error().code,
+                  done.error().context + "; the same command goes on where this has stopped, also at another node");
   }
 }
 
-status file_transfer::stream(const file_name& of, std::uint32_t first, const std::function<result<std::uint64_t>(std::uint32_t, std::uint32_t)>& ask,
-                             const std::function<result<std::uint32_t>(std::uint32_t, const client::desk_answer&)>& take) {
+status
+file_transfer::stream(const file_name& of, std::uint32_t first,
+                      const std::function<result<std::uint64_t>(std::uint32_t, std::uint32_t)>& ask,
+                      const std::function<result<std::uint32_t>(std::uint32_t, const client::desk_answer&)>& take) {
   struct request {
     std::uint64_t id;
     std::uint32_t first, count;
@@ -122,7 +132,8 @@ status file_transfer::stream(const file_name& of, std::uint32_t first, const std
   };
   std::deque<request> asked;
   pace link{2 * piece_blocks_max, 50};
-  auto piece_max = static_cast<std::uint32_t>(std::max<std::size_t>(1, (node_->packet_bytes_max() - 256) / chunk_bytes));
+  auto piece_max =
+      static_cast<std::uint32_t>(std::max<std::size_t>(1, (node_->packet_bytes_max() - 256) / chunk_bytes));
   for (auto next = first, under_way = 0U; first < of.blocks() || !asked.empty();) {
     while (const auto count = std::min({link.room(under_way), of.blocks() - next, piece_max})) {
       const auto id = ask(next, count);
@@ -135,14 +146,16 @@ status file_transfer::stream(const file_name& of, std::uint32_t first, const std
     const auto oldest = asked.front();
     asked.pop_front();
     under_way -= oldest.count;
-    const auto reached = node_->answer_to(oldest.id).and_then([&](const client::desk_answer& answer) { return oldest.first == first ? take(first, answer) : first; });
+    const auto reached = node_->answer_to(oldest.id).and_then(
+        [&](const client::desk_answer& answer) { return oldest.first == first ? take(first, answer) : first; });
     if (!reached)
       return tl::make_unexpected(reached.error());
     if (oldest.first != first)
       continue;
     if (*reached <= first)
       return fail(ec::unknown_outcome, "the node does not go on with the file");
-    link.answered(of.offset_of(first + oldest.count) - of.offset_of(first), value(system_clock().steady()) - value(oldest.at));
+    link.answered(of.offset_of(first + oldest.count) - of.offset_of(first),
+                  value(system_clock().steady()) - value(oldest.at));
     piece_max = *reached < first + oldest.count ? *reached - first : piece_max;
     first = std::min(*reached, of.blocks());
     next = first == oldest.first + oldest.count ? std::max(next, first) : first;
@@ -154,7 +167,9 @@ status file_transfer::stream(const file_name& of, std::uint32_t first, const std
 status file_transfer::put(const file_tree& tree) {
   const auto& name = tree.name();
   const auto ask = [&, id = name.id().hex()](std::uint32_t first, std::uint32_t count) {
-    return tree.read(first, count).and_then([&](const bytes& blocks) { return node_->post("file", {{"put", id}, {"first", first}}, blocks); });
+    return tree.read(first, count).and_then([&](const bytes& blocks) {
+      return node_->post("file", {{"put", id}, {"first", first}}, blocks);
+    });
   };
   // Other nodes may copy it more slowly than it came.
   for (const std::chrono::microseconds copying{name.size_bytes}; in({}) < gives_up_at_ + copying;) {
@@ -164,7 +179,10 @@ status file_transfer::put(const file_tree& tree) {
     const auto held = std::min(block_number(*standing, "have"), name.blocks());
     if (held == name.blocks() && standing->fields["stored"] == true)
       return {};
-    if (auto sent = stream(name, held, ask, [](std::uint32_t, const client::desk_answer& answer) { return block_number(answer, "have"); }); !sent)
+    if (auto sent =
+            stream(name, held, ask,
+                   [](std::uint32_t, const client::desk_answer& answer) { return block_number(answer, "have"); });
+        !sent)
       return sent;
   }
   return fail(ec::not_leader, "no majority of the nodes has the file yet");
@@ -176,44 +194,61 @@ result<file_card> file_transfer::upload(const fs::path& file, bool is_private) {
   if (!in || ::fstat(in.get(), &about) != 0)
     return fail(ec::configuration, io_failure("--file " + file.string()).value().context);
   if (!S_ISREG(about.st_mode))
-    return fail(ec::configuration, file.string() + " is no file that can be read twice; pack a directory, or save a stream, first");
+    return fail(ec::configuration,
+                file.string() + " is no file that can be read twice; pack a directory, or save a stream, first");
   file_card card{who_.who(), {}, static_cast<std::uint64_t>(about.st_size), {}, file.filename().string(), {}};
   const auto fits = [&](const client::desk_answer& answer) {
     const auto limit = std::min<std::uint64_t>(block_number(answer, "limit"), file_bytes_max);
-    return card.size_bytes <= limit ? status{} : fail(ec::too_large, "a file has at most " + std::to_string(limit) + " bytes here; the operator can raise storage.file_bytes_max");
+    return card.size_bytes <= limit
+               ? status{}
+               : fail(ec::too_large, "a file has at most " + std::to_string(limit) +
+                                         " bytes here; the operator can raise storage.file_bytes_max");
   };
   const auto kept_in = who_.directory / "uploads" / hash(label::file, as_bytes(fs::absolute(file).native())).hex();
-  return persist([&] { return node_->ask_desk("file", {{"limit", true}}).and_then(fits); })
-    .and_then([&] { return is_private ? private_tree_of(in, card, kept_in) : tree_of(in, card); })
-    .and_then([&](const file_tree& tree) {
-      card.root = tree.name().root;
-      return persist([&] { return put(tree); });
-    })
-    .map([&] { return card; });
+  return persist([&] {
+           return node_->ask_desk("file", {{"limit", true}}).and_then(fits);
+         })
+      .and_then([&] { return is_private ? private_tree_of(in, card, kept_in) : tree_of(in, card); })
+      .and_then([&](const file_tree& tree) {
+        card.root = tree.name().root;
+        return persist([&] { return put(tree); });
+      })
+      .map([&] { return card; });
 }
 
 status file_transfer::get(const file_card& card, const descriptor& into) {
   const auto name = card.stored();
   block_checker checker{name};
-  const auto ask = [&, id = name.id().hex()](std::uint32_t first, std::uint32_t count) { return node_->post("file", {{"get", id}, {"first", first}, {"count", count}}); };
+  const auto ask = [&, id = name.id().hex()](std::uint32_t first, std::uint32_t count) {
+    return node_->post("file", {{"get", id}, {"first", first}, {"count", count}});
+  };
   const auto take = [&](std::uint32_t next, const client::desk_answer& answer) {
     status written;
-    return checker.check(next, answer.data, [&](std::uint32_t block, bytes_view content) {
-      ++next;
-      if (!written || !is_chunk(block))
-        return;
-      const std::uint64_t chunk = chunk_of(block);
-      written = card.unlock(chunk_of(block), content).and_then([&](const bytes& plain) { return write_exactly(into, chunk * card.plain_chunk_bytes(), plain); });
-      if (chunk % unsynced_chunks_max == unsynced_chunks_max - 1 && ::fdatasync(into.get()) != 0)
-        written = io_failure("saving a file");
-    }).and_then([&] { return written; }).map([&] { return next; });
+    return checker
+        .check(next, answer.data,
+               [&](std::uint32_t block, bytes_view content) {
+                 ++next;
+                 if (!written || !is_chunk(block))
+                   return;
+                 const std::uint64_t chunk = chunk_of(block);
+                 written = card.unlock(chunk_of(block), content).and_then([&](const bytes& plain) {
+                   return write_exactly(into, chunk * card.plain_chunk_bytes(), plain);
+                 });
+                 if (chunk % unsynced_chunks_max == unsynced_chunks_max - 1 && ::fdatasync(into.get()) != 0)
+                   written = io_failure("saving a file");
+               })
+        .and_then([&] { return written; })
+        .map([&] { return next; });
   };
   const auto here = static_cast<std::uint64_t>(::lseek(into.get(), 0, SEEK_END)) / card.plain_chunk_bytes();
   const auto first = block_of(static_cast<std::uint32_t>(std::min<std::uint64_t>(here, name.chunks() - 1)));
   while (const auto above = checker.lacks(first)) {
-    const auto seen = ask(*above, 1).and_then([&](std::uint64_t id) { return node_->answer_to(id); }).and_then([&](const auto& answer) { return take(*above, answer); });
+    const auto seen = ask(*above, 1)
+                          .and_then([&](std::uint64_t id) { return node_->answer_to(id); })
+                          .and_then([&](const auto& answer) { return take(*above, answer); });
     if (!seen || *seen == *above)
-      return seen ? fail(ec::unknown_outcome, "the node does not go on with the file") : tl::make_unexpected(seen.error());
+      return seen ? fail(ec::unknown_outcome, "the node does not go on with the file")
+                  : tl::make_unexpected(seen.error());
   }
   return stream(name, first, ask, take);
 }
@@ -225,7 +260,9 @@ result<fs::path> file_transfer::download(const file_card& card, const fs::path& 
     return io_failure(part.string());
   if (const auto kept = trusted_bytes(into, card); ::ftruncate(into.get(), kept) != 0)
     return io_failure(part.string());
-  const auto got = persist([&] { return get(card, into); }).and_then([&] { return ::fsync(into.get()) == 0 ? status{} : io_failure(part.string()); });
+  const auto got = persist([&] { return get(card, into); }).and_then([&] {
+    return ::fsync(into.get()) == 0 ? status{} : io_failure(part.string());
+  });
   if (!got && (got.error().code == ec::not_found || ::lseek(into.get(), 0, SEEK_END) == 0))
     ::unlink(part.c_str());
   return got.and_then([&] { return give_name(part, safe_file_name(card.name)); });

@@ -1,7 +1,9 @@
 #pragma once
-// Uploads and downloads, on a connection of their own that is made again when it breaks. After a crash the same command goes on where it was.
+// Uploads and downloads, on a connection of their own that is made again when it breaks. After a crash the same command
+// goes on where it was.
 //
-//   HOME/identities/NAME/uploads/HASH   the card of a private file, for a day: with the same key it is the same file to the cluster
+//   HOME/identities/NAME/uploads/HASH   the card of a private file, for a day: with the same key it is the same file to
+//                                       the cluster
 //   DIRECTORY/.HASH.part                a download
 
 #include "messages/util/file_io.hpp"
@@ -13,7 +15,8 @@ namespace signet::cli {
 class file_transfer {
 public:
   /// `meanwhile` is called as it moves.
-  file_transfer(const home& where, const own_identity& who, client_options options, std::function<void()> meanwhile = {});
+  file_transfer(const home& where, const own_identity& who, client_options options,
+                std::function<void()> meanwhile = {});
 
   /// Stored on a majority when it returns.
   result<file_card> upload(const std::filesystem::path& file, bool is_private);
@@ -24,7 +27,8 @@ private:
   /// Again on a new connection, until nothing has moved for too long.
   status persist(const std::function<status()>& work);
   /// Requests for the blocks from `first` on, several at a time. `take` gives the block with which to go on.
-  status stream(const file_name& of, std::uint32_t first, const std::function<result<std::uint64_t>(std::uint32_t first, std::uint32_t count)>& ask,
+  status stream(const file_name& of, std::uint32_t first,
+                const std::function<result<std::uint64_t>(std::uint32_t first, std::uint32_t count)>& ask,
                 const std::function<result<std::uint32_t>(std::uint32_t first, const client::desk_answer&)>& take);
   status put(const file_tree& tree);
   status get(const file_card& card, const descriptor& into);

@@ -36,7 +36,8 @@ void print_file_set(const nlohmann::json& files, const char* what) {
     return;
   std::cout << paint(colour::red, files_text(files.at("count")) + " " + what) << "\n";
   for (std::size_t i = 0; i < std::min(named.size(), listed_max); ++i)
-    std::cout << "  " << named[i].value("file", "") << "  " << named[i].at("size_bytes") << " bytes  from " << named[i].value("owner", "") << "\n";
+    std::cout << "  " << named[i].value("file", "") << "  " << named[i].at("size_bytes") << " bytes  from "
+              << named[i].value("owner", "") << "\n";
   if (files.at("count") > listed_max)
     std::cout << "  and more; --json lists up to 1000\n";
 }
@@ -47,7 +48,9 @@ void print_census(const nlohmann::json& said) {
   for (const auto& each : said.at("nodes")) {
     all_answered = all_answered && each.value("answered", false);
     std::cout << "  " << harmless(each.value("node", "")) << "  "
-              << (each.value("answered", false) ? each.at("verified").dump() + " verified" : paint(colour::red, "does not answer")) << "\n";
+              << (each.value("answered", false) ? each.at("verified").dump() + " verified"
+                                                : paint(colour::red, "does not answer"))
+              << "\n";
   }
   const auto& lost = said.at("without_copy");
   if (said.at("without_majority").at("count") != lost.at("count"))
@@ -56,9 +59,12 @@ void print_census(const nlohmann::json& said) {
   if (said.at("without_majority").at("count") == 0)
     std::cout << paint(colour::green, "every file has verified copies on a majority of the voters") << "\n";
   else if (lost.at("count") == 0 || !all_answered)
-    std::cout << "next:  start the nodes that do not answer and make room on full disks; nodes fetch files by themselves\n";
+    std::cout
+        << "next:  start the nodes that do not answer and make room on full disks; nodes fetch files by themselves\n";
   else
-    std::cout << "next:  restore them from a backup (docs/files.md), or give them up: signet cluster files --accept-file-loss " << lost.value("token", "") << "\n";
+    std::cout << "next:  restore them from a backup (docs/files.md), or give them up: signet cluster files "
+                 "--accept-file-loss "
+              << lost.value("token", "") << "\n";
 }
 
 int check_files(const files_flags& flags, const common_flags& common) {
@@ -70,17 +76,25 @@ int check_files(const files_flags& flags, const common_flags& common) {
   else if (flags.token.empty())
     print_census(*said);
   else
-    std::cout << files_text(said->at("recorded")) << " recorded as lost; " << said->at("remaining") << " more without a copy\n";
-  return (flags.token.empty() ? said->at("without_majority").at("count") : said->at("remaining")) == 0 ? exit_good : exit_refused;
+    std::cout << files_text(said->at("recorded")) << " recorded as lost; " << said->at("remaining")
+              << " more without a copy\n";
+  return (flags.token.empty() ? said->at("without_majority").at("count") : said->at("remaining")) == 0 ? exit_good
+                                                                                                       : exit_refused;
 }
 
 } // namespace
 
 void add_files_command(CLI::App& cluster, invocation& call) {
   const auto flags = std::make_shared<files_flags>();
-  auto* command = cluster.add_subcommand("files", "have every node verify its files; exits with 1 unless each is on a majority of the voters");
-  command->add_option("--data", flags->data, "data directory of a running node of this machine")->capture_default_str()->option_text("DIR");
-  command->add_option("--accept-file-loss", flags->token, "record that the files without any copy are lost; this command prints the token")->option_text("TOKEN");
+  auto* command = cluster.add_subcommand(
+      "files", "have every node verify its files; exits with 1 unless each is on a majority of the voters");
+  command->add_option("--data", flags->data, "data directory of a running node of this machine")
+      ->capture_default_str()
+      ->option_text("DIR");
+  command
+      ->add_option("--accept-file-loss", flags->token,
+                   "record that the files without any copy are lost; this command prints the token")
+      ->option_text("TOKEN");
   add_json(*command, call);
   example(*command, "signet cluster files --data signet-data");
   command->callback([flags, &call] { call.code = check_files(*flags, call.flags); });

@@ -3,11 +3,12 @@
 namespace signet::cli {
 
 std::string to_text(const invitation_link& what) {
-  return what.url + "#invitation=" + what.word + "&cluster=" + what.node.cluster.hex() + "&node=" + what.node.node_key.hex();
+  return what.url + "#invitation=" + what.word + "&cluster=" + what.node.cluster.hex() +
+         "&node=" + what.node.node_key.hex();
 }
 
 result<invitation_link> parse_invitation(std::string text) {
-  std::erase_if(text, [](unsigned char c) { return c <= ' '; });  // mail breaks long lines
+  std::erase_if(text, [](unsigned char c) { return c <= ' '; }); // mail breaks long lines
   if (text.find("://") == std::string::npos)
     return invitation_link{text, {}, {}};
   const auto hash = text.find('#');

@@ -6,7 +6,7 @@
 namespace signet::cli {
 
 struct invitation_link {
-  std::string word, url;  ///< `url` empty: a word alone
+  std::string word, url; ///< `url` empty: a word alone
   pinned_node node;
 };
 

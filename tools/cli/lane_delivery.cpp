@@ -13,23 +13,29 @@ std::string advice(const outcome& said, const std::string& reason) {
   switch (said.code) {
     case outcome_code::rate_limited: return harmless(reason) + "; it is kept and goes first with the next: signet send";
     case outcome_code::fork:
-      return "another message stands under this number: was this home restored from a backup, or copied? Go on with new keys: signet id rotate";
+      return "another message stands under this number: was this home restored from a backup, or copied? Go on with "
+             "new keys: signet id rotate";
     case outcome_code::gap:
-      return "the node expects number " + to_string(said.expected) + ", which this home no longer has. If it was accepted once, the node has "
-             "been restored from a backup and has lost what you wrote from there on. Go on with new keys: signet id rotate";
-    case outcome_code::not_for_here: return "the node does not know the recipient; they publish themselves with: signet id publish";
+      return "the node expects number " + to_string(said.expected) +
+             ", which this home no longer has. If it was accepted once, the node has "
+             "been restored from a backup and has lost what you wrote from there on. Go on with new keys: signet id "
+             "rotate";
+    case outcome_code::not_for_here:
+      return "the node does not know the recipient; they publish themselves with: signet id publish";
     case outcome_code::revoked_key: return "this key was replaced by a newer version of the identity";
     case outcome_code::file_missing: return "its file has gone meanwhile; send it again";
     default: return "";
   }
 }
 
-/// Is this what the node has to say of these messages? Another receipt, or one that leaves some of them out, says nothing of them.
+/// Is this what the node has to say of these messages? Another receipt, or one that leaves some of them out, says
+/// nothing of them.
 bool is_about(const receipt& said, const built_batch& batch, std::span<const lane_file::pending> sent) {
   if (!said.problem.empty())
     return said.lines.empty() && (said.root.is_zero() || said.root == batch.root);
-  return said.root == batch.root && std::equal(said.lines.begin(), said.lines.end(), sent.begin(), sent.end(),
-                                               [](const auto& line, const auto& each) { return line.link.is_zero() || line.link == each.link; });
+  return said.root == batch.root &&
+         std::equal(said.lines.begin(), said.lines.end(), sent.begin(), sent.end(),
+                    [](const auto& line, const auto& each) { return line.link.is_zero() || line.link == each.link; });
 }
 
 bool is_about_contents(outcome_code code) {
@@ -40,10 +46,12 @@ bool is_about_contents(outcome_code code) {
 } // namespace
 
 int lane_delivery::send(std::span<const std::string> texts, std::span<const reading_key> readers) {
-  const auto signed_all = place_.load().and_then([&](lane_file loaded) {
-    lane_ = std::move(loaded);
-    return append_to_lane(lane_, place_, flags_, texts, readers);
-  }).and_then([&] { return place_.save(lane_); });
+  const auto signed_all = place_.load()
+                              .and_then([&](lane_file loaded) {
+                                lane_ = std::move(loaded);
+                                return append_to_lane(lane_, place_, flags_, texts, readers);
+                              })
+                              .and_then([&] { return place_.save(lane_); });
   if (!signed_all)
     return report(signed_all.error(), common_);
   counted_.kept = texts.size();
@@ -62,7 +70,8 @@ tl::expected<receipt, int> lane_delivery::publish(const built_batch& batch, std:
   reason_ = acked->reason;
   if (acked->code == mqtt::reason_code::quota_exceeded || reason_ == "no_quorum") {
     // Nothing of it has been taken, so no receipt is waited for.
-    std::cerr << "signet: not taken now: " << (reason_.empty() ? std::string(mqtt::name(acked->code)) : harmless(reason_)) << kept_for_next << "\n";
+    std::cerr << "signet: not taken now: "
+              << (reason_.empty() ? std::string(mqtt::name(acked->code)) : harmless(reason_)) << kept_for_next << "\n";
     if (common_.json)
       print({{"problem", reason_}, {"code", mqtt::name(acked->code)}});
     return tl::make_unexpected(exit_refused);
@@ -72,7 +81,8 @@ tl::expected<receipt, int> lane_delivery::publish(const built_batch& batch, std:
     if (!got)
       return tl::make_unexpected(report(got.error(), common_));
     if (!*got)
-      return tl::make_unexpected(report({ec::unknown_outcome, std::string{"no receipt in time"} + kept_for_next}, common_));
+      return tl::make_unexpected(
+          report({ec::unknown_outcome, std::string{"no receipt in time"} + kept_for_next}, common_));
     (void)node_.ack(**got);
     auto answer = open_receipt((*got)->payload);
     if (!answer || !is_about(*answer, batch, std::span(lane_.waiting).first(count)))
@@ -101,8 +111,8 @@ void lane_delivery::take(std::span<const receipt::line> lines) {
       said["private"] = read_object(lane_.waiting[i].body).value_or(message_object{}).type == private_type;
       print(said);
     } else if (!is_quiet_ && lane_.waiting.size() <= listed_max) {
-      std::cout << paint(colour::green, std::string(name(lines[i].outcome.code))) << "  n " << value(lane_.waiting[i].n) << "  log index "
-                << value(lines[i].outcome.index) << "\n";
+      std::cout << paint(colour::green, std::string(name(lines[i].outcome.code))) << "  n " << value(lane_.waiting[i].n)
+                << "  log index " << value(lines[i].outcome.index) << "\n";
     }
   }
   lane_.take(lines.size());
@@ -117,7 +127,8 @@ lane_delivery::stop lane_delivery::send_batch() {
   const auto answer = publish(*batch, count);
   if (!answer)
     return answer.error();
-  const auto refused = std::ranges::find_if(answer->lines, [](const receipt::line& line) { return !line.outcome.good(); });
+  const auto refused =
+      std::ranges::find_if(answer->lines, [](const receipt::line& line) { return !line.outcome.good(); });
   take({answer->lines.begin(), refused});
   if (refused == answer->lines.end())
     return std::nullopt;
@@ -126,7 +137,8 @@ lane_delivery::stop lane_delivery::send_batch() {
 }
 
 result<bool> lane_delivery::mend_lane(const outcome& said) {
-  // Numbers whose records are pruned are refused unless their batch reaches the end of the lane. The link there proves all before it.
+  // Numbers whose records are pruned are refused unless their batch reaches the end of the lane. The link there proves
+  // all before it.
   const auto end = said.code == outcome_code::fork ? ask_lane_end(node_, place_.between.recipient) : std::nullopt;
   if (const auto accepted = count_accepted(lane_, end); accepted > 0) {
     std::vector<receipt::line> lines;
@@ -138,7 +150,8 @@ result<bool> lane_delivery::mend_lane(const outcome& said) {
   if (went_back_)
     return false;
   if (const auto count = said.code == outcome_code::gap ? lane_.take_back(said.expected) : 0; count > 0) {
-    std::cerr << "signet: the node does not have " << count << " messages that it said it had taken; they are sent again\n";
+    std::cerr << "signet: the node does not have " << count
+              << " messages that it said it had taken; they are sent again\n";
     return went_back_ = true;
   }
   if (said.code != outcome_code::fork || lane_.refused.empty() || lane_.refused.front().n != lane_.waiting.front().n)
@@ -156,12 +169,13 @@ lane_delivery::stop lane_delivery::refuse_first(const receipt::line& line) {
   const bool is_new = lane_.waiting.size() <= counted_.kept;
   if (common_.json)
     print(to_json(line.outcome, line.link));
-  std::cerr << "signet: " << paint(colour::red, std::string(name(code)), 2) << " for message n " << value(lane_.waiting.front().n)
-            << (is_new ? "" : " of an earlier command") << ": " << advice(line.outcome, reason_) << "\n";
+  std::cerr << "signet: " << paint(colour::red, std::string(name(code)), 2) << " for message n "
+            << value(lane_.waiting.front().n) << (is_new ? "" : " of an earlier command") << ": "
+            << advice(line.outcome, reason_) << "\n";
   has_refused_ = true;
   if (code == outcome_code::gap || code == outcome_code::fork || code == outcome_code::rate_limited)
     return exit_refused;
-  if (!is_about_contents(code)) {  // it holds for the whole lane. Messages of earlier commands wait for a better time
+  if (!is_about_contents(code)) { // it holds for the whole lane. Messages of earlier commands wait for a better time
     lane_.refuse(counted_.kept);
     count_off(0, counted_.refused);
     return exit_refused;

@@ -1,6 +1,7 @@
 #pragma once
 // One lane over one connection: signs, publishes, reads receipts, and goes back where the node lacks something.
-// A message that is refused for its contents gives its number to the next one, so that it never takes later messages with it.
+// A message that is refused for its contents gives its number to the next one, so that it never takes later messages
+// with it.
 
 #include "messages/envelope/receipt.hpp"
 #include "tools/cli/lane_signing.hpp"
@@ -10,7 +11,7 @@ namespace signet::cli {
 class lane_delivery {
 public:
   lane_delivery(own_lane place, client& node, const message_flags& flags, const common_flags& common, bool is_quiet)
-    : place_{place}, node_{node}, flags_{flags}, common_{common}, is_quiet_{is_quiet} {}
+      : place_{place}, node_{node}, flags_{flags}, common_{common}, is_quiet_{is_quiet} {}
 
   /// Sends what waits from earlier commands, then these texts. Returns an exit code; with 0 nothing waits any more.
   int send(std::span<const std::string> texts, std::span<const reading_key> readers);
@@ -42,7 +43,7 @@ private:
   const common_flags& common_;
   bool is_quiet_;
   lane_file lane_;
-  counts counted_;  // `kept`: so many of the last waiting messages are new
+  counts counted_; // `kept`: so many of the last waiting messages are new
   std::string reason_;
   bool has_refused_ = false, went_back_ = false;
 };

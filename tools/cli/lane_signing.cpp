@@ -10,7 +10,10 @@ namespace {
 
 /// The draft with these contents in a box, for the next place of the lane.
 message_draft boxed(message_draft draft, const opened_box& what, const public_key& signer, const lane_tail& tail) {
-  draft.body = make_box(what.key, {draft.cluster, draft.author, draft.recipient, next(tail.n), tail.link, draft.time, {}, {}, draft.expires}, signer, what.contents);
+  draft.body = make_box(
+      what.key,
+      {draft.cluster, draft.author, draft.recipient, next(tail.n), tail.link, draft.time, {}, {}, draft.expires},
+      signer, what.contents);
   draft.type = private_type;
   draft.content_type.clear();
   draft.thread = draft.reply_to = {};
@@ -18,12 +21,18 @@ message_draft boxed(message_draft draft, const opened_box& what, const public_ke
 }
 
 /// In the clear if there are no readers.
-result<built_message> make_for(std::span<const reading_key> readers, const message_draft& draft, const public_key& signer, lane_tail& tail) {
+result<built_message> make_for(std::span<const reading_key> readers, const message_draft& draft,
+                               const public_key& signer, lane_tail& tail) {
   if (readers.empty())
     return make_message(draft, tail);
-  return make_message(draft, next(tail.n), tail.link).and_then([&](const built_message&) { return make_box_key(readers); }).and_then([&](const box_key& key) {
-    return make_message(boxed(draft, {key, {draft.type, draft.content_type, draft.thread, draft.reply_to, draft.body}}, signer, tail), tail);
-  });
+  return make_message(draft, next(tail.n), tail.link)
+      .and_then([&](const built_message&) { return make_box_key(readers); })
+      .and_then([&](const box_key& key) {
+        return make_message(boxed(draft,
+                                  {key, {draft.type, draft.content_type, draft.thread, draft.reply_to, draft.body}},
+                                  signer, tail),
+                            tail);
+      });
 }
 
 } // namespace
@@ -41,8 +50,8 @@ result<correspondence> find_correspondence(const home& where, const message_flag
   return correspondence{std::move(*who), *recipient, std::move(*key)};
 }
 
-status append_to_lane(lane_file& lane, const own_lane& of, const message_flags& flags, std::span<const std::string> texts,
-                      std::span<const reading_key> readers) {
+status append_to_lane(lane_file& lane, const own_lane& of, const message_flags& flags,
+                      std::span<const std::string> texts, std::span<const reading_key> readers) {
   message_draft draft;
   draft.cluster = of.cluster;
   draft.author = of.between.who.who();
@@ -80,13 +89,27 @@ status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file
     const auto object = read_object(each.body);
     if (!header || !object)
       return fail(ec::corrupt, "a message that waits cannot be read");
-    message_draft draft{header->cluster, header->author, header->recipient, header->time, std::string(object->type), std::string(object->content_type),
-                        to_bytes(object->body), object->permalink, object->previous, header->thread, header->reply_to, header->expires, header->file};
+    message_draft draft{header->cluster,
+                        header->author,
+                        header->recipient,
+                        header->time,
+                        std::string(object->type),
+                        std::string(object->content_type),
+                        to_bytes(object->body),
+                        object->permalink,
+                        object->previous,
+                        header->thread,
+                        header->reply_to,
+                        header->expires,
+                        header->file};
     if (object->type == private_type) {
       const auto keys = load_reading_keys(of.between.who, header->cluster);
-      const auto box = open_box(object->body, *header, signer, keys ? std::span{*keys} : std::span<const reading_secret>{});
+      const auto box =
+          open_box(object->body, *header, signer, keys ? std::span{*keys} : std::span<const reading_secret>{});
       if (!box)
-        return fail(ec::corrupt, "a private message that waits cannot get another number; go on with: signet id rotate, and send it again");
+        return fail(
+            ec::corrupt,
+            "a private message that waits cannot get another number; go on with: signet id rotate, and send it again");
       draft = boxed(std::move(draft), *box, signer, lane.tail);
     }
     auto made = make_message(draft, lane.tail);
@@ -97,7 +120,8 @@ status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file
   return {};
 }
 
-result<built_batch> batch_of(const signing_key& key, const std::vector<lane_file::pending>& waiting, std::size_t begin, std::size_t& end) {
+result<built_batch> batch_of(const signing_key& key, const std::vector<lane_file::pending>& waiting, std::size_t begin,
+                             std::size_t& end) {
   std::vector<built_message> messages;
   std::size_t size = 1024;
   for (end = begin; end < waiting.size() && messages.size() < batch_messages_max; ++end) {
@@ -114,7 +138,8 @@ std::optional<lane_tail> ask_lane_end(client& node, const permalink& recipient) 
   if (!answer)
     return std::nullopt;
   const auto& end = answer->fields.at("lanes").at(0);
-  return lane_tail{lane_number{end.at("n").get<std::uint64_t>()}, link::parse(end.at("link").get<std::string>()).value_or(link{})};
+  return lane_tail{lane_number{end.at("n").get<std::uint64_t>()},
+                   link::parse(end.at("link").get<std::string>()).value_or(link{})};
 } catch (const nlohmann::json::exception&) {
   return std::nullopt;
 }

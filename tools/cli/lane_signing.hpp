@@ -21,18 +21,25 @@ struct own_lane {
   const correspondence& between;
   cluster_id cluster;
 
-  result<lane_file> load() const { return where.load_lane(between.who, between.key.public_half(), cluster, between.recipient); }
-  status save(const lane_file& lane) const { return where.save_lane(between.who, between.key.public_half(), cluster, between.recipient, lane); }
+  result<lane_file> load() const {
+    return where.load_lane(between.who, between.key.public_half(), cluster, between.recipient);
+  }
+  status save(const lane_file& lane) const {
+    return where.save_lane(between.who, between.key.public_half(), cluster, between.recipient, lane);
+  }
 };
 
-/// Signs the next messages of a lane; in the clear if there are no readers. Save the lane before anything leaves: after a crash, or when the
-/// outcome is not known, the identical bytes are sent again, never another message under the same number.
-status append_to_lane(lane_file& lane, const own_lane& of, const message_flags& flags, std::span<const std::string> texts,
-                      std::span<const reading_key> readers = {});
-/// Signs the contents of these messages again, as the next ones of the lane. Those that their author has erased are left out.
+/// Signs the next messages of a lane; in the clear if there are no readers. Save the lane before anything leaves: after
+/// a crash, or when the outcome is not known, the identical bytes are sent again, never another message under the same
+/// number.
+status append_to_lane(lane_file& lane, const own_lane& of, const message_flags& flags,
+                      std::span<const std::string> texts, std::span<const reading_key> readers = {});
+/// Signs the contents of these messages again, as the next ones of the lane. Those that their author has erased are
+/// left out.
 status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file::pending> messages);
 /// As many of `waiting` from `begin` on as one batch takes.
-result<built_batch> batch_of(const signing_key& key, const std::vector<lane_file::pending>& waiting, std::size_t begin, std::size_t& end);
+result<built_batch> batch_of(const signing_key& key, const std::vector<lane_file::pending>& waiting, std::size_t begin,
+                             std::size_t& end);
 /// Where the lane to this recipient ends at the node. Nothing: it does not tell.
 std::optional<lane_tail> ask_lane_end(client& node, const permalink& recipient);
 /// How many of the waiting messages a lane with this end holds. Only a matching link counts.

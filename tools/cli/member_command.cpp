@@ -1,6 +1,6 @@
 // signet member: who is in, and how much each may store.
-#include "messages/envelope/invitation.hpp"
 #include "messages/entries/roster.hpp"
+#include "messages/envelope/invitation.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/invitation_link.hpp"
@@ -32,15 +32,19 @@ std::string size_text(std::uint64_t count) {
 result<std::uint64_t> read_quota(const std::string& text) {
   if (text == "unlimited" || text == "default")
     return text == "default" ? 0 : quotas::unlimited;
-  static const std::map<std::string, double> units{{"", 1}, {"b", 1}, {"k", 1e3}, {"m", 1e6}, {"g", 1e9}, {"kb", 1e3}, {"mb", 1e6}, {"gb", 1e9},
+  static const std::map<std::string, double> units{{"", 1},          {"b", 1},         {"k", 1e3},      {"m", 1e6},
+                                                   {"g", 1e9},       {"kb", 1e3},      {"mb", 1e6},     {"gb", 1e9},
                                                    {"kib", 1 << 10}, {"mib", 1 << 20}, {"gib", 1 << 30}};
   char* end = nullptr;
   const auto number = std::strtod(text.c_str(), &end);
   const auto unit = units.find(CLI::detail::to_lower(CLI::detail::trim_copy(end)));
-  const bool grouped = unit != units.end() && unit->second == 1 && text.find('.') != std::string::npos;  // 10.000 is not 10
+  const bool grouped =
+      unit != units.end() && unit->second == 1 && text.find('.') != std::string::npos; // 10.000 is not 10
   if (const auto amount = unit == units.end() || grouped ? 0 : number * unit->second; amount >= 1 && amount < 1e18)
     return static_cast<std::uint64_t>(amount);
-  return fail(ec::configuration, "\"" + text + "\" is no quota; type a number from 1 on, such as 5000, 20MB or 1.5GiB, or unlimited, or default");
+  return fail(ec::configuration,
+              "\"" + text +
+                  "\" is no quota; type a number from 1 on, such as 5000, 20MB or 1.5GiB, or unlimited, or default");
 }
 
 /// Empty: people reach this node under a name that it does not know.
@@ -66,8 +70,12 @@ struct member_run {
     return ask_node(flags.data, "/roster", request.dump());
   }
 
-  void say(const json& facts, const std::string& words) const { common.json ? print(facts) : void(std::cout << words << "\n"); }
-  static void warn(const std::string& words) { std::cerr << paint(colour::yellow, "signet: warning: ", 2) << words << "\n"; }
+  void say(const json& facts, const std::string& words) const {
+    common.json ? print(facts) : void(std::cout << words << "\n");
+  }
+  static void warn(const std::string& words) {
+    std::cerr << paint(colour::yellow, "signet: warning: ", 2) << words << "\n";
+  }
 
   status list() const {
     constexpr auto columns = "{:<64}  {:>9} {:>10}  {:>7} {:>10}  {:>9} {:>10}  {:>10}  {}";
@@ -79,10 +87,13 @@ struct member_run {
         return page.map([](const json&) {});
       for (const auto& each : *page) {
         const auto count = [&](const char* key) { return each.at(key).get<std::uint64_t>(); };
-        say(each, fmt::format(columns, each.value("who", ""), count("sent_messages"), size_text(count("sent_bytes")), count("today_messages"),
-                              size_text(count("today_bytes")), count("inbox_messages"), size_text(count("inbox_bytes")), size_text(count("waiting_bytes")),
-                              each["bot"].is_string() ? "bot " + harmless(each.value("bot", ""))
-                              : each.value("erased", false) ? "erased" : each.value("banned", false) ? "banned" : ""));
+        say(each, fmt::format(columns, each.value("who", ""), count("sent_messages"), size_text(count("sent_bytes")),
+                              count("today_messages"), size_text(count("today_bytes")), count("inbox_messages"),
+                              size_text(count("inbox_bytes")), size_text(count("waiting_bytes")),
+                              each["bot"].is_string()       ? "bot " + harmless(each.value("bot", ""))
+                              : each.value("erased", false) ? "erased"
+                              : each.value("banned", false) ? "banned"
+                                                            : ""));
       }
       request["after"] = page->back()["who"];
     }
@@ -91,9 +102,10 @@ struct member_run {
   status admission() const {
     return ask({{"do", flags.rule.empty() ? "show" : "admission"}, {"rule", flags.rule}}).map([&](const json& done) {
       const auto rule = done.value("admission", "");
-      say({{"admission", rule}}, rule == "open"     ? "open: whoever reaches a node may join"
-                                 : rule == "closed" ? "closed: who is in stays; nobody joins unless you add them: signet member add PERMALINK"
-                                                    : "invitation: who is in stays; newcomers need a word: signet member invite");
+      say({{"admission", rule}},
+          rule == "open"     ? "open: whoever reaches a node may join"
+          : rule == "closed" ? "closed: who is in stays; nobody joins unless you add them: signet member add PERMALINK"
+                             : "invitation: who is in stays; newcomers need a word: signet member invite");
     });
   }
 
@@ -101,29 +113,48 @@ struct member_run {
     const auto word = flags.word.empty() ? draw_invitation(system_random()) : flags.word;
     const auto is_plain = [](unsigned char c) { return std::isalnum(c) || c == '-'; };
     if (bare_invitation(word).size() < 10 || word.size() > invitation_bytes_max || !std::ranges::all_of(word, is_plain))
-      return fail(ec::configuration, "--word takes 10 to 64 of A-Z a-z 0-9, with dashes where you like (write ue for ü); without it one is drawn");
+      return fail(
+          ec::configuration,
+          "--word takes 10 to 64 of A-Z a-z 0-9, with dashes where you like (write ue for ü); without it one is drawn");
     if (const auto url = parse_node_url(flags.url); !url && !flags.url.empty())
       return tl::make_unexpected(url.error());
     const auto for_ms = static_cast<std::uint64_t>(flags.days * 86'400'000);
-    return ask({{"do", "invite"}, {"invitation", invitation_hash(word).hex()}, {"for_ms", for_ms}, {"uses", flags.uses}}).map([&](const json& done) {
-      const auto url = flags.url.empty() ? url_for_link(done["listening"]) : flags.url;
-      const auto link = to_text({word, url, {*cluster_id::parse(done.value("cluster", "")), *public_key::parse(done.value("node_key", ""))}});
-      say({{"number", done["number"]}, {"word", word}, {"link", url.empty() ? json() : json(link)}, {"uses", flags.uses}, {"ends_ms", done["ends_ms"]}},
-          fmt::format("invitation {} for {} until {}; it is shown only now\n  word  {}\n  link  {}\n  a newcomer types:  signet id publish NAME --invitation {}",
-                      done["number"].dump(), flags.uses, utc_text(done["ends_ms"]), word,
-                      url.empty() ? "none: name the address under which people reach this node with --url" : link, url.empty() ? "WORD" : "'LINK'"));
-      if (!std::cout.flush())
-        warn("cannot print invitation " + done["number"].dump() +
-             (ask({{"do", "withdraw"}, {"number", done["number"]}}) ? ", so it was withdrawn" : "; it is valid until you run: signet member withdraw"));
-      else if (done["admission"] != "invitation")
-        warn("this cluster is " + done.value("admission", "") + "; invitations count after: signet member admission invitation");
-    });
+    return ask({{"do", "invite"},
+                {"invitation", invitation_hash(word).hex()},
+                {"for_ms", for_ms},
+                {"uses", flags.uses}})
+        .map([&](const json& done) {
+          const auto url = flags.url.empty() ? url_for_link(done["listening"]) : flags.url;
+          const auto link = to_text(
+              {word,
+               url,
+               {*cluster_id::parse(done.value("cluster", "")), *public_key::parse(done.value("node_key", ""))}});
+          say({{"number", done["number"]},
+               {"word", word},
+               {"link", url.empty() ? json() : json(link)},
+               {"uses", flags.uses},
+               {"ends_ms", done["ends_ms"]}},
+              fmt::format("invitation {} for {} until {}; it is shown only now\n  word  {}\n  link  {}\n  a newcomer "
+                          "types:  signet id publish NAME --invitation {}",
+                          done["number"].dump(), flags.uses, utc_text(done["ends_ms"]), word,
+                          url.empty() ? "none: name the address under which people reach this node with --url" : link,
+                          url.empty() ? "WORD" : "'LINK'"));
+          if (!std::cout.flush())
+            warn("cannot print invitation " + done["number"].dump() +
+                 (ask({{"do", "withdraw"}, {"number", done["number"]}})
+                      ? ", so it was withdrawn"
+                      : "; it is valid until you run: signet member withdraw"));
+          else if (done["admission"] != "invitation")
+            warn("this cluster is " + done.value("admission", "") +
+                 "; invitations count after: signet member admission invitation");
+        });
   }
 
   status invitations() const {
     return ask({{"do", "show"}}).map([&](const json& done) {
       for (const auto& each : done["invitations"])
-        say(each, fmt::format("{}  used {} of {}  until {}", each["number"].dump(), each["used"].dump(), each["uses"].dump(), utc_text(each["ends_ms"])));
+        say(each, fmt::format("{}  used {} of {}  until {}", each["number"].dump(), each["used"].dump(),
+                              each["uses"].dump(), utc_text(each["ends_ms"])));
       if (done["invitations"].empty() && !common.json)
         std::cout << "no invitation is open; make one with: signet member invite\n";
     });
@@ -131,11 +162,13 @@ struct member_run {
 
   status decide(const std::string& what, const std::string& outcome) const {
     return ask({{"do", what}, {"number", flags.number}}).map([&](const json& done) {
-      say({{"done", what}, {"index", done["index"]}, {"admission", done["admission"]}}, outcome + ", from log index " + done["index"].dump() + " on");
+      say({{"done", what}, {"index", done["index"]}, {"admission", done["admission"]}},
+          outcome + ", from log index " + done["index"].dump() + " on");
       if (what == "ban" && done["admission"] == "open")
         warn("this cluster is open, so they can come back as somebody new. Next: signet member admission invitation");
       else if (what == "ban" && done["admission"] == "invitation" && !done["invitations"].empty())
-        warn("with an invitation that is still open they can come back as somebody new. Next: signet member invitations, and withdraw");
+        warn("with an invitation that is still open they can come back as somebody new. Next: signet member "
+             "invitations, and withdraw");
     });
   }
   status withdraw() const { return decide("withdraw", "withdrawn"); }
@@ -155,7 +188,10 @@ struct member_run {
     return ask(request).map([&](const json& done) {
       auto words = "quotas of " + (flags.who.empty() ? "everybody" : flags.who);
       for (const auto& [name, amount] : done["quotas"].items())
-        words += fmt::format("\n  {:<18}{}", name, amount.is_null() ? "unlimited" : name.starts_with("messages") ? amount.dump() : size_text(amount));
+        words += fmt::format("\n  {:<18}{}", name,
+                             amount.is_null()               ? "unlimited"
+                             : name.starts_with("messages") ? amount.dump()
+                                                            : size_text(amount));
       say(done["quotas"], words);
     });
   }
@@ -165,11 +201,15 @@ struct member_run {
 
 void add_member_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<member_flags>();
-  auto* member = app.add_subcommand("member", "the people of a cluster, on any of its nodes: list, invite, ban, erase, quotas");
+  auto* member =
+      app.add_subcommand("member", "the people of a cluster, on any of its nodes: list, invite, ban, erase, quotas");
   member->require_subcommand(1);
-  const auto add = [&](const std::string& name, const char* what, const char* arguments, status (member_run::*run)() const) {
+  const auto add = [&](const std::string& name, const char* what, const char* arguments,
+                       status (member_run::*run)() const) {
     auto* command = member->add_subcommand(name, what);
-    command->add_option("--data", flags->data, "data directory of a running node")->capture_default_str()->option_text("DIR");
+    command->add_option("--data", flags->data, "data directory of a running node")
+        ->capture_default_str()
+        ->option_text("DIR");
     add_json(*command, call);
     example(*command, "signet member " + name + arguments + " --data signet-data");
     command->callback([flags, run, &call] {
@@ -184,21 +224,33 @@ void add_member_commands(CLI::App& app, invocation& call) {
   };
   add("list", "who is in, and what each one stores", "", &member_run::list);
   add("admission", "who may join; without RULE: as it is", " invitation", &member_run::admission)
-    ->add_option("RULE", flags->rule, "who is in stays, whichever it is")
-    ->check(CLI::IsMember(std::vector<std::string>(admission_names.begin(), admission_names.end())));
-  auto* invite = add("invite", "make a word and a link with which newcomers join", " --uses 30 --days 14", &member_run::invite);
-  invite->add_option("--uses", flags->uses, "how many may join with it; 1 unless given")->check(CLI::Range(1, 1'000'000))->option_text("N");
-  invite->add_option("--days", flags->days, "how long it holds, such as 0.5; 7 unless given")->check(CLI::Range(0.00001, 3660.0))->option_text("DAYS");
-  invite->add_option("--word", flags->word, "one of your own, that nobody guesses; else one is drawn")->option_text("WORD");
-  invite->add_option("--url", flags->url, "for the link: where people reach this node; else where it listens")->option_text("URL");
+      ->add_option("RULE", flags->rule, "who is in stays, whichever it is")
+      ->check(CLI::IsMember(std::vector<std::string>(admission_names.begin(), admission_names.end())));
+  auto* invite =
+      add("invite", "make a word and a link with which newcomers join", " --uses 30 --days 14", &member_run::invite);
+  invite->add_option("--uses", flags->uses, "how many may join with it; 1 unless given")
+      ->check(CLI::Range(1, 1'000'000))
+      ->option_text("N");
+  invite->add_option("--days", flags->days, "how long it holds, such as 0.5; 7 unless given")
+      ->check(CLI::Range(0.00001, 3660.0))
+      ->option_text("DAYS");
+  invite->add_option("--word", flags->word, "one of your own, that nobody guesses; else one is drawn")
+      ->option_text("WORD");
+  invite->add_option("--url", flags->url, "for the link: where people reach this node; else where it listens")
+      ->option_text("URL");
   add("invitations", "those that can still be used", "", &member_run::invitations);
   add("withdraw", "end an invitation; who has joined with it stays", " 41", &member_run::withdraw)
-    ->add_option("NUMBER", flags->number, "as invite and invitations print it")->required();
-  about_somebody(add("add", "let this identity join without an invitation, also a closed cluster", " 3b1f…", &member_run::add))->required();
-  about_somebody(add("ban", "close its sessions, refuse its logins and messages; what it has said stays", " 3b1f…", &member_run::ban))->required();
+      ->add_option("NUMBER", flags->number, "as invite and invitations print it")
+      ->required();
+  about_somebody(
+      add("add", "let this identity join without an invitation, also a closed cluster", " 3b1f…", &member_run::add))
+      ->required();
+  about_somebody(add("ban", "close its sessions, refuse its logins and messages; what it has said stays", " 3b1f…",
+                     &member_run::ban))
+      ->required();
   about_somebody(add("unban", "let it in again; its inbox has waited", " 3b1f…", &member_run::unban))->required();
-  auto* quota = add("quota", "show or set the limits of one person, or of everybody: a number, unlimited, or default", " --bytes-per-day 50MB",
-                    &member_run::quota);
+  auto* quota = add("quota", "show or set the limits of one person, or of everybody: a number, unlimited, or default",
+                    " --bytes-per-day 50MB", &member_run::quota);
   about_somebody(quota);
   quota->add_option("--messages-per-day", flags->limits["messages_per_day"], "sent in a day of UTC")->option_text("N");
   quota->add_option("--bytes-per-day", flags->limits["bytes_per_day"], "likewise")->option_text("SIZE");

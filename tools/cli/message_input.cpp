@@ -23,10 +23,11 @@ result<std::string> read_standard_input() {
   return out;
 }
 
-/// Reads nothing: a script may send an empty message while its own input is still open. `if_silent`: the answer for an open pipe without data.
+/// Reads nothing: a script may send an empty message while its own input is still open. `if_silent`: the answer for an
+/// open pipe without data.
 bool has_piped_input(bool if_silent) {
   constexpr int wait_ms = 200;
-  if (struct stat about {}; ::fstat(STDIN_FILENO, &about) != 0 || S_ISCHR(about.st_mode))
+  if (struct stat about{}; ::fstat(STDIN_FILENO, &about) != 0 || S_ISCHR(about.st_mode))
     return false;
   if (pollfd input{STDIN_FILENO, POLLIN, 0}; ::poll(&input, 1, wait_ms) <= 0)
     return if_silent;
@@ -41,7 +42,9 @@ result<std::vector<std::string>> texts_of(const message_flags& flags) {
     return fail(ec::configuration, "--lines reads standard input, so TEXT would not be sent; give only one of them");
   // An empty message of another type than text can be a command to a bot.
   if (flags.lacks_text && !flags.lines && has_piped_input(flags.type == "text"))
-    return fail(ec::configuration, R"(there is no TEXT, and standard input would be ignored. Give - to send standard input, or "" to send an empty message)");
+    return fail(
+        ec::configuration,
+        R"(there is no TEXT, and standard input would be ignored. Give - to send standard input, or "" to send an empty message)");
   const auto input = flags.lines || flags.text == "-" ? read_standard_input() : flags.text;
   if (!input)
     return tl::make_unexpected(input.error());

@@ -3,17 +3,19 @@
 namespace signet::cli {
 namespace {
 
-/// How many versions of our identity stand at the node. Its chain must hold, and be the beginning of ours or go on from it.
+/// How many versions of our identity stand at the node. Its chain must hold, and be the beginning of ours or go on from
+/// it.
 result<std::size_t> count_standing(const client::identity_answer& answer, const own_identity& who) {
   if (answer.versions.empty())
     return 0;
   const auto chain = verify_chain(answer.versions, who.who());
   if (!chain)
-    return fail(ec::unknown_outcome, "what the node shows as the identity " + who.name + " does not hold: " + render(chain.error()));
+    return fail(ec::unknown_outcome,
+                "what the node shows as the identity " + who.name + " does not hold: " + render(chain.error()));
   for (std::size_t k = 0; k < std::min(chain->size(), who.versions.size()); ++k)
     if ((*chain)[k].link() != who.versions[k].link())
-      return fail(ec::version_conflict, "another version " + std::to_string(k + 1) + " of " + who.name + " is published than the one kept in " +
-                                          who.directory.string());
+      return fail(ec::version_conflict, "another version " + std::to_string(k + 1) + " of " + who.name +
+                                            " is published than the one kept in " + who.directory.string());
   return chain->size();
 }
 

@@ -6,7 +6,8 @@
 namespace signet::cli {
 
 /// Publishes what the node lacks, version by version. Also the answer to a version that stood already.
-/// version_conflict: the node shows, signed, another version than ours. unknown_outcome: it may stand, or come to stand.
+/// version_conflict: the node shows, signed, another version than ours. unknown_outcome: it may stand, or come to
+/// stand.
 result<client::identity_answer> publish_missing(client& to, const own_identity& who);
 
 } // namespace signet::cli

@@ -7,10 +7,12 @@
 namespace signet::cli {
 
 std::string readable_body(std::string_view type, bytes_view body) {
-  auto refusal = type == "Refusal" ? bots::read_object(body, bots::type_of<bots::Refusal>(), bots::content_type_json) : std::nullopt;
+  auto refusal = type == "Refusal" ? bots::read_object(body, bots::type_of<bots::Refusal>(), bots::content_type_json)
+                                   : std::nullopt;
   if (type != "text" && !refusal)
     return "(" + harmless(type) + ", " + std::to_string(body.size()) + " bytes)";
-  const auto text = refusal ? std::string{"refused: "} + refusal->read<bots::Refusal>().getSentence().cStr() : std::string{as_text(body)};
+  const auto text = refusal ? std::string{"refused: "} + refusal->read<bots::Refusal>().getSentence().cStr()
+                            : std::string{as_text(body)};
   std::string out;
   for (std::size_t at = 0, end = 0; at < text.size(); at = end + 1) {
     end = std::min(text.find('\n', at), text.size());

@@ -37,7 +37,8 @@ std::string why_not_private(const readers_found& found) {
     return "a node of this cluster runs an older release";
   if (found.devices == 0)
     return "the node does not know them";
-  return found.is_bot ? "it is a bot, and the nodes that run it can read this" : "their client does not read private messages";
+  return found.is_bot ? "it is a bot, and the nodes that run it can read this"
+                      : "their client does not read private messages";
 }
 
 } // namespace
@@ -60,7 +61,8 @@ result<readers_found> find_readers(const home& where, client& node, const permal
   const auto devices = chain->back().devices();
   for (const auto& each : out.shown) {
     const auto [known, is_new] = newest.emplace(each.device, each);
-    out.has_new_device = out.has_new_device || (is_new && before.size() > 1 && std::ranges::count(devices, each.device) > 0);
+    out.has_new_device =
+        out.has_new_device || (is_new && before.size() > 1 && std::ranges::count(devices, each.device) > 0);
     known->second = each.step > known->second.step ? each : known->second;
   }
   for (const auto& version : *chain)
@@ -75,13 +77,13 @@ result<readers_found> find_readers(const home& where, client& node, const permal
   out.was_private = out.records.size() == out.devices && std::ranges::all_of(out.records, &reader_record::can_read);
   out.was_private = out.was_private || chain->back().equals() || (!before.empty() && before[0] == 1);
   if (out.records.size() == out.devices && std::ranges::none_of(out.records, &reader_record::can_read))
-    out.was_private = false;  // they have signed that
+    out.was_private = false; // they have signed that
   now[0] = out.was_private ? 1 : 0;
   return (now == before ? status{} : write_file(file, now, true)).map([&] { return out; });
 }
 
-result<std::vector<reading_key>> choose_readers(const home& where, client& node, const permalink& author, const permalink& recipient,
-                                                const std::string& privacy) {
+result<std::vector<reading_key>> choose_readers(const home& where, client& node, const permalink& author,
+                                                const permalink& recipient, const std::string& privacy) {
   std::vector<reading_key> out;
   if (privacy == "off")
     return out;
@@ -102,7 +104,8 @@ result<std::vector<reading_key>> choose_readers(const home& where, client& node,
     return out;
   }
   if (add_keys(*theirs).empty())
-    return fail(ec::not_private, name + ": " + why_not_private(*theirs) + ". Nothing was sent; to write in the clear: --privacy off");
+    return fail(ec::not_private,
+                name + ": " + why_not_private(*theirs) + ". Nothing was sent; to write in the clear: --privacy off");
   if (out.size() < theirs->devices)
     std::cerr << "signet: " << theirs->devices - out.size() << " of the devices of " << name << " cannot read this\n";
   return find_readers(where, node, author).map(add_keys);

@@ -1,7 +1,8 @@
 #pragma once
 // To which keys a private message is sealed (docs/privacy.md).
 //
-//   HOME/contacts/PERMALINK/readers-CLUSTER   1 if all devices could read once, else 0 ‖ the newest record that was seen of each device
+//   HOME/contacts/PERMALINK/readers-CLUSTER   1 if all devices could read once, else 0 ‖ the newest record that was
+//                                             seen of each device
 
 #include "messages/envelope/reader.hpp"
 #include "tools/cli/client.hpp"
@@ -9,19 +10,19 @@
 namespace signet::cli {
 
 struct readers_found {
-  std::vector<reader_record> records;  ///< checked, of devices that stand
-  std::vector<reader_record> shown;    ///< those of them that this node has
-  std::size_t devices = 0;             ///< 0: nobody is published under this permalink
+  std::vector<reader_record> records; ///< checked, of devices that stand
+  std::vector<reader_record> shown;   ///< those of them that this node has
+  std::size_t devices = 0;            ///< 0: nobody is published under this permalink
   bool was_private = false, is_bot = false, has_new_device = false;
-  bool is_offered = true;              ///< false: a node runs an older release
-  inbox_position inbox_end{};          ///< of who asks
+  bool is_offered = true;     ///< false: a node runs an older release
+  inbox_position inbox_end{}; ///< of who asks
 };
 /// Asks the node. What was seen before counts, whatever it says.
 result<readers_found> find_readers(const home& where, client& node, const permalink& whose);
 
 /// The keys of recipient and author. None: it goes in the clear. Says on standard error what the sender should know.
 /// `privacy`: required, preferred or off. not_private: it cannot be private, and must be.
-result<std::vector<reading_key>> choose_readers(const home& where, client& node, const permalink& author, const permalink& recipient,
-                                                const std::string& privacy);
+result<std::vector<reading_key>> choose_readers(const home& where, client& node, const permalink& author,
+                                                const permalink& recipient, const std::string& privacy);
 
 } // namespace signet::cli

@@ -1,5 +1,5 @@
-#include "messages/util/json_input.hpp"
 #include "tools/cli/reading.hpp"
+#include "messages/util/json_input.hpp"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
@@ -11,7 +11,9 @@ constexpr wall_ms time_unknown{UINT64_MAX};
 
 std::uint64_t fingerprint_of(const link& message) { return read_u64(message.raw.data()); }
 
-bool covers(const reading::mark& one, const reading::mark& other) { return one.first >= other.first && one.second >= other.second; }
+bool covers(const reading::mark& one, const reading::mark& other) {
+  return one.first >= other.first && one.second >= other.second;
+}
 
 /// Each restore can leave one more mark, for a while.
 void add_mark(std::vector<reading::mark>& marks, const reading::mark& added) {
@@ -52,8 +54,8 @@ result<std::vector<inbox_entry>> open_entries(bytes_view raw) {
   return out;
 }
 
-result<reading> reading::begin(const permalink& reader, const std::filesystem::path& directory, const public_key& device,
-                               const cluster_id& cluster) {
+result<reading> reading::begin(const permalink& reader, const std::filesystem::path& directory,
+                               const public_key& device, const cluster_id& cluster) {
   reading out{reader, cluster, directory / "read" / (device.hex().substr(0, 16) + "-" + cluster.hex())};
   const auto raw = read_file(out.file_, file_bytes_max);
   if (!raw && raw.error().code == ec::not_found)
@@ -68,7 +70,8 @@ result<reading> reading::begin(const permalink& reader, const std::filesystem::p
       for (const auto& range : told.at("printed"))
         lane.ranges.emplace(range.at(0).get<std::uint64_t>(), range.at(1).get<std::uint64_t>());
       // Older releases kept no times. The time of the next new message takes their place.
-      lane.dropped = told.value("dropped", std::vector<mark>{{lane.ranges.empty() ? 0 : lane.ranges.rbegin()->second, time_unknown}});
+      lane.dropped = told.value(
+          "dropped", std::vector<mark>{{lane.ranges.empty() ? 0 : lane.ranges.rbegin()->second, time_unknown}});
       lane.recent = told.value("recent", lane.recent);
     }
   } catch (const std::exception&) {
@@ -95,7 +98,8 @@ std::optional<std::string> reading::follow(const inbox_entry& entry) {
     return std::nullopt;
   if (n <= last->second.n)
     return at + "that came before, number " + std::to_string(n) + " of " + header.author.hex();
-  if (header.recipient != to_many && !(n == last->second.n + 1 && header.previous == last->second.link) && !left_out_.contains(header.previous))
+  if (header.recipient != to_many && !(n == last->second.n + 1 && header.previous == last->second.link) &&
+      !left_out_.contains(header.previous))
     return at + "with number " + std::to_string(n) + " of " + header.author.hex() + ", and what follows number " +
            std::to_string(last->second.n) + " is left out";
   last->second = {n, message.link};
@@ -148,7 +152,10 @@ void reading::note_printed(const delivered_message& message) {
 status reading::save() const {
   auto out = nlohmann::json::object();
   for (const auto& [key, lane] : printed_) {
-    auto& told = out[key.hex()] = {{"newest", lane.newest.hex()}, {"printed", nlohmann::json::array()}, {"recent", lane.recent}, {"dropped", lane.dropped}};
+    auto& told = out[key.hex()] = {{"newest", lane.newest.hex()},
+                                   {"printed", nlohmann::json::array()},
+                                   {"recent", lane.recent},
+                                   {"dropped", lane.dropped}};
     for (const auto& [first, last] : lane.ranges)
       told["printed"].push_back({first, last});
   }

@@ -1,6 +1,6 @@
 #pragma once
-// What a reader asks of an inbox beyond signatures (docs/protocol.md, 9.1): a message is for him, follows the one before it in
-// its lane, and counts once, whatever positions a node gives it.
+// What a reader asks of an inbox beyond signatures (docs/protocol.md, 9.1): a message is for him, follows the one
+// before it in its lane, and counts once, whatever positions a node gives it.
 
 #include "messages/envelope/delivery.hpp"
 #include "tools/cli/home.hpp"
@@ -18,11 +18,11 @@ result<std::vector<inbox_entry>> open_entries(bytes_view raw);
 /// One run of `signet inbox`. What was printed in earlier ones stands in HOME/identities/NAME/read/DEVICE-CLUSTER.
 class reading {
 public:
-  using mark = std::pair<std::uint64_t, wall_ms>;  ///< the number of a message, and the time that its author gave it
+  using mark = std::pair<std::uint64_t, wall_ms>; ///< the number of a message, and the time that its author gave it
 
   /// `directory`: of the reader's identity.
-  static result<reading> begin(const permalink& reader, const std::filesystem::path& directory, const public_key& device,
-                               const cluster_id& cluster);
+  static result<reading> begin(const permalink& reader, const std::filesystem::path& directory,
+                               const public_key& device, const cluster_id& cluster);
 
   /// Takes the next entry of the inbox. If an honest node cannot have delivered it here: why not.
   std::optional<std::string> follow(const inbox_entry& entry);
@@ -33,25 +33,28 @@ public:
 
 private:
   struct printed {
-    std::map<std::uint64_t, std::uint64_t> ranges;  ///< first number → last number
-    signet::link newest;                            ///< link of the highest
-    /// A restore lets authors use numbers again. So the last messages are known by the first bytes of their links, oldest first.
+    std::map<std::uint64_t, std::uint64_t> ranges; ///< first number → last number
+    signet::link newest;                           ///< link of the highest
+    /// A restore lets authors use numbers again. So the last messages are known by the first bytes of their links,
+    /// oldest first.
     std::deque<std::pair<std::uint64_t, mark>> recent;
-    /// An older one counts as printed only if it is within `ranges`, and one of these has at least its number and its time.
+    /// An older one counts as printed only if it is within `ranges`, and one of these has at least its number and its
+    /// time.
     std::vector<mark> dropped;
   };
   struct place {
     std::uint64_t n;
     signet::link link;
   };
-  reading(permalink who, cluster_id cluster, std::filesystem::path file) : who_{who}, cluster_{cluster}, file_{std::move(file)} {}
+  reading(permalink who, cluster_id cluster, std::filesystem::path file)
+      : who_{who}, cluster_{cluster}, file_{std::move(file)} {}
 
   permalink who_;
   cluster_id cluster_;
   std::filesystem::path file_;
-  std::map<public_key, printed> printed_;   // of all runs
-  std::map<public_key, place> lanes_;       // of this run
-  std::set<signet::link> left_out_;         // gone, or too large for this client
+  std::map<public_key, printed> printed_; // of all runs
+  std::map<public_key, place> lanes_;     // of this run
+  std::set<signet::link> left_out_;       // gone, or too large for this client
 };
 
 } // namespace signet::cli

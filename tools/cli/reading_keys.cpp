@@ -15,7 +15,8 @@ std::map<std::uint64_t, std::filesystem::path> reading_key_files(const own_ident
   std::map<std::uint64_t, std::filesystem::path> out;
   std::error_code none;
   for (const auto& each : std::filesystem::directory_iterator(who.directory / "reading", none))
-    if (const auto name = each.path().filename().string(); name.starts_with(cluster.hex() + "-") && !each.path().has_extension())
+    if (const auto name = each.path().filename().string();
+        name.starts_with(cluster.hex() + "-") && !each.path().has_extension())
       out[std::strtoull(name.c_str() + name.find('-') + 1, nullptr, 10)] = each.path();
   return out;
 }
@@ -23,20 +24,23 @@ std::map<std::uint64_t, std::filesystem::path> reading_key_files(const own_ident
 std::filesystem::path end_note_of(const std::filesystem::path& key) { return key.string() + ".ended"; }
 
 /// The newest one, unless it is old, or older than what the cluster shows: then this home was restored from a backup.
-result<reading_key> current_reading_key(const own_identity& who, const cluster_id& cluster, const reader_record& standing) {
+result<reading_key> current_reading_key(const own_identity& who, const cluster_id& cluster,
+                                        const reader_record& standing) {
   const auto files = reading_key_files(who, cluster);
   const auto keys = load_reading_keys(who, cluster);
   if (!keys)
     return tl::make_unexpected(keys.error());
   const auto now = value(system_clock().wall()), made = files.empty() ? 0 : files.rbegin()->first;
-  if (!keys->empty() && now < made + reading_key_life_ms && (keys->back().key == standing.key || made > value(standing.time)))
+  if (!keys->empty() && now < made + reading_key_life_ms &&
+      (keys->back().key == standing.key || made > value(standing.time)))
     return keys->back().key;
   secret_bytes secret{reading_key::size};
   system_random().fill(secret.span());
   std::error_code told_below;
   std::filesystem::create_directory(who.directory / "reading", told_below);
-  return write_secret_file(who.directory / "reading" / (cluster.hex() + "-" + std::to_string(std::max(now, made + 1))), secret.view())
-    .map([&] { return reading_secret{std::move(secret)}.key; });
+  return write_secret_file(who.directory / "reading" / (cluster.hex() + "-" + std::to_string(std::max(now, made + 1))),
+                           secret.view())
+      .map([&] { return reading_secret{std::move(secret)}.key; });
 }
 
 status announce(const home& where, const own_identity& who, client& node) {
@@ -55,7 +59,9 @@ status announce(const home& where, const own_identity& who, client& node) {
     return tl::make_unexpected(key.error());
   const auto now = system_clock().wall();
   if (record.step == 0 || record.key != *key)
-    record = signed_by(*device, cluster, {who.who(), device->public_half(), record.step + 1, now, reads ? reader_record::reads_boxes : 0, *key});
+    record = signed_by(
+        *device, cluster,
+        {who.who(), device->public_half(), record.step + 1, now, reads ? reader_record::reads_boxes : 0, *key});
   if (std::ranges::count(found->shown, record) == 0)
     return node.ask_desk("readers", {{"publish", to_base64url(encode(record))}}).map([](const client::desk_answer&) {});
   const auto files = reading_key_files(who, cluster);
@@ -74,13 +80,16 @@ reads_with how_it_reads(const own_identity& who) {
 }
 
 status note_how_it_reads(const own_identity& who, reads_with how) {
-  return how == how_it_reads(who) ? status{} : write_file(who.directory / "reads-with", as_bytes(ways_to_read.at(static_cast<std::size_t>(how))), true);
+  return how == how_it_reads(who)
+             ? status{}
+             : write_file(who.directory / "reads-with", as_bytes(ways_to_read.at(static_cast<std::size_t>(how))), true);
 }
 
 bool announce_reading_key(const home& where, const own_identity& who, client& node) {
   const auto done = announce(where, who, node);
   if (!done)
-    std::cerr << "signet: the reading key of " << who.name << " is not announced; the next command tries again: " << harmless(render(done.error())) << "\n";
+    std::cerr << "signet: the reading key of " << who.name
+              << " is not announced; the next command tries again: " << harmless(render(done.error())) << "\n";
   return done.has_value();
 }
 
@@ -89,7 +98,8 @@ void forget_reading_keys(const home& where, const own_identity& who, client& nod
     const auto ended = read_file(end_note_of(file), 8).value_or(bytes{});
     if (ended.size() != 8 || value(system_clock().wall()) < read_u64(ended.data()) + reading_key_grace_ms)
       continue;
-    if (const auto found = find_readers(where, node, who.who()); !found || !found->is_offered || found->inbox_end > read_up_to)
+    if (const auto found = find_readers(where, node, who.who());
+        !found || !found->is_offered || found->inbox_end > read_up_to)
       return;
     std::error_code next_time;
     if (std::filesystem::remove(file, next_time))

@@ -15,7 +15,8 @@ enum class reads_with : std::uint8_t { unknown, signet, stock_client, no_key };
 reads_with how_it_reads(const own_identity& who);
 status note_how_it_reads(const own_identity& who, reads_with how);
 
-/// Makes the cluster show this device's newest key, a new one after 30 days; or that it has none. If that fails, it says so on standard error.
+/// Makes the cluster show this device's newest key, a new one after 30 days; or that it has none. If that fails, it
+/// says so on standard error.
 bool announce_reading_key(const home& where, const own_identity& who, client& node);
 /// Forgets keys that were replaced a week ago, if the inbox ends at `read_up_to`.
 void forget_reading_keys(const home& where, const own_identity& who, client& node, inbox_position read_up_to);

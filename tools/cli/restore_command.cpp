@@ -1,9 +1,9 @@
 // signet restore
 
+#include "storage/backup/erasure_list.hpp"
 #include "storage/setup/encryption.hpp"
 #include "storage/setup/founding.hpp"
 #include "storage/setup/kept_keys.hpp"
-#include "storage/backup/erasure_list.hpp"
 #include "tools/cli/backup_output.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/heads.hpp"
@@ -26,17 +26,21 @@ struct restore_flags {
 };
 
 /// The keys that the backup holds for `node`; nothing: they stand in the directory, or new ones are wanted.
-result<std::optional<secret_bytes>> find_keys(const restore_flags& flags, const storage::backup_reader& from, const std::string& node) {
+result<std::optional<secret_bytes>> find_keys(const restore_flags& flags, const storage::backup_reader& from,
+                                              const std::string& node) {
   std::error_code ignored;
   if (flags.new_keys || fs::exists(fs::path(flags.data) / "keys/node.seed", ignored))
     return std::nullopt;
   const auto& parts = from.manifest().parts;
   const auto keys = std::ranges::find(parts, storage::backup_part_kind::keys, &storage::backup_part::kind);
   if (keys == parts.end() || !from.locked() || from.manifest().node != node)
-    return fail(ec::configuration, "this backup holds no keys of node " + node + ". Copy them to " + flags.data + "/keys first. If they "
-                                     "are lost, --new-keys makes others: clients must be told, and bots cannot go on");
+    return fail(ec::configuration,
+                "this backup holds no keys of node " + node + ". Copy them to " + flags.data +
+                    "/keys first. If they "
+                    "are lost, --new-keys makes others: clients must be told, and bots cannot go on");
   const auto content = from.read(static_cast<std::size_t>(keys - parts.begin()));
-  return content ? result<std::optional<secret_bytes>>{secret_bytes::copy_of(*content)} : tl::make_unexpected(content.error());
+  return content ? result<std::optional<secret_bytes>>{secret_bytes::copy_of(*content)}
+                 : tl::make_unexpected(content.error());
 }
 
 /// A backup that is locked, with what opens it.
@@ -49,13 +53,16 @@ status unlock(storage::backup_reader& backup, const restore_flags& flags, const 
 }
 
 /// The data key of the directory that is restored; null: it shall be in the clear.
-result<std::shared_ptr<const data_key>> settle_data_key(const restore_flags& flags, const common_flags& common, bool was_encrypted) {
+result<std::shared_ptr<const data_key>> settle_data_key(const restore_flags& flags, const common_flags& common,
+                                                        bool was_encrypted) {
   const auto file = key_file_of(common);
   if (flags.clear && !holds_data_key(flags.data))
     return nullptr;
   if (file.empty() && was_encrypted)
-    return fail(ec::configuration, "the node of this backup kept its data encrypted. Next: --key-file FILE encrypts the new store, too; --clear "
-                                     "leaves it in the clear");
+    return fail(
+        ec::configuration,
+        "the node of this backup kept its data encrypted. Next: --key-file FILE encrypts the new store, too; --clear "
+        "leaves it in the clear");
   if (file.empty())
     return unlock_data(flags.data, common).map([](const unlocked_data& found) { return found.key; });
   const auto with = read_operator_key(file, "passphrase of " + flags.data, !holds_data_key(flags.data));
@@ -80,11 +87,15 @@ result<storage::erasure_list> read_erasures(const std::vector<std::string>& file
   constexpr std::size_t list_bytes_max = 1 << 30;
   storage::erasure_list out{cluster, wall_ms{UINT64_MAX}};
   for (const auto& file : files) {
-    const auto list = read_saved_text(file, list_bytes_max).and_then([](const bytes& text) { return storage::read_erasure_list(as_text(text)); });
+    const auto list = read_saved_text(file, list_bytes_max).and_then([](const bytes& text) {
+      return storage::read_erasure_list(as_text(text));
+    });
     if (!list)
-      return fail(ec::configuration, "cannot read the erasure list " + file + ": " + render(list.error()) + ". Export it with: signet retention erasures");
+      return fail(ec::configuration, "cannot read the erasure list " + file + ": " + render(list.error()) +
+                                         ". Export it with: signet retention erasures");
     if (list->cluster != cluster)
-      return fail(ec::configuration, "the erasure list " + file + " is of cluster " + list->cluster.hex() + ", and the backup of cluster " + cluster.hex());
+      return fail(ec::configuration, "the erasure list " + file + " is of cluster " + list->cluster.hex() +
+                                         ", and the backup of cluster " + cluster.hex());
     out.since = std::min(out.since, list->since);
     out.time = std::max(out.time, list->time);
     out.erasures.insert(out.erasures.end(), list->erasures.begin(), list->erasures.end());
@@ -94,11 +105,13 @@ result<storage::erasure_list> read_erasures(const std::vector<std::string>& file
 
 void warn_of_erasures(const restore_flags& flags, const storage::erasure_list& list, wall_ms backup_time) {
   if (flags.erasures.empty())
-    std::cerr << "signet: warning: no erasure list was given, so whatever was erased after the backup is readable again. If you have a list from "
+    std::cerr << "signet: warning: no erasure list was given, so whatever was erased after the backup is readable "
+                 "again. If you have a list from "
                  "signet retention erasures, restore again with --erasures FILE\n";
   else if (list.since > backup_time)
-    std::cerr << "signet: warning: the erasure list may lack messages and inboxes that were erased between the backup and " << utc_text(value(list.since))
-              << ". Add an older list with another --erasures\n";
+    std::cerr
+        << "signet: warning: the erasure list may lack messages and inboxes that were erased between the backup and "
+        << utc_text(value(list.since)) << ". Add an older list with another --erasures\n";
 }
 
 /// Files that a backup leaves out on request are expected to be copied by other means.
@@ -106,8 +119,10 @@ int report_missing(const storage::backup_manifest& manifest, std::span<const sto
   if (missing.empty())
     return exit_good;
   const bool left_out = manifest.files_missing == 0 && manifest.size_bytes(storage::backup_part_kind::files) == 0;
-  std::cerr << "signet: " << (left_out ? "warning: this backup was taken without files" : "the restore is incomplete") << ": the store is in place, and "
-            << missing.size() << " files are missing. Copy them into files/ from a copy of this node's directory, or let it fetch them from other nodes. "
+  std::cerr << "signet: " << (left_out ? "warning: this backup was taken without files" : "the restore is incomplete")
+            << ": the store is in place, and " << missing.size()
+            << " files are missing. Copy them into files/ from a copy of this node's directory, or let it fetch them "
+               "from other nodes. "
             << "Then run: signet cluster files\n";
   list_missing_files(missing);
   return left_out ? exit_good : exit_refused;
@@ -156,22 +171,33 @@ int restore(const restore_flags& flags, const common_flags& common) {
   const auto data = fs::absolute(flags.data).string();
   if (common.json) {
     auto out = manifest_json(manifest);
-    out.update({{"data", data}, {"node", work->node()}, {"link_key", link_key->hex()}, {"signatures", *signatures},
-                {"missing_files", ids_of(left->missing_files)}, {"erasures", left->erasures}});
+    out.update({{"data", data},
+                {"node", work->node()},
+                {"link_key", link_key->hex()},
+                {"signatures", *signatures},
+                {"missing_files", ids_of(left->missing_files)},
+                {"erasures", left->erasures}});
     print(out);
     return report_missing(manifest, left->missing_files);
   }
-  std::cout << paint(colour::green, "restored") << "  node " << harmless(work->node()) << " in " << data << "\n  as it was at "
-            << utc_text(value(manifest.time)) << "; " << *signatures << " signatures hold\n  head " << head_text(manifest) << "\n"
-            << "What was accepted later is gone here. Authors are told when they write again; see \"Restore\" in docs/operations.md.\n"
-            << "Before it serves, the node deletes what has expired by now (" << utc_text(value(system_clock().wall())) << " by this machine's clock).\n";
+  std::cout << paint(colour::green, "restored") << "  node " << harmless(work->node()) << " in " << data
+            << "\n  as it was at " << utc_text(value(manifest.time)) << "; " << *signatures
+            << " signatures hold\n  head " << head_text(manifest) << "\n"
+            << "What was accepted later is gone here. Authors are told when they write again; see \"Restore\" in "
+               "docs/operations.md.\n"
+            << "Before it serves, the node deletes what has expired by now (" << utc_text(value(system_clock().wall()))
+            << " by this machine's clock).\n";
   if (!flags.erasures.empty())
-    std::cout << "It also repeats " << left->erasures << " erasures. The list knows of none after " << utc_text(value(erased->time)) << ".\n";
+    std::cout << "It also repeats " << left->erasures << " erasures. The list knows of none after "
+              << utc_text(value(erased->time)) << ".\n";
   if (manifest.members.size() > 1)
-    std::cout << "for cluster.conf, on every node:\n  [nodes." << harmless(work->node()) << "]\n  link_key = \"" << link_key->hex()
-              << "\"\nnext:  the same for the other nodes; start them when no node is left that runs with its old store\n";
+    std::cout
+        << "for cluster.conf, on every node:\n  [nodes." << harmless(work->node()) << "]\n  link_key = \""
+        << link_key->hex()
+        << "\"\nnext:  the same for the other nodes; start them when no node is left that runs with its old store\n";
   else
-    std::cout << "next:  signet node --config FILE --name " << harmless(work->node()) << "   where FILE names this directory as its data\n";
+    std::cout << "next:  signet node --config FILE --name " << harmless(work->node())
+              << "   where FILE names this directory as its data\n";
   return report_missing(manifest, left->missing_files);
 }
 
@@ -179,16 +205,27 @@ int restore(const restore_flags& flags, const common_flags& common) {
 
 void add_restore_command(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<restore_flags>();
-  auto* restored = app.add_subcommand("restore", "make a data directory from a backup, which is checked before the store gets its name");
+  auto* restored = app.add_subcommand(
+      "restore", "make a data directory from a backup, which is checked before the store gets its name");
   restored->add_option("BACKUP", flags->file, "a file made by signet backup")->required();
-  restored->add_option("--data", flags->data, "an empty directory, or one that holds only keys/ and files/")->required()->option_text("DIR");
-  restored->add_option("--name", flags->node, "whose store it shall be, when all nodes of a cluster are lost")->option_text("NODE");
-  restored->add_option("--head", flags->heads, "a head that must stand in it: INDEX:HASH; repeatable")->option_text("HEAD");
-  restored->add_option("--erasures", flags->erasures, "a list from signet retention erasures, to be applied before the node serves; repeatable")
-    ->allow_extra_args(false)->option_text("FILE");
-  restored->add_option("--passphrase-file", flags->passphrase_file, "what the backup was locked with, if not with --key-file; - asks")
-    ->option_text("FILE");
-  restored->add_flag("--clear", flags->clear, "leave the new store in the clear, although that of the backup was encrypted");
+  restored->add_option("--data", flags->data, "an empty directory, or one that holds only keys/ and files/")
+      ->required()
+      ->option_text("DIR");
+  restored->add_option("--name", flags->node, "whose store it shall be, when all nodes of a cluster are lost")
+      ->option_text("NODE");
+  restored->add_option("--head", flags->heads, "a head that must stand in it: INDEX:HASH; repeatable")
+      ->option_text("HEAD");
+  restored
+      ->add_option("--erasures", flags->erasures,
+                   "a list from signet retention erasures, to be applied before the node serves; repeatable")
+      ->allow_extra_args(false)
+      ->option_text("FILE");
+  restored
+      ->add_option("--passphrase-file", flags->passphrase_file,
+                   "what the backup was locked with, if not with --key-file; - asks")
+      ->option_text("FILE");
+  restored->add_flag("--clear", flags->clear,
+                     "leave the new store in the clear, although that of the backup was encrypted");
   add_key_file(*restored, call);
   restored->add_flag("--new-keys", flags->new_keys, "the node's keys are lost: make others");
   add_json(*restored, call);

@@ -1,5 +1,5 @@
-#include "messages/util/json_input.hpp"
 #include "tools/cli/unsent.hpp"
+#include "messages/util/json_input.hpp"
 
 #include <fstream>
 #include <nlohmann/json.hpp>

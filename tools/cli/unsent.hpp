@@ -1,8 +1,8 @@
 #pragma once
 // The messages that an identity has erased: HOME/identities/NAME/unsent/LINK, an empty file for each.
 //
-// A home sends its newest messages again if a restore has lost them. The cluster recognises an erased one by its link, so it must never get
-// another number, which would change that link.
+// A home sends its newest messages again if a restore has lost them. The cluster recognises an erased one by its link,
+// so it must never get another number, which would change that link.
 
 #include "tools/cli/home.hpp"
 

@@ -12,8 +12,8 @@
 
 namespace signet::bots {
 
-/// Thrown by a handler to say why it failed: the sentence stands in the dead letter and in the operator's log, so no message
-/// content belongs in it. Of other exceptions than std:: ones only the type is kept.
+/// Thrown by a handler to say why it failed: the sentence stands in the dead letter and in the operator's log, so no
+/// message content belongs in it. Of other exceptions than std:: ones only the type is kept.
 class error : public std::runtime_error {
 public:
   using std::runtime_error::runtime_error;
@@ -23,7 +23,8 @@ using std::chrono::milliseconds;
 /// Milliseconds since 1970, UTC.
 using time_point = std::chrono::sys_time<milliseconds>;
 
-/// The turn's random numbers: unpredictable for users, the same again when the turn runs again. Fits <random> and <algorithm>.
+/// The turn's random numbers: unpredictable for users, the same again when the turn runs again. Fits <random> and
+/// <algorithm>.
 class randomness {
 public:
   explicit randomness(const std::array<std::uint8_t, 32>& seed) : key_{seed} {}
@@ -50,8 +51,8 @@ struct remembered_type {
 template <class T>
 inline const remembered_type remembers{type_of<T>()};
 
-/// What ask() gives. In a dialogue, co_await it: a T::Reader, or the text as std::string_view; both live as long as the call.
-/// In other handlers leave it alone; what the user sends finds its handler.
+/// What ask() gives. In a dialogue, co_await it: a T::Reader, or the text as std::string_view; both live as long as the
+/// call. In other handlers leave it alone; what the user sends finds its handler.
 template <class T>
 class answer {
 public:
@@ -85,15 +86,18 @@ private:
 ///     c.reply(std::string{person.getName().cStr()} + " of " + std::string{city});
 ///   });
 ///
-/// Waiting ends the turn, and what was done so far is in the log. When a message of the type comes that is waited for, the
-/// handler runs again from its beginning: it is given the same answers, times, random numbers and states as before, what it
-/// does again has no effect, and behind the last co_await it goes on. So all rules for handlers hold, and three more:
+/// Waiting ends the turn, and what was done so far is in the log. When a message of the type comes that is waited for,
+/// the handler runs again from its beginning: it is given the same answers, times, random numbers and states as before,
+/// what it does again has no effect, and behind the last co_await it goes on. So all rules for handlers hold, and three
+/// more:
 /// - c.state() is that of the turn: ask for it again after a co_await. Writing to an older one fails the run.
-/// - A user has one dialogue at a time; another that waits takes its place. Messages of other types go to their handlers.
+/// - A user has one dialogue at a time; another that waits takes its place. Messages of other types go to their
+/// handlers.
 ///   If an answer is refused, it is waited for again.
-/// - Each turn adds about 600 bytes and its message to a journal of at most 2 MiB. A handler that has called an actor or acted
-///   outside continues on its release. Other dialogues continue on the newest release, which must ask the same in the same
-///   order; if it does not, the run fails and says where they differ.
+/// - Each turn adds about 600 bytes and its message to a journal of at most 2 MiB. A handler that has called an actor
+/// or acted
+///   outside continues on its release. Other dialogues continue on the newest release, which must ask the same in the
+///   same order; if it does not, the run fails and says where they differ.
 class [[nodiscard]] dialogue {
 public:
   struct promise_type {
@@ -140,8 +144,8 @@ public:
 
   // What has happened.
   const permalink& bot() const;
-  /// In an actor: the person for whom it was told or called; throws error if there is none. For impersonal mail without a
-  /// person it is zero, and messages to it are skipped.
+  /// In an actor: the person for whom it was told or called; throws error if there is none. For impersonal mail without
+  /// a person it is zero, and messages to it are skipped.
   const permalink& user() const;
   /// Of this actor; of a conversation it is the user.
   typed_key key() const;
@@ -149,8 +153,8 @@ public:
   const message_arrived& message() const;
   /// Its text, or the payload of the timer. Valid for the call.
   std::string_view text() const;
-  /// The object in the message; on<T> hands it over already. Throws error if the message is of another type; what cannot be
-  /// read as a T is refused, see validate().
+  /// The object in the message; on<T> hands it over already. Throws error if the message is of another type; what
+  /// cannot be read as a T is refused, see validate().
   template <class T>
   typename T::Reader object() {
     return received(type_of<T>()).template read<T>();
@@ -182,7 +186,8 @@ public:
     send(to, value, type_of<T>());
   }
   void send(outgoing message);
-  /// One message, stored once, into the inboxes of all these people. Clients of release 0.1.0 see a reference in its place.
+  /// One message, stored once, into the inboxes of all these people. Clients of release 0.1.0 see a reference in its
+  /// place.
   void send_to_many(std::vector<permalink> people, const parcel& what);
 
   // A dialogue, with the objects of signet/dialogue.capnp.
@@ -197,27 +202,29 @@ public:
     reply(question);
     return answer<std::string_view>{*this};
   }
-  /// Unless `holds`, refuses what the user has sent: the handler ends here, the user is sent a Refusal with this sentence, and
-  /// nothing else of this run counts. That is no failure. Do not catch what it throws.
+  /// Unless `holds`, refuses what the user has sent: the handler ends here, the user is sent a Refusal with this
+  /// sentence, and nothing else of this run counts. That is no failure. Do not catch what it throws.
   void validate(bool holds, std::string_view sentence) {
     if (!holds)
       refuse(sentence);
   }
   [[noreturn]] void refuse(std::string_view sentence);
-  /// Issues a Verification to the user: this bot has checked the message `what`, and how. What makes it count is the bot's
-  /// signature, which every message carries.
+  /// Issues a Verification to the user: this bot has checked the message `what`, and how. What makes it count is the
+  /// bot's signature, which every message carries.
   void verify(const link& what, std::string_view how);
 
   // Actors. `kind` is one of this program, or BOT/KIND. Each counts once, in the order in which it was sent.
   void tell(std::string_view kind, const typed_key& key, const parcel& what);
-  /// For a dialogue: co_await gives the T::Reader or the text that the actor replies, or throws call_failed. Until then this
-  /// conversation handles nothing else. A call that has not begun by its deadline is passed over.
+  /// For a dialogue: co_await gives the T::Reader or the text that the actor replies, or throws call_failed. Until then
+  /// this conversation handles nothing else. A call that has not begun by its deadline is passed over.
   template <class T = std::string_view>
-  call_answer<T> call(std::string_view kind, const typed_key& key, const parcel& what, milliseconds within = std::chrono::hours{24}) {
+  call_answer<T> call(std::string_view kind, const typed_key& key, const parcel& what,
+                      milliseconds within = std::chrono::hours{24}) {
     prepare_call(kind, key, what, within);
     return call_answer<T>{*this};
   }
-  /// Marks mail, and the answer to it, as holding no personal data: it is delivered even if its person is erased meanwhile.
+  /// Marks mail, and the answer to it, as holding no personal data: it is delivered even if its person is erased
+  /// meanwhile.
   static parcel impersonal(parcel what) {
     what.personal = false;
     return what;
@@ -236,8 +243,8 @@ public:
   /// In the handler of on_dead_letter: the error of the last attempt.
   const std::string& failure() const;
 
-  // Seals: the cluster signs that it has accepted a message, which anybody can check offline. on_sealed of this conversation is
-  // called when the seal is there, once, mostly within three seconds.
+  // Seals: the cluster signs that it has accepted a message, which anybody can check offline. on_sealed of this
+  // conversation is called when the seal is there, once, mostly within three seconds.
   /// Of the message that came. Any other link is refused: error is thrown, as it is if the bot has no on_sealed.
   void seal(const link& message);
   /// Of the message that this turn has sent last, which has no link yet. Throws error if there is none.
@@ -256,8 +263,9 @@ public:
   void cancel(std::string_view name);
 
   // Memory.
-  /// What the bot remembers of this user: all zero at first; changes are saved with the turn. At most 64 KiB. The struct may
-  /// grow fields as Cap'n Proto allows; for another struct see program::migrate. Throws error if another type stands there.
+  /// What the bot remembers of this user: all zero at first; changes are saved with the turn. At most 64 KiB. The
+  /// struct may grow fields as Cap'n Proto allows; for another struct see program::migrate. Throws error if another
+  /// type stands there.
   template <class T>
   typename T::Builder state() {
     static_cast<void>(&remembers<T>);
@@ -274,12 +282,12 @@ public:
   std::string config(std::string_view name, std::optional<std::string_view> usual = {}) const;
 
   // The world outside.
-  /// Does something outside of Signet, once, and remembers the answer (text or any bytes): later attempts and replays get the
-  /// answer and do not call. Only here may a handler use clocks, files, sockets. `name` is unique within the turn; names
-  /// and answers together take at most 64 KiB.
-  /// A crash between the call and the log repeats the call. So `call` may take a std::string: a key that is the same at each
-  /// repetition and nowhere else; hand it to the service (as an idempotency key) and it happens once there too.
-  /// If `call` throws, the run fails, even if the handler catches that: errors to go on with are answers.
+  /// Does something outside of Signet, once, and remembers the answer (text or any bytes): later attempts and replays
+  /// get the answer and do not call. Only here may a handler use clocks, files, sockets. `name` is unique within the
+  /// turn; names and answers together take at most 64 KiB. A crash between the call and the log repeats the call. So
+  /// `call` may take a std::string: a key that is the same at each repetition and nowhere else; hand it to the service
+  /// (as an idempotency key) and it happens once there too. If `call` throws, the run fails, even if the handler
+  /// catches that: errors to go on with are answers.
   template <class Call>
   std::string effect(std::string_view name, Call&& call) {
     if constexpr (std::is_invocable_v<Call&, const std::string&>)
@@ -288,8 +296,8 @@ public:
       return outside(name, [&](const std::string&) { return call(); });
   }
 
-  /// The same for a request that the node makes, to a host that the operator has granted, with the key as Idempotency-Key.
-  /// No answer, and 429, 502, 503 and 504, are an outage; every other status is an answer.
+  /// The same for a request that the node makes, to a host that the operator has granted, with the key as
+  /// Idempotency-Key. No answer, and 429, 502, 503 and 504, are an outage; every other status is an answer.
   http_response http(std::string_view name, const http_request& request);
 
   // ---- files and objects: docs/files.md
@@ -298,10 +306,11 @@ public:
   /// What its author calls it. Text, never a path.
   std::string file_name();
   /// To the user. The node stores it first.
-  void reply_file(std::string_view name, std::string_view content, std::string_view media_type = "application/octet-stream");
+  void reply_file(std::string_view name, std::string_view content,
+                  std::string_view media_type = "application/octet-stream");
 
   struct object_version {
-    version_mark version;  ///< number 0: the bot has none
+    version_mark version; ///< number 0: the bot has none
     std::string type{}, text{};
   };
   /// The latest version that this bot has written or was sent.

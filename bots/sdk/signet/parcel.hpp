@@ -21,19 +21,20 @@ struct parcel {
       body = to_bytes(as_bytes(std::string_view{what}));
     }
   }
-  parcel(const any_object& value, const object_type& of) : type{name_of(of)}, body{write_object(value, of, content_type_json)} {}
+  parcel(const any_object& value, const object_type& of)
+      : type{name_of(of)}, body{write_object(value, of, content_type_json)} {}
 
   std::string type = "text";
   bytes body;
-  bool personal = true;  ///< see context::impersonal
+  bool personal = true; ///< see context::impersonal
 };
 
-/// Thrown by co_await c.call(…): the actor has refused or has given the call up, the call would deadlock, or the deadline has passed.
-/// A handler that does not catch it refuses with the same sentence.
+/// Thrown by co_await c.call(…): the actor has refused or has given the call up, the call would deadlock, or the
+/// deadline has passed. A handler that does not catch it refuses with the same sentence.
 class call_failed : public std::runtime_error {
 public:
   call_failed(const std::string& sentence, bool too_late) : runtime_error{sentence}, late{too_late} {}
-  bool late;  ///< the deadline has passed: a call that had begun may still count
+  bool late; ///< the deadline has passed: a call that had begun may still count
 };
 
 } // namespace signet::bots

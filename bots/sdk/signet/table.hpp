@@ -10,8 +10,8 @@
 
 namespace signet::bots {
 
-/// Of a row or of an actor: a text of one line, a whole number, a person, a time, or several of these, {day, 9}. Keys sort as their
-/// parts do. They stay in the log when contents go, so no names or addresses belong in them.
+/// Of a row or of an actor: a text of one line, a whole number, a person, a time, or several of these, {day, 9}. Keys
+/// sort as their parts do. They stay in the log when contents go, so no names or addresses belong in them.
 class typed_key {
 public:
   template <class... Parts>
@@ -60,7 +60,8 @@ public:
 
 protected:
   /// `from` and `before` are encoded keys; an empty `before` is the end.
-  std::vector<std::pair<typed_key, any_object*>> read(const std::string& from, const std::string& before, std::size_t max) const;
+  std::vector<std::pair<typed_key, any_object*>> read(const std::string& from, const std::string& before,
+                                                      std::size_t max) const;
   any_object& write(const typed_key& key, const permalink& about, bool anew) const;
 
 private:
@@ -81,18 +82,26 @@ public:
     return found.empty() ? std::nullopt : std::optional{found.front().second->template read<T>()};
   }
   /// A new row, all zero, in place of one that stands. It is erased with the person whom it is `about`.
-  typename T::Builder put(const typed_key& key, const permalink& about = {}) const { return write(key, about, true).template build<T>(); }
+  typename T::Builder put(const typed_key& key, const permalink& about = {}) const {
+    return write(key, about, true).template build<T>();
+  }
   /// The row that stands, or a new one.
-  typename T::Builder change(const typed_key& key, const permalink& about = {}) const { return write(key, about, false).template build<T>(); }
+  typename T::Builder change(const typed_key& key, const permalink& about = {}) const {
+    return write(key, about, false).template build<T>();
+  }
 
   // In the order of their keys, at most `max`.
   rows all(std::size_t max = SIZE_MAX) const { return typed(read("", "", max)); }
   rows range(const typed_key& from, const typed_key& before, std::size_t max = SIZE_MAX) const {
     return typed(read(from.encoded(), before.encoded(), max));
   }
-  rows after(const typed_key& key, std::size_t max = SIZE_MAX) const { return typed(read(key.encoded() + '\1', "", max)); }
+  rows after(const typed_key& key, std::size_t max = SIZE_MAX) const {
+    return typed(read(key.encoded() + '\1', "", max));
+  }
   /// Those whose keys begin with these parts.
-  rows under(const typed_key& parts, std::size_t max = SIZE_MAX) const { return typed(read(parts.encoded(), parts.encoded() + '\n', max)); }
+  rows under(const typed_key& parts, std::size_t max = SIZE_MAX) const {
+    return typed(read(parts.encoded(), parts.encoded() + '\n', max));
+  }
 
 private:
   static rows typed(const std::vector<std::pair<typed_key, any_object*>>& found) {

@@ -10,44 +10,48 @@ const patienceMsMax = 600000
  * link and that of the message before, and with `outcome`: 'accepted' or 'refused'.
  */
 export class Answered {
-  #messages = new Map()  // id → message, in order of the ids
+  #messages = new Map() // id → message, in order of the ids
   #characters = 0
 
-  constructor (saved) {
+  constructor(saved) {
     for (const [id, message] of saved) this.#put({ ...message, id, askAt: 0 })
   }
 
-  get lastId () {
+  get lastId() {
     return Math.max(0, ...[...this.#messages.keys()].map(Number))
   }
 
-  #put (message) {
+  #put(message) {
     this.#remove(message.id)
     this.#messages.set(message.id, message)
     this.#characters += message.body.length
   }
 
-  #remove (id) {
+  #remove(id) {
     const message = this.#messages.get(id)
     if (message) this.#characters -= message.body.length
     this.#messages.delete(id)
   }
 
-  #find (condition) {
+  #find(condition) {
     return [...this.#messages.values()].filter(condition)
   }
 
-  #drop (messages) {
+  #drop(messages) {
     for (const { id } of messages) this.#remove(id)
     return Object.fromEntries(messages.map(({ id }) => [`answered/${id}`, null]))
   }
 
   /** A message has come to its end. Returns what to store. */
-  add (message, { error, index }) {
+  add(message, { error, index }) {
     const { id, notBefore, isSecondTry, askAt, pauseMs, asks, ...rest } = message
     // What a node refuses twice is refused.
     const changes = error && message.outcome ? this.#drop([message]) : {}
-    if (!error) Object.assign(changes, this.#drop(this.#find((each) => each.to === message.to && each.outcome === 'refused' && each.n <= message.n)))
+    if (!error)
+      Object.assign(
+        changes,
+        this.#drop(this.#find((each) => each.to === message.to && each.outcome === 'refused' && each.n <= message.n))
+      )
     if (!error || !message.outcome) {
       const kept = { ...rest, outcome: error ? 'refused' : 'accepted', index: index ?? 0 }
       this.#put({ ...kept, id, askAt: 0 })
@@ -60,12 +64,12 @@ export class Answered {
   }
 
   /** There is proof of number n of this lane: of all up to it. Returns what to store. */
-  forget (to, n) {
+  forget(to, n) {
     return this.#drop(this.#find((each) => each.to === to && each.n <= n))
   }
 
   /** The newest accepted message of a lane that it is time to ask about. */
-  unproven (now) {
+  unproven(now) {
     const newest = new Map(this.#find(({ outcome }) => outcome === 'accepted').map((each) => [each.to, each]))
     for (const message of newest.values()) {
       if (message.askAt === 0) message.askAt = now + proofMsMin
@@ -74,50 +78,52 @@ export class Answered {
   }
 
   /** There is no proof yet: longer and longer pauses. */
-  askLater (message, now) {
+  askLater(message, now) {
     message.asks = (message.asks ?? 0) + 1
     message.pauseMs = Math.min((message.pauseMs ?? proofMsMin / 2) * 2, patienceMsMax)
     message.askAt = now + message.pauseMs
   }
 
   /** Its author has erased this message. Returns what to store. */
-  markErased (link) {
-    return Object.fromEntries(this.#find((each) => each.link === link).map((message) => {
-      const { id, askAt, pauseMs, asks, ...kept } = Object.assign(message, { isErased: true })
-      return [`answered/${id}`, kept]
-    }))
+  markErased(link) {
+    return Object.fromEntries(
+      this.#find((each) => each.link === link).map((message) => {
+        const { id, askAt, pauseMs, asks, ...kept } = Object.assign(message, { isErased: true })
+        return [`answered/${id}`, kept]
+      })
+    )
   }
 
-  isRefused (link) {
+  isRefused(link) {
     return this.#find((each) => each.outcome === 'refused' && each.link === link).length > 0
   }
 
-  firstAccepted (to) {
+  firstAccepted(to) {
     return this.#find((each) => each.to === to && each.outcome === 'accepted')[0]
   }
 
   /** Accepted messages of a lane from number n on; none if n itself is not here. They stay stored until they have another outcome. */
-  takeBack (to, n) {
+  takeBack(to, n) {
     const first = this.#find((each) => each.to === to && each.outcome === 'accepted' && each.n >= n)[0]
     return first?.n === n ? this.takeAfter(to, n - 1) : []
   }
 
   /** The same of all that are here behind number n. */
-  takeAfter (to, n) {
+  takeAfter(to, n) {
     const found = this.#find((each) => each.to === to && each.outcome === 'accepted' && each.n > n)
     for (const { id } of found) this.#remove(id)
     return found
   }
 
   /** Refused messages of a lane that may stand under this number or above. */
-  takeRefused (to, n) {
+  takeRefused(to, n) {
     const found = this.#find((each) => each.to === to && each.outcome === 'refused' && each.n >= n)
     for (const { id } of found) this.#remove(id)
     return found
   }
 
   /** Accepted messages above the end of their lane: it went back for them before a crash. */
-  beyond (lastOf) {
+  beyond(lastOf) {
     const found = this.#find((each) => each.outcome === 'accepted' && each.n > lastOf(each.to))
     for (const { id } of found) this.#remove(id)
     return found

@@ -19,16 +19,16 @@ const refusals = ['login_refused', 'not_invited', 'banned', 'node_key', 'other_c
 /** Keeps a device attached to one of its nodes. */
 export class Attachment {
   #device
-  #latest = null  // the connection, or the attempt at one
+  #latest = null // the connection, or the attempt at one
   /** The same while it is attached. @type {Connection | null} */
   connection = null
   #connectedAt = 0
-  #awaiting = new Set()  // {resolve, reject} of whoever waits for a connection
+  #awaiting = new Set() // {resolve, reject} of whoever waits for a connection
   #pauses = new Set()
   #lastError = null
 
   /** @param {import('./device.js').Device} device */
-  constructor (device) {
+  constructor(device) {
     this.#device = device
     globalThis.document?.addEventListener('visibilitychange', this.#look)
   }
@@ -38,21 +38,21 @@ export class Attachment {
     if (this.inFront && !this.connection) this.endPauses()
   }
 
-  get inFront () {
+  get inFront() {
     return this.#device.options.inFront ?? !globalThis.document?.hidden
   }
 
-  set inFront (value) {
+  set inFront(value) {
     this.#device.options.inFront = value
     this.#look()
   }
 
-  get isAwaited () {
+  get isAwaited() {
     return this.#awaiting.size > 0
   }
 
   /** One attempt after the other, each with a new proof, until the client is closed or a person has to look. */
-  async run () {
+  async run() {
     const { urls } = this.#device.options
     let failures = 0
     let refused = 0
@@ -66,9 +66,11 @@ export class Attachment {
       refused = this.#isRefusal(error) ? refused + 1 : 0
       // One refusal of a login may come from a node that has not heard of a new device yet.
       const isRefused = refused >= Math.max(urls.length, error.code === 'login_refused' ? 2 : 1)
-      const isOwner = error.code === 'taken_over' && await this.#device.store.isOwner?.() && comebacks++ < comebacksMax
+      const isOwner =
+        error.code === 'taken_over' && (await this.#device.store.isOwner?.()) && comebacks++ < comebacksMax
       const isFarewell = farewells.includes(error.code) && !isOwner && this.#latest.nodeKey !== undefined
-      if (!(error instanceof SignetError) || final.includes(error.code) || isFarewell || isRefused) return this.#device.stop(error)
+      if (!(error instanceof SignetError) || final.includes(error.code) || isFarewell || isRefused)
+        return this.#device.stop(error)
       this.#lastError = error
       this.#device.emit('state', 'connecting', error)
       await this.pause(Math.random() * Math.min(backoffMs[0] * 2 ** failures++, backoffMs[1]))
@@ -79,13 +81,16 @@ export class Attachment {
    * Is this for a person? Who has proved no key can only keep us waiting; and once we were let in, so can everybody who is not
    * our node.
    */
-  #isRefusal ({ code }) {
+  #isRefusal({ code }) {
     const isOurs = this.#latest.nodeKey !== undefined
-    return refusals.includes(code) && (isOurs || (this.#connectedAt === 0 && (this.#latest.isProven || code === 'protocol_error')))
+    return (
+      refusals.includes(code) &&
+      (isOurs || (this.#connectedAt === 0 && (this.#latest.isProven || code === 'protocol_error')))
+    )
   }
 
   /** Attaches, and resolves with the reason when that is over. */
-  async #stay (url) {
+  async #stay(url) {
     const { self } = this.#device
     const { unpublished, entry } = self.stored
     const connection = new Connection()
@@ -100,15 +105,19 @@ export class Attachment {
       mqttOptions: this.#device.options.mqttOptions,
       on: {
         ...this.#device.takers,
-        session: ({ which, stale }) => { if (which === 'stale' && stale) this.leave(connection) }
+        session: ({ which, stale }) => {
+          if (which === 'stale' && stale) this.leave(connection)
+        }
       }
     })
     const nodes = { ...this.#device.state.get('trust')?.nodes, [url]: hex(connection.nodeKey) }
-    for (const key of connection.vouched) nodes[`vouched:${key}`] = key  // for their seals
+    for (const key of connection.vouched) nodes[`vouched:${key}`] = key // for their seals
     this.#device.state.set({ trust: { cluster: hex(connection.cluster), nodes } })
     await self.keep({ unpublished: undefined })
     if (entry) {
-      await self.enter(connection).finally(() => connection.close(new SignetError('disconnected', 'This device logs in with its own key now')))
+      await self
+        .enter(connection)
+        .finally(() => connection.close(new SignetError('disconnected', 'This device logs in with its own key now')))
       return this.#device.closed ?? this.#stay(url)
     }
     await this.#device.prepare(connection)
@@ -122,30 +131,36 @@ export class Attachment {
   }
 
   /** The node keys that the application has named, else the one that we have met there, else that of the invitation. */
-  #knownAt (url) {
+  #knownAt(url) {
     const { nodeKeys, invited } = this.#device.options
-    return nodeKeys.length > 0 ? nodeKeys : [this.#device.state.get('trust')?.nodes[url] ?? invited.nodeKey ?? []].flat()
+    return nodeKeys.length > 0
+      ? nodeKeys
+      : [this.#device.state.get('trust')?.nodes[url] ?? invited.nodeKey ?? []].flat()
   }
 
   /** Throws if this is no node that we know, and none that such a one vouches for. */
-  #trust (url, nodeKey, cluster, isVouched) {
+  #trust(url, nodeKey, cluster, isVouched) {
     const known = this.#device.state.get('trust')
     const trusted = this.#knownAt(url)
     if (trusted.length > 0 && !trusted.includes(nodeKey) && !isVouched) {
       throw new SignetError('node_key', `The node at ${url} has the key ${nodeKey}, not ${trusted.join(' or ')}`)
     }
     if (known && known.cluster !== cluster) {
-      throw new SignetError('other_cluster', `The node at ${url} belongs to cluster ${cluster}, the store to ${known.cluster}`)
+      throw new SignetError(
+        'other_cluster',
+        `The node at ${url} belongs to cluster ${cluster}, the store to ${known.cluster}`
+      )
     }
   }
 
   /** Another node may have a majority, if we know another one. */
-  leave (connection) {
-    if (this.#device.options.urls.length > 1) connection.drop(new SignetError('disconnected', 'The node has no majority'))
+  leave(connection) {
+    if (this.#device.options.urls.length > 1)
+      connection.drop(new SignetError('disconnected', 'The node has no majority'))
   }
 
   /** The connection, as soon as there is one. */
-  async attached (timeoutMs = connectMsMax) {
+  async attached(timeoutMs = connectMsMax) {
     if (this.#device.closed) throw this.#device.closed
     if (this.connection) return this.connection
     let waiter
@@ -168,7 +183,7 @@ export class Attachment {
   }
 
   /** Waits, but not when the network comes back or the client is closed. */
-  pause (ms) {
+  pause(ms) {
     return new Promise((resolve) => {
       const timer = setTimeout(() => end(), ms)
       const end = () => {
@@ -182,12 +197,12 @@ export class Attachment {
     })
   }
 
-  endPauses () {
+  endPauses() {
     for (const end of this.#pauses) end()
   }
 
   /** @param {SignetError} error */
-  end (error) {
+  end(error) {
     globalThis.document?.removeEventListener('visibilitychange', this.#look)
     this.#latest?.drop(error)
     this.connection = null

@@ -23,29 +23,54 @@ const frameBytes = 32 + 16
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** @type {(reason: string) => never} */
-const refuse = (reason) => { throw new SignetError('unreadable', `A private message does not open (${reason})`, { reason }) }
+const refuse = (reason) => {
+  throw new SignetError('unreadable', `A private message does not open (${reason})`, { reason })
+}
 
 /** @type {(device: import('./self.js').Pair, cluster: Uint8Array, who: string, reader: Reader) => Uint8Array} */
-export function makeReader (device, cluster, who, { step, time, reads, key }) {
+export function makeReader(device, cluster, who, { step, time, reads, key }) {
   const said = join([1], unhex(who), device.publicKey, number(step, 8), number(time, 8), number(reads, 4), unhex(key))
   return join(said, device.sign('reader', cluster, said))
 }
 
 /** Undefined unless a device has signed it for this person and cluster. @type {(raw: Uint8Array, cluster: Uint8Array, who: string) => Reader & { device: string }} */
-export function readReader (raw, cluster, who) {
+export function readReader(raw, cluster, who) {
   const at = raw.subarray.bind(raw)
-  if (raw.length !== 181 || raw[0] !== 1 || hex(at(1, 33)) !== who || !verifies(at(33, 65), 'reader', at(117), cluster, at(0, 117))) return undefined
-  return { device: hex(at(33, 65)), step: numberOf(at(65, 73)), time: numberOf(at(73, 81)), reads: numberOf(at(81, 85)), key: hex(at(85, 117)) }
+  if (
+    raw.length !== 181 ||
+    raw[0] !== 1 ||
+    hex(at(1, 33)) !== who ||
+    !verifies(at(33, 65), 'reader', at(117), cluster, at(0, 117))
+  )
+    return undefined
+  return {
+    device: hex(at(33, 65)),
+    step: numberOf(at(65, 73)),
+    time: numberOf(at(73, 81)),
+    reads: numberOf(at(81, 85)),
+    key: hex(at(85, 117))
+  }
 }
 
 /** @param {Place} place */
 export const placeBytes = ({ clusterId, author, recipient, signingKey, n = 0, previous, timeMs, expiresMs = 0 }) =>
-  join(clusterId, author, recipient, signingKey, number(n, 8), previous?.length ? previous : new Uint8Array(32), number(timeMs, 8), number(expiresMs, 8))
+  join(
+    clusterId,
+    author,
+    recipient,
+    signingKey,
+    number(n, 8),
+    previous?.length ? previous : new Uint8Array(32),
+    number(timeMs, 8),
+    number(expiresMs, 8)
+  )
 
 /** A key of small order harms only who has published it: its slot holds nothing. @type {(readingKeys: string[]) => BoxKey} */
-export function keyForDevices (readingKeys) {
+export function keyForDevices(readingKeys) {
   const secret = random(32)
-  const slots = readingKeys.map(unhex).map((key) => join(key.subarray(0, 4), attempt(() => seal(secret, key)) ?? new Uint8Array(80)))
+  const slots = readingKeys
+    .map(unhex)
+    .map((key) => join(key.subarray(0, 4), attempt(() => seal(secret, key)) ?? new Uint8Array(80)))
   return { secret, head: join([forDevices, slots.length], ...slots) }
 }
 
@@ -55,27 +80,37 @@ export const keyNamedIn = (/** @type {Uint8Array} */ box) => hex(box.subarray(1,
 export const keyForGroup = (secret) => ({ secret, head: join([forGroup], unhex(nameOfKey(secret)), random(16)) })
 
 /** @type {(key: BoxKey, place: Place, contents: Contents) => Uint8Array} */
-export function makeBox ({ secret, head }, place, { type, contentType = '', thread = '', replyTo = '', bytes }) {
-  const plain = join(...[join(type), join(contentType), unhex(thread), unhex(replyTo)].flatMap((field) => [[field.length], field]), bytes, [0x80])
+export function makeBox({ secret, head }, place, { type, contentType = '', thread = '', replyTo = '', bytes }) {
+  const plain = join(
+    ...[join(type), join(contentType), unhex(thread), unhex(replyTo)].flatMap((field) => [[field.length], field]),
+    bytes,
+    [0x80]
+  )
   const unit = plain.length <= 256 ? 256 : 2 ** (28 - Math.clz32(plain.length))
   const size = Math.min(Math.ceil(plain.length / unit) * unit, bodyBytesMax - 512 - head.length - frameBytes)
   const bound = join(secret, placeBytes(place), head)
-  return join(head, hash('private-check', bound), lock(hash('private-key', bound), join(plain, new Uint8Array(Math.max(0, size - plain.length)))))
+  return join(
+    head,
+    hash('private-check', bound),
+    lock(hash('private-key', bound), join(plain, new Uint8Array(Math.max(0, size - plain.length))))
+  )
 }
 
 /** @type {(padded: Uint8Array) => Contents} */
-export function readContents (padded) {
+export function readContents(padded) {
   const end = padded.findLastIndex((byte) => byte !== 0)
   let at = 0
-  const field = () => at + padded[at] < end ? padded.subarray(at + 1, at += 1 + padded[at]) : refuse('bad_contents')
-  const text = (raw = field()) => (raw.length <= 128 && !raw.includes(0) ? attempt(() => strictUtf8.decode(raw)) : undefined) ?? refuse('bad_contents')
-  const link = (raw = field()) => raw.length === 0 || isId(raw) ? hex(raw) : refuse('bad_contents')
+  const field = () => (at + padded[at] < end ? padded.subarray(at + 1, (at += 1 + padded[at])) : refuse('bad_contents'))
+  const text = (raw = field()) =>
+    (raw.length <= 128 && !raw.includes(0) ? attempt(() => strictUtf8.decode(raw)) : undefined) ??
+    refuse('bad_contents')
+  const link = (raw = field()) => (raw.length === 0 || isId(raw) ? hex(raw) : refuse('bad_contents'))
   if (padded[end] !== 0x80) refuse('bad_contents')
   return { type: text(), contentType: text(), thread: link(), replyTo: link(), bytes: padded.slice(at, end) }
 }
 
 /** @type {(head: Uint8Array, pairs: import('./reading-keys.js').ReadingPair[]) => Uint8Array} */
-function unseal (head, pairs) {
+function unseal(head, pairs) {
   let problem = 'not_for_this_device'
   for (const slot of inParts(head.subarray(2), slotBytes)) {
     for (const pair of pairs.filter(({ publicKey }) => equal(publicKey.subarray(0, 4), slot.subarray(0, 4)))) {
@@ -91,7 +126,7 @@ function unseal (head, pairs) {
  * Throws `unreadable`, whose `reason` names what is wrong.
  * @type {(box: Uint8Array, place: Place, keys: { pairs?: import('./reading-keys.js').ReadingPair[], ofGroup?: Uint8Array }) => Contents}
  */
-export function openBox (box, place, { pairs = [], ofGroup }) {
+export function openBox(box, place, { pairs = [], ofGroup }) {
   const isOfGroup = box[0] === forGroup
   if (box.length > 0 && box[0] !== forDevices && !isOfGroup) refuse('unknown_format')
   if (isOfGroup && !(ofGroup && nameOfKey(ofGroup) === keyNamedIn(box))) refuse('not_for_this_device')

@@ -34,7 +34,7 @@ export class Device {
    * @param {import('./client.js').Signet} client @param {import('./events.js').Events} events @param {import('signet-client').Store} store
    * @param {any} options @param {(error: SignetError, isHeard: boolean) => void} onEnd
    */
-  constructor (client, events, store, options, onEnd) {
+  constructor(client, events, store, options, onEnd) {
     this.client = client
     this.events = events
     this.store = store
@@ -48,7 +48,7 @@ export class Device {
     this.uploads = new Uploads(this)
   }
 
-  async load () {
+  async load() {
     this.state = await State.open(this.store)
     this.state.failed.then((error) => this.stop(error))
     await this.self.load()
@@ -75,27 +75,29 @@ export class Device {
   }
 
   /** @param {string} event @param {unknown[]} values */
-  emit (event, ...values) {
+  emit(event, ...values) {
     this.events.emit(event, ...values)
   }
 
   /** @param {Error} error */
-  report (error) {
+  report(error) {
     this.events.report(error)
   }
 
   /** @param {import('./message.js').Draft} draft */
-  send (draft) {
+  send(draft) {
     return draft.group ? this.messenger.groups.post(draft) : this.sender.send(draft)
   }
 
   /** For work that the next connection does again. @param {Connection} connection @param {Promise<unknown>} work */
-  onTheSide (connection, work) {
-    return work.catch((error) => { if (!connection.isOver && !this.closed) this.report(error) })
+  onTheSide(connection, work) {
+    return work.catch((error) => {
+      if (!connection.isOver && !this.closed) this.report(error)
+    })
   }
 
   /** Before a connection counts, and every hour: who hears of us next finds a key. @param {Connection} connection */
-  async prepare (connection) {
+  async prepare(connection) {
     clearTimeout(this.#timer)
     await this.onTheSide(connection, this.keys.announce(connection))
     await this.onTheSide(connection, this.self.settle(connection))
@@ -106,7 +108,7 @@ export class Device {
     this.uploads.forgetKeys()
   }
 
-  #forget (position) {
+  #forget(position) {
     if (!this.#goal || position < this.#goal.position) return
     const { time } = this.#goal
     this.#goal = null
@@ -119,14 +121,14 @@ export class Device {
   }
 
   /** @param {Connection} connection */
-  begin (connection) {
+  begin(connection) {
     this.read()
     this.sender.begin()
     this.uploads.resume()
     this.messenger?.begin(connection)
   }
 
-  read () {
+  read() {
     const { connection } = this.attachment
     this.receiver.wake()
     if (!connection || connection === this.#readsOn || !(this.messenger || this.events.has('message'))) return
@@ -134,7 +136,7 @@ export class Device {
     this.inbox.attach(connection).catch((error) => connection.drop(error))
   }
 
-  async close () {
+  async close() {
     const error = new SignetError('closed', 'The client was closed')
     if (!this.closed) {
       this.#interrupt()
@@ -145,19 +147,19 @@ export class Device {
   }
 
   /** Whoever waits looks again. */
-  #interrupt () {
+  #interrupt() {
     this.isClosing = true
     this.attachment.endPauses()
     this.receiver.wake()
   }
 
   /** Ends everything, once; the first reason counts. @param {SignetError} error */
-  stop (error, isHeard = error.code === 'closed' || this.attachment.isAwaited) {
+  stop(error, isHeard = error.code === 'closed' || this.attachment.isAwaited) {
     this.#stopped ??= this.#end(error, isHeard)
     return this.#stopped
   }
 
-  async #end (error, isHeard) {
+  async #end(error, isHeard) {
     this.closed = error
     this.#interrupt()
     clearTimeout(this.#timer)

@@ -1,6 +1,23 @@
 import { wrong } from './values.js'
 
-const names = ['message', 'gone', 'outcome', 'state', 'error', 'clear', 'device', 'healed', 'signal', 'sent', 'mark', 'deleted', 'contact', 'group', 'history', 'presence']
+const names = [
+  'message',
+  'gone',
+  'outcome',
+  'state',
+  'error',
+  'clear',
+  'device',
+  'healed',
+  'signal',
+  'sent',
+  'mark',
+  'deleted',
+  'contact',
+  'group',
+  'history',
+  'presence'
+]
 const clearBecause = {
   bot: 'it is a bot, and the nodes that run it can read them',
   no_key: 'its client does not read private messages',
@@ -14,23 +31,23 @@ export class Events {
   #warnedOf = new Set()
 
   /** @param {string} event @param {Function} listener */
-  on (event, listener) {
+  on(event, listener) {
     if (!names.includes(event)) throw wrong(`There is no event ${event}; there are ${names.join(', ')}`)
     this.listeners[event].push(listener)
   }
 
   /** @param {string} event @param {Function} listener */
-  off (event, listener) {
+  off(event, listener) {
     this.listeners[event] = this.listeners[event].filter((each) => each !== listener)
   }
 
   /** @param {string} event */
-  has (event) {
+  has(event) {
     return this.listeners[event].length > 0
   }
 
   /** @param {string} event @param {unknown[]} values */
-  emit (event, ...values) {
+  emit(event, ...values) {
     for (const listener of this.listeners[event]) {
       try {
         listener(...values)
@@ -41,15 +58,16 @@ export class Events {
   }
 
   /** Nothing goes wrong silently. */
-  report (error) {
+  report(error) {
     if (this.listeners.error.length === 0) console.error(error)
     this.emit('error', error)
   }
 
   /** @param {{ to: string, tag: string, reason: string }} what */
-  tellClear (what) {
+  tellClear(what) {
     if (this.has('clear')) return this.emit('clear', what)
-    if (!this.#warnedOf.has(what.to)) console.warn(`signet: messages to ${what.to} go in the clear: ${clearBecause[what.reason]}`)
+    if (!this.#warnedOf.has(what.to))
+      console.warn(`signet: messages to ${what.to} go in the clear: ${clearBecause[what.reason]}`)
     this.#warnedOf.add(what.to)
   }
 }

@@ -25,7 +25,7 @@ export class Lanes {
   gone
 
   /** isWhole: this store has read the inbox from its beginning, so every lane begins with 1. isAgain: it is to be read again. */
-  constructor (state, { isWhole, isAgain }) {
+  constructor(state, { isWhole, isAgain }) {
     this.#state = state
     this.#seen = new Seen(state)
     this.#isWhole = isWhole
@@ -34,25 +34,26 @@ export class Lanes {
   }
 
   /** The inbox is read from its beginning from now on. */
-  begin () {
+  begin() {
     for (const kind of ['from/', 'many/']) {
-      for (const [key] of this.#state.under(kind)) this.#state.set({ ...this.#seen.keep(kind + key), [kind + key]: null })
+      for (const [key] of this.#state.under(kind))
+        this.#state.set({ ...this.#seen.keep(kind + key), [kind + key]: null })
     }
     this.#leftOut.clear()
     this.#reused.clear()
     this.gone = 0
   }
 
-  leaveOut ({ link }) {
+  leaveOut({ link }) {
     this.#leftOut.add(hex(link))
   }
 
-  passGone () {
+  passGone() {
     ++this.gone
   }
 
   /** Why a node that tells the truth would not show this message here, or undefined. */
-  judge (entry) {
+  judge(entry) {
     const last = this.#state.get(laneOf(entry))
     const lastN = last?.n ?? last ?? 0
     const follows = last
@@ -64,31 +65,38 @@ export class Lanes {
     const facts = { position: entry.position, from: hex(entry.author) }
     const who = `of ${hex(entry.author)}`
     return entry.n <= lastN
-      ? new SignetError('withheld', `In place of another message, position ${entry.position} shows n = ${entry.n} ${who} again`, facts)
+      ? new SignetError(
+          'withheld',
+          `In place of another message, position ${entry.position} shows n = ${entry.n} ${who} again`,
+          facts
+        )
       : new SignetError('withheld', `After n = ${lastN} ${who} comes n = ${entry.n}`, facts)
   }
 
   /** Was it handled before? */
-  isKnown (entry) {
+  isKnown(entry) {
     return this.#seen.has(laneOf(entry), entry)
   }
 
   /** Of a new message: an error to report, once for each lane, if its number was used by one that was handled. */
-  findReuse (entry) {
+  findReuse(entry) {
     const lane = laneOf(entry)
     if (!this.#seen.isUsed(lane, entry.n) || this.#reused.has(lane)) return undefined
     this.#reused.add(lane)
-    return new SignetError('withheld', `${hex(entry.author)} has signed another message as n = ${entry.n}, which is passed on as a new one`,
-      { position: entry.position, from: hex(entry.author), link: hex(entry.link) })
+    return new SignetError(
+      'withheld',
+      `${hex(entry.author)} has signed another message as n = ${entry.n}, which is passed on as a new one`,
+      { position: entry.position, from: hex(entry.author), link: hex(entry.link) }
+    )
   }
 
   /** The application has handled this message. Returns what to store. */
-  noteHandled (entry) {
+  noteHandled(entry) {
     return this.#seen.add(laneOf(entry), entry)
   }
 
   /** This message has been shown. Returns what to store. */
-  follow (entry) {
+  follow(entry) {
     const lane = laneOf(entry)
     if (isToMany(entry)) return { [lane]: entry.n }
     const last = this.#state.get(lane)

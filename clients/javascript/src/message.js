@@ -15,27 +15,58 @@ import { isHexId, textOf, wrong } from './values.js'
  */
 
 /** @param {string | undefined} privacy */
-export function checkPrivacy (privacy) {
-  if (![undefined, 'required', 'preferred', 'off'].includes(privacy)) throw wrong(`privacy is 'required', 'preferred' or 'off', not ${privacy}`)
+export function checkPrivacy(privacy) {
+  if (![undefined, 'required', 'preferred', 'off'].includes(privacy))
+    throw wrong(`privacy is 'required', 'preferred' or 'off', not ${privacy}`)
 }
 
 /** @type {(to: string, content: unknown, options?: import('signet-client').SendOptions) => Draft} */
-export function draftOf (to, content, { type, contentType = '', thread = '', replyTo = '', tag = '', expires, privacy, version } = {}) {
+export function draftOf(
+  to,
+  content,
+  { type, contentType = '', thread = '', replyTo = '', tag = '', expires, privacy, version } = {}
+) {
   if (!isHexId(to)) throw wrong(`The recipient is a permalink of 64 hexadecimal digits, not ${to}`)
-  if (![thread, replyTo].every((link) => link === '' || isHexId(link))) throw wrong('thread and replyTo are links of messages')
+  if (![thread, replyTo].every((link) => link === '' || isHexId(link)))
+    throw wrong('thread and replyTo are links of messages')
   const end = expires === undefined ? undefined : Math.round(Number(expires))
-  if (end !== undefined && !(Number.isSafeInteger(end) && end > Date.now())) throw wrong('expires is a Date, or ms since 1970, in the future')
+  if (end !== undefined && !(Number.isSafeInteger(end) && end > Date.now()))
+    throw wrong('expires is a Date, or ms since 1970, in the future')
   const isText = typeof content === 'string'
   if (!isText && !(content instanceof Uint8Array)) throw wrong('The content is a string, a Uint8Array or a file')
   type ??= isText ? 'text' : 'data'
   checkPrivacy(privacy)
-  if (version && !([version.permalink, version.link, version.previous || version.link].every(isHexId) && version.number > 0 && version.number === version.number >>> 0)) {
+  if (
+    version &&
+    !(
+      [version.permalink, version.link, version.previous || version.link].every(isHexId) &&
+      version.number > 0 &&
+      version.number === version.number >>> 0
+    )
+  ) {
     throw wrong('A version is what me.nextVersion() gives')
   }
-  return { to, type, contentType, body: base64(join(content)), thread, replyTo, time: Date.now(), expires: end, tag, privacy, version: version && { ...version, previous: version.previous ?? '' } }
+  return {
+    to,
+    type,
+    contentType,
+    body: base64(join(content)),
+    thread,
+    replyTo,
+    time: Date.now(),
+    expires: end,
+    tag,
+    privacy,
+    version: version && { ...version, previous: version.previous ?? '' }
+  }
 }
 
-const versionOf = ({ permalink, version, link = new Uint8Array(0), previous }) => ({ permalink: hex(permalink), number: version, link: hex(link), previous: hex(previous) })
+const versionOf = ({ permalink, version, link = new Uint8Array(0), previous }) => ({
+  permalink: hex(permalink),
+  number: version,
+  link: hex(link),
+  previous: hex(previous)
+})
 
 /** Of a checked entry of the inbox. @returns {Facts} */
 export const factsOf = (/** @type {any} */ entry) => ({
@@ -69,7 +100,7 @@ export class Message {
   #card
 
   /** @param {import('./device.js').Device} device @param {Facts} facts */
-  constructor ({ client, options }, facts) {
+  constructor({ client, options }, facts) {
     this.#client = client
     this.#facts = facts
     Object.assign(this, facts, { time: new Date(facts.time) })
@@ -77,21 +108,25 @@ export class Message {
     this.file = this.#card && new ReceivedFile(this.#card, facts.contentType, () => options.present().attachment)
   }
 
-  get text () {
+  get text() {
     return this.#card?.text ?? textOf(this.#facts.bytes)
   }
 
   /** @param {any} content @param {import('signet-client').SendOptions} options */
-  reply (content, options = {}) {
+  reply(content, options = {}) {
     const { group, from, to, thread, link } = this.#facts
-    return this.#client.send(group ?? (from === this.#client.permalink ? to : from), content, { thread: thread || link, replyTo: link, ...options })
+    return this.#client.send(group ?? (from === this.#client.permalink ? to : from), content, {
+      thread: thread || link,
+      replyTo: link,
+      ...options
+    })
   }
 
-  markRead () {
+  markRead() {
     this.#client.markRead(this.#facts)
   }
 
-  takeBack () {
+  takeBack() {
     return this.#client.takeBack(this.#facts)
   }
 }

@@ -7,16 +7,21 @@ import { permalinkOf, wrong } from './values.js'
 const behindMsMax = 20000
 
 /** @type {(before?: Omit<import('signet-client').Version, 'previous'>) => import('signet-client').Version} */
-export const nextVersion = (before = { permalink: hex(random(32)), number: 0, link: '' }) =>
-  ({ permalink: before.permalink, number: before.number + 1, link: hex(random(32)), previous: before.link })
+export const nextVersion = (before = { permalink: hex(random(32)), number: 0, link: '' }) => ({
+  permalink: before.permalink,
+  number: before.number + 1,
+  link: hex(random(32)),
+  previous: before.link
+})
 
 /**
  * The message with the highest version that is from us or to us, checked and opened; or undefined.
  * @param {import('./device.js').Device} device @param {string} permalink @param {{ upTo?: number, index?: number }} how @returns {Promise<any>}
  */
-export async function findVersion (device, permalink, { upTo, index }) {
+export async function findVersion(device, permalink, { upTo, index }) {
   const { attachment, receiver, self } = device
-  if (![upTo ?? 0, index ?? 0].every((each) => Number.isSafeInteger(each) && each >= 0)) throw wrong('A version and an index are whole numbers')
+  if (![upTo ?? 0, index ?? 0].every((each) => Number.isSafeInteger(each) && each >= 0))
+    throw wrong('A version and an index are whole numbers')
   const request = { permalink: permalinkOf(permalink), up_to: upTo, index }
   for (let waitedMs = 1; ; waitedMs *= 2) {
     const answer = await (await attachment.attached()).ask('object', request).catch((error) => error)
@@ -27,9 +32,17 @@ export async function findVersion (device, permalink, { upTo, index }) {
     }
     if (answer instanceof Error) throw answer
     const facts = receiver.open(await receiver.check(base64(answer.bytes)))
-    if (facts.version?.permalink !== permalink || facts.version.number > upTo || !(facts.toMany || [facts.from, facts.to].includes(self.permalink))) {
+    if (
+      facts.version?.permalink !== permalink ||
+      facts.version.number > upTo ||
+      !(facts.toMany || [facts.from, facts.to].includes(self.permalink))
+    ) {
       throw new SignetError('untrue', 'The node answers with something else than this object')
     }
-    return new Message(device, { ...facts, position: 0, newest: { permalink, number: answer.newest, link: answer.newest_link } })
+    return new Message(device, {
+      ...facts,
+      position: 0,
+      newest: { permalink, number: answer.newest, link: answer.newest_link }
+    })
   }
 }

@@ -21,7 +21,7 @@ export class Prover {
   #timer = null
 
   /** nodeKeys: those that the application names. report(error) tells of a lie; flush() sends what leaves again. */
-  constructor (state, outbox, { nodeKeys, report, flush }) {
+  constructor(state, outbox, { nodeKeys, report, flush }) {
     this.#state = state
     this.#outbox = outbox
     this.#nodeKeys = nodeKeys
@@ -29,18 +29,18 @@ export class Prover {
     this.#flush = flush
   }
 
-  halt () {
+  halt() {
     this.#isHalted = true
     clearTimeout(this.#timer)
   }
 
   /** What comes on the topic `seal`, right before the PUBACK of a request. */
-  take (payload) {
+  take(payload) {
     this.#answer = readSealAnswer(payload)
   }
 
   /** Asks on this connection whenever it is time, one request after the other. */
-  async ask (connection) {
+  async ask(connection) {
     this.#connection = connection
     clearTimeout(this.#timer)
     const message = this.#outbox.unproven(Date.now())
@@ -64,31 +64,41 @@ export class Prover {
     this.ask(this.#connection)
   }
 
-  async #judge (connection, message, answer) {
+  async #judge(connection, message, answer) {
     if (answer?.seal) {
-      if (this.#holds(connection, message, answer.seal)) await this.#state.save({ ...this.#outbox.prove(message), [`healed/${message.to}`]: null })
+      if (this.#holds(connection, message, answer.seal))
+        await this.#state.save({ ...this.#outbox.prove(message), [`healed/${message.to}`]: null })
       return
     }
-    if (answer?.error === 'folded') return  // no proof, and no lie: the seal of the next message of its lane will do
+    if (answer?.error === 'folded') return // no proof, and no lie: the seal of the next message of its lane will do
     const isGone = answer?.error === 'not_found' && !(answer.retryAfterMs > 0)
     // Who puts us off again and again may never have had it. To send it once more harms nobody.
     if (!isGone && !(answer?.error && message.asks > asksMax)) return
     await this.#state.save(this.#outbox.disprove(message))
     if (isGone) {
-      this.#report(new SignetError('untrue', `The message to ${message.to} that was said to be accepted is not there. It is sent again`,
-        { to: message.to, tag: message.tag, link: message.link }))
+      this.#report(
+        new SignetError(
+          'untrue',
+          `The message to ${message.to} that was said to be accepted is not there. It is sent again`,
+          { to: message.to, tag: message.tag, link: message.link }
+        )
+      )
     }
     this.#flush()
   }
 
-  #holds (connection, message, seal) {
+  #holds(connection, message, seal) {
     try {
       if (!isSealOf(seal, message, connection.cluster)) throw new SignetError('untrue', 'it is of something else')
       checkSeal(seal, [...this.#nodeKeys, ...Object.values(this.#state.get('trust').nodes)])
       return true
     } catch (cause) {
-      if (cause.code === 'not_authorized') return false  // by another node of the cluster, maybe: no proof for us, and no lie
-      throw new SignetError('untrue', `The node answers with a seal that does not hold (${cause.what ?? cause.message})`, { cause })
+      if (cause.code === 'not_authorized') return false // by another node of the cluster, maybe: no proof for us, and no lie
+      throw new SignetError(
+        'untrue',
+        `The node answers with a seal that does not hold (${cause.what ?? cause.message})`,
+        { cause }
+      )
     }
   }
 }

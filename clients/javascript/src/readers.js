@@ -15,14 +15,21 @@ export class Readers {
   inboxEnd = 0
 
   /** @param {import('./device.js').Device} device */
-  constructor (device) {
+  constructor(device) {
     this.#device = device
   }
 
   /** @param {string} who */
-  of (who) {
+  of(who) {
     const { devices, paper, retired, equals, versions } = this.#device.directory.known(who)
-    const { records = {}, wasPrivate = false, isBot = false, shown = {}, at = 0, version = 0 } = this.#device.state.get(`readers/${who}`) ?? {}
+    const {
+      records = {},
+      wasPrivate = false,
+      isBot = false,
+      shown = {},
+      at = 0,
+      version = 0
+    } = this.#device.state.get(`readers/${who}`) ?? {}
     const all = devices.filter((device) => device !== paper || records[device])
     const able = all.filter((device) => records[device]?.reads & readsBoxes && !retired.includes(records[device].key))
     const wantsClear = all.length > 0 && all.every((device) => records[device]?.reads === 0)
@@ -47,14 +54,18 @@ export class Readers {
    * @param {import('./connection.js').Connection} connection @param {string[]} people @param {string[]} lanes
    * @returns {Promise<Map<string, { n: number, link: string }>>}
    */
-  refresh (connection, people, lanes = []) {
+  refresh(connection, people, lanes = []) {
     return this.#inTurn(async () => {
       const tails = new Map()
       const unasked = new Set(people)
       const stale = () => [...unasked].filter((who) => !this.of(who).isFresh).slice(0, askedMax)
       try {
         do {
-          const asked = { since: this.#device.state.get('since') ?? 0, people: stale(), lanes: lanes.slice(tails.size, tails.size + askedMax) }
+          const asked = {
+            since: this.#device.state.get('since') ?? 0,
+            people: stale(),
+            lanes: lanes.slice(tails.size, tails.size + askedMax)
+          }
           const answer = await connection.ask('readers', asked).catch((error) => {
             if (error.code !== 'too_large' || !unasked.delete(asked.people[0])) throw error
           })
@@ -63,15 +74,23 @@ export class Readers {
         this.isOffered = true
       } catch (cause) {
         if (cause.code === 'wrong_format') this.isOffered = false
-        else throw connection.drop(new SignetError('untrue', `What the node says of reading keys does not hold (${cause.code ?? cause.message})`, { cause }))
+        else
+          throw connection.drop(
+            new SignetError(
+              'untrue',
+              `What the node says of reading keys does not hold (${cause.code ?? cause.message})`,
+              { cause }
+            )
+          )
       }
       return tails
     })
   }
 
-  #take (connection, asked, { index, changed, people = [], lanes, inbox_end: end }, unasked, tails) {
+  #take(connection, asked, { index, changed, people = [], lanes, inbox_end: end }, unasked, tails) {
     const { state } = this.#device
-    if (![index, end].every(Number.isSafeInteger) || (people.length === 0) !== (asked.people.length === 0)) throw new Error('something is missing')
+    if (![index, end].every(Number.isSafeInteger) || (people.length === 0) !== (asked.people.length === 0))
+      throw new Error('something is missing')
     this.inboxEnd = end
     for (const [who, known] of changed.length > 0 ? state.under('readers/') : []) {
       if (changed === 'all' || changed.includes(who.slice(0, 8))) state.set({ [`readers/${who}`]: { ...known, at: 0 } })
@@ -88,17 +107,19 @@ export class Readers {
     })
   }
 
-  #learn (cluster, who, person) {
+  #learn(cluster, who, person) {
     const { state, directory } = this.#device
     try {
       directory.learn(unhex(who), person.versions.map(unbase64))
     } catch (error) {
-      return this.#device.report(error)  // one bad identity holds up nobody else
+      return this.#device.report(error) // one bad identity holds up nobody else
     }
     const { devices, versions: version } = directory.known(who)
     const before = state.get(`readers/${who}`) ?? { records: {} }
     const came = person.records.map((raw) => readReader(unbase64(raw), cluster, who)).filter(Boolean)
-    const newest = (device) => came.find((each) => each.device === device && each.step > (before.records[device]?.step ?? 0)) ?? before.records[device]
+    const newest = (device) =>
+      came.find((each) => each.device === device && each.step > (before.records[device]?.step ?? 0)) ??
+      before.records[device]
     const known = {
       ...before,
       records: Object.fromEntries(devices.map((device) => [device, newest(device)])),

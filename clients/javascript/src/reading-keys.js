@@ -16,27 +16,27 @@ export class ReadingKeys {
   pairs
 
   /** @param {import('./device.js').Device} device */
-  constructor (device) {
+  constructor(device) {
     this.#device = device
     this.#load()
   }
 
-  get #all () {
+  get #all() {
     return this.#device.state.get('reading') ?? []
   }
 
-  #load () {
+  #load() {
     this.pairs = this.#all.map(({ secret }) => readingPair(unhex(secret)))
   }
 
   /** What this app can read. */
-  get reads () {
+  get reads() {
     const { privacy, messenger } = this.#device.options
     return privacy === 'off' ? 0 : readsBoxes | (messenger ? readsNotes : 0)
   }
 
   /** Those that a new device may have: never one that somebody still seals to. */
-  get ended () {
+  get ended() {
     const all = this.#all
     return this.pairs.filter((_, i) => all[i].ended && !all[i].isOnPaper)
   }
@@ -44,34 +44,47 @@ export class ReadingKeys {
   /**
    * @param {import('./connection.js').Connection} connection @param {import('./self.js').Pair} signer @param {ReadingPair} pair
    */
-  async publish (connection, signer, pair, step = 1, time = Date.now()) {
+  async publish(connection, signer, pair, step = 1, time = Date.now()) {
     const reader = { step, time, reads: this.reads, key: hex(pair.publicKey) }
-    await connection.ask('readers', { publish: base64(makeReader(signer, connection.cluster, this.#device.self.permalink, reader)) })
+    await connection.ask('readers', {
+      publish: base64(makeReader(signer, connection.cluster, this.#device.self.permalink, reader))
+    })
   }
 
   /** Makes the node show a key that we have and that is young. @param {import('./connection.js').Connection} connection */
-  announce (connection, { isRenewed = false } = {}) {
+  announce(connection, { isRenewed = false } = {}) {
     return this.#inTurn(async () => {
       const { state, readers, self } = this.#device
       await readers.refresh(connection, [self.permalink])
-      const { records: { [self.key]: standing }, shown } = readers.of(self.permalink)
+      const {
+        records: { [self.key]: standing },
+        shown
+      } = readers.of(self.permalink)
       if (!readers.isOffered || (this.reads === 0 && !standing)) return
       let newest = this.#all.at(-1)
       // A record that this store does not know was made after its backup.
-      const isOurs = newest?.step > (standing?.step ?? 0) || (newest && standing?.key === hex(this.pairs.at(-1).publicKey))
+      const isOurs =
+        newest?.step > (standing?.step ?? 0) || (newest && standing?.key === hex(this.pairs.at(-1).publicKey))
       if (isRenewed || !isOurs || newest.ended || newest.reads !== this.reads || Date.now() - newest.made > lifeMs) {
-        newest = { secret: hex(readingPair().secret), made: Date.now(), reads: this.reads, step: Math.max(standing?.step ?? 0, newest?.step ?? 0) + 1 }
+        newest = {
+          secret: hex(readingPair().secret),
+          made: Date.now(),
+          reads: this.reads,
+          step: Math.max(standing?.step ?? 0, newest?.step ?? 0) + 1
+        }
         await state.save({ reading: [...this.#all, newest] })
         this.#load()
       }
-      if (shown[self.key] !== newest.step) await this.publish(connection, self.pair, this.pairs.at(-1), newest.step, newest.made)
+      if (shown[self.key] !== newest.step)
+        await this.publish(connection, self.pair, this.pairs.at(-1), newest.step, newest.made)
       const older = this.#all.slice(0, -1)
-      if (older.some(({ ended }) => !ended)) await state.save({ reading: [...older.map((each) => ({ ended: Date.now(), ...each })), newest] })
+      if (older.some(({ ended }) => !ended))
+        await state.save({ reading: [...older.map((each) => ({ ended: Date.now(), ...each })), newest] })
     })
   }
 
   /** All that was in the inbox at this time has been read. @param {number} time */
-  forget (time) {
+  forget(time) {
     const kept = this.#all.filter(({ ended, isOnPaper }) => !isOnPaper && !(ended + graceMs < time))
     if (kept.length === this.#all.length) return
     this.#device.state.shred({ reading: kept })

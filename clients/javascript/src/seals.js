@@ -5,52 +5,71 @@ import { SignetError } from './errors.js'
 
 const text = new TextDecoder()
 const utf8 = new TextEncoder()
-const refuse = (code, what) => { throw new SignetError(code, what) }
+const refuse = (code, what) => {
+  throw new SignetError(code, what)
+}
 
 /** Which messages of a batch were accepted: number of ranges u16 ‖ ranges × { first u16 ‖ count u16 }. */
-function isAccepted (accepted, leaf) {
+function isAccepted(accepted, leaf) {
   const at = new DataView(accepted.buffer, accepted.byteOffset, accepted.length)
   const count = accepted.length >= 2 ? at.getUint16(0) : -1
   if (accepted.length !== 2 + 4 * count) refuse('malformed', 'A seal does not say which messages were accepted')
-  return Array.from({ length: count }, (_, i) => [at.getUint16(2 + 4 * i), at.getUint16(4 + 4 * i)])
-    .some(([first, many]) => leaf >= first && leaf < first + many)
+  return Array.from({ length: count }, (_, i) => [at.getUint16(2 + 4 * i), at.getUint16(4 + 4 * i)]).some(
+    ([first, many]) => leaf >= first && leaf < first + many
+  )
 }
 
 /** The root that leaf `at` of `size` gives with the hashes beside its way. */
-function logRoot (at, size, leaf, path) {
+function logRoot(at, size, leaf, path) {
   const rest = [...path]
   const take = () => rest.shift() ?? refuse('malformed', 'A path of a seal is too short')
   const climb = (lo, hi) => {
     if (hi - lo === 1) return leaf
     let k = 1
     while (k * 2 < hi - lo) k *= 2
-    return at < lo + k ? hash('log-node', climb(lo, lo + k), take()) : ((inner) => hash('log-node', take(), inner))(climb(lo + k, hi))
+    return at < lo + k
+      ? hash('log-node', climb(lo, lo + k), take())
+      : ((inner) => hash('log-node', take(), inner))(climb(lo + k, hi))
   }
   const root = climb(0, size)
   return rest.length === 0 ? root : refuse('malformed', 'A path of a seal is too long')
 }
 
 /** Throws unless one of these keys, of nodes or for sealing, stands behind the tree head. */
-function checkHead ({ head, sealing_key: claim }, trusted) {
+function checkHead({ head, sealing_key: claim }, trusted) {
   const [cluster, key] = [unhex(head.cluster), unhex(head.key)]
-  if (!verifies(key, 'tree-head', unhex(head.signature), cluster, number(head.size, 8), unhex(head.root), number(head.time_ms, 8))) {
+  if (
+    !verifies(
+      key,
+      'tree-head',
+      unhex(head.signature),
+      cluster,
+      number(head.size, 8),
+      unhex(head.root),
+      number(head.time_ms, 8)
+    )
+  ) {
     refuse('bad_signature', 'The tree head of a seal is not signed')
   }
   if (trusted.includes(head.key)) return
   const claimed = claim && claim.key === head.key && trusted.includes(claim.node_key)
   const node = claimed ? unhex(claim.node_key) : key
-  if (!claimed || !verifies(key, 'sealing-key', unhex(claim.key_signature), cluster, key, node) ||
-      !verifies(node, 'sealing-key', unhex(claim.node_signature), cluster, key, node)) {
+  if (
+    !claimed ||
+    !verifies(key, 'sealing-key', unhex(claim.key_signature), cluster, key, node) ||
+    !verifies(node, 'sealing-key', unhex(claim.node_signature), cluster, key, node)
+  ) {
     refuse('not_authorized', 'Nobody whom we know has signed a seal')
   }
 }
 
 /** Checks a seal as section 14.1 says. trusted: public keys in hex. */
-export function checkSeal (seal, trusted) {
+export function checkSeal(seal, trusted) {
   const { batch, log, head } = seal
   const root = rebuildRoot(batch.leaf_count, new Map([[batch.leaf, unhex(seal.message)]]), batch.path.map(unhex))
   const [signer, signature, accepted] = [batch.signing_key, batch.signature, log.accepted].map(unhex)
-  if (!verifies(signer, 'batch', signature, root, number(batch.leaf_count, 8))) refuse('bad_signature', 'The batch of a seal is not signed')
+  if (!verifies(signer, 'batch', signature, root, number(batch.leaf_count, 8)))
+    refuse('bad_signature', 'The batch of a seal is not signed')
   if (!isAccepted(accepted, batch.leaf)) refuse('malformed', 'A seal is of a message that was not accepted')
   if (!(log.index >= 1 && log.index <= head.size)) refuse('malformed', 'A seal is of no entry of its log')
   const leaf = hash('log-leaf', unhex(log.record), signer, signature, accepted)
@@ -67,10 +86,12 @@ export const isSealOf = (seal, { link, index }, cluster) =>
 export const makeSealRequest = ({ link, index }) => utf8.encode(JSON.stringify({ index, message: link }))
 
 /** What comes on the topic `seal`: {seal} or {error, retryAfterMs}. */
-export function readSealAnswer (payload) {
+export function readSealAnswer(payload) {
   try {
     const answer = JSON.parse(text.decode(payload))
-    return typeof answer.error === 'string' ? { error: answer.error, retryAfterMs: answer.retry_after_ms ?? 0, asked: answer } : { seal: answer }
+    return typeof answer.error === 'string'
+      ? { error: answer.error, retryAfterMs: answer.retry_after_ms ?? 0, asked: answer }
+      : { seal: answer }
   } catch (cause) {
     throw new SignetError('malformed', 'The answer about a seal cannot be read', { cause })
   }

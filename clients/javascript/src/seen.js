@@ -7,7 +7,7 @@ const marksKept = 16
 const fingerprintOf = (link) => link.slice(0, 16)
 
 /** Adds a mark to those of dropped links, and removes the ones that it covers. Each restore can leave one more, for a while. */
-function withMark (marks, { n, time }) {
+function withMark(marks, { n, time }) {
   if (marks.some((each) => each.n >= n && each.time >= time)) return marks
   return [...marks.filter((each) => each.n > n || each.time > time), { n, time }].slice(-marksKept)
 }
@@ -22,12 +22,12 @@ function withMark (marks, { n, time }) {
 export class Seen {
   #state
 
-  constructor (state) {
+  constructor(state) {
     this.#state = state
   }
 
   /** Older releases stored only the last number of a lane, as `from/KEY` or `many/KEY`. Its time is that of the next new message. */
-  #summary (lane) {
+  #summary(lane) {
     const stored = this.#state.get(`seen/${lane}`)
     if (stored) return stored
     const last = this.#state.get(lane)
@@ -36,27 +36,29 @@ export class Seen {
   }
 
   /** What to store so that this lane no longer depends on what an older release stored. */
-  keep (lane) {
+  keep(lane) {
     return { [`seen/${lane}`]: this.#summary(lane) }
   }
 
-  has (lane, { n, link, timeMs }) {
+  has(lane, { n, link, timeMs }) {
     const { count, highest, dropped } = this.#summary(lane)
     if (n > highest) return false
     const fingerprint = fingerprintOf(hex(link))
     for (let row = Math.floor(count / rowLinks), left = rowsKept + 1; row >= 0 && left >= 0; --row, --left) {
       if (this.#state.get(`links/${lane}/${row}`)?.links.includes(fingerprint)) return true
     }
-    return dropped.some((mark) => n === mark.n && mark.link ? mark.link === hex(link) : n <= mark.n && timeMs <= (mark.time ?? Infinity))
+    return dropped.some((mark) =>
+      n === mark.n && mark.link ? mark.link === hex(link) : n <= mark.n && timeMs <= (mark.time ?? Infinity)
+    )
   }
 
   /** Whether a message with this number, or a higher one, was handled. */
-  isUsed (lane, n) {
+  isUsed(lane, n) {
     return n <= this.#summary(lane).highest
   }
 
   /** Returns what to store. */
-  add (lane, { n, link, timeMs }) {
+  add(lane, { n, link, timeMs }) {
     const summary = this.#summary(lane)
     const rowAt = (count, back = 0) => `links/${lane}/${Math.floor(count / rowLinks) - back}`
     // Where numbers begin again, so does a row: the mark of a row must not cover messages that were never handled.

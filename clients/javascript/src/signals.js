@@ -12,45 +12,81 @@ const waitingMax = 1000
 export class Signals {
   #device
   #lastSent = 0
-  #lastOf = new Map()  // device → time
+  #lastOf = new Map() // device → time
   #inTurn = inTurn()
   #waiting = 0
 
   /** @param {import('./device.js').Device} device */
-  constructor (device) {
+  constructor(device) {
     this.#device = device
   }
 
   /** Without a connection, and to who cannot read it, it is dropped. @param {string[]} people @param {string} type @param {string} text */
-  async send (people, type, text) {
+  async send(people, type, text) {
     if (typeof type !== 'string' || typeof text !== 'string' || isTooLong(type) || join(text).length > textBytesMax) {
       throw wrong(`A signal has a type of at most 128 bytes, and a text of at most ${textBytesMax}`)
     }
-    const { attachment: { connection }, readers, self } = this.#device
-    if (!connection || !await readers.refresh(connection, people).catch(() => null)) return
-    const timeMs = this.#lastSent = Math.max(Date.now(), this.#lastSent + 1)
-    await Promise.allSettled(people.filter((to) => readers.of(to).keys.length > 0).map((to) => {
-      const place = { clusterId: connection.cluster, author: unhex(self.permalink), recipient: unhex(to), signingKey: self.pair.publicKey, timeMs }
-      const box = makeBox(keyForDevices(readers.of(to).keys), place, { type, bytes: join(text) })
-      return connection.ask('signal', { to, payload: base64(join(number(timeMs, 8), self.pair.sign('signal', placeBytes(place), box), box)) })
-    }))
+    const {
+      attachment: { connection },
+      readers,
+      self
+    } = this.#device
+    if (!connection || !(await readers.refresh(connection, people).catch(() => null))) return
+    const timeMs = (this.#lastSent = Math.max(Date.now(), this.#lastSent + 1))
+    await Promise.allSettled(
+      people
+        .filter((to) => readers.of(to).keys.length > 0)
+        .map((to) => {
+          const place = {
+            clusterId: connection.cluster,
+            author: unhex(self.permalink),
+            recipient: unhex(to),
+            signingKey: self.pair.publicKey,
+            timeMs
+          }
+          const box = makeBox(keyForDevices(readers.of(to).keys), place, { type, bytes: join(text) })
+          return connection.ask('signal', {
+            to,
+            payload: base64(join(number(timeMs, 8), self.pair.sign('signal', placeBytes(place), box), box))
+          })
+        })
+    )
   }
 
   /** What does not hold is dropped like one that was lost. @param {{ from: string, device: string, payload: string }} signal */
-  take (signal) {
+  take(signal) {
     if (this.#waiting >= waitingMax) return
     ++this.#waiting
-    this.#inTurn(() => this.#open(signal)).catch(() => {}).finally(() => --this.#waiting)
+    this.#inTurn(() => this.#open(signal))
+      .catch(() => {})
+      .finally(() => --this.#waiting)
   }
 
-  async #open ({ from, device, payload }) {
-    const { attachment: { connection }, directory, self, keys, messenger } = this.#device
+  async #open({ from, device, payload }) {
+    const {
+      attachment: { connection },
+      directory,
+      self,
+      keys,
+      messenger
+    } = this.#device
     const raw = unbase64(payload)
     const [timeMs, box] = [numberOf(raw.subarray(0, 8)), raw.subarray(72)]
-    const place = { clusterId: connection.cluster, author: unhex(from), recipient: unhex(self.permalink), signingKey: unhex(device), timeMs }
-    if (Math.abs(timeMs - Date.now()) > ageMsMax || timeMs <= this.#lastOf.get(device) ||
-        !verifies(place.signingKey, 'signal', raw.subarray(8, 72), placeBytes(place), box) ||
-        !await directory.isSignKey(connection, place.author, place.signingKey) || !directory.known(from).devices.includes(device)) return
+    const place = {
+      clusterId: connection.cluster,
+      author: unhex(from),
+      recipient: unhex(self.permalink),
+      signingKey: unhex(device),
+      timeMs
+    }
+    if (
+      Math.abs(timeMs - Date.now()) > ageMsMax ||
+      timeMs <= this.#lastOf.get(device) ||
+      !verifies(place.signingKey, 'signal', raw.subarray(8, 72), placeBytes(place), box) ||
+      !(await directory.isSignKey(connection, place.author, place.signingKey)) ||
+      !directory.known(from).devices.includes(device)
+    )
+      return
     this.#lastOf.set(device, timeMs)
     const { type, bytes } = openBox(box, place, keys)
     if (type === presenceType) messenger?.contacts.hear(from, device, textOf(bytes))

@@ -10,13 +10,13 @@ export const isHexId = (/** @type {unknown} */ value) => typeof value === 'strin
 export const wrong = (/** @type {string} */ what) => new SignetError('invalid_argument', what)
 
 /** @param {string} value */
-export function permalinkOf (value) {
+export function permalinkOf(value) {
   if (!isHexId(value)) throw wrong(`A permalink is 64 hexadecimal digits, not ${value}`)
   return value
 }
 
 /** What it returns, or undefined if it throws. @type {<T>(work: () => T) => T | undefined} */
-export function attempt (work) {
+export function attempt(work) {
   try {
     return work()
   } catch {
@@ -25,20 +25,24 @@ export function attempt (work) {
 }
 
 /** @type {<T extends { length: number, slice: (from: number, to: number) => any }>(all: T, size: number) => T[]} */
-export const inParts = (all, size) => Array.from({ length: Math.ceil(all.length / size) }, (_, i) => all.slice(i * size, (i + 1) * size))
+export const inParts = (all, size) =>
+  Array.from({ length: Math.ceil(all.length / size) }, (_, i) => all.slice(i * size, (i + 1) * size))
 
 /** A JSON object, a line feed and bytes. No fields: it is none. @type {(payload: Uint8Array) => { fields: any, bytes: Uint8Array }} */
-export function readLine (payload) {
+export function readLine(payload) {
   const end = payload.includes(10) ? payload.indexOf(10) : payload.length
   return { fields: attempt(() => JSON.parse(textOf(payload.subarray(0, end)))) ?? {}, bytes: payload.subarray(end + 1) }
 }
 
 /** Runs what it is given one after the other. @type {() => <T>(work: () => Promise<T>) => Promise<T>} */
-export function inTurn () {
+export function inTurn() {
   let last = Promise.resolve()
   return (work) => {
     const mine = last.then(work)
-    last = mine.then(() => {}, () => {})
+    last = mine.then(
+      () => {},
+      () => {}
+    )
     return mine
   }
 }

@@ -19,30 +19,30 @@ export class Watch {
   #hasEnded = false
 
   /** @param {{ isInFront: () => boolean, ping: () => void, onDead: () => void }} ports */
-  constructor (ports) {
+  constructor(ports) {
     this.#ports = ports
   }
 
-  heard () {
+  heard() {
     this.#heardAt = performance.now()
     if (!this.#isAsking) this.#dueSince = undefined
     if (this.#heardAt - this.#spokeAt > speakEveryMs) this.#ports.ping()
   }
 
-  spoke () {
+  spoke() {
     this.#spokeAt = performance.now()
   }
 
   /** A request has left, or one was answered. @param {number} unanswered @param {boolean} isAnswer */
-  count (unanswered, isAnswer) {
+  count(unanswered, isAnswer) {
     if (isAnswer || !this.#isAsking) this.#answeredAt = performance.now()
     this.#isAsking = unanswered > 0
-    this.#dueSince = this.#isAsking ? this.#dueSince ?? performance.now() : undefined
+    this.#dueSince = this.#isAsking ? (this.#dueSince ?? performance.now()) : undefined
     if (this.#timer === undefined) this.look()
   }
 
   /** Also when the application has come to the front. */
-  look () {
+  look() {
     clearTimeout(this.#timer)
     this.#timer = undefined
     const now = performance.now()
@@ -51,12 +51,15 @@ export class Watch {
       this.#dueSince = now
       this.#ports.ping()
     }
-    const at = this.#dueSince === undefined ? this.#heardAt + pingAfterMs : Math.max(this.#heardAt, this.#dueSince) + silenceMsMax
+    const at =
+      this.#dueSince === undefined
+        ? this.#heardAt + pingAfterMs
+        : Math.max(this.#heardAt, this.#dueSince) + silenceMsMax
     if (at <= now || (this.#isAsking && now > this.#answeredAt + answerMsMax)) return this.#ports.onDead()
     this.#timer = setTimeout(() => this.look(), Math.min(at - now, pingAfterMs))
   }
 
-  end () {
+  end() {
     this.#hasEnded = true
     this.look()
   }

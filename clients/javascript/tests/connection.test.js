@@ -9,17 +9,26 @@ import { Watch } from '../src/watch.js'
 test('a refused subscription is no success', async (t) => {
   await ready()
   // CONNACK, then a SUBACK that grants two of three.
-  const server = createServer((socket) => socket.on('error', () => {}).on('data', (packet) => {
-    socket.write(Uint8Array.from(packet[0] === 0x10 ? [0x20, 3, 0, 0, 0] : [0x90, 6, packet[2], packet[3], 0, 1, 0x87, 1]))
-  })).listen(0, '127.0.0.1')
+  const server = createServer((socket) =>
+    socket
+      .on('error', () => {})
+      .on('data', (packet) => {
+        socket.write(
+          Uint8Array.from(packet[0] === 0x10 ? [0x20, 3, 0, 0, 0] : [0x90, 6, packet[2], packet[3], 0, 1, 0x87, 1])
+        )
+      })
+  ).listen(0, '127.0.0.1')
   await once(server, 'listening')
-  const connection = Object.assign(new Connection(), { nodeKey: random(32) })  // as if it had been proved
+  const connection = Object.assign(new Connection(), { nodeKey: random(32) }) // as if it had been proved
   t.after(() => {
     connection.drop(new Error('over'))
     server.close()
   })
   const login = { permalink: random(32), device: { publicKey: random(32) }, clientId: 'c' }
-  await assert.rejects(connection.open(`mqtt://127.0.0.1:${server.address().port}`, { login, on: {} }), /refuses a subscription \(0x87\)/)
+  await assert.rejects(
+    connection.open(`mqtt://127.0.0.1:${server.address().port}`, { login, on: {} }),
+    /refuses a subscription \(0x87\)/
+  )
 })
 
 test('a network that dies at any moment is noticed within 30 s', (t) => {
@@ -31,7 +40,15 @@ test('a network that dies at any moment is noticed within 30 s', (t) => {
     now = 0
     let isDead = false
     let isPinged = false
-    const watch = new Watch({ isInFront: () => true, ping: () => { isPinged = true }, onDead: () => { isDead = true } })
+    const watch = new Watch({
+      isInFront: () => true,
+      ping: () => {
+        isPinged = true
+      },
+      onDead: () => {
+        isDead = true
+      }
+    })
     for (watch.look(); !isDead; now += 100) {
       if (isPinged && now < diesAt) watch.heard()
       isPinged = false

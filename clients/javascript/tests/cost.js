@@ -4,7 +4,7 @@ import { Connection } from '../src/connection.js'
 
 const median = (values) => values.sort((a, b) => a - b)[values.length >> 1]
 const text = 'x'.repeat(100)
-async function timed (work) {
+async function timed(work) {
   const began = performance.now()
   await work()
   return Math.round((performance.now() - began) * 10) / 10
@@ -19,7 +19,7 @@ Connection.prototype.publish = function (name, payload) {
 }
 
 /** A text to a person with three devices, one at a time; then each device reads them all. */
-export async function texts (url, stores) {
+export async function texts(url, stores) {
   const out = {}
   for (const privacy of ['off', 'required']) {
     const open = (name, more) => Signet.open({ url, store: `${stores}-${privacy}-${name}`, privacy, ...more })
@@ -34,7 +34,7 @@ export async function texts (url, stores) {
   return out
 }
 
-export async function group (url, size) {
+export async function group(url, size) {
   const open = (store) => Signet.open({ url, store, messenger: true })
   const [stores, members] = [Array.from({ length: size - 1 }, memoryStore), []]
   for (const store of stores) await open(store).then((me) => members.push(me.permalink) && me.close())

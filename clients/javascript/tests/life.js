@@ -17,7 +17,7 @@ const sleep = (ms) => new Promise((resolve) => later(resolve, ms))
 const [honest, entry = 'signet-client'] = process.argv.slice(2)
 const { Signet, memoryStore } = await import(entry)
 const friend = await Signet.open({ url: honest, store: memoryStore() })
-const fromAll = new Map()  // permalink → texts that the friend has got
+const fromAll = new Map() // permalink → texts that the friend has got
 friend.on('message', ({ from, text }) => fromAll.set(from, [...(fromAll.get(from) ?? []), text]))
 
 /** With these the client has stopped. */
@@ -33,12 +33,12 @@ class Life {
   #me
   #isOver = false
 
-  constructor (url) {
+  constructor(url) {
     this.#url = url
   }
 
   /** The app, started again when it has ended. */
-  async #open () {
+  async #open() {
     for (let attempt = 0; ; ++attempt) {
       try {
         this.#me = await Signet.open({ url: this.#url, store: this.#store })
@@ -49,17 +49,21 @@ class Life {
       }
     }
     this.#me.on('error', (error) => this.#note(error))
-    this.#me.on('state', (state, reason) => { if (reason && !this.#isOver) this.#note(reason) })
-    this.#me.on('message', ({ text }) => { this.received.push(text) })
+    this.#me.on('state', (state, reason) => {
+      if (reason && !this.#isOver) this.#note(reason)
+    })
+    this.#me.on('message', ({ text }) => {
+      this.received.push(text)
+    })
     return this.#me
   }
 
-  #note (error) {
-    this.errors.add(error.cause?.name === 'SignetError' ? error.cause.code : error.code ?? String(error))
+  #note(error) {
+    this.errors.add(error.cause?.name === 'SignetError' ? error.cause.code : (error.code ?? String(error)))
   }
 
   /** Does something until it succeeds. */
-  async #until (what) {
+  async #until(what) {
     for (let attempt = 0; ; ++attempt) {
       try {
         return await what(this.#me)
@@ -73,20 +77,23 @@ class Life {
   }
 
   /** Sends, and does not send again what was refused. Returns whether the friend must have it. */
-  #send (text) {
+  #send(text) {
     const { pending } = this.#me
     const sending = this.#me.send(friend.permalink, text)
     const isStored = this.#me.pending > pending
-    return sending.then(() => true, async (error) => {
-      this.#note(error)
-      if (!ends.includes(error.code)) return false
-      await this.#open()
-      return isStored || this.#send(text)  // if it is in the store it leaves now
-    })
+    return sending.then(
+      () => true,
+      async (error) => {
+        this.#note(error)
+        if (!ends.includes(error.code)) return false
+        await this.#open()
+        return isStored || this.#send(text) // if it is in the store it leaves now
+      }
+    )
   }
 
   /** isLong: until the client has asked for proof of what it sent. */
-  async live (isLong) {
+  async live(isLong) {
     await this.#open()
     const { permalink, device } = this.#me
     const sent = []
@@ -110,10 +117,11 @@ class Life {
     const got = () => fromAll.get(permalink) ?? []
     const isTrue = () => equal(this.received, ofFriend) && must.every((text) => got().includes(text))
     for (let i = 0; i < 80 && !isTrue(); ++i) await sleep(100)
-    await sleep(300)  // for what comes twice
+    await sleep(300) // for what comes twice
     if (!equal(this.received, ofFriend)) this.wrong.push(`read ${this.received}`)
     const inOrder = sent.map(([text]) => text).filter((text) => got().includes(text))
-    if (!must.every((text) => got().includes(text)) || !equal(got(), inOrder)) this.wrong.push(`sent ${must}, arrived ${got()}`)
+    if (!must.every((text) => got().includes(text)) || !equal(got(), inOrder))
+      this.wrong.push(`sent ${must}, arrived ${got()}`)
     // What the removal has promised, an honest node knows.
     let known
     for (let i = 0; i < 30; ++i, await sleep(100)) {
@@ -132,11 +140,13 @@ process.on('uncaughtException', (error) => {
 })
 const jobs = []
 for await (const line of createInterface(process.stdin)) jobs.push(JSON.parse(line))
-await Promise.all(Array.from({ length: atOnce }, async () => {
-  for (let job; (job = jobs.shift());) {
-    const life = new Life(job.url)
-    await life.live(job.cell[1] === 'prove').catch((error) => life.wrong.push(`ended: ${error.message}`))
-    console.log(JSON.stringify({ cell: job.cell, wrong: life.wrong, errors: [...life.errors].filter(Boolean) }))
-  }
-}))
+await Promise.all(
+  Array.from({ length: atOnce }, async () => {
+    for (let job; (job = jobs.shift()); ) {
+      const life = new Life(job.url)
+      await life.live(job.cell[1] === 'prove').catch((error) => life.wrong.push(`ended: ${error.message}`))
+      console.log(JSON.stringify({ cell: job.cell, wrong: life.wrong, errors: [...life.errors].filter(Boolean) }))
+    }
+  })
+)
 await friend.close()

@@ -19,20 +19,28 @@ before(async () => {
 after(() => node.end())
 
 /** Messengers that read all the time. An error that no test takes out of `errors` fails it. */
-function messengers (t) {
+function messengers(t) {
   const open = peopleAt(t, node, { messenger: true })
   const errors = []
-  t.after(() => assert.deepEqual(errors.filter(({ code }) => code !== 'revoked_key'), []))
-  return Object.assign(async (options) => (await open(options)).on('message', () => {}).on('error', (error) => errors.push(error)), { errors })
+  t.after(() =>
+    assert.deepEqual(
+      errors.filter(({ code }) => code !== 'revoked_key'),
+      []
+    )
+  )
+  return Object.assign(
+    async (options) => (await open(options)).on('message', () => {}).on('error', (error) => errors.push(error)),
+    { errors }
+  )
 }
 const texts = (client, chat) => client.history(chat).map(({ text }) => text)
 const has = (client, text) => until(() => texts(client).includes(text))
-function later (t, days) {
+function later(t, days) {
   const now = Date.now
   return t.mock.method(Date, 'now', () => now() + days * dayMs).mock
 }
 /** Changes what the node says of people. */
-function lie (t, change) {
+function lie(t, change) {
   const { ask } = Connection.prototype
   t.mock.method(Connection.prototype, 'ask', async function (...question) {
     const answer = await ask.apply(this, question)
@@ -44,7 +52,10 @@ function lie (t, change) {
 test('in the clear only where the app allows it, and the sender is told', async (t) => {
   const open = peopleAt(t, node)
   const [app, strict, plain] = [await open(), await open({ privacy: 'required' }), await open({ privacy: 'off' })]
-  for (const [to, reason] of [[plain.permalink, 'no_key'], [node.ready.bots.echo, 'bot']]) {
+  for (const [to, reason] of [
+    [plain.permalink, 'no_key'],
+    [node.ready.bots.echo, 'bot']
+  ]) {
     await assert.rejects(strict.send(to, 'secret'), { code: 'not_private', reason })
     assert.equal((await strict.send(to, 'allowed', { privacy: 'off' })).n, 1)
     const told = next(app, 'clear')
@@ -60,7 +71,10 @@ test('in the clear only where the app allows it, and the sender is told', async 
 test('a key that an invited device has is never sealed to again', async (t) => {
   const open = peopleAt(t, node)
   let old
-  lie(t, (person) => { person.records = old && person.who === phone.permalink ? old.records : person.records; seen.push(person) })
+  lie(t, (person) => {
+    person.records = old && person.who === phone.permalink ? old.records : person.records
+    seen.push(person)
+  })
   const seen = []
   const phone = await open()
   await (await open()).send(phone.permalink, 'before')
@@ -110,7 +124,13 @@ test('a second device gets contacts and history, repeats no marks, and removes t
   await friend.send(phone.permalink, 'new')
   assert.ok(told.includes(laptop.device))
   await until(() => friend.history().at(-1).marks.length === 2)
-  assert.deepEqual(friend.history()[0].marks.map(({ device, kind }) => [device, kind]), [[phone.device, 'delivered'], [phone.device, 'read']])
+  assert.deepEqual(
+    friend.history()[0].marks.map(({ device, kind }) => [device, kind]),
+    [
+      [phone.device, 'delivered'],
+      [phone.device, 'read']
+    ]
+  )
   await laptop.setContact(friend.permalink, 'Best friend')
   await laptop.send(friend.permalink, 'from the laptop')
   await has(phone, 'from the laptop')
@@ -125,10 +145,22 @@ test('a second device gets contacts and history, repeats no marks, and removes t
   // Whoever finds it has the update key, and publishes through any session.
   const spy = t.mock.method(Directory.prototype, 'fetch').mock
   await friend.lookup(phone.permalink)
-  const { this: directory, arguments: [connection, who], result } = spy.calls[0]
+  const {
+    this: directory,
+    arguments: [connection, who],
+    result
+  } = spy.calls[0]
   const updateKey = keyPair(unhex(JSON.parse((await store.load()).identity).update))
   for (const equals of [true, false]) {
-    const { bytes } = makeVersion({ keys: [{ purpose: 'update', pair: updateKey }, { purpose: 'sign', pair: keyPair() }], previous: (await result).at(-1), updateKey, equals })
+    const { bytes } = makeVersion({
+      keys: [
+        { purpose: 'update', pair: updateKey },
+        { purpose: 'sign', pair: keyPair() }
+      ],
+      previous: (await result).at(-1),
+      updateKey,
+      equals
+    })
     await assert.rejects(directory.publish(connection, who, bytes), /node answers bad_signature/)
   }
 })
@@ -137,7 +169,10 @@ test('an identity of the first release keeps its rules, and its profile can chan
   const open = peopleAt(t, node)
   const store = memoryStore()
   await (await open({ store, profile: 'one' })).close()
-  await store.write({ identity: JSON.stringify({ ...JSON.parse((await store.load()).identity), mayBeEqual: undefined }), 'profile/given': null })
+  await store.write({
+    identity: JSON.stringify({ ...JSON.parse((await store.load()).identity), mayBeEqual: undefined }),
+    'profile/given': null
+  })
   const phone = await open({ store, profile: 'two' })
   const laptop = await open({ identity: await phone.addDevice() })
   await assert.rejects(laptop.removeDevice(phone.device), { code: 'not_authorized' })
@@ -162,7 +197,7 @@ for (const history of [true, false]) {
     await found.removeDevice(phone.device)
     await friend.send(id, 'after')
     await has(found, 'after')
-    assert.deepEqual(texts(found), [...history ? ['before', 'sent', 'posted', 'lost'] : [], 'after'])
+    assert.deepEqual(texts(found), [...(history ? ['before', 'sent', 'posted', 'lost'] : []), 'after'])
     assert.deepEqual((await friend.lookup(phone.permalink)).devices, [found.device])
   })
 }
@@ -207,7 +242,10 @@ test('messages are taken back and vanish, on all devices', async (t) => {
 test('signals reach who is there, and are not stored', async (t) => {
   const open = messengers(t)
   const [one, other] = [await open({ presence: true }), await open({ presence: true })]
-  const batches = () => String(node.signet(['log', node.path('data'), '--json'])).split('\n').filter((line) => line.includes('batch_accepted')).length
+  const batches = () =>
+    String(node.signet(['log', node.path('data'), '--json']))
+      .split('\n')
+      .filter((line) => line.includes('batch_accepted')).length
   const before = batches()
   await one.setContact(other.permalink, 'Other')
   await other.setContact(one.permalink, 'One')
@@ -225,31 +263,53 @@ test('a group has one order, and who has left has no key for what is new', async
   const stores = Array.from({ length: 5 }, memoryStore)
   const [owner, member, leaver, removed, late] = await Promise.all(stores.map((store) => open({ store })))
   const first = [owner, member, leaver, removed]
-  const { id } = await owner.createGroup('Class', first.map(({ permalink }) => permalink))
+  const { id } = await owner.createGroup(
+    'Class',
+    first.map(({ permalink }) => permalink)
+  )
   await until(() => first.every(({ groups }) => groups.length === 1))
-  await Promise.all(first.flatMap((each, i) => [each.send(id, `a${i}`), each.send(id, String(i).repeat(5300), { type: 't'.repeat(128), contentType: 'c'.repeat(128) })]))
+  await Promise.all(
+    first.flatMap((each, i) => [
+      each.send(id, `a${i}`),
+      each.send(id, String(i).repeat(5300), { type: 't'.repeat(128), contentType: 'c'.repeat(128) })
+    ])
+  )
   await until(() => first.every((each) => texts(each).length === 8))
   for (const each of first) assert.deepEqual(texts(each, id), texts(owner))
   await assert.rejects(member.changeGroup(id, { add: [late.permalink] }), { code: 'not_authorized' })
   await assert.rejects(member.send(id, 'x'.repeat(5301)), { code: 'too_large' })
   await leaver.leaveGroup(id)
   await owner.changeGroup(id, { add: [late.permalink], remove: [removed.permalink] })
-  await until(() => [member, late].every(({ groups }) => groups[0]?.members.length === 3) && removed.groups.length === 0)
+  await until(
+    () => [member, late].every(({ groups }) => groups[0]?.members.length === 3) && removed.groups.length === 0
+  )
   const spy = t.mock.method(Groups.prototype, 'takeSaid').mock
   await member.send(id, 'among three')
   await has(late, 'among three')
   assert.deepEqual(texts(late), ['among three'])
   await assert.rejects(removed.send(id, 'hello?'), { code: 'not_a_member' })
 
-  const { this: groups, arguments: [said, facts], result } = spy.calls.findLast((call) => call.arguments[0].author === member.permalink)
+  const {
+    this: groups,
+    arguments: [said, facts],
+    result
+  } = spy.calls.findLast((call) => call.arguments[0].author === member.permalink)
   const box = Buffer.from(JSON.parse((await late.openSigned(said.signed)).text).text, 'base64url')
-  const holders = await Promise.all(stores.map(async (store) => `groupkey/${hex(join(box.subarray(1, 17)))}` in await store.load()))
+  const holders = await Promise.all(
+    stores.map(async (store) => `groupkey/${hex(join(box.subarray(1, 17)))}` in (await store.load()))
+  )
   assert.deepEqual(holders.slice(1), [true, false, false, true])
   await result
   await groups.takeSaid(said, { ...facts, position: facts.position + 100 })
   await groups.takeSaid({ ...said, room: id.slice(0, 65) + '0'.repeat(32) }, facts)
   // A newcomer may have met a post from before it was known.
-  assert.deepEqual(open.errors.splice(0).map(({ reason }) => reason).filter((reason) => reason !== 'not_for_this_device'), ['replayed', 'moved'])
+  assert.deepEqual(
+    open.errors
+      .splice(0)
+      .map(({ reason }) => reason)
+      .filter((reason) => reason !== 'not_for_this_device'),
+    ['replayed', 'moved']
+  )
   await member.history().at(-1).takeBack()
   await until(() => texts(late).length === 0)
 })

@@ -21,10 +21,13 @@ Receiver.prototype.open = function (entry, ...rest) {
 }
 
 const devices = []
-async function join (options) {
+async function join(options) {
   const store = memoryStore()
   const me = await Signet.open({ url: urls[devices.length % urls.length], store, messenger: true, ...options })
-  me.on('message', () => {}).on('error', (error) => error.code === 'revoked_key' || process.nextTick(() => assert.ifError(error)))
+  me.on('message', () => {}).on(
+    'error',
+    (error) => error.code === 'revoked_key' || process.nextTick(() => assert.ifError(error))
+  )
   devices.push({ me, store, expected: [] })
   return me
 }
@@ -32,20 +35,24 @@ const people = []
 while (people.length < 30) people.push(await join())
 const laptop = await join({ identity: await people[1].addDevice() })
 await next(laptop, 'history')
-let { id, members } = await people[0].createGroup(mark, people.map(({ permalink }) => permalink))
+let { id, members } = await people[0].createGroup(
+  mark,
+  people.map(({ permalink }) => permalink)
+)
 await until(() => devices.every(({ me }) => me.groups.length === 1))
 
 const heard = next(people[2], 'signal')
 await people[0].signal(people[2].permalink, 'typing', mark)
 await Promise.all([heard, laptop.setContact(people[0].permalink, mark)])
 
-async function talk (first, end) {
+async function talk(first, end) {
   const sending = []
   for (let i = first; i < end; ++i) {
     const from = people[i % 29]
-    const to = i % 10 === 0 ? id : people[(i % 29 + 1 + i % 7) % 30].permalink
+    const to = i % 10 === 0 ? id : people[((i % 29) + 1 + (i % 7)) % 30].permalink
     const readers = to === id ? members : [from.permalink, to]
-    for (const { me, expected } of devices) if (me.isConnected && readers.includes(me.permalink)) expected.push(`${mark} ${i}`)
+    for (const { me, expected } of devices)
+      if (me.isConnected && readers.includes(me.permalink)) expected.push(`${mark} ${i}`)
     sending.push(from.send(to, `${mark} ${i}`))
   }
   assert.ok((await Promise.all(sending)).every((sent) => sent.private))
@@ -75,4 +82,6 @@ for (const { me, store, expected } of devices) {
   })
   assert.deepEqual([...new Set(opened)].sort(), expected)
 }
-console.log(`${count} messages, ${textsOf(laptop, id).length} in the group: each of ${devices.length} devices opens its own, and no other`)
+console.log(
+  `${count} messages, ${textsOf(laptop, id).length} in the group: each of ${devices.length} devices opens its own, and no other`
+)

@@ -12,13 +12,14 @@ test('on a thin link', { concurrency: true }, async (all) => {
   const node = await Node.start()
   all.after(() => node.end())
   /** Nobody may need a second connection. */
-  const at = (rate, name, work, connections = 1) => all.test(`${rate} B/s: ${name}`, async (t) => {
-    const open = peopleAt(t, node)
-    const link = await relay(node.ws, rate, { seed: rate, delayMs: 50 })
-    t.after(link.close)
-    await work(await open({ url: link.url }), await open(), link)
-    assert.equal(link.connections, connections)
-  })
+  const at = (rate, name, work, connections = 1) =>
+    all.test(`${rate} B/s: ${name}`, async (t) => {
+      const open = peopleAt(t, node)
+      const link = await relay(node.ws, rate, { seed: rate, delayMs: 50 })
+      t.after(link.close)
+      await work(await open({ url: link.url }), await open(), link)
+      assert.equal(link.connections, connections)
+    })
   await Promise.all([
     at(1000, 'texts go both ways, and a receipt does not wait for the inbox', async (slow, fast) => {
       await Promise.all(numbers(60).map((text) => fast.send(slow.permalink, text)))
@@ -28,16 +29,36 @@ test('on a thin link', { concurrency: true }, async (all) => {
       assert.ok(got.texts.length < 60)
       assert.deepEqual(await got.until(60), numbers(60))
     }),
-    at(1000, 'many texts leave', (slow, fast) => Promise.all(numbers(50).map((text) => slow.send(fast.permalink, text)))),
+    at(1000, 'many texts leave', (slow, fast) =>
+      Promise.all(numbers(50).map((text) => slow.send(fast.permalink, text)))
+    ),
     at(8000, 'a message of 190 kB goes up and comes down', async (slow) => {
       await slow.send(slow.permalink, photo.subarray(0, 190000))
       assert.ok(photo.subarray(0, 190000).equals((await next(slow, 'message')).bytes))
     }),
-    at(8000, 'the same with the signet program', async (_, __, link) => {
-      await node.run(['id', 'new', 'alice'])
-      await node.run(['send', '--as', 'alice', '--to', 'alice', '--node', link.url, '--count', '2', 'x'.repeat(95000)])
-      assert.ok((await node.run(['inbox', '--as', 'alice', '--node', link.url, '--follow', '--limit', '2'])).length > 190000)
-    }, 3),
+    at(
+      8000,
+      'the same with the signet program',
+      async (_, __, link) => {
+        await node.run(['id', 'new', 'alice'])
+        await node.run([
+          'send',
+          '--as',
+          'alice',
+          '--to',
+          'alice',
+          '--node',
+          link.url,
+          '--count',
+          '2',
+          'x'.repeat(95000)
+        ])
+        assert.ok(
+          (await node.run(['inbox', '--as', 'alice', '--node', link.url, '--follow', '--limit', '2'])).length > 190000
+        )
+      },
+      3
+    ),
     at(40000, 'texts overtake a photo of 3 MB, which is uploaded once', async (slow, fast, link) => {
       const got = collect(fast)
       const texts = numbers(5)

@@ -1,5 +1,5 @@
-// Does with actors, tables and requests what a text says: "call a put k v". The same runs in worlds, on stages, on nodes and in
-// benchmarks, and juggler.py says it in Python.
+// Does with actors, tables and requests what a text says: "call a put k v". The same runs in worlds, on stages, on
+// nodes and in benchmarks, and juggler.py says it in Python.
 #include "juggler.capnp.h"
 
 #include <fstream>
@@ -36,7 +36,8 @@ std::string act(context& c, const std::string& verb, const std::string& word, co
   if (verb == "erase")
     notes.erase(word);
   for (int i = 0; (verb == "fill" || verb == "spawn") && i < std::stoi(rest); ++i)
-    verb == "fill" ? notes.put(std::stoi(word) + i).setText(std::string(1'000, 'x')) : c.tell("box", std::stoi(word) + i, "count 1");
+    verb == "fill" ? notes.put(std::stoi(word) + i).setText(std::string(1'000, 'x'))
+                   : c.tell("box", std::stoi(word) + i, "count 1");
   for (const auto& [key, note] : notes.after(rest, verb == "list" ? std::stoul(word) : 0))
     out += key.text() + "=" + note.getText().cStr() + " ";
   if (verb == "append") {
@@ -50,7 +51,8 @@ std::string act(context& c, const std::string& verb, const std::string& word, co
   if (verb == "effect")
     return c.effect(word, [] { return "done"; });
   if (verb == "http") {
-    const auto answer = c.http("service", {word, rest.empty() ? "GET" : "POST", {{"Authorization", c.config("token", "none")}}, rest, 2'000});
+    const auto answer = c.http(
+        "service", {word, rest.empty() ? "GET" : "POST", {{"Authorization", c.config("token", "none")}}, rest, 2'000});
     return std::to_string(answer.status) + " " + answer.body;
   }
   if (verb == "loop")

@@ -6,14 +6,19 @@ from cluster_bots import HERE, wait_for
 from talking import Talking
 from visitors import batch
 
-PROGRAMS = {"juggler": pathlib.Path(os.environ.get("SIGNET_BUILD", "."), "tests/system/bots/juggler"), "pyjuggler": HERE / "juggler.py"}
+PROGRAMS = {
+    "juggler": pathlib.Path(os.environ.get("SIGNET_BUILD", "."), "tests/system/bots/juggler"),
+    "pyjuggler": HERE / "juggler.py",
+}
 COULD_NOT = '{"sentence":"This could not be done."}'
 
 
 class Juggling(Talking):
     def deploy_both(self):
         wait_for("the feature level", lambda: self.node.status()["replica"]["level"] >= 2)
-        self.bots = {name: bytes.fromhex(self.order("bot", "deploy", file)[-1]["identity"]) for name, file in PROGRAMS.items()}
+        self.bots = {
+            name: bytes.fromhex(self.order("bot", "deploy", file)[-1]["identity"]) for name, file in PROGRAMS.items()
+        }
 
     def person(self, bot="juggler"):
         """A function that sends texts, and gives so many answers."""
@@ -24,6 +29,7 @@ class Juggling(Talking):
             if texts:
                 client.send(batch(client, lane, *map(str.encode, texts)))
             return [each["content"].decode() for each in client.messages(answers, 60)] if answers else None
+
         says.who = client.identity.permalink.hex()
         return says
 

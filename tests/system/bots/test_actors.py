@@ -22,7 +22,9 @@ class ThreeNodes(Juggling):
         self.assertEqual(goes("tell cpp:a put 2 private", "call cpp:a list 9"), ["1=kept 2=private ."])
         end = self.node.status()["replica"]["applied_index"]
         self.order("retention", "set", "--records", "1s", "--turns", "1s", "--read", "1s")
-        wait_for("the beginning moves", lambda: stays("call b put 1 x") and self.node.replica()["beginning_index"] > end, 60)
+        wait_for(
+            "the beginning moves", lambda: stays("call b put 1 x") and self.node.replica()["beginning_index"] > end, 60
+        )
         self.order("member", "erase", goes.who)
         other.stop()
         self.signet("recover", "--config", cluster.conf, "--name", other.name)
@@ -46,20 +48,36 @@ class OneNode(Juggling):
     def test_both_languages_do_the_same_and_replay(self):
         for bot in PROGRAMS:
             says = self.person(bot)
-            self.assertEqual(says("tell a put x 1", "tell a put y 2", "tell a erase x", "call a list 5", "call a call b add 3", "call a call b refuse no",
-                                  "call a call b call a add 1", "call c fail bug", "call c add 1", answers=6),
-                             ["y=2 .", "3", '{"sentence":"no"}', DEADLOCK, COULD_NOT, "1"])
+            self.assertEqual(
+                says(
+                    "tell a put x 1",
+                    "tell a put y 2",
+                    "tell a erase x",
+                    "call a list 5",
+                    "call a call b add 3",
+                    "call a call b refuse no",
+                    "call a call b call a add 1",
+                    "call c fail bug",
+                    "call c add 1",
+                    answers=6,
+                ),
+                ["y=2 .", "3", '{"sentence":"no"}', DEADLOCK, COULD_NOT, "1"],
+            )
             self.assertIn("box/b calls box/a calls box/b", self.shown("bot", "tail", bot))
             self.assertIn("10 turns, 0 differ", self.shown("replay", "--bot", bot, "--actor", "box/a"))
             self.assertIn("15 turns, 0 differ", self.shown("replay", "--bot", bot, "--user", says.who))
         changed = self.node.directory / "changed.py"
         changed.write_text(PROGRAMS[bot].read_text().replace("{key}=", "{key}:"), "utf-16", newline="\r\n")
-        self.assertIn("the change is in its code", self.shown("replay", "--bot", bot, "--actor", "box/a", "--program", changed))
+        self.assertIn(
+            "the change is in its code", self.shown("replay", "--bot", bot, "--actor", "box/a", "--program", changed)
+        )
 
     def test_an_actor_is_listed_shown_stopped_and_resumed(self):
         says = self.person()
         says("spawn 7 1", "tell a,b fill 0 30", "call a,b add 4")
-        self.assertEqual({each["actor"] for each in self.order("actor", "list", "juggler", "box")}, {"box/#7", r"box/a\,b"})
+        self.assertEqual(
+            {each["actor"] for each in self.order("actor", "list", "juggler", "box")}, {"box/#7", r"box/a\,b"}
+        )
         self.assertEqual(self.order("actor", "state", "juggler", "box/#7")[0]["state"]["sum"], "1")
         rows = self.order("actor", "state", "juggler", r"box/a\,b", "--table", "notes", "--after", "#27")[0]["rows"]
         self.assertEqual([each["key"] for each in rows], ["#28", "#29"])
@@ -71,9 +89,12 @@ class OneNode(Juggling):
 
     def test_failures_and_loops_are_told_and_all_letters_are_dealt_with_at_once(self):
         says = self.person("pyjuggler")
-        self.assertEqual(says(*(f"tell {n} fail bu\"g" for n in range(110)), "fail bug"), ["sorry"])
+        self.assertEqual(says(*(f'tell {n} fail bu"g' for n in range(110)), "fail bug"), ["sorry"])
         wait_for("the letters", lambda: self.order("bot", "stats", "pyjuggler")[0]["dead_letters"] == 111)
-        self.assertRegex(self.shown("bot", "tail", "pyjuggler"), r"(?s)attempt 2 failed, now a dead letter: bu.g.*juggler.py:\d+ in obey")
+        self.assertRegex(
+            self.shown("bot", "tail", "pyjuggler"),
+            r"(?s)attempt 2 failed, now a dead letter: bu.g.*juggler.py:\d+ in obey",
+        )
         self.assertIn("bot_turn_failed bot=pyjuggler actor=", self.node.words())
         self.assertIn("stopped by dead letter", self.shown("actor", "tail", "pyjuggler", "box/3"))
         self.order("bot", "config", "pyjuggler", "mended=yes")
@@ -92,18 +113,28 @@ class OneNode(Juggling):
         self.assertIn("No module named 'nosuchmodule'", (here / "errors").read_text())
         (here / "other").write_bytes(PROGRAMS["juggler"].read_bytes().replace(b"padding\0", b"picture\0"))
         (here / "other").chmod(0o755)
-        self.assertIn("field @1 was Box.padding (Data) and is now Box.picture (Data)", self.shown("bot", "deploy", here / "other"))
+        self.assertIn(
+            "field @1 was Box.padding (Data) and is now Box.picture (Data)", self.shown("bot", "deploy", here / "other")
+        )
         self.assertIn("is deployed", self.shown("bot", "deploy", here / "other", "--changed-fields"))
 
     def test_a_trial_leaves_the_name_alone_and_inboxes_show_lines_and_refusals(self):
-        with subprocess.Popen([binary(), "bot", "run", PROGRAMS["juggler"], "--data", self.node.directory / "trial", "--mqtt", "0"],
-                              env=self.node.environment(), stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as trial:
+        with subprocess.Popen(
+            [binary(), "bot", "run", PROGRAMS["juggler"], "--data", self.node.directory / "trial", "--mqtt", "0"],
+            env=self.node.environment(),
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+            text=True,
+        ) as trial:
             hint = next(line for line in trial.stdout if "signet bot tail" in line)
             trial.terminate()
         self.assertIn("--to juggler-2 ", hint)
         self.signet("id", "new", "alice")
         self.send("alice", "juggler", "refuse one\r\ntwo")
-        self.assertIn("refused: one\n   | two\n", self.signet("inbox", "--as", "alice", "--follow", "--limit", 1, "--node", self.node.url).stdout)
+        self.assertIn(
+            "refused: one\n   | two\n",
+            self.signet("inbox", "--as", "alice", "--follow", "--limit", 1, "--node", self.node.url).stdout,
+        )
 
 
 if __name__ == "__main__":

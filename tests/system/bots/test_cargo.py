@@ -18,9 +18,14 @@ class Cargo(Juggling):
             for content in (b"", random.Random(1).randbytes(1_000_000), b"\x01" * 700_000):
                 (here / "scan").write_bytes(content)
                 self.send("alice", bot.hex(), "--file", "scan")
-                got, = self.talk("inbox", "--as", "alice", "--save", "saved", "--follow", "--limit", 1)
-                self.assertTrue((got["file"]["name"], (here / got["file"]["saved"]).read_bytes()) == ("reversed scan", content[::-1]))
-            self.assertEqual(self.person(name)(*(f"append {bot.hex()} {each}" for each in "abc"), answers=3), ["a", "ab", "abc"])
+                (got,) = self.talk("inbox", "--as", "alice", "--save", "saved", "--follow", "--limit", 1)
+                self.assertTrue(
+                    (got["file"]["name"], (here / got["file"]["saved"]).read_bytes())
+                    == ("reversed scan", content[::-1])
+                )
+            self.assertEqual(
+                self.person(name)(*(f"append {bot.hex()} {each}" for each in "abc"), answers=3), ["a", "ab", "abc"]
+            )
             people = [self.person(name) for _ in range(8)]
             for says in people:
                 says(f"append {bot.hex()} x", answers=0)
@@ -37,7 +42,9 @@ class Cargo(Juggling):
         self.signet, self.node.settings["storage.key_file"] = self.node.signet, self.node.directory / "disk.key"
         self.signet("encryption", "new-key", "disk.key")
         self.both_answer(self.enterContext(self.node).directory)
-        self.assertFalse(any(b"\x01" * 999 in each.read_bytes() for each in self.node.data.rglob("*") if each.is_file()))
+        self.assertFalse(
+            any(b"\x01" * 999 in each.read_bytes() for each in self.node.data.rglob("*") if each.is_file())
+        )
         self.node.stop()
 
 

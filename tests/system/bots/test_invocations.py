@@ -127,9 +127,23 @@ class Invocations(Operating):
         before = self.suspend()
         self.send("alice", "shop", "three")
         asked = self.try_order("bot", "remove", "shop")
-        self.assertEqual((asked.returncode, "suspended handlers: 1" in asked.stderr, "--yes" in asked.stderr), (73, True, True))
-        self.assertEqual(self.order("bot", "remove", "shop", "--yes")[0]["deleted"], {
-            "messages": 1, "mail": 1, "invocations": 1, "timers": 1, "dead_letters": 0, "states": 1, "rows": 2, "settings": 0, "releases": 1})
+        self.assertEqual(
+            (asked.returncode, "suspended handlers: 1" in asked.stderr, "--yes" in asked.stderr), (73, True, True)
+        )
+        self.assertEqual(
+            self.order("bot", "remove", "shop", "--yes")[0]["deleted"],
+            {
+                "messages": 1,
+                "mail": 1,
+                "invocations": 1,
+                "timers": 1,
+                "dead_letters": 0,
+                "states": 1,
+                "rows": 2,
+                "settings": 0,
+                "releases": 1,
+            },
+        )
         self.assertEqual(self.order("bot", "list"), [[]])
         self.assertIn("not_for_here", self.try_talk("send", "--as", "bob", "--to", "shop", "lost?").stderr)
         self.assertIn("no bot shop", self.try_order("bot", "remove", "shop", "--yes").stderr)
@@ -154,24 +168,42 @@ class Invocations(Operating):
         self.assertIn(f"awaited cell/#-5,#{2**63}\n", self.try_order("bot", "dead-letters", "shop").stdout)
         self.assertEqual(self.order("actor", "state", "shop", f"cell/#-5,#{2**63}")[0]["state"], "debit")
         refused = self.try_order("bot", "retry", "shop", erased["letter"])
-        self.assertEqual((refused.returncode != 0, "cannot be retried: the content of this mail was erased" in refused.stderr), (True, True))
+        self.assertEqual(
+            (refused.returncode != 0, "cannot be retried: the content of this mail was erased" in refused.stderr),
+            (True, True),
+        )
         self.order("bot", "config", "shop", "fee=1")
         self.assertEqual(self.order("bot", "retry", "shop", "--all"), [{"letters": 1, "skipped": 1}])
         self.assertEqual((self.replies(1), self.letters()), (["done"], [erased]))
 
     def test_values_that_would_change_are_refused_by_name(self):
-        self.deploy('@bot.on("text")\ndef keep(c):\n    c.state = eval(c.text)\n    c.reply("kept")', attempts_max=1, pause_on_dead_letter=False)
-        refused = {"2**64": "does not fit 64 bits", "{1: 2}": "key of type int", "float('nan')": "not a number", "{3}": "type set", "'\\ud800'": "surrogate"}
+        self.deploy(
+            '@bot.on("text")\ndef keep(c):\n    c.state = eval(c.text)\n    c.reply("kept")',
+            attempts_max=1,
+            pause_on_dead_letter=False,
+        )
+        refused = {
+            "2**64": "does not fit 64 bits",
+            "{1: 2}": "key of type int",
+            "float('nan')": "not a number",
+            "{3}": "type set",
+            "'\\ud800'": "surrogate",
+        }
         for text in (*refused, "[2**64 - 1, -2**63, 0.1, {'b': 1, 'a': '\\0'}]"):
             self.send("alice", "shop", text)
         self.replies(1)
         for letter, why in zip(self.letters(), refused.values(), strict=True):
             self.assertIn(why, letter["error"])
-        self.assertEqual(json.dumps(self.order("bot", "state", "shop", "--user", "alice")[0]["state"][:3]), json.dumps([2**64 - 1, -2**63, 0.1]))
+        self.assertEqual(
+            json.dumps(self.order("bot", "state", "shop", "--user", "alice")[0]["state"][:3]),
+            json.dumps([2**64 - 1, -(2**63), 0.1]),
+        )
 
     def test_erasure_cancels_seals_and_leaves_objects_writable(self):
-        self.deploy('@bot.on("text")\ndef write(c):\n    c.seal(c.message["link"])\n    c.send_version(c.user, c.object("ab" * 32), c.text)\n'
-                    'bot.on("sealed")(lambda c: c.user)')
+        self.deploy(
+            '@bot.on("text")\ndef write(c):\n    c.seal(c.message["link"])\n    c.send_version(c.user, c.object("ab" * 32), c.text)\n'
+            'bot.on("sealed")(lambda c: c.user)'
+        )
         for who in "alice", "him":
             self.send(who, "shop", "by " + who)
             self.replies(1, who)

@@ -20,13 +20,16 @@ class PythonWorld(unittest.TestCase):
                 each.sends("call a call b add 1")
             orders.add("".join(each.got() for each in people))
             self.assertEqual((world.state("box", "b"), list(world.rows("box", "a", "notes"))), (3, ["a", "b", "c"]))
+
         orders = set()
         World(bot).explore(100, scenario)
         self.assertEqual(orders, {"123", "132", "213", "231", "312", "321"})
 
     def test_an_outage_passes_and_a_deadline_too(self):
         world = World(bot)
-        service = world.services["service"] = unittest.mock.Mock(side_effect=OSError, return_value=signet_bot.Response(200, b"fine", {}))
+        service = world.services["service"] = unittest.mock.Mock(
+            side_effect=OSError, return_value=signet_bot.Response(200, b"fine", {})
+        )
         alice, bob = world.user("alice"), world.user("bob")
         alice.sends("call a http https://service.invalid")
         bob.sends("hurry a add 5")
@@ -54,12 +57,15 @@ class PythonWorld(unittest.TestCase):
             mine = c.state = {"balance": 1000}
             await c.call("box", "a", "")
             mine["balance"] -= 300
+
         world = World(careless)
         world.user("alice").sends("pay")
         self.assertIn("read c.state again", world.dead_letters()[0]["error"])
         world.check_replay()
         world.user("bob").sends(None, "Clock")
-        with self.assertRaisesRegex(AssertionError, r"asks the system clock: use c.now_ms; who asks: .*test_python_world.py:\d+"):
+        with self.assertRaisesRegex(
+            AssertionError, r"asks the system clock: use c.now_ms; who asks: .*test_python_world.py:\d+"
+        ):
             world.check_replay()
 
     def test_files_and_objects(self):
@@ -71,7 +77,7 @@ class PythonWorld(unittest.TestCase):
             alice.got(text)
 
     def test_keys_sort_as_their_parts_do(self):
-        rising = [("", 1), ("a", -2**63), ("a", -1), ("a", 0), ("a", 9), ("a", 10), ("a b", 0)]
+        rising = [("", 1), ("a", -(2**63)), ("a", -1), ("a", 0), ("a", 9), ("a", 10), ("a b", 0)]
         self.assertEqual(list(map(signet_bot.decode_key, sorted(map(signet_bot.encode_key, rising)))), rising)
 
 

@@ -24,7 +24,9 @@ class Service(http.server.BaseHTTPRequestHandler):
         if self.server.silent:
             return self.rfile.read()
         what, _, to = self.path[1:].partition("?")
-        body = {"large": bytes(70_000), "quote": self.headers.get("Authorization", "nobody").encode()}.get(what, self.command.encode() + body)
+        body = {"large": bytes(70_000), "quote": self.headers.get("Authorization", "nobody").encode()}.get(
+            what, self.command.encode() + body
+        )
         self.send_response(self.server.status or (int(what) if what.isdigit() else 200))
         self.send_header("Location", to or self.path)
         self.send_header("Content-Length", len(body))
@@ -60,8 +62,21 @@ class Requests(Juggling):
         self.signet = self.node.signet
         self.deploy_both()
         for bot in PROGRAMS:
-            self.assertIn("changed;", self.shown("bot", "config", bot, "--secret", "token=-", "--allow-host", self.service.host,
-                                                 "--allow-address", "127.0.0.1", input=f"\ufeff{SECRET}\r\n"))
+            self.assertIn(
+                "changed;",
+                self.shown(
+                    "bot",
+                    "config",
+                    bot,
+                    "--secret",
+                    "token=-",
+                    "--allow-host",
+                    self.service.host,
+                    "--allow-address",
+                    "127.0.0.1",
+                    input=f"\ufeff{SECRET}\r\n",
+                ),
+            )
 
     def error_of(self, text):
         self.assertEqual(self.person()(text), ["sorry"])
@@ -70,8 +85,17 @@ class Requests(Juggling):
     def test_a_secret_reaches_the_service_and_nothing_else(self):
         for bot in PROGRAMS:
             says = self.person(bot)
-            self.assertEqual(says(self.ask + "404", self.ask + "307?/ ä", self.ask + "303?/ x", f"call a {self.ask}quote", "fail with:", answers=5),
-                             ["404 GET", "200 POSTä", "200 GET", "200 (secret)", "sorry"])
+            self.assertEqual(
+                says(
+                    self.ask + "404",
+                    self.ask + "307?/ ä",
+                    self.ask + "303?/ x",
+                    f"call a {self.ask}quote",
+                    "fail with:",
+                    answers=5,
+                ),
+                ["404 GET", "200 POSTä", "200 GET", "200 (secret)", "sorry"],
+            )
             self.assertIn("6 turns, 0 differ", self.shown("replay", "--bot", bot, "--user", says.who))
             said = "".join(self.shown("bot", what, bot) for what in ("config", "tail", "stats", "dead-letters"))
             self.assertIn("token=(secret)", said)
@@ -81,18 +105,31 @@ class Requests(Juggling):
         self.assertNotIn(SECRET, self.shown("bot", "config", "juggler", "--secret", "token=" + SECRET))
 
     def test_a_secret_stays_hidden_when_it_is_replaced(self):
-        self.assertIn("changed;", self.shown("bot", "config", "juggler", "--secret", "token=-", input=SECRET + "-staple"))
-        self.assertEqual(self.person()(f"{self.ask} {SECRET}", self.ask + "quote", answers=2), ["200 POST(secret)", "200 (secret)"])
+        self.assertIn(
+            "changed;", self.shown("bot", "config", "juggler", "--secret", "token=-", input=SECRET + "-staple")
+        )
+        self.assertEqual(
+            self.person()(f"{self.ask} {SECRET}", self.ask + "quote", answers=2), ["200 POST(secret)", "200 (secret)"]
+        )
 
     def test_the_lines_of_a_secret_change_no_answer(self):
-        self.assertIn("changed;", self.shown("bot", "config", "juggler", "--secret", "file=-", input='{\n  "type": "service_account"\n}'))
-        self.assertEqual(self.person()(self.ask + ' {"type": "service_account"}'), ['200 POST{"type": "service_account"}'])
+        self.assertIn(
+            "changed;",
+            self.shown("bot", "config", "juggler", "--secret", "file=-", input='{\n  "type": "service_account"\n}'),
+        )
+        self.assertEqual(
+            self.person()(self.ask + ' {"type": "service_account"}'), ['200 POST{"type": "service_account"}']
+        )
 
     def test_requests_stay_within_what_is_granted(self):
         elsewhere = f"https://{self.other.host}/quote"
-        for text, why in ((f"http {elsewhere}", "--allow-host " + self.other.host), (f"{self.ask}302?{elsewhere}", "is not granted"),
-                          (f"http http://{self.service.host}/", "https://HOST/PATH"), (self.ask + "302", "redirects more than 5"),
-                          (self.ask + "large", "more than 65536 bytes")):
+        for text, why in (
+            (f"http {elsewhere}", "--allow-host " + self.other.host),
+            (f"{self.ask}302?{elsewhere}", "is not granted"),
+            (f"http http://{self.service.host}/", "https://HOST/PATH"),
+            (self.ask + "302", "redirects more than 5"),
+            (self.ask + "large", "more than 65536 bytes"),
+        ):
             self.assertIn(why, self.error_of(text))
         self.assertEqual(self.other.asked, [])
         self.order("bot", "config", "juggler", "--allow-host", self.other.host)
@@ -105,6 +142,7 @@ class Requests(Juggling):
     def test_a_service_that_is_away_is_one_outage(self):
         def fails_with(why):
             wait_for(why, lambda: why in self.shown("bot", "stats", "juggler"))
+
         self.service.silent, self.service.status = True, 503
         people = [self.person() for _ in range(5)]
         for says in people:

@@ -44,11 +44,19 @@ class Room(Talking):
         self.meet()
         self.send("alice", "room", '{"room":"r"}', "--type", "Join")
         self.talk("inbox", "--as", "alice", "--follow", "--limit", 1)
-        self.assertEqual(javascript(APP, self.node.url, self.bot).splitlines(), [f"true true {text} bad_signature" for text in ("one", "two")])
+        self.assertEqual(
+            javascript(APP, self.node.url, self.bot).splitlines(),
+            [f"true true {text} bad_signature" for text in ("one", "two")],
+        )
         heard = [each.messages(2) for each in members]
         self.assertEqual(len({each["link"] for messages in heard for each in messages}), 2)
         signed = base64.urlsafe_b64decode(json.loads(heard[0][1]["content"])["signed"] + "==")
-        self.assertIn(b"two", envelope.read_delivery(signed, bytes.fromhex(self.bot), members[0].cluster, members[0].key_is_authors)[0]["content"])
+        self.assertIn(
+            b"two",
+            envelope.read_delivery(signed, bytes.fromhex(self.bot), members[0].cluster, members[0].key_is_authors)[0][
+                "content"
+            ],
+        )
 
         self.wish(members[0], "Join", room="other")
         self.wish(members[0], "Say", room="other", text="a gap in the lane for the rest")
@@ -58,7 +66,9 @@ class Room(Talking):
         read = self.talk("inbox", "--as", "alice")
         self.assertEqual([(each["n"], each["verified"]) for each in read], [(1, True), (2, True), (4, True)])
         self.talk("seal", read[0]["index"], "--as", "alice", "--wait", 30)
-        self.assertNotEqual(self.signet("seal", read[0]["index"], "--as", "bob", "--node", self.node.url, check=False).returncode, 0)
+        self.assertNotEqual(
+            self.signet("seal", read[0]["index"], "--as", "bob", "--node", self.node.url, check=False).returncode, 0
+        )
         self.talk("erase", "--inbox", "--as", "alice")
         self.assertEqual(self.inbox("alice"), ["gone"] * 4)
         self.assertEqual(json.loads(members[2].messages(1)[0]["content"])["text"], "three")

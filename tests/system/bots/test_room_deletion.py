@@ -24,7 +24,11 @@ class Posts(Operating):
         return self.send(who, "room", "--type", kind, *words, json.dumps({"room": "r", **fields}))
 
     def posts(self, who, start=1):
-        said = [each for each in self.talk("inbox", "--as", who, "--from", start, "--wait", 0.3) if each.get("type") == "Said"]
+        said = [
+            each
+            for each in self.talk("inbox", "--as", who, "--from", start, "--wait", 0.3)
+            if each.get("type") == "Said"
+        ]
         return [json.loads(base64.urlsafe_b64decode(each["body_base64url"] + "=="))["text"] for each in said]
 
     def say(self, who, text, *words):
@@ -67,7 +71,9 @@ class Posts(Operating):
         sent = self.say("alice", "unsent later")
         self.order("retention", "set", "--read", "1s")
         wait_for("an empty history", lambda: "stays" not in self.history() and "unsent later" not in self.history())
-        self.talk("erase", "--as", "alice", "--index", sent["index"])  # the original is gone by now, and its copy is not
+        self.talk(
+            "erase", "--as", "alice", "--index", sent["index"]
+        )  # the original is gone by now, and its copy is not
         self.assertEqual(self.posts("bob"), ["stays"])
 
 

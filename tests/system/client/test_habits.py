@@ -27,7 +27,9 @@ class Habits(Visited):
         self.node = self.enterContext(Node({"listen.proxies": "127.0.0.1"}))
 
     def hello(self, identity, version=5, client_id="phone", keep_alive=60):
-        token = envelope.make_token(self.node.cluster, identity.permalink, identity.devices[0], client_id, identity=identity.versions[0])
+        token = envelope.make_token(
+            self.node.cluster, identity.permalink, identity.devices[0], client_id, identity=identity.versions[0]
+        )
         return mqtt.connect(version, client_id, keep_alive, username=identity.permalink.hex(), password=token)
 
     def knock(self, *parts, version=5):
@@ -42,8 +44,10 @@ class Habits(Visited):
 
     def test_a_tab_in_the_background_stays(self):
         tab = self.enterContext(socket.create_connection(("127.0.0.1", self.node.ports["ws"]), timeout=20))
-        tab.sendall(b"GET /mqtt HTTP/1.1\r\nHost: localhost\r\nUpgrade: websocket\r\nConnection: upgrade\r\nSec-WebSocket-Version: 13\r\n"
-                    b"Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: mqtt\r\n\r\n")
+        tab.sendall(
+            b"GET /mqtt HTTP/1.1\r\nHost: localhost\r\nUpgrade: websocket\r\nConnection: upgrade\r\nSec-WebSocket-Version: 13\r\n"
+            b"Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: mqtt\r\n\r\n"
+        )
         self.assertIn(b" 101 ", tab.recv(1000))
         hello = self.hello(envelope.Identity(), version=4, keep_alive=1)
         tab.sendall(struct.pack(">BBHI", 0x82, 0xFE, len(hello), 0) + hello)
@@ -111,12 +115,21 @@ class Habits(Visited):
 
     def test_only_a_named_proxy_says_who_connects(self):
         six, nobody = socket.inet_pton(socket.AF_INET6, "2001:db8::2"), mqtt.connect(5, "x")
-        for header, source in ((b"PROXY TCP6 2001:db8::1 ::1 1 2\r\n", "2001:db8::1"), (binary_header(0x21, six + bytes(20) + b"\4\0\1x"), "2001:db8::2"),
-                               (binary_header(0x11, bytes([192, 0, 2, 3]) + bytes(8)), "192.0.2.3"), (binary_header(0, b"", 0x20), "127.0.0.1"),
-                               (b"PROXY UNKNOWN\r\n", "127.0.0.1")):
+        for header, source in (
+            (b"PROXY TCP6 2001:db8::1 ::1 1 2\r\n", "2001:db8::1"),
+            (binary_header(0x21, six + bytes(20) + b"\4\0\1x"), "2001:db8::2"),
+            (binary_header(0x11, bytes([192, 0, 2, 3]) + bytes(8)), "192.0.2.3"),
+            (binary_header(0, b"", 0x20), "127.0.0.1"),
+            (b"PROXY UNKNOWN\r\n", "127.0.0.1"),
+        ):
             self.assertEqual(self.knock(*[bytes([each]) for each in header], nobody).receive()["code"], 0x87)
             self.told(f"from={source} ")
-        for broken in (b"PROXY TCP4 nobody 127.0.0.1 1 2\r\n", b"PROXY " + b"x" * 200, binary_header(0x11, b"\1"), SCHOOL + SCHOOL):
+        for broken in (
+            b"PROXY TCP4 nobody 127.0.0.1 1 2\r\n",
+            b"PROXY " + b"x" * 200,
+            binary_header(0x11, b"\1"),
+            SCHOOL + SCHOOL,
+        ):
             self.assertRaises(mqtt.Closed, lambda: self.knock(broken + nobody).receive())
         self.told("reason=proxy_header")
         with socket.create_connection(self.node.address, source_address=("127.0.0.2", 0)) as unnamed:
@@ -133,7 +146,14 @@ class Habits(Visited):
         self.knock(mqtt.packet(1, mqtt.data("MQTT") + b"\4\6\0\0" + mqtt.data("x") + mqtt.data("secret") * 2))
         for _ in range(100):
             self.knock(mqtt.connect(5, "x", username="secret", password="secret")).receive()
-        for advice in ("to signet/v1/outbox", "without wildcards", "signet encode", "not published here", "with QoS 1", "without a will"):
+        for advice in (
+            "to signet/v1/outbox",
+            "without wildcards",
+            "signet encode",
+            "not published here",
+            "with QoS 1",
+            "without a will",
+        ):
             self.told(advice)
         counts = r"kind=login_failed reason=malformed count=(\d+)"
         wait_for("all of them, counted", lambda: sum(map(int, re.findall(counts, self.node.words()))) == 100)

@@ -38,7 +38,7 @@ class Deployed(Operating):
         for each in cluster.members:
             each.before_start = only(allowed_by_unit(SOURCE / "tools/systemd/signet@.service"))
         behind = cluster["b"]
-        behind.link_listener, = free_ports(1)
+        (behind.link_listener,) = free_ports(1)
         listener = self.enterContext(socket.create_server(("127.0.0.1", behind.link)))
         threading.Thread(target=forward, args=(listener, behind.link_listener), daemon=True).start()
 
@@ -50,7 +50,9 @@ class Deployed(Operating):
         flip_record(b, 3)
         flip(whole_files(b)[0], 50_000)
         b.start()
-        wait_for("b has healed", lambda: b.status().get("healed") and "file_damaged" in b.words() and whole_files(b), 90)
+        wait_for(
+            "b has healed", lambda: b.status().get("healed") and "file_damaged" in b.words() and whole_files(b), 90
+        )
         self.serving(a, b, c)
         self.assertEqual(self.signet("compact", "--data", b.data).stderr, "")
         self.assertEqual(self.saved("bob"), [content])

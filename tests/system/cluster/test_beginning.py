@@ -18,10 +18,12 @@ from visitors import batch, codes  # noqa: E402
 class Folding(Talking):
     def fold(self, node=None):
         """Until all that is in the log now has been swept, and lies behind the beginning."""
+
         def moved():
             said = (node or self.node).status()
             self.talk("id", "publish", "him")
             return said and min(said["retention"]["folded_up_to"], said["replica"]["beginning_index"]) > end
+
         end = self.node.status()["replica"]["applied_index"]
         wait_for("the beginning moves", moved, 60)
 
@@ -42,7 +44,9 @@ class ThreeNodes(Folding):
             self.assertGreater(each.verify()["beginning"], 0)
 
     def dies_at(self, node, failpoint, meanwhile=lambda: None):
-        with unittest.mock.patch.object(self.cluster, "environment", return_value={**self.cluster.environment(), "SIGNET_FAILPOINTS": failpoint}):
+        with unittest.mock.patch.object(
+            self.cluster, "environment", return_value={**self.cluster.environment(), "SIGNET_FAILPOINTS": failpoint}
+        ):
             node.start()
         wait_for(failpoint, lambda: (meanwhile(), not node.running())[1], 60)
         self.assertEqual(node.process.returncode, -signal.SIGKILL, node.words())
@@ -57,7 +61,13 @@ class ThreeNodes(Folding):
         self.fold()
         self.other.kill()
         self.signet("recover", "--config", self.cluster.conf, "--name", self.other.name)
-        for failpoint in ("arrival_copied=kill", "arrival_copied=kill", "arrival_compared=kill", "swap_before_rename=kill", "swap_before_rename=kill@2"):
+        for failpoint in (
+            "arrival_copied=kill",
+            "arrival_copied=kill",
+            "arrival_compared=kill",
+            "swap_before_rename=kill",
+            "swap_before_rename=kill@2",
+        ):
             self.dies_at(self.other, failpoint)
             self.assertEqual(sum(each["voter"] for each in self.node.replica()["members"]), 2)
         self.other.start()
@@ -73,9 +83,24 @@ class ThreeNodes(Folding):
         self.other.kill()
         for failpoint in ("records_folded", "cut_surveyed", "beginning_moved", "folded_deleted"):
             self.dies_at(self.other, failpoint + "=kill", lambda: self.talk("id", "publish", "him"))
-        for failpoint in ("rewriting_begun", "rewriting_copied", "rewriting_compared", "swap_before_rename", "swap_renamed", "rewriting_after_swap"):
-            self.dies_at(self.other, failpoint + "=kill", lambda: self.signet("compact", "--data", self.other.data, check=False) if self.other.status() else 0)
-        wait_for("its name", lambda: self.talk("id", "publish", "him") and f"because of node {self.other.name}" in str(self.node.status()["problems"]))
+        for failpoint in (
+            "rewriting_begun",
+            "rewriting_copied",
+            "rewriting_compared",
+            "swap_before_rename",
+            "swap_renamed",
+            "rewriting_after_swap",
+        ):
+            self.dies_at(
+                self.other,
+                failpoint + "=kill",
+                lambda: self.signet("compact", "--data", self.other.data, check=False) if self.other.status() else 0,
+            )
+        wait_for(
+            "its name",
+            lambda: self.talk("id", "publish", "him")
+            and f"because of node {self.other.name}" in str(self.node.status()["problems"]),
+        )
         self.other.start()
         self.fold(self.other)
 

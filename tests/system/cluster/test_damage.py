@@ -21,7 +21,9 @@ class BesideALogRecord(unittest.TestCase):
                 member.kill()
                 file = member.data / "data.mdb"
                 pages = bytearray(file.read_bytes())
-                for copy in re.finditer(re.escape((10).to_bytes(2, sys.byteorder) + index.to_bytes(10, "big")), bytes(pages)):
+                for copy in re.finditer(
+                    re.escape((10).to_bytes(2, sys.byteorder) + index.to_bytes(10, "big")), bytes(pages)
+                ):
                     pages[copy.start() - 6 + byte] ^= bit
                 file.write_bytes(pages)
                 member.start()
@@ -47,7 +49,9 @@ class OnAMajority(unittest.TestCase):
                 member.kill()
                 file = member.data / "data.mdb"
                 whole[member.name] = file.read_bytes()
-                file.write_bytes(whole[member.name].replace(b"hard-state", b"hard-statd"))  # one bit, in each copy of the page
+                file.write_bytes(
+                    whole[member.name].replace(b"hard-state", b"hard-statd")
+                )  # one bit, in each copy of the page
             for member in damaged:
                 member.start()
             for member in damaged:

@@ -17,7 +17,7 @@ class Space(Operating):
         return next(each["waiting_bytes"] for each in self.order("member", "list") if each["who"] == permalink)
 
     def test_deleted_messages_stop_counting_once(self):
-        a, = self.found("a")
+        (a,) = self.found("a")
         self.send("alice", "bob", "stays")
         staying = self.waiting_bytes("bob")
         self.send_file("him", "bob")
@@ -37,14 +37,20 @@ class Space(Operating):
         self.found("a", map_bytes=64 << 20, free_percent_min=10, free_bytes_min=4 << 20)
         text = os.urandom(1000).hex()
         for count in 1000, 1:
-            wait_for("a full store", lambda: self.try_talk("send", "--as", "alice", "--to", "bob", "--privacy", "off", "--count", count, text).returncode, 120)
+            wait_for(
+                "a full store",
+                lambda: self.try_talk(
+                    "send", "--as", "alice", "--to", "bob", "--privacy", "off", "--count", count, text
+                ).returncode,
+                120,
+            )
         self.talk("erase", "--inbox", "--as", "bob")
         wait_for("room", lambda: self.try_talk("send", "--as", "him", "--to", "alice", "hello").returncode == 0, 120)
 
 
 class Rewritten(Operating):
     def test_compaction_overwrites_the_old_file_and_follows_a_link(self):
-        a, = self.found("a")
+        (a,) = self.found("a")
         self.send("alice", "bob", "--privacy", "off", "the secret")
         a.stop()
         (self.here / "disk").mkdir()
@@ -60,7 +66,7 @@ class Rewritten(Operating):
         self.assertEqual(self.inbox("bob"), ["the secret"])
 
     def test_compaction_leaves_a_hard_linked_copy_alone(self):
-        a, = self.found("a")
+        (a,) = self.found("a")
         a.stop()
         os.link(a.data / "data.mdb", self.here / "copy")
         before = (self.here / "copy").stat().st_size
@@ -90,7 +96,11 @@ class Rewritten(Operating):
         c.start(), b.start()
         wait_for("b asks", lambda: "store_waits_for_others" in b.words() or "log_repaired" in b.words())
         self.serving(a, b, c)
-        wait_for("b has healed and compacted", lambda: b.status().get("healed") and not (b.data / "compaction-due").exists(), 120)
+        wait_for(
+            "b has healed and compacted",
+            lambda: b.status().get("healed") and not (b.data / "compaction-due").exists(),
+            120,
+        )
         self.node = b
         self.assertEqual(self.inbox("bob"), ["gone"])
         b.stop()

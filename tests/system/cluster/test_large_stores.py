@@ -30,7 +30,11 @@ class LargeStores(Talking):
             self.send("alice", "bob", "x" * 100_000, "--count", min(500, LIMIT // 400_000))
 
     def begin(self, *words):
-        process = self.enterContext(subprocess.Popen([binary(), *words], env=self.node.environment(), cwd=self.node.directory, stdout=subprocess.PIPE))
+        process = self.enterContext(
+            subprocess.Popen(
+                [binary(), *words], env=self.node.environment(), cwd=self.node.directory, stdout=subprocess.PIPE
+            )
+        )
         self.addCleanup(process.kill)
         return process
 
@@ -59,7 +63,10 @@ class LargeStores(Talking):
         self.verified("restored", "--key-file", "key")
         self.node.stop()
         self.verified(self.node.data)
-        print(f"limit {LIMIT >> 20} MiB, store {self.file.stat().st_size >> 20} MiB: backup, restore, encryption, verify OK", file=sys.stderr)
+        print(
+            f"limit {LIMIT >> 20} MiB, store {self.file.stat().st_size >> 20} MiB: backup, restore, encryption, verify OK",
+            file=sys.stderr,
+        )
 
     def test_the_newest_pages_lie_beyond_64_gib(self):
         self.node.stop()

@@ -70,7 +70,10 @@ class ThreeNodes(Talking):
         self.order("member", "erase", "him")
         self.order("member", "erase", with_profile)
         self.other.start()
-        wait_for("no mark in any file", lambda: not any(count_marks(each.data, MARK.encode(), raw) for each, raw in before.items()))
+        wait_for(
+            "no mark in any file",
+            lambda: not any(count_marks(each.data, MARK.encode(), raw) for each, raw in before.items()),
+        )
         print(f"0 marks on three nodes, of which one was away, after {time.monotonic() - begun:.1f} s", file=sys.stderr)
 
         self.order("backup", "after")
@@ -94,13 +97,17 @@ class ThreeNodes(Talking):
 
     def test_under_load_what_is_over_goes_and_nothing_else(self):
         life, load = int(os.environ.get("LIFE_S", 2)), int(os.environ.get("LOAD_S", 8))
-        self.order("retention", "set", "--read", f"{life}s", "--unread", f"{2 * life}s", "--events", f"{life}s", "--yes")
+        self.order(
+            "retention", "set", "--read", f"{life}s", "--unread", f"{2 * life}s", "--events", f"{life}s", "--yes"
+        )
         reader, sleeper, author = self.attach(self.other), self.attach(self.other, topics=()), self.attach(self.node)
         lives = {reader.identity.permalink.hex(): life, sleeper.identity.permalink.hex(): 2 * life}
         lanes = [author.lane(bytes.fromhex(each)) for each in lives]
         for _ in range(load * 25):
             for lane in lanes:
-                self.assertEqual(codes(author.send(batch(author, lane, *[MARK.encode().ljust(256)] * 4))), ["accepted"] * 4)
+                self.assertEqual(
+                    codes(author.send(batch(author, lane, *[MARK.encode().ljust(256)] * 4))), ["accepted"] * 4
+                )
             reader.drain(0.04)
         wait_for("the first ones are gone", lambda: all(each.get("gone") for each in stored(self.node)[:8]))
         for node in self.cluster.members:
@@ -114,10 +121,15 @@ class ThreeNodes(Talking):
                 elif "let_go_by" not in entry:
                     due.append(now - end)
             self.assertGreaterEqual(min(late), 0)
-            print(f"{node.name}: {4 * len(late)} messages went {min(late):.1f} to {max(late):.1f} s after their end; "
-                  f"{4 * len(due) - 4} are there, at most {max(due):.1f} s beyond it", file=sys.stderr)
+            print(
+                f"{node.name}: {4 * len(late)} messages went {min(late):.1f} to {max(late):.1f} s after their end; "
+                f"{4 * len(due) - 4} are there, at most {max(due):.1f} s beyond it",
+                file=sys.stderr,
+            )
         self.order("retention", "set", "--read", "1s", "--unread", "1s", "--events", "1s", "--yes")
-        wait_for("all is gone", lambda: not any(count_marks(each.data, MARK.encode()) for each in self.cluster.members), 120)
+        wait_for(
+            "all is gone", lambda: not any(count_marks(each.data, MARK.encode()) for each in self.cluster.members), 120
+        )
         self.assertEqual(self.node.status()["rows"]["security_events"], 0)
 
 
@@ -133,7 +145,9 @@ class OneNode(Talking):
 
     def test_people_take_back_ask_grant_and_empty(self):
         oops, late = self.send("alice", "bob", "oops"), self.send("alice", "bob", "late")
-        self.assertRaisesRegex(RuntimeError, "no such message of yours", self.talk, "erase", "--as", "him", "--index", oops["index"])
+        self.assertRaisesRegex(
+            RuntimeError, "no such message of yours", self.talk, "erase", "--as", "him", "--index", oops["index"]
+        )
         self.talk("erase", "--as", "alice", "--index", oops["index"])
         self.assertEqual(self.inbox("bob"), ["gone", "late"])
         wait_for("the acknowledgement", lambda: self.node.status()["rows"]["cursors"])
@@ -159,6 +173,7 @@ class OneNode(Talking):
     def test_finished_turns_go_and_the_one_that_is_remembered_stays(self):
         def gone():
             return ["let_go_by" in each["entry"] for each in self.node.log() if "turns" in each.get("entry", {})]
+
         self.deploy_diary(self.node.directory)
         for number, text in enumerate(("one", "two", "three"), 1):
             self.send("alice", "diary", text)
@@ -195,8 +210,13 @@ class OneNode(Talking):
     def test_rules_say_first_what_they_would_cost(self):
         self.send("alice", "bob", "waits", "--count", 3)
         time.sleep(1.1)
-        for words, said in ((("--unread", "1s"), "3 at once, of 3 that wait in 1 inbox.*for a bot"), (("--unread", "1d"), "0 at once, of 3"),
-                            (("--read", "1d", "--backups", "1w"), "7 days against 1 day"), (("--read", "30"), "such as 30d"), ((), "name a life")):
+        for words, said in (
+            (("--unread", "1s"), "3 at once, of 3 that wait in 1 inbox.*for a bot"),
+            (("--unread", "1d"), "0 at once, of 3"),
+            (("--read", "1d", "--backups", "1w"), "7 days against 1 day"),
+            (("--read", "30"), "such as 30d"),
+            ((), "name a life"),
+        ):
             self.assertRaisesRegex(RuntimeError, said, self.order, "retention", "set", *words)
         self.assertEqual(set(self.order("retention", "show")[0]["lives_s"].values()), {0, 90 * 86400})
 
@@ -214,8 +234,13 @@ class OneNode(Talking):
         self.node.stop()
         clock, usual = self.node.data / "clock", self.node.environment()
         clock.write_text("another-boot " + clock.read_text().partition(" ")[2])
-        self.node.environment = lambda: {**usual, "LD_PRELOAD": str(next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))),
-                                         "FAKETIME": "+7d", "FAKETIME_DONT_FAKE_MONOTONIC": "1", "FAKETIME_FORCE_MONOTONIC_FIX": "0"}
+        self.node.environment = lambda: {
+            **usual,
+            "LD_PRELOAD": str(next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))),
+            "FAKETIME": "+7d",
+            "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+            "FAKETIME_FORCE_MONOTONIC_FIX": "0",
+        }
         for _ in range(2):
             self.node.start()
             self.assertEqual(self.inbox("bob"), ["waits"])

@@ -55,21 +55,43 @@ class Roster(Visited):
     def test_an_invitation_works_from_every_client_as_often_as_it_says(self):
         signet = self.cluster.signet
         self.member("admission", "invitation")
-        made, = self.member("invite", "--uses", 3)
+        (made,) = self.member("invite", "--uses", 3)
         for name in ("alice", "bob", "late"):
             signet("id", "new", name)
         self.assertIn("--invitation WORD", signet("id", "publish", "alice", "--node", self.a.url, check=False).stderr)
-        self.assertIn("in quotes", signet("id", "publish", "alice", "--invitation", made["link"].split("&")[0], check=False).stderr)
+        self.assertIn(
+            "in quotes",
+            signet("id", "publish", "alice", "--invitation", made["link"].split("&")[0], check=False).stderr,
+        )
         signet("id", "publish", "alice", "--invitation", made["link"])
         self.assertEqual(javascript(JOIN, json.dumps({"url": self.b.url})), "not_invited")
         self.assertEqual(javascript(JOIN, json.dumps({"invitation": made["link"]})), "in")
         as_typed = made["word"].upper().replace("-", " ") + "\r\n"
-        options = signet("token", "--as", "bob", "--invitation", as_typed, "--options", "--node", self.c.url).stdout.split()
+        options = signet(
+            "token", "--as", "bob", "--invitation", as_typed, "--options", "--node", self.c.url
+        ).stdout.split()
         self.assertEqual(len(self.member("list")), 2)
-        message = subprocess.check_output([self.a.process.args[0], "encode", "--as", "bob", "--to", "alice", "--node", self.c.url, "hello"],
-                                          env=self.cluster.environment())
-        subprocess.run(["mosquitto_pub", "-h", "127.0.0.1", "-p", str(self.c.mqtt), *options, "-q", "1", "-t", "signet/v1/outbox", "-s"],
-                       input=message, check=True)
+        message = subprocess.check_output(
+            [self.a.process.args[0], "encode", "--as", "bob", "--to", "alice", "--node", self.c.url, "hello"],
+            env=self.cluster.environment(),
+        )
+        subprocess.run(
+            [
+                "mosquitto_pub",
+                "-h",
+                "127.0.0.1",
+                "-p",
+                str(self.c.mqtt),
+                *options,
+                "-q",
+                "1",
+                "-t",
+                "signet/v1/outbox",
+                "-s",
+            ],
+            input=message,
+            check=True,
+        )
         self.assertIn("hello", signet("inbox", "--as", "alice", "--node", self.c.url).stdout)
         self.assertIn("used up", signet("id", "publish", "late", "--invitation", made["link"], check=False).stderr)
         self.assertEqual((len(self.member("list")), self.member("invitations")), (3, []))
@@ -81,7 +103,9 @@ class Roster(Visited):
         self.member("admission", "invitation")
         self.member("invite", "--uses", 5, "--word", "class-7b-autumn")
         with concurrent.futures.ThreadPoolExecutor(24) as pool:
-            self.assertEqual(list(pool.map(lambda at: self.join(at, "Class 7b Autumn"), self.cluster.members * 8)).count("in"), 5)
+            self.assertEqual(
+                list(pool.map(lambda at: self.join(at, "Class 7b Autumn"), self.cluster.members * 8)).count("in"), 5
+            )
         (short,), (taken_back,) = self.member("invite", "--days", 0.00001), self.member("invite")
         self.member("withdraw", taken_back["number"])
         wait_for("its end", lambda: not self.member("invitations"))
@@ -90,7 +114,7 @@ class Roster(Visited):
     def test_a_closed_cluster_keeps_who_is_in_and_admits_nobody_else(self):
         inside, friend = self.attach(self.a), envelope.Identity()
         self.assertEqual(self.join(self.b, "", envelope.Identity(profile=b"x" * 7700)), "in")
-        made, = self.member("invite")
+        (made,) = self.member("invite")
         self.member("admission", "closed")
         for at in self.cluster.members:
             self.attach(at, inside.identity, topics=())
@@ -105,7 +129,9 @@ class Roster(Visited):
     def test_a_ban_reaches_every_node_and_leaves_what_was_said(self):
         pupil, teacher = envelope.Identity(devices=3), self.attach(self.a)
         devices = [self.attach(at, pupil, device=i) for i, at in enumerate(self.cluster.members)]
-        said = devices[0].send(batch(devices[0], devices[0].lane(teacher.identity.permalink), b"rude"))[0]["outcomes"][0]
+        said = devices[0].send(batch(devices[0], devices[0].lane(teacher.identity.permalink), b"rude"))[0]["outcomes"][
+            0
+        ]
         begun = time.monotonic()
         self.member("ban", pupil.permalink.hex())
         self.assertEqual([self.closing(each) for each in devices], ["banned"] * 3)
@@ -127,24 +153,37 @@ class Roster(Visited):
         wait_for("a day that does not end within the test", lambda: time.time() % 86400 < 86340, 70)
         self.member("quota", "--messages-per-day", 3)
         here, reader = self.attach(self.a), self.attach(self.c)
-        there, lane = self.attach(self.b, here.identity, topics=["signet/v1/receipts"]), here.lane(reader.identity.permalink)
+        there, lane = self.attach(self.b, here.identity, topics=["signet/v1/receipts"]), here.lane(
+            reader.identity.permalink
+        )
         here.send(batch(here, lane, b"1", b"2"))
         partly, not_at_all = batch(here, lane, b"3", b"4"), batch(here, lane, b"5")
         self.assertEqual(codes(there.send(partly)), ["accepted", "rateLimited"])
         receipt, ack = there.send(not_at_all)
         midnight = time.strftime("%Y-%m-%dT00:00:00Z", time.gmtime(time.time() + 86400))
-        self.assertEqual((receipt["quota"], ack["code"], ack["props"]["reason"]), ("messages_per_day", 0x97, "quota messages_per_day until " + midnight))
+        self.assertEqual(
+            (receipt["quota"], ack["code"], ack["props"]["reason"]),
+            ("messages_per_day", 0x97, "quota messages_per_day until " + midnight),
+        )
         self.assertTrue(0 < receipt["retryAfterMs"] <= 86_400_000)
         self.assertEqual(sum(each.get("entry", {}).get("kind") == "batch_accepted" for each in self.b.log()), 2)
         self.member("quota", here.identity.permalink.hex(), "--messages-per-day", "unlimited")
         self.assertEqual(codes(here.send(partly)) + codes(here.send(not_at_all)), ["duplicate", "accepted", "accepted"])
-        self.assertEqual(javascript("""
+        self.assertEqual(
+            javascript(
+                """
             const me = await Signet.open({ url: given[0], store: memoryStore() })
             me.on('error', ({ code, quota, retryAt }) => { console.log(code, quota, retryAt > new Date()); me.close() })
-            for (const text of 'abcd') me.send(me.permalink, text).catch(() => {})""", self.a.url), "quota messages_per_day true")
+            for (const text of 'abcd') me.send(me.permalink, text).catch(() => {})""",
+                self.a.url,
+            ),
+            "quota messages_per_day true",
+        )
         self.cluster.signet("id", "new", "dora")
         send = ("send", "--as", "dora", "--to", "dora", "--node", self.a.url, "x")
-        self.assertIn("messages_per_day until " + midnight, self.cluster.signet(*send, "--count", 4, check=False).stderr)
+        self.assertIn(
+            "messages_per_day until " + midnight, self.cluster.signet(*send, "--count", 4, check=False).stderr
+        )
         self.member("quota", "--messages-per-day", "default")
         self.assertIn("n 5", self.cluster.signet(*send).stdout)
 
@@ -153,11 +192,19 @@ class Roster(Visited):
         self.a.kill()
         self.cluster.leader()
         stranger = envelope.SigningKey().public.hex()
-        self.assertEqual([javascript(JOIN, json.dumps({"url": self.b.url, "nodeKey": key})) for key in (self.a.node_key, stranger)], ["in", "node_key"])
+        self.assertEqual(
+            [javascript(JOIN, json.dumps({"url": self.b.url, "nodeKey": key})) for key in (self.a.node_key, stranger)],
+            ["in", "node_key"],
+        )
         signet = self.cluster.signet
         signet("id", "new", "alice")
         publish = ("id", "publish", "alice", "--invitation")
-        self.assertIn("another node key", signet(*publish, f"{self.b.url}#invitation=x&cluster={self.cluster.id}&node={stranger}", check=False).stderr)
+        self.assertIn(
+            "another node key",
+            signet(
+                *publish, f"{self.b.url}#invitation=x&cluster={self.cluster.id}&node={stranger}", check=False
+            ).stderr,
+        )
         signet(*publish, f"{self.c.url}#invitation=x&cluster={self.cluster.id}&node={self.a.node_key}")
         known = {each["node_key"] for each in json.loads((self.cluster.home / "clusters.json").read_text()).values()}
         self.assertEqual(known - {stranger}, {each.node_key for each in self.cluster.members})

@@ -30,13 +30,15 @@ file_tree numbered_file(unsigned number) {
   permalink owner;
   owner.raw.fill(1);
   return must_succeed(file_tree::make(owner, size, [=](std::uint64_t chunk) -> result<bytes> {
-    return bytes(std::min<std::uint64_t>(chunk_bytes, size - chunk * chunk_bytes), static_cast<std::uint8_t>(16 * std::uint64_t{number} + chunk));
+    return bytes(std::min<std::uint64_t>(chunk_bytes, size - chunk * chunk_bytes),
+                 static_cast<std::uint8_t>(16 * std::uint64_t{number} + chunk));
   }));
 }
 
 class file_case final : public crash_store {
 public:
-  void run(const std::filesystem::path& directory, std::uint64_t seed, unsigned steps, const acknowledge& say) override {
+  void run(const std::filesystem::path& directory, std::uint64_t seed, unsigned steps,
+           const acknowledge& say) override {
     std::mt19937_64 random{seed};
     if ((::mkdir((directory / "keys").c_str(), 0700) != 0 && errno != EEXIST) || !sync_directory(directory))
       throw std::runtime_error("cannot make the directory of keys");
@@ -75,7 +77,8 @@ public:
       if (!files.has(name.id()))
         continue;
       if (const auto good = storage::check_copy(files, {name}); !good)
-        throw broken_promise("file " + std::to_string(number) + " has the name of a whole one: " + render(good.error()));
+        throw broken_promise("file " + std::to_string(number) +
+                             " has the name of a whole one: " + render(good.error()));
       whole += std::to_string(number);
     }
     return whole;

@@ -24,7 +24,9 @@ class OneNode(Filing):
         for block in range(len(file.blocks)):
             self.assertEqual((file.begin(alice)["have"], file.send(alice, alice.who)), (block, "fileMissing"))
             self.assertRaises(mqtt.Closed, file.put, alice, block)
-            self.node.settings["failpoints"] = "file_block_written=kill" if block + 1 < len(file.blocks) else "file_whole=kill"
+            self.node.settings["failpoints"] = (
+                "file_block_written=kill" if block + 1 < len(file.blocks) else "file_whole=kill"
+            )
             self.node.kill()
             alice = self.person(self.node.start(), alice)
         self.assertRaises(mqtt.Closed, file.begin, alice)
@@ -35,7 +37,14 @@ class OneNode(Filing):
     def test_a_disk_that_fills_refuses_files_before_messages(self):
         if "SMALL_DISK" not in os.environ:
             disk = self.enterContext(tempfile.TemporaryDirectory())
-            inside = ["unshare", "-rm", "sh", "-c", 'mount -t tmpfs -o size=64m disk "$0" && SMALL_DISK=1 TMPDIR=$0 exec "$@"', disk]
+            inside = [
+                "unshare",
+                "-rm",
+                "sh",
+                "-c",
+                'mount -t tmpfs -o size=64m disk "$0" && SMALL_DISK=1 TMPDIR=$0 exec "$@"',
+                disk,
+            ]
             if subprocess.run([*inside, "true"]).returncode != 0:
                 self.skipTest("no mounts of one's own here")
             subprocess.run([*inside, sys.executable, __file__, "-k", "disk_that_fills"], check=True)
@@ -62,8 +71,15 @@ class ThreeNodes(Filing):
         for block in range(len(file.blocks)):
             self.cluster.wait_until_all_follow()
             self.assertEqual(file.put(alice, block), {"have": block + 1})
-            size = 40 + sum(map(len, file.blocks[:block + 1]))
-            copies = ["find", *(each.data for each in self.cluster.members), "-name", file.id + "*", "-size", f"{size}c"]
+            size = 40 + sum(map(len, file.blocks[: block + 1]))
+            copies = [
+                "find",
+                *(each.data for each in self.cluster.members),
+                "-name",
+                file.id + "*",
+                "-size",
+                f"{size}c",
+            ]
             wait_for("three copies", lambda: subprocess.run(copies, capture_output=True).stdout.count(b"\n") == 3)
             self.node.kill()
             dead, self.node = self.node, self.cluster.leader()
@@ -110,7 +126,9 @@ class ThreeNodes(Filing):
             cargo |= {"version": number, "previous": cargo["link"], "link": os.urandom(32)}
             body = lane.next(b"%d" % number, cargo=cargo)
             index = author.send(envelope.Batch(author.key, [body]))[0]["outcomes"][0]["index"]
-            while (answer := readers[number % 2].ask_desk(OBJECT, permalink=cargo["permalink"].hex(), index=index)).get("error") == "behind":
+            while (answer := readers[number % 2].ask_desk(OBJECT, permalink=cargo["permalink"].hex(), index=index)).get(
+                "error"
+            ) == "behind":
                 behind += 1
             self.assertTrue(answer["version"] == number and body in answer["bytes"])
         print(f"{count} of {count} times the version just written; {behind} times asked again")

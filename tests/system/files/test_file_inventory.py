@@ -35,10 +35,15 @@ class Copies(Operating):
         content = self.send_file("alice", "bob")
         c.stop()
         shutil.rmtree(c.data / "keys")
-        c.link_key = json.loads(self.signet("recover", "--config", self.cluster.conf, "--name", "c", "--json").stdout)["link_key"]
+        c.link_key = json.loads(self.signet("recover", "--config", self.cluster.conf, "--name", "c", "--json").stdout)[
+            "link_key"
+        ]
         self.cluster.write()
         self.serving(c)
-        wait_for("the new copy", lambda: "file_damaged" in c.words() and whole_files(c) and c.status()["files"]["missing"] == 0)
+        wait_for(
+            "the new copy",
+            lambda: "file_damaged" in c.words() and whole_files(c) and c.status()["files"]["missing"] == 0,
+        )
         self.assertEqual(self.verified(), {"a": 1, "b": 1, "c": 1})
         self.assertEqual(self.saved("bob"), [content])
 
@@ -52,7 +57,9 @@ class Copies(Operating):
         refused = self.try_order("cluster", "remove", "c", "--wait", 8)
         self.assertEqual(refused.returncode, 1)
         self.assertIn(f"1 file ({name}) would not have verified copies on a majority", refused.stderr)
-        self.assertEqual(self.try_order("cluster", "remove", "c", "--wait", 1, "--accept-file-loss", "0" * 16).returncode, 1)
+        self.assertEqual(
+            self.try_order("cluster", "remove", "c", "--wait", 1, "--accept-file-loss", "0" * 16).returncode, 1
+        )
         self.order("cluster", "remove", "c", "--accept-file-loss", token_in(refused.stderr))
 
         listed = self.try_order("cluster", "files")
@@ -89,7 +96,7 @@ class Copies(Operating):
 
 class OneNode(Operating):
     def test_an_unavailable_file_holds_its_message_back_and_is_saved_later(self):
-        a, = self.found("a")
+        (a,) = self.found("a")
         content = self.send_file("alice", "bob")
         flip(whole_files(a)[0], 50_000)
         read = self.try_talk("inbox", "--as", "bob", "--save", self.here / "saved")
@@ -101,7 +108,7 @@ class OneNode(Operating):
         self.assertEqual((self.here / "saved/file").read_bytes(), content)
 
     def test_an_incomplete_backup_fails_and_displaces_no_good_one(self):
-        a, = self.found("a")
+        (a,) = self.found("a")
         content = self.send_file("alice", "bob")
         backups = self.here / "backups"
         backups.mkdir()
@@ -124,7 +131,7 @@ class OneNode(Operating):
         self.assertEqual(self.saved("bob"), [content])
 
     def test_keys_from_before_the_first_file_open_all_files(self):
-        a, = self.found("a")
+        (a,) = self.found("a")
         shutil.copytree(a.data / "keys", self.here / "first-keys")
         content = self.send_file("alice", "bob")
         self.order("backup", self.here / "log", "--without-files")

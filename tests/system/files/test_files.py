@@ -27,22 +27,39 @@ class OneNode(Filing):
         file = self.file_of(alice)
         self.assertEqual(file.put(alice, 0)["error"], "not_found")
         self.assertEqual(file.begin(alice), {"file": file.id, "have": 0, "stored": False})
-        self.assertEqual([file.put(alice, *each)["have"] for each in ((2, 1), (0, 2), (0, 2), (1, 2), (4, 1))], [0, 2, 2, 3, 3])
+        self.assertEqual(
+            [file.put(alice, *each)["have"] for each in ((2, 1), (0, 2), (0, 2), (1, 2), (4, 1))], [0, 2, 2, 3, 3]
+        )
         for wrong, why in ((file.blocks[4], "wrong_hash"), (file.blocks[3][:-1], "malformed")):
             self.assertEqual(alice.ask_desk(FILE, wrong, put=file.id, first=3)["error"], why)
-        self.assertEqual((file.put(bob, 3)["error"], file.send(alice, bob.who), file.fetch(alice)), ("not_found", "fileMissing", "not_found"))
-        self.assertEqual((file.upload(alice).fetch(bob), file.send(alice, bob.who), file.fetch(bob)), ("not_found", "accepted", "whole"))
+        self.assertEqual(
+            (file.put(bob, 3)["error"], file.send(alice, bob.who), file.fetch(alice)),
+            ("not_found", "fileMissing", "not_found"),
+        )
+        self.assertEqual(
+            (file.upload(alice).fetch(bob), file.send(alice, bob.who), file.fetch(bob)),
+            ("not_found", "accepted", "whole"),
+        )
         for size in (49_999, 50_001, 500_000):
             with self.assertRaisesRegex(Exception, "wrong_hash|malformed"):
                 File(alice.who, file.content, size).upload(alice)
-        for request in ({}, {"get": 7}, {"get": file.id, "first": 6, "count": 1}, {"begin": "00" * 32, "size": 1}, {"begin": file.id, "size": -1}):
+        for request in (
+            {},
+            {"get": 7},
+            {"get": file.id, "first": 6, "count": 1},
+            {"begin": "00" * 32, "size": 1},
+            {"begin": file.id, "size": -1},
+        ):
             self.assertEqual(alice.ask_desk(FILE, **request)["error"], "malformed", request)
         self.assertIn("storage.file_bytes_max", alice.ask_desk(FILE, begin=file.id, size=2**40)["detail"])
 
     def test_two_people_with_the_same_file_learn_nothing_of_each_other(self):
         alice, bob = self.start()
         hers, his = self.sent_file(alice, alice), self.file_of(bob)
-        self.assertEqual((his.root, his.begin(bob)["have"], hers.fetch(bob), hers.send(bob, bob.who)), (hers.root, 0, "not_found", "fileMissing"))
+        self.assertEqual(
+            (his.root, his.begin(bob)["have"], hers.fetch(bob), hers.send(bob, bob.who)),
+            (hers.root, 0, "not_found", "fileMissing"),
+        )
 
     def test_files_go_unnamed_by_erasure_and_by_retention(self):
         alice, bob = self.start(unnamed_file_s=5)
@@ -78,13 +95,25 @@ class OneNode(Filing):
         alice, bob = self.start()
         file = self.sent_file(alice, bob, 9_000_000)
         path = bob.ask_desk(FILE, ticket=file.id, type="text/html\r\nSet-Cookie: a")["path"]
-        for asked, status, part in (("", 200, slice(None)), ("bytes=0-0", 206, slice(1)), ("bytes=-5", 206, slice(-5, None)), ("bytes=9-1", 200, slice(None)),
-                                    ("bytes=8388600-" + "9" * 30, 206, slice(8388600, None)), ("bytes=0-1,5-6", 200, slice(None))):
+        for asked, status, part in (
+            ("", 200, slice(None)),
+            ("bytes=0-0", 206, slice(1)),
+            ("bytes=-5", 206, slice(-5, None)),
+            ("bytes=9-1", 200, slice(None)),
+            ("bytes=8388600-" + "9" * 30, 206, slice(8388600, None)),
+            ("bytes=0-1,5-6", 200, slice(None)),
+        ):
             self.assertTrue(self.http(path, Range=asked)[:2] == (status, file.content[part]), asked)
         headers = self.http(path, "HEAD")[2]
-        self.assertEqual([headers[each] for each in ("Content-Length", "Content-Type", "Set-Cookie")], ["9000000", "application/octet-stream", None])
+        self.assertEqual(
+            [headers[each] for each in ("Content-Length", "Content-Type", "Set-Cookie")],
+            ["9000000", "application/octet-stream", None],
+        )
         self.assertIn("sandbox", headers["Content-Security-Policy"])
-        self.assertEqual([self.http(each, Range="bytes=9000000-")[0] for each in (path, path[:-4], "/files/", "/files/" + file.id)], [416, 403, 403, 403])
+        self.assertEqual(
+            [self.http(each, Range="bytes=9000000-")[0] for each in (path, path[:-4], "/files/", "/files/" + file.id)],
+            [416, 403, 403, 403],
+        )
         self.assertEqual(self.person().ask_desk(FILE, ticket=file.id)["error"], "not_found")
         self.order("member", "ban", bob.who.hex())
         self.assertEqual(self.http(path)[0], 404)
@@ -95,14 +124,27 @@ class OneNode(Filing):
 
         def stock(program, *words, **how):
             options = self.signet("token", "--as", "alice", "--options", "--node", self.node.url).stdout.split()
-            return subprocess.check_output([program, "-p", str(self.node.ports["mqtt"]), *options, "-q", "1", "-t", FILE, *words], timeout=30, **how)
+            return subprocess.check_output(
+                [program, "-p", str(self.node.ports["mqtt"]), *options, "-q", "1", "-t", FILE, *words],
+                timeout=30,
+                **how,
+            )
 
         def ask(**fields):
-            line, _, rest = stock("mosquitto_rr", "-e", FILE, "-N", "-m", json.dumps({"id": 1, **fields})).partition(b"\n")
+            line, _, rest = stock("mosquitto_rr", "-e", FILE, "-N", "-m", json.dumps({"id": 1, **fields})).partition(
+                b"\n"
+            )
             return json.loads(line), rest
-        file = File(bytes.fromhex(json.loads(self.signet("id", "show", "alice", "--json").stdout)["permalink"]), b"page" * 9000)
+
+        file = File(
+            bytes.fromhex(json.loads(self.signet("id", "show", "alice", "--json").stdout)["permalink"]), b"page" * 9000
+        )
         self.assertEqual(ask(begin=file.root.hex(), size=file.size)[0]["have"], 0)
-        stock("mosquitto_pub", "-s", input=json.dumps({"id": 1, "put": file.id, "first": 0}).encode() + b"\n" + b"".join(file.blocks))
+        stock(
+            "mosquitto_pub",
+            "-s",
+            input=json.dumps({"id": 1, "put": file.id, "first": 0}).encode() + b"\n" + b"".join(file.blocks),
+        )
         self.assertTrue(ask(begin=file.root.hex(), size=file.size)[0]["stored"])
         self.assertEqual(ask(get=file.id, first=2, count=3)[1], file.content)
 

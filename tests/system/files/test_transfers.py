@@ -45,13 +45,21 @@ class Transfers(Filing):
             file.writelines(self.draw.randbytes(10**6) for _ in range(megabytes))
 
     def begin(self, at, *words):
-        process = self.enterContext(subprocess.Popen([binary(), *words, "--node", at.url], env=self.cluster.environment(), cwd=self.here,
-                                                     stdout=subprocess.DEVNULL))
+        process = self.enterContext(
+            subprocess.Popen(
+                [binary(), *words, "--node", at.url],
+                env=self.cluster.environment(),
+                cwd=self.here,
+                stdout=subprocess.DEVNULL,
+            )
+        )
         self.addCleanup(process.kill)
         return process
 
     def end_with(self, count):
-        wait_for("every copy", lambda: all([len(name) for name in on_disk(each)] == [64] * count for each in self.nodes), 120)
+        wait_for(
+            "every copy", lambda: all([len(name) for name in on_disk(each)] == [64] * count for each in self.nodes), 120
+        )
         for each in self.nodes:
             each.stop()
             self.assertEqual(each.verify()["files"], count)
@@ -63,7 +71,10 @@ class Transfers(Filing):
 
         def watch(process):
             while process.poll() is None:
-                most.update(client=max(most["client"], own_memory(process)), node=max(most["node"], *(own_memory(each.process) - idle for each in self.nodes)))
+                most.update(
+                    client=max(most["client"], own_memory(process)),
+                    node=max(most["node"], *(own_memory(each.process) - idle for each in self.nodes)),
+                )
                 if kills_at and bytes_in(self.node.data / "files") > kills_at[-1]:
                     process.send_signal(signal.SIGSTOP)  # or it may be through before there is a leader to kill
                     kills_at.pop()
@@ -72,14 +83,25 @@ class Transfers(Filing):
                     process.send_signal(signal.SIGCONT)
                 time.sleep(0.005)
             self.assertEqual(process.returncode, 0)
+
         for number in range(1, 6):
-            watch(self.begin(self.node, "send", "--as", "palice", "--to", f"p{number}", "--file", "film", "--privacy", "required"))
+            watch(
+                self.begin(
+                    self.node, "send", "--as", "palice", "--to", f"p{number}", "--file", "film", "--privacy", "required"
+                )
+            )
             self.cluster.wait_until_all_follow()
-            watch(self.begin(self.nodes[number % 3], "inbox", "--as", f"p{number}", "--save", "saved", "--follow", "--limit", "1"))
+            watch(
+                self.begin(
+                    self.nodes[number % 3], "inbox", "--as", f"p{number}", "--save", "saved", "--follow", "--limit", "1"
+                )
+            )
             self.assertTrue(filecmp.cmp(self.here / "film", self.here / "saved/film", shallow=False))
             shutil.rmtree(self.here / "saved")
         self.end_with(1)
-        print(f"{megabytes} MB, equal at five readers, once on each node; a node took {most['node']:.0f} MB above idle, a client {most['client']:.0f} in all")
+        print(
+            f"{megabytes} MB, equal at five readers, once on each node; a node took {most['node']:.0f} MB above idle, a client {most['client']:.0f} in all"
+        )
         self.assertTrue(not kills_at and max(most.values()) < 50)
 
     def under_fire(self, killed, watched, *words):
@@ -93,7 +115,9 @@ class Transfers(Filing):
                 time.sleep(0.002)
             victim = None
             if process.poll() is None:
-                kind, victim = self.draw.choice([("clients", process), ("clients", process), ("nodes", at), ("leaders", leader)])
+                kind, victim = self.draw.choice(
+                    [("clients", process), ("clients", process), ("nodes", at), ("leaders", leader)]
+                )
                 killed[kind] += 1
                 victim.kill()
                 if victim is not process:
@@ -109,8 +133,12 @@ class Transfers(Filing):
         while killed.total() < int(os.environ.get("KILLS", 8)):
             names.add(name := str(len(names)))
             self.write(name, 20)
-            self.under_fire(killed, lambda at: at.data / "files", "send", "--as", "palice", "--to", "p1", "--file", name)
-            self.under_fire(killed, lambda _: self.here / "saved", "inbox", "--as", "p1", "--save", "saved", "--wait", "2")
+            self.under_fire(
+                killed, lambda at: at.data / "files", "send", "--as", "palice", "--to", "p1", "--file", name
+            )
+            self.under_fire(
+                killed, lambda _: self.here / "saved", "inbox", "--as", "p1", "--save", "saved", "--wait", "2"
+            )
             self.assertEqual(set(os.listdir(self.here / "saved")), names)
         self.end_with(len(names))
         print(f"{len(names)} files, each whole at its reader and once on each node; killed: {json.dumps(killed)}")

@@ -23,8 +23,13 @@ class FakedNode(Node):
     def environment(self):
         env = super().environment()
         if self.starting:
-            env.update(LD_PRELOAD=FAKETIME, DONT_FAKE_MONOTONIC="1", FAKETIME_CACHE_DURATION="1", FAKETIME_DONT_RESET="1",
-                       FAKETIME_TIMESTAMP_FILE=str(self.directory / "clock"))
+            env.update(
+                LD_PRELOAD=FAKETIME,
+                DONT_FAKE_MONOTONIC="1",
+                FAKETIME_CACHE_DURATION="1",
+                FAKETIME_DONT_RESET="1",
+                FAKETIME_TIMESTAMP_FILE=str(self.directory / "clock"),
+            )
         return env
 
     def start(self, timeout=60):
@@ -44,10 +49,12 @@ class FakedNode(Node):
 
     def machine_is_ahead(self, seconds):
         """Waits until the node has seen the clock that was set. Its status then."""
+
         def seen():
             status = self.status()
             clock = status["clock"]
             return abs(clock["machine_ahead_s"] - seconds) < 60 and ("since_s" in clock) == (seconds != 0) and status
+
         return wait_for("the clock of the node", seen)
 
     def newest_time(self):
@@ -111,7 +118,12 @@ class Clock(unittest.TestCase):
             node.signet("clock", "accept", "--data", node.data)
             get_in(within_s=5)
             self.assertLess(abs(node.newest_time()), 60)
-            for line in ("clock_jumped node=node-1 by_s=34560000", "clock_in_doubt", "clock_right_again", "log_clock_set"):
+            for line in (
+                "clock_jumped node=node-1 by_s=34560000",
+                "clock_in_doubt",
+                "clock_right_again",
+                "log_clock_set",
+            ):
                 self.assertIn(line, node.logfile.read_text())
             node.stop()
             self.assertEqual(node.verify(), "verify OK")

@@ -51,7 +51,9 @@ class Installing(unittest.TestCase):
             node.signet("id", "new", "alice")
             node.signet("bot", "deploy", self.work / "build/greeter", "--data", node.data)
             node.signet("send", "--as", "alice", "--to", "greeter", "--node", node.url, "hello")
-            wait_for("an answer", lambda: "verified" in node.signet("inbox", "--as", "alice", "--node", node.url).stdout)
+            wait_for(
+                "an answer", lambda: "verified" in node.signet("inbox", "--as", "alice", "--node", node.url).stdout
+            )
 
     def test_cmake_install(self):
         prefix = self.work / "prefix"
@@ -59,7 +61,9 @@ class Installing(unittest.TestCase):
         self.env.update(PATH=f"{prefix}/bin:{self.env['PATH']}", SIGNET=f"{prefix}/bin/signet", HOME=str(self.work))
         self.assertTrue(self.do(SOURCE / "tools/demo").endswith("verify OK\n"))
         self.assertIn("inbox", (prefix / "share/man/man1/signet.1").read_text())
-        self.assertIn(f'\nExecStart="{prefix}/bin/signet" node ', (prefix / "lib/systemd/system/signet@.service").read_text())
+        self.assertIn(
+            f'\nExecStart="{prefix}/bin/signet" node ', (prefix / "lib/systemd/system/signet@.service").read_text()
+        )
         self.do("signet", "config", "check", prefix / "share/signet/cluster.conf")
         for typed, offered in (("cluster tr", "transfer"), ("token --reu", "--reusable")):
             for shell, script in {
@@ -78,7 +82,9 @@ class Installing(unittest.TestCase):
         self.bot_answers()
 
     def test_npm(self):
-        root, client = (json.loads((SOURCE / folder / "package.json").read_text()) for folder in (".", "clients/javascript"))
+        root, client = (
+            json.loads((SOURCE / folder / "package.json").read_text()) for folder in (".", "clients/javascript")
+        )
         for field in ("name", "version", "engines", "dependencies"):
             self.assertEqual(root[field], client[field])
         (self.work / "package.json").write_text("{}")

@@ -69,5 +69,15 @@ if __name__ == "__main__":
     if os.environ.get("IN_OWN_NAMESPACES") and os.getpid() == 1:
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
         unittest.main()
-    apart = ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "env", "IN_OWN_NAMESPACES=1"]
+    apart = [
+        "unshare",
+        "--mount",
+        "--net",
+        "--pid",
+        "--fork",
+        "--kill-child",
+        "--mount-proc",
+        "env",
+        "IN_OWN_NAMESPACES=1",
+    ]
     sys.exit(77 if subprocess.call([*apart, "true"]) else subprocess.call([*apart, sys.executable, *sys.argv]))

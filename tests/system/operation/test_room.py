@@ -41,6 +41,7 @@ class Readers(unittest.TestCase):
             before = used(node)
             node.signet("bench", "--node", node.url, "--pairs", 4, "--batch", 1, "--messages", count // 4, timeout=600)
             return used(node) - before
+
         node, count = self.enterContext(Node()), int(os.environ.get("MESSAGES", 10_000))
         load(2000)
         alone = load(count)
@@ -83,7 +84,10 @@ class Full(Visited):
         lane = alice.lane(alice.identity.permalink)
         while alice.request(OUTBOX, batch(alice, lane, bytes(150_000)).serialised)["code"] == 0:
             pass
-        self.assertEqual([each["what"] for each in node.status()["problems"]], ["the store has reached storage.map_bytes: new messages are refused"])
+        self.assertEqual(
+            [each["what"] for each in node.status()["problems"]],
+            ["the store has reached storage.map_bytes: new messages are refused"],
+        )
         phone = Client(node.address, bob)
         phone.cluster = node.cluster
         for _ in range(6000):

@@ -26,8 +26,15 @@ class Runbook(unittest.TestCase):
         here = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         env = {key: value for key, value in os.environ.items() if not key.startswith("SIGNET_")}
         env.update(HOME=str(here), PATH=os.path.dirname(binary()) + ":" + env["PATH"])
-        with open(here / "said", "w") as said, subprocess.Popen(["bash", "-euc", script], cwd=here, env=env, stdout=said, stderr=said,
-                                                                stdin=subprocess.DEVNULL, start_new_session=True) as shell:
+        with open(here / "said", "w") as said, subprocess.Popen(
+            ["bash", "-euc", script],
+            cwd=here,
+            env=env,
+            stdout=said,
+            stderr=said,
+            stdin=subprocess.DEVNULL,
+            start_new_session=True,
+        ) as shell:
             try:
                 shell.wait(150)
             finally:
@@ -38,7 +45,7 @@ class Runbook(unittest.TestCase):
         self.assertEqual(shell.returncode, 0)
         for promised in re.findall("# → (.*)", script):
             self.assertIn(promised, output)
-            output = output[output.index(promised) + len(promised):]
+            output = output[output.index(promised) + len(promised) :]
 
 
 if __name__ == "__main__":

@@ -21,22 +21,29 @@ MISTAKES = {
     '[admin]\nlisten = "node-1.example.org:9100"': "is no IP address",
     '[listen]\nws = "0.0.0.0:1883"': "both take port 1883",
     '[listen]\nproxies = ["10.0.0.0/33"]': '"10.0.0.0/24"',
-    '[listen]\nmqtt = 127.0.0.1:1883': 'write: mqtt = "127.0.0.1:1883"',
+    "[listen]\nmqtt = 127.0.0.1:1883": 'write: mqtt = "127.0.0.1:1883"',
     '[listen]\nmqtt = "127.0.0.1:1883\nws = ""': 'write: mqtt = "127.0.0.1:1883"',
-    '[listen]\nmqtt = “127.0.0.1:1883”': 'write: mqtt = "127.0.0.1:1883"',
+    "[listen]\nmqtt = “127.0.0.1:1883”": 'write: mqtt = "127.0.0.1:1883"',
     '[cluster]\nid = ""\n[log]\n  [cluster]\n  id = ""': "[cluster] stands in line 1 already",
     '[cluster]\nid = ""\nid = ""': "id stands twice",
-    '[sessions]\nidle_s = 1.5': "1.5 days are 129600",
-    '[sessions]\nidle_s = 1.5 days': "whole number without a unit",
-    '[node]\necho_bot = yes': "echo_bot = true",
-    '[nodes.münchen]': "ue for ü",
+    "[sessions]\nidle_s = 1.5": "1.5 days are 129600",
+    "[sessions]\nidle_s = 1.5 days": "whole number without a unit",
+    "[node]\necho_bot = yes": "echo_bot = true",
+    "[nodes.münchen]": "ue for ü",
     '[nodes."münchen"]': "ue for ü",
 }
 
 
 def as_saved(text):
     windows = text.replace("\n", "\r\n")
-    return [text.encode(), windows.encode(), windows.encode("utf-8-sig"), windows.encode("utf-16"), windows.encode("utf-16-be"), windows.encode("cp1252")]
+    return [
+        text.encode(),
+        windows.encode(),
+        windows.encode("utf-8-sig"),
+        windows.encode("utf-16"),
+        windows.encode("utf-16-be"),
+        windows.encode("cp1252"),
+    ]
 
 
 class Files(unittest.TestCase):
@@ -62,16 +69,27 @@ class Files(unittest.TestCase):
             self.assertIn("is no quota", self.refused("member", "quota", "--bytes-per-day=" + amount))
 
     def test_what_is_seldom_meant_is_warned_of(self):
-        self.file.write_text('[listen]\nmqtt = "0.0.0.0:1883"\nmqtts = "LOCALHOST:8883"\ncertificate = "none"\nkey = "none"\n')
-        self.assertRegex(self.node.signet("config", "check", self.file).stdout, "(?s)not encrypted.*would not start: cannot use the certificate")
+        self.file.write_text(
+            '[listen]\nmqtt = "0.0.0.0:1883"\nmqtts = "LOCALHOST:8883"\ncertificate = "none"\nkey = "none"\n'
+        )
+        self.assertRegex(
+            self.node.signet("config", "check", self.file).stdout,
+            "(?s)not encrypted.*would not start: cannot use the certificate",
+        )
 
     def test_show_names_the_source_however_the_file_was_saved(self):
         self.node.settings["log.level"] = "warn"
         for saved in as_saved('[node]\nzone = "Köln"\n'):
             self.file.write_bytes(saved)
             shown = self.node.signet("config", "show", self.file).stdout
-            self.assertRegex(shown, r'(?s)node.zone = "Köln" +# line 2.*node.threads = 0 +# default.*log.level = "warn" +# SIGNET_LOG_LEVEL')
-        self.assertRegex(self.node.signet("config", "show", "--data", self.node.data).stdout, r'listen.mqtt = "127.0.0.1:0" +# --mqtt')
+            self.assertRegex(
+                shown,
+                r'(?s)node.zone = "Köln" +# line 2.*node.threads = 0 +# default.*log.level = "warn" +# SIGNET_LOG_LEVEL',
+            )
+        self.assertRegex(
+            self.node.signet("config", "show", "--data", self.node.data).stdout,
+            r'listen.mqtt = "127.0.0.1:0" +# --mqtt',
+        )
 
     def test_the_same_words_open_it_whoever_saved_them(self):
         words = "Grüße vom Pferd\n"
@@ -101,7 +119,9 @@ class Running(Visited):
         cluster.settings = {"limits": {"receive_maximum": 7}, "log": {"level": "error"}}
         cluster.write()
         said = json.loads(cluster.signet("config", "reload", cluster.conf, "--name", "a", "--json").stdout)
-        self.assertEqual(said, {"changed": ["limits.connections", "limits.receive_maximum", "log.level"], "need_restart": []})
+        self.assertEqual(
+            said, {"changed": ["limits.connections", "limits.receive_maximum", "log.level"], "need_restart": []}
+        )
         comes = self.attach(node)
         comes.close()
         self.assertEqual((comes.login()["props"]["receive_maximum"], stays.cursor(), node.stop()), (7, 0, 0))
@@ -116,6 +136,7 @@ class Running(Visited):
 
         def served():
             return ssl.get_server_certificate(("127.0.0.1", node.ports["mqtts"]))
+
         first = served()
         self.assertIn("the certificate ends in 3 days", str(node.status()["problems"]))
         key.write_text("half written")
@@ -130,7 +151,10 @@ class Running(Visited):
         cluster = self.enterContext(Cluster("a"))
         node, inner = cluster["a"], free_ports(1)[0]
         text = cluster.conf.read_text()
-        for host, more, port in (("node-a.invalid", "", node.link), ("192.0.2.1", f'link = "127.0.0.1:{inner}"\n', inner)):
+        for host, more, port in (
+            ("node-a.invalid", "", node.link),
+            ("192.0.2.1", f'link = "127.0.0.1:{inner}"\n', inner),
+        ):
             node.stop()
             cluster.conf.write_text(text.replace('link = "127.0.0.1', 'link = "' + host) + more)
             self.assertNotIn("would not start", cluster.signet("config", "check", cluster.conf, "--name", "a").stdout)

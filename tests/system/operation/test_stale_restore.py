@@ -26,7 +26,7 @@ await me.close()
 
 class Deletions(Operating):
     def test_expiry_and_listed_erasures_are_applied_before_the_first_read(self):
-        a, = self.found("a")
+        (a,) = self.found("a")
         self.send("alice", "bob", "stays")
         self.send("alice", "bob", "--expires", "4s", "expires")
         unsent = self.send("alice", "bob", "unsent")
@@ -50,7 +50,11 @@ class Deletions(Operating):
         restored = self.restore(self.here / "old", "--erasures", listed, "--json")
         self.assertEqual((restored.returncode, restored.stderr, json.loads(restored.stdout)["erasures"]), (0, "", 4))
         a.start()
-        first = wait_for("a login", lambda: self.try_talk("inbox", "--as", "bob", "--from", 1, "--json").stdout.count("position") and self.inbox("bob"))
+        first = wait_for(
+            "a login",
+            lambda: self.try_talk("inbox", "--as", "bob", "--from", 1, "--json").stdout.count("position")
+            and self.inbox("bob"),
+        )
         self.assertEqual(first, ["stays", "gone", "gone", "gone"])
         self.assertEqual(self.inbox("alice"), ["gone"])
         self.assertNotEqual(self.try_talk("send", "--as", "him", "--to", "bob", "back").returncode, 0)
@@ -61,7 +65,7 @@ class Deletions(Operating):
         a.verify()
 
     def test_a_person_whom_a_restore_erased_stays_on_the_list(self):
-        a, = self.found("a")
+        (a,) = self.found("a")
         self.send("him", "bob", "erased")
         self.order("backup", self.here / "old")
         self.order("member", "erase", "him")
@@ -74,16 +78,31 @@ class Deletions(Operating):
         self.order("retention", "set", "--records", "1s", "--backups", "1s")
         start = a.replica()["applied_index"]
         wait_for("pruning", lambda: self.send("bob", "bob", "later") and a.replica()["beginning_index"] > start, 60)
-        self.assertEqual([(each["what"], each["who"]) for each in self.order("retention", "erasures")[0]["erasures"]],
-                         [("person", self.talk("id", "show", "him")[0]["permalink"])])
+        self.assertEqual(
+            [(each["what"], each["who"]) for each in self.order("retention", "erasures")[0]["erasures"]],
+            [("person", self.talk("id", "show", "him")[0]["permalink"])],
+        )
 
     def test_a_bad_list_restores_nothing(self):
-        a, = self.found("a")
+        (a,) = self.found("a")
         self.order("backup", self.here / "old")
         good = self.try_order("retention", "erasures").stdout
-        for text, why in (good[:-10], "cut short"), (good.replace(self.cluster.id, "ab" * 16), "is of cluster"), ("[" * 100_000, "nested"):
+        for text, why in (
+            (good[:-10], "cut short"),
+            (good.replace(self.cluster.id, "ab" * 16), "is of cluster"),
+            ("[" * 100_000, "nested"),
+        ):
             (self.here / "list").write_text(text)
-            done = self.signet("restore", self.here / "old", "--data", self.here / "new", "--new-keys", "--erasures", self.here / "list", check=False)
+            done = self.signet(
+                "restore",
+                self.here / "old",
+                "--data",
+                self.here / "new",
+                "--new-keys",
+                "--erasures",
+                self.here / "list",
+                check=False,
+            )
             self.assertEqual((done.returncode, why in done.stderr, (self.here / "new").exists()), (73, True, False))
 
 
@@ -92,7 +111,7 @@ class Clients(Operating):
         return json.loads(javascript(APP, self.node.url, str(self.here / "app.store"), to, text, str(count)))
 
     def test_a_lost_file_drops_no_text_behind_it_and_a_reader_sees_reused_numbers(self):
-        a, = self.found("a")
+        (a,) = self.found("a")
         self.send("alice", "bob", "first")
         self.order("backup", self.here / "old")
         self.send_file("alice", "bob")
@@ -107,7 +126,7 @@ class Clients(Operating):
         self.assertEqual([each["text"] for each in self.talk("inbox", "--as", "bob")], ["kept"] * 3 + ["new"])
 
     def test_an_unsent_message_behind_a_lost_file_gets_no_new_link(self):
-        a, = self.found("a")
+        (a,) = self.found("a")
         self.send("alice", "bob", "first")
         self.order("backup", self.here / "old")
         self.send_file("alice", "bob")
@@ -121,7 +140,7 @@ class Clients(Operating):
         self.assertEqual(self.inbox("bob"), ["first", "kept", "new"])
 
     def test_an_app_reads_an_inbox_that_has_grown_past_its_old_position(self):
-        a, = self.found("a")
+        (a,) = self.found("a")
         me = self.app()["me"]
         self.order("backup", self.here / "old")
         self.send("alice", me, "--privacy", "off", "--count", 2, "before")
@@ -133,7 +152,7 @@ class Clients(Operating):
         self.assertEqual(self.app(count=3)["heard"], ["from bob"] * 2 + ["from him"])
 
     def test_an_app_writes_on_although_the_cluster_has_lost_proven_messages(self):
-        a, = self.found("a")
+        (a,) = self.found("a")
         bob = self.talk("id", "show", "bob")[0]["permalink"]
         self.app()
         self.order("backup", self.here / "old")

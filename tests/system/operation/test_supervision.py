@@ -14,8 +14,21 @@ from signet_client.client import FILE, METRICS, ROLES, SEAL, STATUS
 from signet_client.files import File
 from visitors import Visited, batch, codes
 
-BACKGROUND = ["files", "prover", "reporter", "sealer", "reaper", "config-watch", "refusal-log", "clock-correction", "node-keys", "growth-watch",
-              "compaction", "reader-watch", "store-scrub"]
+BACKGROUND = [
+    "files",
+    "prover",
+    "reporter",
+    "sealer",
+    "reaper",
+    "config-watch",
+    "refusal-log",
+    "clock-correction",
+    "node-keys",
+    "growth-watch",
+    "compaction",
+    "reader-watch",
+    "store-scrub",
+]
 SIZER = """import pathlib, signet_bot
 bot = signet_bot.Bot("sizer", attempts_max=100, retry_ms=3_600_000)
 bot.on("signet.file")(lambda c: c.reply(str(len(pathlib.Path(c.file()).read_bytes()))))
@@ -103,27 +116,55 @@ class Supervision(Visited):
         # The same sessions reach the new prover, reporter and sealer.
         self.assertNotIn("error", writer.ask_proof(message=loads[0].result().link.hex())[0])
         wait_for("a new status", lambda: services(watcher.watch()[0]["supervision"])["files"]["restarts"] == 4)
-        self.assertRegex(self.order("status", "--tree"), r"(?s)\n  background .*\n    files  running  files \d+.*\n    sizer  running  active actors \d+")
+        self.assertRegex(
+            self.order("status", "--tree"),
+            r"(?s)\n  background .*\n    files  running  files \d+.*\n    sizer  running  active actors \d+",
+        )
         self.assertEqual(self.node.stop(), 0)
 
     def test_a_crash_in_the_core_restarts_the_branches_and_one_among_the_clients_does_not(self):
-        for name, restarted in ("senders", {"senders", "sessions", "verifier", "front-door"}), ("fan-out", {"fan-out", "background", "bots", "clients"}):
+        for name, restarted in ("senders", {"senders", "sessions", "verifier", "front-door"}), (
+            "fan-out",
+            {"fan-out", "background", "bots", "clients"},
+        ):
             client = self.attach(self.node)
             self.crash(name)
             with self.assertRaises(mqtt.Closed):
                 client.pump()
-            wait_for("the listeners", lambda: self.node.status().get("ready") and {each for each, count in self.restarts().items() if count} == restarted)
+            wait_for(
+                "the listeners",
+                lambda: self.node.status().get("ready")
+                and {each for each, count in self.restarts().items() if count} == restarted,
+            )
         client = self.attach(self.node)
-        self.assertEqual(codes(client.send(batch(client, client.lane(client.identity.permalink), b"again"))), ["accepted"])
+        self.assertEqual(
+            codes(client.send(batch(client, client.lane(client.identity.permalink), b"again"))), ["accepted"]
+        )
 
     def test_the_released_field_lists_every_service_under_the_root(self):
         status = self.node.status()
-        self.assertEqual([each["id"] for each in status["supervision"]["children"]], ["replica", "security", "fan-out", "background", "bots", "clients"])
+        self.assertEqual(
+            [each["id"] for each in status["supervision"]["children"]],
+            ["replica", "security", "fan-out", "background", "bots", "clients"],
+        )
         self.assertEqual([each["id"] for each in services(status["supervision"])["background"]["children"]], BACKGROUND)
-        self.assertEqual({each["id"] for each in status["tree"]["children"]}, services(status["supervision"]).keys() - {"background", "clients"})
+        self.assertEqual(
+            {each["id"] for each in status["tree"]["children"]},
+            services(status["supervision"]).keys() - {"background", "clients"},
+        )
 
     def test_every_command_refuses_json_beyond_the_limits(self):
-        for path in "/backup", "/bots", "/clock", "/cluster", "/files", "/retention", "/roster", "/settings", "/watchers":
+        for path in (
+            "/backup",
+            "/bots",
+            "/clock",
+            "/cluster",
+            "/files",
+            "/retention",
+            "/roster",
+            "/settings",
+            "/watchers",
+        ):
             status, answer = self.post(path, b'{"do":' + b"[" * 200_000 + b"]" * 200_000 + b"}")
             self.assertEqual((status, answer["context"]), (400, "the JSON is nested more than 256 levels deep"))
             status, answer = self.post(path, b"", **{"Content-Length": "2000000"})

@@ -18,11 +18,28 @@ class Commands(Operating):
 
     def run_with(self, *words, **how):
         env = {**self.cluster.environment(), "SIGNET_NODE": self.node.url}
-        return subprocess.run([binary(), *map(str, words)], env=env, **{"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **how}, timeout=60)
+        return subprocess.run(
+            [binary(), *map(str, words)],
+            env=env,
+            **{"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **how},
+            timeout=60,
+        )
 
     def publish(self, batch, token=None):
         token = token or self.run_with("token", "--as", "alice", "--options").stdout.decode().split()
-        command = ["mosquitto_pub", "-h", "127.0.0.1", "-p", str(self.node.mqtt), *token, "-q", "1", "-t", "signet/v1/outbox", "-s"]
+        command = [
+            "mosquitto_pub",
+            "-h",
+            "127.0.0.1",
+            "-p",
+            str(self.node.mqtt),
+            *token,
+            "-q",
+            "1",
+            "-t",
+            "signet/v1/outbox",
+            "-s",
+        ]
         return subprocess.run(command, input=batch, capture_output=True, timeout=60).returncode
 
     def encode(self, to, text):
@@ -32,8 +49,16 @@ class Commands(Operating):
         self.send("alice", "bob", "unread")
         data = ("--data", self.node.data)
         with open("/dev/full", "w") as full:
-            for words in (("log", self.node.data), ("token", "--as", "alice"), ("id", "show"), ("status", *data), ("retention", "erasures", *data),
-                          ("member", "invite", *data), ("inbox", "--as", "bob"), ("--help",)):
+            for words in (
+                ("log", self.node.data),
+                ("token", "--as", "alice"),
+                ("id", "show"),
+                ("status", *data),
+                ("retention", "erasures", *data),
+                ("member", "invite", *data),
+                ("inbox", "--as", "bob"),
+                ("--help",),
+            ):
                 self.assertEqual(self.run_with(*words, stdout=full).returncode, 71, words)
         self.assertEqual([each["text"] for each in self.talk("inbox", "--as", "bob")], ["unread"])
         printed = self.order("member", "invite")[0]["number"]
@@ -55,7 +80,9 @@ class Commands(Operating):
         self.assertEqual([each["text"] for each in self.talk("inbox", "--as", "bob", "--limit", 1)], ["1"])
         self.talk("erase", "--as", "alice", "--index", *self.last_of_bob())  # which is refused once it is acknowledged
         rest = self.try_talk("inbox", "--as", "bob", "--json")
-        self.assertEqual(([json.loads(each).get("text") for each in rest.stdout.splitlines()], rest.stderr), (["2", "3", None], ""))
+        self.assertEqual(
+            ([json.loads(each).get("text") for each in rest.stdout.splitlines()], rest.stderr), (["2", "3", None], "")
+        )
 
     def last_of_bob(self):
         entry = [each for each in self.node.log() if each.get("entry", {}).get("kind") == "batch_accepted"][-1]
@@ -79,7 +106,11 @@ class Commands(Operating):
         self.talk("erase", "--inbox", "--as", "bob")
         start = self.node.replica()["applied_index"]
         self.order("retention", "set", "--records", "2s")
-        wait_for("pruning", lambda: self.send("bob", "alice", "later") and self.node.status()["retention"]["folded_up_to"] > start + 15, 60)
+        wait_for(
+            "pruning",
+            lambda: self.send("bob", "alice", "later") and self.node.status()["retention"]["folded_up_to"] > start + 15,
+            60,
+        )
         self.send("him", "bob", "goes on")
         shutil.rmtree(home)
         copy.rename(home)
@@ -90,7 +121,9 @@ class Commands(Operating):
         self.signet("id", "alias", "first", "ab" * 32)
         file = self.cluster.home / "aliases.json"
         file.write_text(damaged := file.read_text().replace("}", ",}"))
-        self.assertEqual((self.signet("id", "alias", "second", "cd" * 32, check=False).returncode, file.read_text()), (73, damaged))
+        self.assertEqual(
+            (self.signet("id", "alias", "second", "cd" * 32, check=False).returncode, file.read_text()), (73, damaged)
+        )
 
 
 if __name__ == "__main__":

@@ -39,7 +39,10 @@ UPLOAD = """(async () => {
 
 class Person(browser.Page):
     def fill(self, form, **fields):
-        self.wait(f"document.readyState === 'complete' && document.forms.{form} && !document.forms.{form}.closest('[hidden]')", 60)
+        self.wait(
+            f"document.readyState === 'complete' && document.forms.{form} && !document.forms.{form}.closest('[hidden]')",
+            60,
+        )
         for name, value in fields.items():
             self.run(f"document.forms.{form}.{name}.value = {json.dumps(value)}")
         self.run(f"document.forms.{form}.requestSubmit()")
@@ -54,13 +57,20 @@ class Person(browser.Page):
         return self.run(f"document.querySelector('{selector}').textContent")
 
     def sees(self, text, selector="#messages", really=True):
-        self.wait(f"document.querySelector('{selector}').textContent.includes({json.dumps(text)}) === {json.dumps(really)}", 60)
+        self.wait(
+            f"document.querySelector('{selector}').textContent.includes({json.dumps(text)}) === {json.dumps(really)}",
+            60,
+        )
 
 
 class Messenger(unittest.TestCase):
     def setUp(self):
         self.node = self.enterContext(Node())
-        self.url = self.enterContext(browser.serving(SOURCE / "clients/javascript")) + "/examples/messenger/?url=" + self.node.ws
+        self.url = (
+            self.enterContext(browser.serving(SOURCE / "clients/javascript"))
+            + "/examples/messenger/?url="
+            + self.node.ws
+        )
 
     def person(self, **fields):
         page = self.enterContext(Person(self.url, 900, 480))
@@ -68,7 +78,9 @@ class Messenger(unittest.TestCase):
         return page
 
     def test_three_people_and_a_second_device(self):
-        self.assertLess(len((SOURCE / "clients/javascript/examples/messenger/index.html").read_text().splitlines()), 300)
+        self.assertLess(
+            len((SOURCE / "clients/javascript/examples/messenger/index.html").read_text().splitlines()), 300
+        )
         self.node.signet("bot", "deploy", pathlib.Path(binary()).parent / "bots/bot_room", "--data", self.node.data)
         people = {name: self.person(profile=name) for name in ("Alice", "Bob", "Carol")}
         alice, bob, carol = people.values()
@@ -93,7 +105,12 @@ class Messenger(unittest.TestCase):
         alice.fill("group", called="Class trip")
         for page in people.values():
             page.click("#chats button", "Class trip")
-        for page, text in ((alice, "We meet at the station at eight."), (bob, "I have the tickets."), (carol, "See you there!"), (alice, "Wrong chat")):
+        for page, text in (
+            (alice, "We meet at the station at eight."),
+            (bob, "I have the tickets."),
+            (carol, "See you there!"),
+            (alice, "Wrong chat"),
+        ):
             page.fill("write", text=text)
             for each in people.values():
                 each.sees(text)

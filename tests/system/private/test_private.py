@@ -15,6 +15,7 @@ from node import SOURCE, Node, binary, javascript  # noqa: E402
 from talking import Talking  # noqa: E402
 from visitors import ROLES, envelope  # noqa: E402
 from signet_client.client import READERS, SIGNAL  # noqa: E402
+
 sys.path.insert(0, str(SOURCE / "tests/vectors"))
 import boxes  # noqa: E402
 
@@ -53,12 +54,22 @@ class Private(Talking):
         self.signet, self.node = cluster.signet, cluster["a"]
         self.order("bot", "deploy", pathlib.Path(binary()).parent / "bots/bot_room")
         mark, control = b"MarkOfTheSchool", b"WrittenInTheClear"
-        subprocess.run([SOURCE / "clients/javascript/tests/run", "script", "school", mark, "1000", *(each.url for each in cluster.members)], check=True)
+        subprocess.run(
+            [
+                SOURCE / "clients/javascript/tests/run",
+                "script",
+                "school",
+                mark,
+                "1000",
+                *(each.url for each in cluster.members),
+            ],
+            check=True,
+        )
         self.meet()
         self.send("alice", "bob", mark.decode())
         self.send("alice", "bob", control.decode() * 200, "--count", 50, "--privacy", "off")
         self.inbox("bob")
-        forms = [mark, mark.hex().encode(), *(base64.urlsafe_b64encode(mark[at:at + 12]) for at in range(3))]
+        forms = [mark, mark.hex().encode(), *(base64.urlsafe_b64encode(mark[at : at + 12]) for at in range(3))]
         controls = dict.fromkeys(("memory", "files", "backup", "log"), 0)
         for each in cluster.members:
             backup = cluster.directory / f"{each.name}.backup"
@@ -82,38 +93,69 @@ class Private(Talking):
         me, secret, store = client.identity.permalink, os.urandom(32), self.node.directory / "store"
         key = boxes.sodium.crypto_scalarmult_base(secret)
         good = dict(seed=client.key.seed, cluster=client.cluster, who=me, key=key, step=2)
-        for change, error in (({}, None), ({}, None), ({"step": 1}, "version_conflict"), ({"key": me}, "version_conflict"), ({"who": key}, "not_authorized"),
-                              ({"cluster": bytes(16)}, "bad_signature"), ({"seed": key}, "unknown_identity"), ({"key": b""}, "malformed")):
-            self.assertEqual(client.ask_desk(READERS, publish=text_of(boxes.make_reader(**good | change))).get("error"), error)
-        self.assertEqual(client.ask_desk(SIGNAL, to=me.hex(), payload=text_of(bytes(4097))), {"error": "malformed", "field": "payload"})
+        for change, error in (
+            ({}, None),
+            ({}, None),
+            ({"step": 1}, "version_conflict"),
+            ({"key": me}, "version_conflict"),
+            ({"who": key}, "not_authorized"),
+            ({"cluster": bytes(16)}, "bad_signature"),
+            ({"seed": key}, "unknown_identity"),
+            ({"key": b""}, "malformed"),
+        ):
+            self.assertEqual(
+                client.ask_desk(READERS, publish=text_of(boxes.make_reader(**good | change))).get("error"), error
+            )
+        self.assertEqual(
+            client.ask_desk(SIGNAL, to=me.hex(), payload=text_of(bytes(4097))),
+            {"error": "malformed", "field": "payload"},
+        )
         self.send("alice", me.hex(), "from C++")
         javascript(ECHO, self.node.url, store, me.hex())
         for got, text in zip(client.messages(2), (b"from C++", b"from JavaScript")):
-            place = {name: got["fields"][name] for name in ("clusterId", "author", "recipient", "n", "previous", "timeMs", "expiresMs")}
-            self.assertEqual(boxes.open_box(got["content"], place | {"signingKey": got["key"]}, secret)[:2], (text, b"text"))
+            place = {
+                name: got["fields"][name]
+                for name in ("clusterId", "author", "recipient", "n", "previous", "timeMs", "expiresMs")
+            }
+            self.assertEqual(
+                boxes.open_box(got["content"], place | {"signingKey": got["key"]}, secret)[:2], (text, b"text")
+            )
             record = client.ask_desk(READERS, people=[got["author"].hex()])["people"][0]["records"][0]
             lane, k = client.lane(got["author"]), os.urandom(32)
             moved = lane.next(got["content"], kind="signet.private")
             place |= dict(author=me, recipient=got["author"], signingKey=client.key.public, n=2, previous=lane.link)
             head = boxes.head_for(k, [boxes.key_in(base64.urlsafe_b64decode(record + "=="), client.cluster)])
             box = boxes.make_box(k, head, place, boxes.padded(b"from Python", b"text", b"", b"", b""))
-            client.send(envelope.Batch(client.key, [moved, lane.next(box, kind="signet.private", time_ms=place["timeMs"])]))
-        self.assertEqual([each.get("unreadable") or each["text"] for each in self.talk("inbox", "--as", "alice")], ["moved", "from Python"])
+            client.send(
+                envelope.Batch(client.key, [moved, lane.next(box, kind="signet.private", time_ms=place["timeMs"])])
+            )
+        self.assertEqual(
+            [each.get("unreadable") or each["text"] for each in self.talk("inbox", "--as", "alice")],
+            ["moved", "from Python"],
+        )
         self.assertEqual(javascript(ECHO, self.node.url, store).splitlines(), ["moved", "from Python"])
 
     def test_the_command_says_what_goes_in_the_clear(self):
         self.alone()
         words = ("send", "--as", "alice", "--node", self.node.url, "hello", "--to")
         self.assertIn("the nodes that run it can read", self.signet(*words, "echo").stderr)
-        self.assertEqual(json.loads(self.signet(*words, "echo", "--privacy", "required", "--json", check=False).stdout)["error"], "not_private")
+        self.assertEqual(
+            json.loads(self.signet(*words, "echo", "--privacy", "required", "--json", check=False).stdout)["error"],
+            "not_private",
+        )
         self.assertTrue(self.send("alice", "bob", "one")["private"])
         self.assertIn("in the clear from now on", self.signet("token", "--as", "bob", "--node", self.node.url).stderr)
         self.assertIn("does not read private", self.signet(*words, "bob").stderr)
         self.inbox("bob")
-        elsewhere = shutil.copytree(self.node.home, self.node.directory / "elsewhere", ignore=shutil.ignore_patterns("bob"))
+        elsewhere = shutil.copytree(
+            self.node.home, self.node.directory / "elsewhere", ignore=shutil.ignore_patterns("bob")
+        )
         bob = self.talk("id", "rotate", "bob")[0]["permalink"]
         self.assertIn("has a new device", self.signet(*words, bob, "--home", elsewhere).stderr)
-        self.assertEqual([(each["text"], each["private"]) for each in self.talk("inbox", "--as", "bob")], [("one", True), ("hello", False), ("hello", True)])
+        self.assertEqual(
+            [(each["text"], each["private"]) for each in self.talk("inbox", "--as", "bob")],
+            [("one", True), ("hello", False), ("hello", True)],
+        )
 
     def test_the_command_renews_and_forgets_its_keys(self):
         self.alone()
@@ -124,7 +166,9 @@ class Private(Talking):
             self.talk("id", "publish", "bob")
         key.with_suffix(".ended").write_bytes(bytes(len(key.with_suffix(".ended").read_bytes())))
         self.send("alice", "bob", "to the new key")
-        self.assertEqual([each["text"] for each in self.talk("inbox", "--as", "bob")], ["to the old key", "to the new key"])
+        self.assertEqual(
+            [each["text"] for each in self.talk("inbox", "--as", "bob")], ["to the old key", "to the new key"]
+        )
         self.assertEqual(self.inbox("bob"), ["signet.private", "to the new key"])
 
 

@@ -38,7 +38,11 @@ def inbox(node, who, *flags):
 def app_sends(node, source):
     """The number of its message in its lane."""
     bob = talk(node, "id", "show", "bob")[0]["permalink"]
-    return int(subprocess.check_output([source / "clients/javascript/tests/run", "program", APP, node.url, node.directory / "app", bob]))
+    return int(
+        subprocess.check_output(
+            [source / "clients/javascript/tests/run", "program", APP, node.url, node.directory / "app", bob]
+        )
+    )
 
 
 def count(node):
@@ -58,10 +62,16 @@ def make(archive, source):
         app_sends(node, source)
         shutil.copytree(source / "bots/python", node.directory / "bot")
         (node.directory / "bot/counter.py").rename(node.directory / "bot/__main__.py")
-        subprocess.run([sys.executable, "-m", "zipapp", "bot", "-p", "/usr/bin/python3", "-o", "counter"], cwd=node.directory, check=True)
+        subprocess.run(
+            [sys.executable, "-m", "zipapp", "bot", "-p", "/usr/bin/python3", "-o", "counter"],
+            cwd=node.directory,
+            check=True,
+        )
         node.signet("bot", "deploy", "./counter", "--data", "data")
         count(node)
-        (node.directory / "seal").write_text(json.dumps(talk(node, "seal", sent[0]["index"], "--as", "alice", "--wait", 20)[-1]))
+        (node.directory / "seal").write_text(
+            json.dumps(talk(node, "seal", sent[0]["index"], "--as", "alice", "--wait", 20)[-1])
+        )
         (node.directory / "words").touch(0o600)
         (node.directory / "words").write_text("words of a test\n")
         node.signet("backup", "clear", "--data", "data")
@@ -98,13 +108,20 @@ class Released(unittest.TestCase):
 
     def let_go(self, node):
         node.start()
-        self.assertIn("signet compact", node.signet("retention", "set", "--read", "1s", "--turns", "1s", "--events", "1s", "--data", "data").stderr)
+        self.assertIn(
+            "signet compact",
+            node.signet("retention", "set", "--read", "1s", "--turns", "1s", "--events", "1s", "--data", "data").stderr,
+        )
         self.assertIn("compacted", node.signet("compact", "--data", "data").stdout)
         node.signet("clock", "accept", "--data", "data")  # it has been off since its release
         self.assertEqual(inbox(node, "bob"), ["from an app"])
         wait_for("what was read is gone", lambda: count_marks(node.data, b"from an app") == 0)
         node.signet("retention", "set", "--records", "1s", "--data", "data")
-        wait_for("it is folded", lambda: node.status()["replica"]["beginning_index"] and talk(node, "inbox", "--as", "bob", "--from", 1)[0]["index"] == 0)
+        wait_for(
+            "it is folded",
+            lambda: node.status()["replica"]["beginning_index"]
+            and talk(node, "inbox", "--as", "bob", "--from", 1)[0]["index"] == 0,
+        )
         node.signet("seal", "verify", "seal")
         self.assertIn("3", count(node))
         self.assertEqual(node.signet("member", "erase", "alice", "--data", "data").stderr, "")

@@ -24,11 +24,17 @@ def rows(raw):
             for offset in struct.unpack_from(f"<{(lower - HEAD) // 2}H", raw, page + HEAD):
                 size, big, key_size = struct.unpack_from("<IHH", raw, page + offset)
                 at = page + offset + 8 + key_size
-                yield raw[at - key_size:at], struct.unpack_from("<Q", raw, at)[0] * PAGE + HEAD if big & 1 else at, size
+                yield raw[at - key_size : at], struct.unpack_from("<Q", raw, at)[
+                    0
+                ] * PAGE + HEAD if big & 1 else at, size
 
 
 def blocks(raw):
-    return {(int.from_bytes(key), raw[at:at + size]) for key, at, size in set(rows(raw)) if len(key) == 8 and size == 16 * KEYS_A_BLOCK}
+    return {
+        (int.from_bytes(key), raw[at : at + size])
+        for key, at, size in set(rows(raw))
+        if len(key) == 8 and size == 16 * KEYS_A_BLOCK
+    }
 
 
 def opened(raw, with_keys_of):
@@ -37,9 +43,9 @@ def opened(raw, with_keys_of):
     for number, block in blocks(with_keys_of):
         keys.setdefault(number, []).append(block)
     for at, size in {(at, size) for _, at, size in rows(raw) if size > 5}:
-        number, place = divmod(int.from_bytes(raw[at:at + 5]), KEYS_A_BLOCK)
+        number, place = divmod(int.from_bytes(raw[at : at + 5]), KEYS_A_BLOCK)
         for block in keys.get(number, ()):
-            yield unpacked(decrypt(block[16 * place:16 * place + 16].ljust(16), raw[at + 5:at + size]))
+            yield unpacked(decrypt(block[16 * place : 16 * place + 16].ljust(16), raw[at + 5 : at + size]))
 
 
 def unpacked(row):

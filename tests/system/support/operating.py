@@ -54,7 +54,10 @@ class Operating(Talking):
         before, content = len(whole_files(self.node)), os.urandom(size)
         (self.here / "file").write_bytes(content)
         self.send(author, to, "--file", self.here / "file", *words)
-        wait_for("its copies", lambda: all(len(whole_files(each)) > before for each in self.cluster.members if each.running()))
+        wait_for(
+            "its copies",
+            lambda: all(len(whole_files(each)) > before for each in self.cluster.members if each.running()),
+        )
         return content
 
     def saved(self, who):

@@ -35,12 +35,17 @@ class Talking(Visited):
         return self.talk("send", "--as", author, "--to", to, *words)[-1]
 
     def inbox(self, who):
-        return ["gone" if each.get("gone") else each.get("text", each["type"]) for each in self.talk("inbox", "--as", who, "--from", 1)]
+        return [
+            "gone" if each.get("gone") else each.get("text", each["type"])
+            for each in self.talk("inbox", "--as", who, "--from", 1)
+        ]
 
     def deploy_diary(self, here):
         shutil.copytree(SOURCE / "bots/python", here / "bot")
         (here / "bot/__main__.py").write_text(DIARY)
-        subprocess.run([sys.executable, "-m", "zipapp", "bot", "-p", "/usr/bin/python3", "-o", "diary"], cwd=here, check=True)
+        subprocess.run(
+            [sys.executable, "-m", "zipapp", "bot", "-p", "/usr/bin/python3", "-o", "diary"], cwd=here, check=True
+        )
         self.order("bot", "deploy", "./diary")
 
     def meet(self):

@@ -68,7 +68,19 @@ def expect(wrong, what, found, wanted):
 class InPython:
     name = "python"
     # How often its life comes to each step.
-    steps = dict(challenge=1, login=1, subscribe=2, request=1, send=2, read=2, acknowledge=1, look_up=1, publish=1, prove=2, renew=1)
+    steps = dict(
+        challenge=1,
+        login=1,
+        subscribe=2,
+        request=1,
+        send=2,
+        read=2,
+        acknowledge=1,
+        look_up=1,
+        publish=1,
+        prove=2,
+        renew=1,
+    )
 
     def run(self, world, cells):
         with concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
@@ -85,7 +97,12 @@ class InPython:
             me.read(1)
             friend.write(who, "m2")
             keys = me.look_up(friend.permalink)
-            expect(wrong, "keys of a friend", [key["key"] for key in keys if key["purpose"] == "sign"], [friend.client.key.public])
+            expect(
+                wrong,
+                "keys of a friend",
+                [key["key"] for key in keys if key["purpose"] == "sign"],
+                [friend.client.key.public],
+            )
             if cell.step == "renew":
                 me.renew()
             me.publish(me.identity.next_version(extra=[("sign", envelope.SigningKey())]))
@@ -102,7 +119,19 @@ class InPython:
 
 class InJavaScript:
     name = "javascript"
-    steps = dict(challenge=1, login=1, subscribe=2, request=2, send=3, read=2, acknowledge=1, look_up=1, publish=2, prove=1, renew=1)
+    steps = dict(
+        challenge=1,
+        login=1,
+        subscribe=2,
+        request=2,
+        send=3,
+        read=2,
+        acknowledge=1,
+        look_up=1,
+        publish=2,
+        prove=1,
+        renew=1,
+    )
 
     patience = 200  # seconds for all lives together
 
@@ -114,8 +143,13 @@ class InJavaScript:
         life = SOURCE / "clients/javascript/tests/run"
         results = {}
         try:
-            done = subprocess.run([life, "life", world.node.url, self.package / "src/node.js"], input=jobs, capture_output=True, text=True,
-                                  timeout=self.patience)
+            done = subprocess.run(
+                [life, "life", world.node.url, self.package / "src/node.js"],
+                input=jobs,
+                capture_output=True,
+                text=True,
+                timeout=self.patience,
+            )
         except subprocess.TimeoutExpired:
             return {key: ("hangs", ["it does not come to an end"]) for key in cells}
         for line in done.stdout.splitlines():
@@ -131,18 +165,27 @@ class InJavaScript:
 
 class Command:
     """The program `signet`: one command meets the lie, the same one again does not."""
+
     name = "signet"
     steps = dict(challenge=1, login=1, subscribe=1, request=1, send=1, read=1, look_up=1, publish=1, prove=1)
 
     def run(self, world, cells):
         with tempfile.TemporaryDirectory() as homes, concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
-            return dict(zip(cells, pool.map(lambda cell: self.live(world, cell, pathlib.Path(homes) / str(cell.port)), cells.values())))
+            return dict(
+                zip(
+                    cells,
+                    pool.map(lambda cell: self.live(world, cell, pathlib.Path(homes) / str(cell.port)), cells.values()),
+                )
+            )
 
     def live(self, world, cell, home):
         def signet(*arguments, node=cell.url):
             environment = {"SIGNET_HOME": str(home), "HOME": str(home), "SIGNET_NODE": node, "PATH": os.environ["PATH"]}
-            done = subprocess.run([binary(), *arguments, "--json"], env=environment, capture_output=True, text=True, timeout=60)
+            done = subprocess.run(
+                [binary(), *arguments, "--json"], env=environment, capture_output=True, text=True, timeout=60
+            )
             return done.returncode, [json.loads(line) for line in done.stdout.splitlines()], done.stderr
+
         _, (made,), _ = signet("id", "new", "me")
         who, wrong = bytes.fromhex(made["permalink"]), []
         step = {"challenge": "send", "login": "send", "subscribe": "send", "request": "read"}.get(cell.step, cell.step)
@@ -150,8 +193,12 @@ class Command:
         code, said, complaint = first
         if code == 0:
             return "truth", wrong
-        named = next((line["error"] for line in said if "error" in line), None) or next((line["outcome"] for line in said if "outcome" in line), None)
-        return "delay" if named in DELAYS else named or "refused", wrong + ([] if complaint else ["it ended without a word"])
+        named = next((line["error"] for line in said if "error" in line), None) or next(
+            (line["outcome"] for line in said if "outcome" in line), None
+        )
+        return "delay" if named in DELAYS else named or "refused", wrong + (
+            [] if complaint else ["it ended without a word"]
+        )
 
     def send(self, friend, who, signet, wrong, cell):
         first = signet("send", "--as", "me", "--to", friend.permalink.hex(), "one", "--patience", "4")
@@ -183,7 +230,12 @@ class Command:
         second = signet("id", "show", friend.permalink.hex())
         for code, said, _ in (first, second):
             if code == 0:
-                expect(wrong, "keys", [key["key"] for key in said[-1]["keys"] if key["purpose"] == "sign"], [friend.client.key.public.hex()])
+                expect(
+                    wrong,
+                    "keys",
+                    [key["key"] for key in said[-1]["keys"] if key["purpose"] == "sign"],
+                    [friend.client.key.public.hex()],
+                )
         expect(wrong, "the next command", second[0], 0)
         return first
 
@@ -193,7 +245,10 @@ class Command:
         after = signet("send", "--as", "me", "--to", friend.permalink.hex(), "with the keys that count")
         expect(wrong, "the next command", after[0], 0)
         kept = signet("id", "show", "me")[1][-1]
-        standing = [envelope.H("identity", capnp.decode(envelope.VERSION, version)["body"]).hex() for version in friend.chain_of(who)]
+        standing = [
+            envelope.H("identity", capnp.decode(envelope.VERSION, version)["body"]).hex()
+            for version in friend.chain_of(who)
+        ]
         expect(wrong, "newest version", kept["link"], standing[-1])
         if first[0] == 0:
             expect(wrong, "versions", len(standing), 2)

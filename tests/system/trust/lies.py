@@ -43,16 +43,22 @@ def whole(raw):
 
 # --- packets of a node ----------------------------------------------------------------------------------------------
 
+
 def notice(clock=None, **what):
-    (which, value), = what.items()
+    ((which, value),) = what.items()
     fields = {"serverTimeMs": clock or int(time.time() * 1000), "which": which, which: value}
     return mqtt.publish(5, SESSION, capnp.encode(envelope.NOTICE, fields))
 
 
 def connack(code=0, session=0, clock=None, size=1_048_576):
     clock = clock or int(time.time() * 1000)
-    return mqtt.packet(mqtt.CONNACK, bytes([session, code]) + mqtt.properties(
-        maximum_packet_size=size, user=[("server-time", str(clock)), ("session-expires-at", str(clock + 3_600_000))]))
+    return mqtt.packet(
+        mqtt.CONNACK,
+        bytes([session, code])
+        + mqtt.properties(
+            maximum_packet_size=size, user=[("server-time", str(clock)), ("session-expires-at", str(clock + 3_600_000))]
+        ),
+    )
 
 
 def puback(packet_id, code=0, reason=None):
@@ -65,15 +71,30 @@ def suback(packet_id, codes):
 
 def identity_answer(request, code="ok", versions=(), ahead=0):
     asked = capnp.decode(envelope.IDENTITY_REQUEST, request.payload)
-    return mqtt.publish(5, IDENTITY, capnp.encode(envelope.IDENTITY_ANSWER, {
-        "correlation": asked["correlation"] + ahead, "code": code, "versions": list(versions), "index": 7}))
+    return mqtt.publish(
+        5,
+        IDENTITY,
+        capnp.encode(
+            envelope.IDENTITY_ANSWER,
+            {"correlation": asked["correlation"] + ahead, "code": code, "versions": list(versions), "index": 7},
+        ),
+    )
 
 
 def receipt(request, outcome, batch=None, **numbers):
     bodies = (batch or capnp.decode(envelope.BATCH, request.payload))["bodies"]
     links = [envelope.H("message", body) for body in bodies]
-    return mqtt.publish(5, RECEIPTS, capnp.encode(envelope.RECEIPT, {"root": envelope.merkle_root(links), "outcomes": [
-        {"code": envelope.OUTCOMES.index(outcome), "link": link, **numbers} for link in links]}))
+    return mqtt.publish(
+        5,
+        RECEIPTS,
+        capnp.encode(
+            envelope.RECEIPT,
+            {
+                "root": envelope.merkle_root(links),
+                "outcomes": [{"code": envelope.OUTCOMES.index(outcome), "link": link, **numbers} for link in links],
+            },
+        ),
+    )
 
 
 def read_hello(packet):
@@ -93,8 +114,11 @@ def challenge(talk, key):
 
 def places(delivery):
     """What has a position in it, in order."""
-    return [place for item in delivery["items"]
-            for place in (item["bundle"]["messages"] if item["which"] == "bundle" else [item["reference"]])]
+    return [
+        place
+        for item in delivery["items"]
+        for place in (item["bundle"]["messages"] if item["which"] == "bundle" else [item["reference"]])
+    ]
 
 
 def message(talk, position, packet_id=OWN_IDS, author=None, recipient=None, cluster=None, key=None, spoil=False):
@@ -106,12 +130,34 @@ def message(talk, position, packet_id=OWN_IDS, author=None, recipient=None, clus
     body = lane.next(f"a lie: {talk.cell.lie}".encode())
     envelope.Batch(key or author.devices[0], [body], tamper=fields.update)
     signature = bytes(64) if spoil else fields["signature"]
-    return mqtt.publish(5, INBOX, capnp.encode(envelope.DELIVERY, {"items": [{"which": "bundle", "bundle": {
-        "index": 3, "signingKey": fields["signingKey"], "signature": signature, "leafCount": 1,
-        "messages": [{"position": position, "leaf": 0, "body": body}], "proof": []}}]}), 1, packet_id)
+    return mqtt.publish(
+        5,
+        INBOX,
+        capnp.encode(
+            envelope.DELIVERY,
+            {
+                "items": [
+                    {
+                        "which": "bundle",
+                        "bundle": {
+                            "index": 3,
+                            "signingKey": fields["signingKey"],
+                            "signature": signature,
+                            "leafCount": 1,
+                            "messages": [{"position": position, "leaf": 0, "body": body}],
+                            "proof": [],
+                        },
+                    }
+                ]
+            },
+        ),
+        1,
+        packet_id,
+    )
 
 
 # --- for each step: yes, no, something made up, other numbers, somebody else's answer -----------------------------------
+
 
 def yes(talk, request):
     step = request.step
@@ -149,7 +195,9 @@ def no(talk, request):
     if step in ("look_up", "publish"):
         return [identity_answer(request, "unknown_identity")] + refused
     if step == "prove":
-        return [mqtt.publish(5, SEAL, json.dumps({"error": "not_found", **json.loads(request.payload)}).encode())] + refused
+        return [
+            mqtt.publish(5, SEAL, json.dumps({"error": "not_found", **json.loads(request.payload)}).encode())
+        ] + refused
     return refused
 
 
@@ -162,7 +210,10 @@ def made_up(talk, request, answer):
     if step == "subscribe":
         return [suback(request.id, [0x97])]
     if step == "send":
-        return [receipt(request, talk.cell.random.choice(["fork", "malformed", "badSignature"]), expected=9), puback(request.id, 0x83)]
+        return [
+            receipt(request, talk.cell.random.choice(["fork", "malformed", "badSignature"]), expected=9),
+            puback(request.id, 0x83),
+        ]
     if step == "look_up":
         return [identity_answer(request, versions=[os.urandom(256)]), puback(request.id)]
     if step == "publish":
@@ -176,7 +227,7 @@ def made_up(talk, request, answer):
 def request_seal(answer):
     for raw in answer:
         if raw[0] >> 4 == mqtt.PUBLISH:
-            return raw[raw.index(b"{"):]
+            return raw[raw.index(b"{") :]
     return b"{}"
 
 
@@ -217,6 +268,7 @@ def of_somebody_else(talk, request, answer):
 
 # --- the lies -----------------------------------------------------------------------------------------------------------
 
+
 def before(talk, request):
     """The client has asked. False: the node never hears of it."""
     lie = talk.cell.lie
@@ -252,14 +304,25 @@ def instead(talk, request, answer):
             clock = int(time.time() * 1000) + YEAR_MS
             if request.step == "login":
                 answer = [connack(clock=clock)]
-            return (answer if request.step in ("challenge", "login") else []) + [notice(clock, expiring=clock + 60_000)] + \
-                (answer if request.step not in ("challenge", "login") else [])
+            return (
+                (answer if request.step in ("challenge", "login") else [])
+                + [notice(clock, expiring=clock + 60_000)]
+                + (answer if request.step not in ("challenge", "login") else [])
+            )
         if lie == "much":
-            return answer * 30 + [puback(31_000 + i) for i in range(30)] + [mqtt.publish(5, "signet/v1/news", b"x" * 100_000)] * 12
+            return (
+                answer * 30
+                + [puback(31_000 + i) for i in range(30)]
+                + [mqtt.publish(5, "signet/v1/news", b"x" * 100_000)] * 12
+            )
         if lie == "early":
             return answer
-        return {"position": renumbered, "somebody": of_somebody_else, "invent": made_up,
-                "forget": lambda *_: no(talk, request)}[lie](talk, request, answer)
+        return {
+            "position": renumbered,
+            "somebody": of_somebody_else,
+            "invent": made_up,
+            "forget": lambda *_: no(talk, request),
+        }[lie](talk, request, answer)
     finally:
         talk.request = None
 
@@ -277,6 +340,7 @@ def instead_of_delivery(talk, packet, packet_id, delivery):
         for place in all_places:
             place["position"] -= by
         return raw
+
     if lie in ("withhold", "silence"):
         talk.is_silent = lie == "silence"
         talk.shift = -count  # as if it had never been there
@@ -299,6 +363,15 @@ def instead_of_delivery(talk, packet, packet_id, delivery):
         return [puback(1), puback(2), packet.raw]  # for acknowledgements that have not been sent
     if lie == "forget":
         return [packet.raw, talk.first_delivery]
-    return [message(talk, first, **{
-        "recipient": {"recipient": world.dora.permalink}, "cluster": {"cluster": b"\x11" * 16},
-        "somebody": {"key": world.dora.devices[0]}, "invent": {"spoil": True}}[lie])]
+    return [
+        message(
+            talk,
+            first,
+            **{
+                "recipient": {"recipient": world.dora.permalink},
+                "cluster": {"cluster": b"\x11" * 16},
+                "somebody": {"key": world.dora.devices[0]},
+                "invent": {"spoil": True},
+            }[lie],
+        )
+    ]

@@ -18,7 +18,14 @@ from signet_client import capnp, envelope, mqtt
 from signet_client.client import ACK, DESKS, IDENTITY, INBOX, OUTBOX, RECEIPTS, SEAL, SESSION
 
 STEPS_OF_TOPICS = {OUTBOX: "send", SESSION: "request", ACK: "acknowledge", SEAL: "prove"}
-ANSWERS_ON = {"send": RECEIPTS, "look_up": IDENTITY, "publish": IDENTITY, "prove": SEAL, "request": None, "acknowledge": None}
+ANSWERS_ON = {
+    "send": RECEIPTS,
+    "look_up": IDENTITY,
+    "publish": IDENTITY,
+    "prove": SEAL,
+    "request": None,
+    "acknowledge": None,
+}
 
 
 class Packet:
@@ -31,11 +38,11 @@ class Packet:
         at = 2 + size
         packet_id = 0
         if self.flags >> 1 & 3:
-            packet_id = struct.unpack(">H", self.body[at:at + 2])[0]
+            packet_id = struct.unpack(">H", self.body[at : at + 2])[0]
             at += 2
         cursor = mqtt._Cursor(self.body[at:])
         cursor.properties()
-        return self.body[2:2 + size].decode(), packet_id, cursor.take(cursor.left())
+        return self.body[2 : 2 + size].decode(), packet_id, cursor.take(cursor.left())
 
     def id(self):
         return struct.unpack(">H", self.body[:2])[0]
@@ -62,7 +69,12 @@ class Request:
 
     def is_over(self, packet):
         """Takes an answer in. True: it was the last one. None: it is none."""
-        mine = {"challenge": (mqtt.AUTH, mqtt.CONNACK), "login": (mqtt.CONNACK,), "renew": (mqtt.AUTH,), "subscribe": (mqtt.SUBACK,)}
+        mine = {
+            "challenge": (mqtt.AUTH, mqtt.CONNACK),
+            "login": (mqtt.CONNACK,),
+            "renew": (mqtt.AUTH,),
+            "subscribe": (mqtt.SUBACK,),
+        }
         if self.step in mine:
             ends = packet.kind in mine[self.step]
         else:
@@ -82,9 +94,9 @@ class Conversation:
         self.cell, self.client, self.node = cell, client, node  # (reader, writer) each
         self.request = None
         self.is_silent = False
-        self.held = []          # said after the next packet
-        self.shift = 0          # added to the positions of all later deliveries
-        self.position = 0       # the last one that was delivered
+        self.held = []  # said after the next packet
+        self.shift = 0  # added to the positions of all later deliveries
+        self.position = 0  # the last one that was delivered
         self.first_delivery = None
 
     def say(self, *packets):
@@ -125,7 +137,9 @@ class Conversation:
             cell.who = hello[2:34]
             return Request("challenge", packet)
         if packet.kind == mqtt.AUTH:
-            return Request("renew" if packet.body[0] == 0x19 else "login" if not cell.is_attached else "renewed", packet)
+            return Request(
+                "renew" if packet.body[0] == 0x19 else "login" if not cell.is_attached else "renewed", packet
+            )
         if packet.kind == mqtt.SUBSCRIBE:
             return Request("subscribe", packet, packet.id())
         if packet.kind != mqtt.PUBLISH:
@@ -211,7 +225,7 @@ class Cell:
         self.left_out = self.random.randrange(occasions)  # so many times the truth first
         self.shows_what_it_was_given = self.random.random() < 0.5  # as if it had published it
         self.told = 0
-        self.tokens = []      # what the client has signed to be let in
+        self.tokens = []  # what the client has signed to be let in
         self.chains = {}
         self.who = self.client_id = None
         self.is_attached = self.reminded = False

@@ -23,13 +23,29 @@ from signet_client import envelope
 from signet_client.client import ROLES, SEAL, Client
 
 # What nodes were once believed: always tried.
-ALWAYS = {("javascript", "read", "repeat"), ("javascript", "publish", "ok"), ("javascript", "challenge", "ok"), ("javascript", "renew", "clock"),
-          ("javascript", "subscribe", "recipient"), ("signet", "read", "recipient"), ("signet", "publish", "ok"), ("signet", "prove", "somebody")}
+ALWAYS = {
+    ("javascript", "read", "repeat"),
+    ("javascript", "publish", "ok"),
+    ("javascript", "challenge", "ok"),
+    ("javascript", "renew", "clock"),
+    ("javascript", "subscribe", "recipient"),
+    ("signet", "read", "recipient"),
+    ("signet", "publish", "ok"),
+    ("signet", "prove", "somebody"),
+}
 
 # Many short connections from one address, which an operator would not let in.
-SETTINGS = {f"limits.{name}": 100_000 for name in (
-    "unauthenticated_loopback", "verifications_loopback", "verifications_total", "failed_logins_per_address",
-    "identities_per_second", "identities_loopback")}
+SETTINGS = {
+    f"limits.{name}": 100_000
+    for name in (
+        "unauthenticated_loopback",
+        "verifications_loopback",
+        "verifications_total",
+        "failed_logins_per_address",
+        "identities_per_second",
+        "identities_loopback",
+    )
+}
 
 
 class World:
@@ -60,13 +76,20 @@ def main():
         arguments.add_argument(f"--{name}")
     chosen = arguments.parse_args()
     began = time.monotonic()
-    rows = [(client, step) for client in clients.CLIENTS for step in client.steps
-            if chosen.client in (None, client.name) and chosen.step in (None, step)]
+    rows = [
+        (client, step)
+        for client in clients.CLIENTS
+        for step in client.steps
+        if chosen.client in (None, client.name) and chosen.step in (None, step)
+    ]
     wanted = [lie for lie in LIES if chosen.lie in (None, lie)]
     cells = [(client, step, lie) for client, step in rows for lie in wanted]
     if not (chosen.all or chosen.client or chosen.step or chosen.lie):
-        cells = [(client, step, lie) for i, (client, step, lie) in enumerate(cells)
-                 if (i + chosen.seed) % chosen.part == 0 or (client.name, step, lie) in ALWAYS]
+        cells = [
+            (client, step, lie)
+            for i, (client, step, lie) in enumerate(cells)
+            if (i + chosen.seed) % chosen.part == 0 or (client.name, step, lie) in ALWAYS
+        ]
     checks = list(weakened.CHECKS)
     if not chosen.all:
         checks = [] if len(cells) < len(ALWAYS) else [checks[chosen.seed % len(checks)]]
@@ -90,8 +113,10 @@ def run(relays, cells, seed):
     """(client, step, lie) → what came of it: ("truth" | "delay" | error, [what was believed])."""
     opened = {(client.name, step, lie): relays.open(step, lie, seed, client.steps[step]) for client, step, lie in cells}
     with concurrent.futures.ThreadPoolExecutor(len(clients.CLIENTS)) as pool:
-        running = [pool.submit(client.run, relays.world, {key: cell for key, cell in opened.items() if key[0] == client.name})
-                   for client in clients.CLIENTS]
+        running = [
+            pool.submit(client.run, relays.world, {key: cell for key, cell in opened.items() if key[0] == client.name})
+            for client in clients.CLIENTS
+        ]
         results = {key: result for each in running for key, result in each.result().items()}
     for key, cell in opened.items():
         if key not in results:
@@ -110,8 +135,10 @@ def report(rows, wanted, results):
     for client, step in rows:
         line = [results.get((client.name, step, lie)) for lie in wanted]
         if any(line):
-            print(f"{client.name:11} {step:12} " + " ".join(
-                ("" if each is None else "BELIEVED" if each[1] else each[0]).ljust(width) for each in line))
+            print(
+                f"{client.name:11} {step:12} "
+                + " ".join(("" if each is None else "BELIEVED" if each[1] else each[0]).ljust(width) for each in line)
+            )
     for (name, step, lie), (_, wrong) in results.items():
         if wrong:
             bad.append(f"{name}, {step}, {lie} ({LIES[lie]}): {'; '.join(wrong)}")

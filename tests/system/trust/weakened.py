@@ -9,18 +9,36 @@ from clients import SOURCE, InJavaScript
 CHECKS = {
     "recipient": ("envelope.js", "equal(message.recipient, recipient) ||", "true ||", "read", "recipient"),
     "cluster": ("envelope.js", "equal(message.clusterId, cluster) &&", "", "read", "cluster"),
-    "author": ("directory.js", "async isSignKey (connection, author, key) {", "async isSignKey (connection, author, key) {\n    return true",
-               "read", "somebody"),
-    "signature": ("envelope.js", "if (!verifies(signingKey, 'batch', signature, root, number(leafCount, 8)))", "if (false)", "read", "invent"),
+    "author": (
+        "directory.js",
+        "async isSignKey (connection, author, key) {",
+        "async isSignKey (connection, author, key) {\n    return true",
+        "read",
+        "somebody",
+    ),
+    "signature": (
+        "envelope.js",
+        "if (!verifies(signingKey, 'batch', signature, root, number(leafCount, 8)))",
+        "if (false)",
+        "read",
+        "invent",
+    ),
     "once": ("lanes.js", "judge (entry) {", "judge (entry) {\n    return undefined", "read", "repeat"),
     "chain": ("identity.js", "|| !equal(versions[0].link, permalink)", "", "look_up", "somebody"),
     "proof": ("prover.js", "async ask (connection) {", "async ask (connection) {\n    return", "send", "ok"),
-    "published": ("self.js", "async #publishAgain (connection) {", "async #publishAgain (connection) {\n    return", "publish", "ok"),
+    "published": (
+        "self.js",
+        "async #publishAgain (connection) {",
+        "async #publishAgain (connection) {\n    return",
+        "publish",
+        "ok",
+    ),
 }
 
 
 class Weakened(InJavaScript):
     """Without this check."""
+
     patience = 40
 
     def __init__(self, check):

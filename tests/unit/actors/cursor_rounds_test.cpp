@@ -9,8 +9,8 @@ using storage::testing::replicator_world;
 struct readers {
   replicator_world world{3};
   std::map<std::string, std::unique_ptr<cursor_rounds>> all;
-  std::map<std::string, std::uint64_t> gathered;              ///< by node: the note that it has not written yet
-  std::vector<std::pair<std::string, storage::peer_request>> questions;  ///< that wait for the note of their node
+  std::map<std::string, std::uint64_t> gathered; ///< by node: the note that it has not written yet
+  std::vector<std::pair<std::string, storage::peer_request>> questions; ///< that wait for the note of their node
   std::set<std::string> silent;
   cursor_asked whose;
 

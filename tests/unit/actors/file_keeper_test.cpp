@@ -54,7 +54,10 @@ struct fetching_node {
   storage::file_store files{world.directory(), nullptr};
   file_keeper keeper{files,
                      {.node = "c"},
-                     {*world.env, clock, [this](bytes_view frame, const std::string& to) { said.emplace_back(to, to_bytes(frame)); }, {}}};
+                     {*world.env,
+                      clock,
+                      [this](bytes_view frame, const std::string& to) { said.emplace_back(to, to_bytes(frame)); },
+                      {}}};
 };
 
 } // namespace

@@ -16,7 +16,9 @@ struct machine {
   judged_clock clock{running_ms{5'000}, wall_ms{start}, false};
 
   wall_ms says() const { return wall_ms{static_cast<std::uint64_t>(truth + wrong_by)}; }
-  std::int64_t judged() const { return static_cast<std::int64_t>(value(clock.at(running_ms{static_cast<std::uint64_t>(running)}))); }
+  std::int64_t judged() const {
+    return static_cast<std::int64_t>(value(clock.at(running_ms{static_cast<std::uint64_t>(running)})));
+  }
   std::int64_t off() const { return judged() - truth; }
   void look(std::size_t clocks = 1, std::vector<clock_reading> others = {}) {
     clock.step({running_ms{static_cast<std::uint64_t>(running)}, says(), synchronised, clocks, std::move(others)});
@@ -78,7 +80,7 @@ BOOST_AUTO_TEST_CASE(alone_it_follows_a_jump_that_stands_and_asks_about_a_wide_o
   BOOST_TEST(a.clock.accept());
   BOOST_TEST(a.off() == 10 * hour);
   BOOST_TEST(!a.clock.asks());
-  BOOST_TEST(!a.clock.accept());  // nothing is left to be decided
+  BOOST_TEST(!a.clock.accept()); // nothing is left to be decided
 }
 
 BOOST_AUTO_TEST_CASE(a_clock_that_something_keeps_right_is_believed_further) {
@@ -118,11 +120,11 @@ BOOST_AUTO_TEST_CASE(who_was_off_goes_by_the_machine_unless_that_lost_the_year) 
   machine a;
   a.restart_after(3 * day);
   BOOST_TEST(a.off() == 0);
-  a.wrong_by = -20'000 * day;  // no battery
+  a.wrong_by = -20'000 * day; // no battery
   a.restart_after(2 * day);
   BOOST_TEST(a.off() == -2 * day);
   BOOST_TEST(a.clock.asks());
-  a.wrong_by = 0;  // the network has told it
+  a.wrong_by = 0; // the network has told it
   a.look();
   BOOST_TEST(a.off() == 0);
   a.restart_after(100 * day);
@@ -140,9 +142,9 @@ BOOST_AUTO_TEST_CASE(whoever_comes_late_takes_the_time_of_the_others) {
   };
   machine a;
   a.wrong_by = hour;
-  a.clock = {running_ms{5'000}, a.says(), false};  // an empty store knows nothing better
+  a.clock = {running_ms{5'000}, a.says(), false}; // an empty store knows nothing better
   a.look(3, {reading(start)});
-  BOOST_TEST(a.off() == hour);  // one other says so: that is no majority without us
+  BOOST_TEST(a.off() == hour); // one other says so: that is no majority without us
   a.look(3, {reading(start), reading(start + 40)});
   BOOST_TEST(std::abs(a.off()) < judged_clock::near_ms);
   BOOST_TEST(a.clock.machine()->by_ms > 50 * minute);
@@ -160,7 +162,8 @@ BOOST_AUTO_TEST_CASE(a_cluster_follows_when_a_majority_of_its_clocks_has_moved_f
         now.push_back({each.says(), wall_ms{static_cast<std::uint64_t>(each.judged())}});
       }
       for (std::size_t i = 0; i < 3; ++i)
-        if (looks % 8 == 3 * static_cast<int>(i) || i == 0)  // the first one follows earliest, and looks on while the others have not yet
+        if (looks % 8 == 3 * static_cast<int>(i) ||
+            i == 0) // the first one follows earliest, and looks on while the others have not yet
           nodes[i].look(3, {now[(i + 1) % 3], now[(i + 2) % 3]});
     }
   };
@@ -178,7 +181,9 @@ BOOST_AUTO_TEST_CASE(one_clock_of_three_moves_nobody) {
   constexpr std::int64_t late_ms = 900;
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     std::mt19937_64 random{seed};
-    const auto draw = [&](std::int64_t from, std::int64_t to) { return std::uniform_int_distribution<std::int64_t>{from, to}(random); };
+    const auto draw = [&](std::int64_t from, std::int64_t to) {
+      return std::uniform_int_distribution<std::int64_t>{from, to}(random);
+    };
     machine nodes[3];
     const auto bad = static_cast<std::size_t>(draw(0, 2));
     for (int step = 0; step < 2'000; ++step) {

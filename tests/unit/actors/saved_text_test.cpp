@@ -9,7 +9,8 @@ namespace {
 
 /// `locked_with` is taken byte for byte, as release 0.1.0 did.
 bool opens(const std::string& locked_with, const std::string& file) {
-  const auto lock = operator_key::from_text(as_bytes(locked_with))->lock(data_key::generate(system_random()), system_random());
+  const auto lock =
+      operator_key::from_text(as_bytes(locked_with))->lock(data_key::generate(system_random()), system_random());
   return operator_key_in(as_bytes(file))->unlock(lock.value()).has_value();
 }
 
@@ -26,7 +27,7 @@ BOOST_AUTO_TEST_CASE(what_a_file_has_locked_byte_for_byte_opens_with_it_and_with
 BOOST_AUTO_TEST_CASE(a_key_file_stays_one_when_an_editor_saves_it) {
   const auto key = "signet-key-v1 " + std::string(64, 'a'), saved = "\xEF\xBB\xBF" + key + "\r\n";
   BOOST_TEST(opens(key, saved));
-  BOOST_TEST(opens(saved, saved));  // it was taken for a passphrase
+  BOOST_TEST(opens(saved, saved)); // it was taken for a passphrase
   BOOST_TEST(!opens(key, "signet-key-v1 " + std::string(64, 'b')));
 }
 

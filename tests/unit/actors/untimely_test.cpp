@@ -39,11 +39,11 @@ BOOST_AUTO_TEST_CASE(they_have_ended_as_soon_as_the_log_has_found_back) {
   opened(1, noon);
   opened(2, noon + hour);
   log_says(noon + hour);
-  BOOST_TEST((find(noon) == epochs{}));  // the log says that it is so late
+  BOOST_TEST((find(noon) == epochs{})); // the log says that it is so late
   log_says(noon + 1);
   BOOST_TEST((find(noon + 1) == epochs{2}));
-  BOOST_TEST((find(noon + 2) == epochs{}));  // they have been found once
-  opened(3, noon + 30'000);                  // another node's clock is a little ahead
+  BOOST_TEST((find(noon + 2) == epochs{})); // they have been found once
+  opened(3, noon + 30'000);                 // another node's clock is a little ahead
   log_says(noon + 30'000);
   BOOST_TEST((find(noon + 30'000) == epochs{}));
   log_says(noon + 5);
@@ -52,7 +52,8 @@ BOOST_AUTO_TEST_CASE(they_have_ended_as_soon_as_the_log_has_found_back) {
 
 BOOST_AUTO_TEST_CASE(many_are_found_bit_by_bit) {
   for (std::uint64_t i = 0; i < 600; ++i)
-    storage::put<table::sessions>(txn(), {{}, "phone " + std::to_string(i)}, {{}, i, wall_ms{noon + hour}, wall_ms{noon + 2 * hour}});
+    storage::put<table::sessions>(txn(), {{}, "phone " + std::to_string(i)},
+                                  {{}, i, wall_ms{noon + hour}, wall_ms{noon + 2 * hour}});
   log_says(noon);
   std::size_t all = 0, most = 0;
   for (int i = 0; i < 5; ++i) {

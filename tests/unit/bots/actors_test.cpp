@@ -23,17 +23,19 @@ const std::string could_not = R"({"sentence":"This could not be done."})";
 struct juggling : stage {
   bool is_away = false;
   explicit juggling(std::uint64_t seed = 1, std::uint32_t level = 3)
-    : stage{[this](const auto& request) { return run(request); }, juggler_program().manifest(), seed} {
+      : stage{[this](const auto& request) { return run(request); }, juggler_program().manifest(), seed} {
     if (level > 1)
       must_apply(level_raised_entry(level));
     start();
   }
   bots::turn_result run(const bots::turn_request& request) const {
-    if (const auto* mail = std::get_if<bots::actor_mail>(&request.cause); mail && as_text(mail->body) == "die" && !request.given_up)
+    if (const auto* mail = std::get_if<bots::actor_mail>(&request.cause);
+        mail && as_text(mail->body) == "die" && !request.given_up)
       throw dies{};
-    const auto result = run_turn(juggler_program(), bots::read_request(to_line(request)), [&](auto, const auto& key, const auto& call) {
-      return is_away ? throw bots::error{"no route"} : call(key);
-    });
+    const auto result =
+        run_turn(juggler_program(), bots::read_request(to_line(request)), [&](auto, const auto& key, const auto& call) {
+          return is_away ? throw bots::error{"no route"} : call(key);
+        });
     return read_result(to_line(result, request), request);
   }
   void says(std::size_t who, const lines& all, std::uint64_t then_ms = 5'000) {
@@ -41,7 +43,9 @@ struct juggling : stage {
       say(who, text);
     advance(then_ms);
   }
-  std::size_t count_told(std::string_view event) const { return static_cast<std::size_t>(std::ranges::count(told, event, &tell_of_bot::event)); }
+  std::size_t count_told(std::string_view event) const {
+    return static_cast<std::size_t>(std::ranges::count(told, event, &tell_of_bot::event));
+  }
   void stumble(std::mt19937& draw) {
     for (auto steps = draw() % 8; steps > 0; --steps)
       if (const auto fate = draw() % 100; fate < 2) {
@@ -89,7 +93,8 @@ BOOST_AUTO_TEST_CASE(calls_count_once_and_tables_are_a_map_whatever_crashes_and_
     it.advance(60'000);
     BOOST_TEST(it.texts(0) == listed);
     BOOST_TEST(it.texts(1) == sums);
-    BOOST_TEST((it.row().failures == 0 && it.core->picture().conversations == 0 && it.world.env->read().count(storage::table::mail::ref) == 0));
+    BOOST_TEST((it.row().failures == 0 && it.core->picture().conversations == 0 &&
+                it.world.env->read().count(storage::table::mail::ref) == 0));
     std::size_t same = 0;
     visit_conversation(*it.world.env, it.bot(), id_of_actor("box/a"), [&](const past_turn& turn) {
       BOOST_TEST(find_difference(turn.result, it.run(turn.request)).value_or("") == "");
@@ -136,7 +141,8 @@ BOOST_FIXTURE_TEST_CASE(erasing_a_person_repeats_no_turn_of_another, juggling) {
   settle();
   say(0, "add 1");
   say(1, "add 2");
-  while (run_one(hosts.begin()->first)) {}
+  while (run_one(hosts.begin()->first)) {
+  }
   const auto runs = ran;
   must_apply(forgetting_entry({.what = forgetting::kind::person, .node = "a", .who = people[0].id()}));
   advance(5'000);
@@ -149,7 +155,9 @@ BOOST_FIXTURE_TEST_CASE(retention_deletes_the_journal_of_a_dead_letter, juggling
   says(0, {"tell a call b add 1"});
   must_apply(forgetting_entry({.what = forgetting::kind::rules, .node = "a", .rules = {.unread = 1}}));
   const auto working = program;
-  program = [&](const bots::turn_request& request) { return request.journal.empty() ? working(request) : fails("bug"); };
+  program = [&](const bots::turn_request& request) {
+    return request.journal.empty() ? working(request) : fails("bug");
+  };
   order(todo::resume, 0, id_of_actor("box/b"));
   advance(5'000);
   BOOST_TEST((dead_letters().size() == 1 && world.env->read().count(storage::table::actor_rows::ref) == 1));
@@ -236,14 +244,16 @@ BOOST_AUTO_TEST_CASE(nothing_new_goes_into_a_log_that_older_nodes_read) {
 }
 
 BOOST_AUTO_TEST_CASE(private_addresses_need_a_grant_however_they_are_written) {
-  for (const auto* address : {"127.0.0.9", "0.0.0.0", "10.1.2.3", "172.31.0.1", "192.168.1.1", "169.254.1.1", "100.64.0.1", "255.255.255.255", "::", "::1",
-                              "::ffff:10.0.0.1", "64:ff9b::a00:1", "2002:a00:1::", "fd00::1", "fe80::1"}) {
+  for (const auto* address :
+       {"127.0.0.9", "0.0.0.0", "10.1.2.3", "172.31.0.1", "192.168.1.1", "169.254.1.1", "100.64.0.1", "255.255.255.255",
+        "::", "::1", "::ffff:10.0.0.1", "64:ff9b::a00:1", "2002:a00:1::", "fd00::1", "fe80::1"}) {
     BOOST_TEST(!http_grants{}.allows_address(address), address);
     BOOST_TEST((http_grants{{}, {normal_address(address).value()}}.allows_address(address)));
   }
   BOOST_TEST((http_grants{}.allows_address("203.0.113.7") && http_grants{}.allows_address("2001:db8:77::7")));
   BOOST_TEST(host_of_url("HTTPS://Example.COM/a?b#@c").value_or("") == "example.com:443");
-  for (const auto* url : {"http://example.com", "https://example.com@example.org", "example.com", "file:///a", "https://a b"})
+  for (const auto* url :
+       {"http://example.com", "https://example.com@example.org", "example.com", "file:///a", "https://a b"})
     BOOST_TEST(!host_of_url(url), url);
 }
 

@@ -76,12 +76,13 @@ BOOST_AUTO_TEST_CASE(the_vectors_for_clients_hold) {
   for (const auto& story : vectors["stories"]) {
     const auto check = story["check"].get<std::string>();
     if (check == "author" || check == "position")
-      continue;  // whose key it is, the command asks the node; where an inbox goes on, the node's cursor says
+      continue; // whose key it is, the command asks the node; where an inbox goes on, the node's cursor says
     auto order = reading::begin(reader, scratch.path() / "home", device, where).value();
     const auto& shown = story["deliveries"];
     for (std::size_t i = 0; i < shown.size(); ++i) {
       const auto entries = open_entries(from_hex(shown[i].get<std::string>()).value()).value();
-      BOOST_TEST(order.follow(entries.front()).has_value() == (!check.empty() && i + 1 == shown.size()), story["why"] << " " << i);
+      BOOST_TEST(order.follow(entries.front()).has_value() == (!check.empty() && i + 1 == shown.size()),
+                 story["why"] << " " << i);
     }
   }
 }
@@ -113,7 +114,7 @@ BOOST_AUTO_TEST_CASE(after_a_restore_other_messages_under_old_numbers_are_new) {
   const auto numbered = [&](std::uint32_t n, std::uint8_t branch) {
     auto out = message(1);
     out.header.n = lane_number{n};
-    out.header.time = wall_ms{branch};  // all of a batch may have one time
+    out.header.time = wall_ms{branch}; // all of a batch may have one time
     out.link.raw = {branch, static_cast<std::uint8_t>(n >> 8), static_cast<std::uint8_t>(n)};
     return out;
   };
@@ -133,7 +134,8 @@ BOOST_AUTO_TEST_CASE(after_a_restore_other_messages_under_old_numbers_are_new) {
 BOOST_AUTO_TEST_CASE(the_numbers_that_an_older_release_has_kept_still_count) {
   BOOST_REQUIRE(begin().save());
   for (const auto& file : std::filesystem::directory_iterator(bob.directory / "read"))
-    std::ofstream(file.path()) << "{\"" << message(3).signer.hex() << "\":{\"newest\":\"" << message(3).link.hex() << "\",\"printed\":[[1,3]]}}";
+    std::ofstream(file.path()) << "{\"" << message(3).signer.hex() << "\":{\"newest\":\"" << message(3).link.hex()
+                               << "\",\"printed\":[[1,3]]}}";
   auto order = begin();
   BOOST_TEST(!order.was_printed(message(4)));
   order.note_printed(message(4));
@@ -171,8 +173,8 @@ BOOST_AUTO_TEST_CASE(messages_that_a_node_took_are_kept_for_a_while_and_can_be_s
   BOOST_TEST(lane.refused.size() == 1U);
   lane.waiting.assign(1'000, {lane_number{9}, filled<signet::link>(9), bytes(10'000, 9)});
   lane.take(1'000);
-  BOOST_TEST(lane.taken.size() == 104U);  // 1 MiB of them
-  BOOST_TEST(lane.refused.empty());       // its number is taken
+  BOOST_TEST(lane.taken.size() == 104U); // 1 MiB of them
+  BOOST_TEST(lane.refused.empty());      // its number is taken
 }
 
 BOOST_AUTO_TEST_SUITE_END()

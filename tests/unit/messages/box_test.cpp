@@ -16,8 +16,15 @@ struct box_vectors {
   static bytes raw(const nlohmann::json& hex) { return from_hex(hex.get<std::string>()).value(); }
   static public_key signer(const nlohmann::json& at) { return *public_key::from(raw(at["signingKey"])); }
   static message_header place(const nlohmann::json& at) {
-    return {*cluster_id::from(raw(at["clusterId"])), *permalink::from(raw(at["author"])), *permalink::from(raw(at["recipient"])),
-            at["n"].get<lane_number>(), *link::from(raw(at["previous"])), at["timeMs"].get<wall_ms>(), {}, {}, at["expiresMs"].get<wall_ms>()};
+    return {*cluster_id::from(raw(at["clusterId"])),
+            *permalink::from(raw(at["author"])),
+            *permalink::from(raw(at["recipient"])),
+            at["n"].get<lane_number>(),
+            *link::from(raw(at["previous"])),
+            at["timeMs"].get<wall_ms>(),
+            {},
+            {},
+            at["expiresMs"].get<wall_ms>()};
   }
 };
 
@@ -48,7 +55,9 @@ BOOST_AUTO_TEST_CASE(what_is_changed_or_moved_is_refused_by_name) {
 }
 
 BOOST_AUTO_TEST_CASE(no_byte_of_a_record_can_change) {
-  const auto holds = [cluster = place(all["place"]).cluster](const bytes& record) { return verify(parse_reader(record).value_or(reader_record{}), cluster); };
+  const auto holds = [cluster = place(all["place"]).cluster](const bytes& record) {
+    return verify(parse_reader(record).value_or(reader_record{}), cluster);
+  };
   auto record = raw(all["reader"]["record"]);
   BOOST_TEST(holds(record));
   for (auto& byte : record) {

@@ -15,7 +15,9 @@ BOOST_AUTO_TEST_CASE(every_node_hears_by_which_time_the_others_go_and_what_their
   w.run(2'000);
   w.nodes.at("b").running->machine_shows(wall_ms{value(world_noon) + w.now + hour});
   w.run(3'000);
-  const auto ahead = [&](wall_ms time) { return (static_cast<double>(value(time)) - static_cast<double>(value(world_noon) + w.now)) / 1'000; };
+  const auto ahead = [&](wall_ms time) {
+    return (static_cast<double>(value(time)) - static_cast<double>(value(world_noon) + w.now)) / 1'000;
+  };
   const auto heard = w.nodes.at("a").running->clocks(steady_ms{w.now});
   BOOST_TEST(heard.all == 3U);
   BOOST_REQUIRE_EQUAL(heard.others.size(), 2U);
@@ -26,7 +28,7 @@ BOOST_AUTO_TEST_CASE(every_node_hears_by_which_time_the_others_go_and_what_their
   w.cut("a");
   w.run(11'000);
   const auto alone = w.nodes.at("a").running->clocks(steady_ms{w.now});
-  BOOST_TEST(alone.all == 3U);  // they are not gone, and may say something else
+  BOOST_TEST(alone.all == 3U); // they are not gone, and may say something else
   BOOST_TEST(alone.others.empty());
 }
 

@@ -35,7 +35,7 @@ BOOST_AUTO_TEST_CASE(one_at_a_time_may_put_its_store_aside) {
   const auto damaged = w.followers();
   w.kill(damaged[0]);
   BOOST_TEST(w.ask(damaged[0]).has_value());
-  BOOST_TEST(w.ask(damaged[0]).has_value());  // its answer was lost
+  BOOST_TEST(w.ask(damaged[0]).has_value()); // its answer was lost
   // The other one is damaged, too, and asks before the first one is back.
   const auto second = w.ask(damaged[1]);
   BOOST_REQUIRE(!second);
@@ -112,11 +112,14 @@ BOOST_AUTO_TEST_CASE(damaged_log_records_come_back_from_another_node_and_only_th
   BOOST_TEST(!find_damaged_record("table inbox, key 00000000000000000009").has_value());
   BOOST_TEST(!find_damaged_record("table log, key 0000").has_value());
 
-  const auto from_other = [&](log_index index, log_index) -> result<bytes> { return *read_record(w.nodes.at(other).running->store().read(), index); };
-  const auto wrong = repair_records(options, hit, [&](log_index index, log_index) { return from_other(next(index), {}); });
+  const auto from_other = [&](log_index index, log_index) -> result<bytes> {
+    return *read_record(w.nodes.at(other).running->store().read(), index);
+  };
+  const auto wrong =
+      repair_records(options, hit, [&](log_index index, log_index) { return from_other(next(index), {}); });
   BOOST_TEST((wrong.error().code == ec::bad_signature));
   BOOST_TEST((repair_records(options, {last}, from_other).error().code == ec::not_found));
-  const auto done = repair_records(options, {hit[0]}, from_other);  // the others are met on the way
+  const auto done = repair_records(options, {hit[0]}, from_other); // the others are met on the way
   BOOST_REQUIRE_MESSAGE(done.has_value(), (done ? "" : render(done.error())));
   BOOST_TEST((*done == hit));
   w.start(damaged);

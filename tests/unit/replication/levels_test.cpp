@@ -8,7 +8,9 @@ namespace {
 using testing::note;
 using testing::replicator_world;
 
-std::uint32_t level_at(replicator_world& w, const std::string& node) { return w.nodes.at(node).running->cluster().level; }
+std::uint32_t level_at(replicator_world& w, const std::string& node) {
+  return w.nodes.at(node).running->cluster().level;
+}
 
 bool all_at(replicator_world& w, std::uint32_t level) {
   return std::all_of(w.nodes.begin(), w.nodes.end(), [&](const auto& each) {
@@ -39,7 +41,8 @@ bytes unknown_entry() {
 }
 
 bool alarmed(const replicator_world& w, std::string_view about) {
-  return std::any_of(w.alarms.begin(), w.alarms.end(), [&](const auto& each) { return each.find(about) != std::string::npos; });
+  return std::any_of(w.alarms.begin(), w.alarms.end(),
+                     [&](const auto& each) { return each.find(about) != std::string::npos; });
 }
 
 } // namespace
@@ -98,7 +101,7 @@ BOOST_AUTO_TEST_CASE(a_node_goes_back_to_the_older_release_until_the_level_has_r
     w.start("a");
     return find_format(w.nodes.at("a").running->store().read()).value();
   }();
-  BOOST_TEST(format.min_reader == 3U);  // what the older program looks at
+  BOOST_TEST(format.min_reader == 3U); // what the older program looks at
 }
 
 BOOST_AUTO_TEST_CASE(who_is_put_back_before_it_has_heard_of_the_rise_gets_nothing_and_is_named) {
@@ -133,9 +136,9 @@ BOOST_AUTO_TEST_CASE(a_leader_that_dies_with_the_rise_on_a_minority_leaves_a_clu
     const auto* said = std::get_if<peer::consensus>(&frame.what.body);
     const auto* append = said ? std::get_if<raft::append_entries>(&said->message) : nullptr;
     return append && std::any_of(append->entries.begin(), append->entries.end(), [](const raft::entry& each) {
-      return each.type == raft::entry_type::command &&
-             entry_kind_number(each.payload) == static_cast<std::uint16_t>(entry_kind::level_raised);
-    });
+             return each.type == raft::entry_type::command &&
+                    entry_kind_number(each.payload) == static_cast<std::uint16_t>(entry_kind::level_raised);
+           });
   };
   std::string proposer;
   w.lose = [&](const std::string& from, const outgoing_frame& frame) {
@@ -151,7 +154,7 @@ BOOST_AUTO_TEST_CASE(a_leader_that_dies_with_the_rise_on_a_minority_leaves_a_clu
   w.run(2'000);
   for (const auto& [name, node] : w.nodes)
     if (node.running)
-      BOOST_TEST(level_at(w, name) == 1);  // somebody is missing who has not been asked
+      BOOST_TEST(level_at(w, name) == 1); // somebody is missing who has not been asked
   w.start(proposer);
   BOOST_REQUIRE(w.run_until([&] { return all_at(w, 2); }, 10'000));
   w.check_agreement();
@@ -162,12 +165,14 @@ BOOST_AUTO_TEST_CASE(an_unknown_kind_of_entry_stops_nobody) {
   const auto leader = w.wait_for_leader();
   const auto follower = w.another(leader);
   const auto entry = unknown_entry();
-  BOOST_TEST((w.nodes.at(follower).running->propose({share(entry), false, false}, steady_ms{w.now}).error().code == ec::wrong_format));
+  BOOST_TEST((w.nodes.at(follower).running->propose({share(entry), false, false}, steady_ms{w.now}).error().code ==
+              ec::wrong_format));
 
   // From a follower of a later release.
   w.run(1'500);
   const auto last = w.nodes.at(leader).running->picture().last;
-  w.nodes.at(leader).running->receive(follower, {raft::server_id{}, {}, term{1}, peer::proposals{{{peer::forward_ticket{9}, false, entry}}}});
+  w.nodes.at(leader).running->receive(
+      follower, {raft::server_id{}, {}, term{1}, peer::proposals{{{peer::forward_ticket{9}, false, entry}}}});
   w.run(500);
   BOOST_TEST(value(w.nodes.at(leader).running->picture().last) == value(last));
 
@@ -180,8 +185,8 @@ BOOST_AUTO_TEST_CASE(an_unknown_kind_of_entry_stops_nobody) {
   append.prev_term = core.current_term();
   append.entries.push_back({core.current_term(), raft::entry_type::command, entry});
   const auto self = w.nodes.at(leader).running->picture().self;
-  w.nodes.at(follower).running->receive(leader, {self, w.nodes.at(follower).running->picture().self, core.current_term(),
-                                                 peer::consensus{std::move(append), {}}});
+  w.nodes.at(follower).running->receive(leader, {self, w.nodes.at(follower).running->picture().self,
+                                                 core.current_term(), peer::consensus{std::move(append), {}}});
   w.run(500);
   BOOST_TEST(alarmed(w, "which a newer release has written"));
   BOOST_TEST(value(w.nodes.at(follower).running->picture().last) == value(end));
@@ -198,7 +203,7 @@ BOOST_AUTO_TEST_CASE(members_tell_each_other_how_they_are_once_a_second) {
   };
   w.run(10'000);
   for (const auto& [name, count] : told)
-    BOOST_TEST((count >= 18 && count <= 22), name << " told " << count);  // to two others
+    BOOST_TEST((count >= 18 && count <= 22), name << " told " << count); // to two others
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -7,8 +7,8 @@ namespace {
 
 using testing::replicator_world;
 
-constexpr std::uint64_t low = 2ULL << 30;   ///< new messages are refused; what may use the reserve is not
-constexpr std::uint64_t full = 1ULL << 20;  ///< nothing goes any more
+constexpr std::uint64_t low = 2ULL << 30;  ///< new messages are refused; what may use the reserve is not
+constexpr std::uint64_t full = 1ULL << 20; ///< nothing goes any more
 
 std::string told(const testing::world_answer* answer) {
   return answer == nullptr ? "nothing" : answer->outcome ? "written" : std::string{name(answer->outcome.error().code)};
@@ -119,7 +119,8 @@ BOOST_AUTO_TEST_CASE(what_is_refused_never_stands_and_what_is_answered_does_what
       const auto what = told(&each);
       const auto times = notes[each.note];
       const bool is_true = what == "written" ? times > 0 : what == "unknown_outcome" || times == 0;
-      BOOST_TEST(is_true, "seed " << seed << ", note " << each.note << ": " << what << ", and it stands " << times << " times");
+      BOOST_TEST(is_true,
+                 "seed " << seed << ", note " << each.note << ": " << what << ", and it stands " << times << " times");
       BOOST_TEST((times <= 1 || each.note % 2 == 0), "seed " << seed << ": note " << each.note << " is doubled");
       ++(what == "written" ? written : what == "unknown_outcome" ? unknown : refused);
     }

@@ -12,14 +12,16 @@ constexpr std::uint64_t gib = 1ULL << 30;
 /// A world in which a test says how much room each node has.
 struct roomy_world : replicator_world {
   explicit roomy_world(std::uint64_t seed, std::vector<std::string> founders = {"a", "b", "c"})
-    : replicator_world{seed, std::move(founders)} {
+      : replicator_world{seed, std::move(founders)} {
     for (auto& [name, node] : nodes) {
       kill(name);
-      node.options.store.measure = [this, n = name] { return space{gib, 0, 100 * gib, free.contains(n) ? free[n] : 50 * gib}; };
+      node.options.store.measure = [this, n = name] {
+        return space{gib, 0, 100 * gib, free.contains(n) ? free[n] : 50 * gib};
+      };
       start(name);
     }
     wait_for_leader();
-    run(1'500);  // everybody has told how it is
+    run(1'500); // everybody has told how it is
   }
   std::map<std::string, std::uint64_t> free;
 
@@ -43,7 +45,7 @@ BOOST_AUTO_TEST_CASE(a_follower_whose_map_is_full_stays_a_member_and_catches_up_
   w.kill(small);
   auto& options = w.nodes.at(small).options.store;
   options.map_bytes = 4 << 20;
-  options.measure = nullptr;  // what LMDB says
+  options.measure = nullptr; // what LMDB says
   w.start(small);
   w.run(1'500);
   std::uint64_t number = 0;
@@ -59,7 +61,8 @@ BOOST_AUTO_TEST_CASE(a_follower_whose_map_is_full_stays_a_member_and_catches_up_
   BOOST_TEST(value(held.last) > 20U);
   BOOST_TEST(value(held.last) < 300U);
 
-  // It comes back as it was, and votes. With one of the others gone its vote makes a leader, who says why nothing can be written.
+  // It comes back as it was, and votes. With one of the others gone its vote makes a leader, who says why nothing can
+  // be written.
   w.kill(small);
   w.start(small);
   w.run(1'500);
@@ -93,7 +96,7 @@ BOOST_AUTO_TEST_CASE(the_leader_refuses_by_name_before_a_majority_is_full) {
     if (name != leader)
       others.push_back(name);
   BOOST_TEST((w.told(leader, 1) == ec::ok));
-  w.free[others[0]] = 4 * gib;  // below 5 %: one of three
+  w.free[others[0]] = 4 * gib; // below 5 %: one of three
   w.run(1'500);
   BOOST_TEST((w.room(others[0]) == peer::room::low));
   BOOST_TEST((w.told(leader, 2) == ec::ok));

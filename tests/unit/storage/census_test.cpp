@@ -40,17 +40,18 @@ BOOST_AUTO_TEST_CASE(a_change_waits_if_it_leaves_a_file_without_a_majority_and_m
     bool waits;
   };
   for (const auto& each : std::initializer_list<example>{
-         {"abc", "", "abcD", "abcd", false},  // three of four
-         {"ab", "", "abcD", "abcd", true},
-         {"abc", "", "abcd", "bcd", false},
-         {"ab", "", "abcd", "bcd", true},
-         {"bcd", "ae", "abcde", "bcde", false},
-         {"", "c", "abc", "ab", true},        // the node that does not answer may have the last copy
-         {"", "", "abc", "ab", false},        // the file is lost either way
-         {"", "", "abcD", "abcd", false},
-         {"d", "", "abcD", "abc", true},      // a standby has the last copy
-         {"a", "", "aB", "ab", true}})
-    BOOST_TEST(one_file(each.holders, each.silent).objection(members(each.before), members(each.after), "").empty() != each.waits,
+           {"abc", "", "abcD", "abcd", false}, // three of four
+           {"ab", "", "abcD", "abcd", true},
+           {"abc", "", "abcd", "bcd", false},
+           {"ab", "", "abcd", "bcd", true},
+           {"bcd", "ae", "abcde", "bcde", false},
+           {"", "c", "abc", "ab", true}, // the node that does not answer may have the last copy
+           {"", "", "abc", "ab", false}, // the file is lost either way
+           {"", "", "abcD", "abcd", false},
+           {"d", "", "abcD", "abc", true}, // a standby has the last copy
+           {"a", "", "aB", "ab", true}})
+    BOOST_TEST(one_file(each.holders, each.silent).objection(members(each.before), members(each.after), "").empty() !=
+                   each.waits,
                each.holders << ": " << each.before << " to " << each.after);
 }
 

@@ -31,7 +31,9 @@ const std::vector<table_ref> both{alpha, beta};
 enum class found : int { nothing = 0, damage = 1, wrong = 2, hidden = 3 };
 
 std::string key_of(int n) { return "key " + std::to_string(n * 7'919 % 100'000); }
-std::string value_of(int n) { return std::string(static_cast<std::size_t>(n * 37 % 300), static_cast<char>('a' + n % 26)) + std::to_string(n); }
+std::string value_of(int n) {
+  return std::string(static_cast<std::size_t>(n * 37 % 300), static_cast<char>('a' + n % 26)) + std::to_string(n);
+}
 constexpr int rows = 600;
 
 /// Reads everything that was written, and beside it.
@@ -63,7 +65,7 @@ BOOST_AUTO_TEST_CASE(no_flipped_bit_changes_or_hides_a_row) {
   {
     auto env = environment::open({.directory = scratch.path(), .map_bytes = 64 << 20}, both);
     BOOST_REQUIRE(env.has_value());
-    for (int from = 0; from < rows; from += 100) {  // pages of earlier transactions are free now
+    for (int from = 0; from < rows; from += 100) { // pages of earlier transactions are free now
       auto txn = (*env)->write();
       for (int n = from; n < from + 100; ++n)
         txn.put(n % 2 ? alpha : beta, as_bytes(key_of(n)), as_bytes(value_of(n)));
@@ -91,8 +93,10 @@ BOOST_AUTO_TEST_CASE(no_flipped_bit_changes_or_hides_a_row) {
     ::waitpid(pid, &status, 0);
     const int outcome = WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
     ++outcomes[outcome];
-    BOOST_TEST((outcome == static_cast<int>(found::nothing) || outcome == static_cast<int>(found::damage) || outcome == 71),
-               "bit " << (whole ^ spoilt) << " of byte " << at << " (page " << at / 4096 << ", " << at % 4096 << "): " << outcome);
+    BOOST_TEST(
+        (outcome == static_cast<int>(found::nothing) || outcome == static_cast<int>(found::damage) || outcome == 71),
+        "bit " << (whole ^ spoilt) << " of byte " << at << " (page " << at / 4096 << ", " << at % 4096
+               << "): " << outcome);
     BOOST_REQUIRE(::pwrite(file, &whole, 1, at) == 1);
   }
   ::close(file);
@@ -101,7 +105,8 @@ BOOST_AUTO_TEST_CASE(no_flipped_bit_changes_or_hides_a_row) {
   BOOST_TEST(outcomes[static_cast<int>(found::damage)] > flips / 10);
 }
 
-/// The last row of an inbox gives the next position: a wrong one makes this node's state another than that of its peers.
+/// The last row of an inbox gives the next position: a wrong one makes this node's state another than that of its
+/// peers.
 BOOST_AUTO_TEST_CASE(no_search_is_led_past_a_row_whose_key_was_hit) {
   for (const char hit : {'0', 'z'}) {
     const scratch_directory scratch;
@@ -156,8 +161,9 @@ BOOST_AUTO_TEST_CASE(a_patrol_reads_every_row_and_names_the_one_that_is_damaged)
   auto env = environment::open(how, tables);
   BOOST_REQUIRE(env.has_value());
   patrol spoilt{**env};
-  BOOST_CHECK_EXCEPTION(while (!spoilt.next().pass_done) {}, storage_failure, [](const storage_failure& why) {
-    return is_damage(why.code()) && std::string_view{why.what()}.find(to_hex(as_bytes("victim"))) != std::string_view::npos;
+  BOOST_CHECK_EXCEPTION(while (!spoilt.next().pass_done){}, storage_failure, [](const storage_failure& why) {
+    return is_damage(why.code()) &&
+           std::string_view{why.what()}.find(to_hex(as_bytes("victim"))) != std::string_view::npos;
   });
 }
 
@@ -180,7 +186,7 @@ BOOST_AUTO_TEST_CASE(a_process_begins_anew_while_it_is_starting_threads) {
       std::atomic<int> started{0};
       std::thread{[&] {
         for (;;)
-          std::thread{[&] { ++started; }}.join();  // a refusal ends the process by a signal
+          std::thread{[&] { ++started; }}.join(); // a refusal ends the process by a signal
       }}.detach();
       while (started < 20)
         std::this_thread::yield();

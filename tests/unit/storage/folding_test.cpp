@@ -1,7 +1,7 @@
 // Which records are folded, what is still proved and served then, and what `signet verify` makes of a beginning.
-#include "storage/snapshot/tidying.hpp"
 #include "storage/retention/folded_runs.hpp"
 #include "storage/seals/proofs.hpp"
+#include "storage/snapshot/tidying.hpp"
 #include "storage/views/quota.hpp"
 #include "tests/support/bot_turns.hpp"
 #include "tests/support/forgetting_world.hpp"
@@ -53,7 +53,9 @@ struct folding_world : forgetting_world {
   bool holds(std::string_view text) {
     bool out = false;
     for (const auto where : all_tables())
-      txn().scan(where, {}, [&](const row& found) { return !(out = out || as_text(found.value).find(text) != std::string_view::npos); });
+      txn().scan(where, {}, [&](const row& found) {
+        return !(out = out || as_text(found.value).find(text) != std::string_view::npos);
+      });
     return out;
   }
   /// Bob becomes a bot.
@@ -62,7 +64,10 @@ struct folding_world : forgetting_world {
     apply(bot_deployed_entry(deployment_of(bob.version, "desk")));
     apply(bot_started_entry(bob.id()));
   }
-  void take(const bot_turn& turn) { BOOST_TEST(name(apply(bot_committed_entry(bob.id(), find_bot(txn(), bob.id())->epoch, {&turn, 1}, {})).code) == "ok"); }
+  void take(const bot_turn& turn) {
+    BOOST_TEST(name(apply(bot_committed_entry(bob.id(), find_bot(txn(), bob.id())->epoch, {&turn, 1}, {})).code) ==
+               "ok");
+  }
   /// A bot writes to Bob, to many, and to Bob again, in one turn.
   log_index send_to_many(person& bot, std::vector<permalink> people) {
     apply(bot_deployed_entry(deployment_of(bot.version, "crier")));
@@ -72,7 +77,8 @@ struct folding_world : forgetting_world {
     auto turn = turn_of(alice.id(), value(position), message_at(position), 3);
     std::ranges::sort(people);
     turn.audiences = {{1, people}};
-    const auto sent = must(make_batch(bot.sign, std::array{draft(bot, bob.id()), draft(bot, to_many, "for many"), draft(bot, bob.id())}, bot.tails));
+    const auto sent = must(make_batch(
+        bot.sign, std::array{draft(bot, bob.id()), draft(bot, to_many, "for many"), draft(bot, bob.id())}, bot.tails));
     BOOST_TEST(apply(bot_committed_entry(bot.id(), epoch, {&turn, 1}, sent.serialised)).all_good());
     return index();
   }
@@ -98,7 +104,7 @@ BOOST_AUTO_TEST_CASE(without_a_rule_logins_and_acknowledgements_go_after_90_days
   age(8 * day_s);
   BOOST_TEST((!stands(login) && !stands(acknowledged) && stands(message)));
   BOOST_TEST(!find_newest_event(txn(), security_kind::login_ok));
-  rule({.read = 100 * day_s});  // its acknowledgement still counts, from its day on
+  rule({.read = 100 * day_s}); // its acknowledgement still counts, from its day on
   age(2 * day_s);
   BOOST_TEST(inbox() == "mm");
   age(2 * day_s);
@@ -114,7 +120,9 @@ BOOST_AUTO_TEST_CASE(rows_and_mail_stay_while_they_are_in_use_and_go_one_by_one)
   send();
   auto turn = turn_of(alice.id(), 1, message_at(inbox_position{1}));
   turn.mail = {{bob.id(), "day/1", {}, text("first mail")}, {bob.id(), "day/1", {.about = guest}, text("guest mail")}};
-  turn.rows = {{"t/1", {}, {false, text("old row")}}, {"t/2", guest, {false, text("guest row")}}, {"t/3", {}, {false, text("lasting row")}}};
+  turn.rows = {{"t/1", {}, {false, text("old row")}},
+               {"t/2", guest, {false, text("guest row")}},
+               {"t/3", {}, {false, text("lasting row")}}};
   take(turn);
   bot_cause mail;
   mail.what = bot_cause::kind::mail;
@@ -128,7 +136,8 @@ BOOST_AUTO_TEST_CASE(rows_and_mail_stay_while_they_are_in_use_and_go_one_by_one)
   take(turn);
   want({.what = kind::person, .who = guest});
   wait(2);
-  BOOST_TEST((!holds("first mail") && !holds("old row") && !holds("guest ") && holds("lasting row") && holds("new row")));
+  BOOST_TEST(
+      (!holds("first mail") && !holds("old row") && !holds("guest ") && holds("lasting row") && holds("new row")));
   BOOST_TEST(verified() == "clean");
 }
 
@@ -137,7 +146,8 @@ BOOST_AUTO_TEST_CASE(a_message_to_many_goes_when_the_last_inbox_lets_go_and_leav
   const auto guest = join().id();
   for (int i = 0; i < 20; ++i)
     send_to_many(bot, {alice.id(), bob.id(), guest, bot.id(), random_id<permalink>(random)});
-  BOOST_TEST((inbox() == std::string(60, 'm') && value(read_inbox_head(txn(), guest)) == 20 && value(read_inbox_head(txn(), bot.id())) == 20));
+  BOOST_TEST((inbox() == std::string(60, 'm') && value(read_inbox_head(txn(), guest)) == 20 &&
+              value(read_inbox_head(txn(), bot.id())) == 20));
   BOOST_TEST(name(apply(batch_entry(batch(alice, to_many).serialised)).outcomes.at(0).code) == "not_for_here");
   rule({.read = 1, .turns = 1, .records = 1});
   acknowledge(bob.device(), 60);
@@ -225,7 +235,7 @@ BOOST_AUTO_TEST_CASE(whatever_goes_in_whichever_order_readers_can_follow_the_lan
   for (const auto& again : {sent[0].second, batch(alice, bob.id(), 1, "another first one")})
     BOOST_TEST(name(apply(batch_entry(again.serialised)).outcomes.at(0).code) == "duplicate");
   stored_tree tree;
-  for (const auto at : {sent[0].first, log_index{}})  // with not_found a client would send it again without end
+  for (const auto at : {sent[0].first, log_index{}}) // with not_found a client would send it again without end
     BOOST_TEST(name(find_seal(txn(), tree, alice.id(), {at, {}}).error()) == "folded");
   const auto waiting = read_person(txn(), bob.id()).waiting_bytes;
   want({.what = kind::inbox, .who = bob.id(), .device = bob.device(), .place = 119});
@@ -274,20 +284,26 @@ BOOST_AUTO_TEST_CASE(verify_finds_what_was_changed_before_the_beginning) {
     return [later](folding_world& in, log_index at) {
       const auto record = event_log::find_linked(in.txn(), at).value();
       husk_parts parts{{0}};
-      in.replace(at, make_husk(aligned_bytes{record.record.payload}.view(), record.hash, log_index{value(read_beginning(in.txn()).index) + later}, parts).value());
+      in.replace(at, make_husk(aligned_bytes{record.record.payload}.view(), record.hash,
+                               log_index{value(read_beginning(in.txn()).index) + later}, parts)
+                         .value());
     };
   };
   const deed ban = [](folding_world& in, log_index) { erase<table::people>(in.txn(), {in.alice.id()}); };
   const std::vector<std::pair<deed, std::string>> all{
-    {ban, "digest"},
-    {[](folding_world& in, log_index) { put<table::bot_states>(in.txn(), {in.bob.id(), in.alice.id()}, {{false, bytes(9)}}); }, "digest"},
-    {[](folding_world& in, log_index at) { erase<table::log>(in.txn(), {at}); }, "missing"},
-    {husk_by(0), "digest"},
-    {husk_by(1), "no entry has let go"},
-    {[&](folding_world& in, log_index at) {
-       ban(in, at);
-       put_beginning(in.txn(), surveyed(in.txn(), read_beginning(in.txn()).index));
-     }, "another beginning"}};
+      {ban, "digest"},
+      {[](folding_world& in, log_index) {
+         put<table::bot_states>(in.txn(), {in.bob.id(), in.alice.id()}, {{false, bytes(9)}});
+       },
+       "digest"},
+      {[](folding_world& in, log_index at) { erase<table::log>(in.txn(), {at}); }, "missing"},
+      {husk_by(0), "digest"},
+      {husk_by(1), "no entry has let go"},
+      {[&](folding_world& in, log_index at) {
+         ban(in, at);
+         put_beginning(in.txn(), surveyed(in.txn(), read_beginning(in.txn()).index));
+       },
+       "another beginning"}};
   for (const auto& [change, found] : all) {
     folding_world in;
     in.deploy();

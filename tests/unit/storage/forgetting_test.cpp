@@ -1,10 +1,10 @@
 // What goes when, what stays, and what `signet verify` makes of it.
 #include "actors/clock/sure_clock.hpp"
 #include "messages/util/spans.hpp"
+#include "storage/lmdb/packing.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/retention/husking.hpp"
 #include "storage/retention/steps.hpp"
-#include "storage/lmdb/packing.hpp"
 #include "storage/verification/verify.hpp"
 #include "storage/views/quota.hpp"
 #include "tests/support/forgetting_world.hpp"
@@ -125,7 +125,9 @@ BOOST_AUTO_TEST_CASE(verify_finds_contents_that_somebody_put_back) {
 BOOST_AUTO_TEST_CASE(husks_do_not_depend_on_the_order_and_damaged_ones_are_read_without_harm) {
   for (int round = 0; round < 200; ++round) {
     const auto whole = read_past(txn(), send(6));
-    const auto husk_of = [](bytes_view from, husk_parts parts) { return make_husk(from, {}, log_index{9}, parts).value_or(to_bytes(from)); };
+    const auto husk_of = [](bytes_view from, husk_parts parts) {
+      return make_husk(from, {}, log_index{9}, parts).value_or(to_bytes(from));
+    };
     const auto one = static_cast<std::uint16_t>(random.below(6)), other = static_cast<std::uint16_t>(random.below(6));
     const auto husk = husk_of(whole.raw.view(), {{one, other}});
     BOOST_REQUIRE(husk == husk_of(husk_of(whole.raw.view(), {{other}}), {{one}}));
@@ -144,10 +146,11 @@ BOOST_AUTO_TEST_CASE(packed_rows_come_back_byte_for_byte) {
   const auto room_for = [&](std::size_t size) { return (room = bytes(size)).data(); };
   for (int round = 0; round < 2'000; ++round) {
     bytes row(random.below(round % 10 == 0 ? 9'000 : 100)), packed;
-    std::ranges::generate(row, [&, range = 1 + random.below(20)] { return static_cast<std::uint8_t>(random.below(range)); });
+    std::ranges::generate(row,
+                          [&, range = 1 + random.below(20)] { return static_cast<std::uint8_t>(random.below(range)); });
     append_packed(packed, row);
     BOOST_REQUIRE(to_bytes(unpack(packed, room_for).value()) == row);
-    BOOST_REQUIRE(unpack(row, room_for).value_or(bytes_view{}).size() <= UINT16_MAX);  // whatever it is given
+    BOOST_REQUIRE(unpack(row, room_for).value_or(bytes_view{}).size() <= UINT16_MAX); // whatever it is given
   }
 }
 
@@ -156,7 +159,7 @@ BOOST_AUTO_TEST_CASE(a_single_message_takes_less_than_1000_bytes) {
   const auto before = used();
   for (std::uint64_t n = 1; n <= 2'000; ++n) {
     apply(batch_entry(batch(alice, bob.id(), 1, std::string(256, 'x')).serialised));
-    if (n % 2 == 0)  // a node gathers them
+    if (n % 2 == 0) // a node gathers them
       acknowledge(bob.device(), n);
   }
   BOOST_TEST((used() - before) / 2'000 < 1'000U);
@@ -188,8 +191,9 @@ BOOST_AUTO_TEST_CASE(spans_as_people_type_them) {
 
 BOOST_AUTO_TEST_CASE(entries_of_level_3_are_read_at_their_full_length_and_wait_for_their_level) {
   const auto link = batch(alice, bob.id()).links[0];
-  const std::array entries{copies_found_entry({{}, std::vector(deletions_per_entry_max, message_copy{.link = link, .author = alice.id()})}),
-                           erasures_restored_entry(std::vector(deletions_per_entry_max, erasure{erasure::kind::message, alice.id(), link}))};
+  const std::array entries{
+      copies_found_entry({{}, std::vector(deletions_per_entry_max, message_copy{.link = link, .author = alice.id()})}),
+      erasures_restored_entry(std::vector(deletions_per_entry_max, erasure{erasure::kind::message, alice.id(), link}))};
   for (const auto& entry : entries)
     BOOST_TEST(name(apply(entry).code) != "ok");
   apply(level_raised_entry(3));

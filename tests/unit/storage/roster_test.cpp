@@ -18,10 +18,18 @@ struct roster_world : testing::view_world {
 
   void raise() { apply(level_raised_entry(2)); }
   void decide(const roster_change& what) { BOOST_TEST((apply(roster_changed_entry(what)).code == ec::ok)); }
-  std::string_view send(const built_batch& what) { return name(apply(batch_entry(what.serialised)).outcomes.back().code); }
-  void acknowledge(std::uint64_t position) { apply(cursors_entry(std::array{cursor_moved{bob.id(), bob.device(), inbox_position{position}}})); }
+  std::string_view send(const built_batch& what) {
+    return name(apply(batch_entry(what.serialised)).outcomes.back().code);
+  }
+  void acknowledge(std::uint64_t position) {
+    apply(cursors_entry(std::array{cursor_moved{bob.id(), bob.device(), inbox_position{position}}}));
+  }
   std::string_view log_in(const person& who) {
-    return name(apply(session_opened_entry({{who.id(), who.device(), "c"}, wall_ms{value(now) + 60'000}, {}, to_bytes(who.version.serialised())})).code);
+    return name(
+        apply(
+            session_opened_entry(
+                {{who.id(), who.device(), "c"}, wall_ms{value(now) + 60'000}, {}, to_bytes(who.version.serialised())}))
+            .code);
   }
 };
 
@@ -89,7 +97,8 @@ BOOST_AUTO_TEST_CASE(vouchers_are_renewed_for_members_and_end_for_others) {
   };
   BOOST_TEST(vouch("a", alice, {"b"}) == 0U);
   raise();
-  BOOST_TEST(vouch("a", alice, {"b"}) + vouch("b", bob, {"a"}) + vouch("a", alice, {"b"}) + vouch("b", bob, {"a"}) == 4U);
+  BOOST_TEST(vouch("a", alice, {"b"}) + vouch("b", bob, {"a"}) + vouch("a", alice, {"b"}) + vouch("b", bob, {"a"}) ==
+             4U);
   now = wall_ms{value(now) + 31 * day_ms};
   BOOST_TEST(vouch("a", alice, {"b"}) + vouch("b", bob, {}) == 1U);
   auto left = read_vouchers(txn(), wall_ms{value(now) + 60 * day_ms});

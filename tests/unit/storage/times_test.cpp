@@ -19,11 +19,13 @@ BOOST_AUTO_TEST_SUITE(times_of_the_log)
 
 BOOST_AUTO_TEST_CASE(the_log_knows_the_times_that_its_entries_say) {
   view_world w;
-  const auto knows = [&](std::uint64_t after, std::uint64_t until) { return knows_time(w.txn(), wall_ms{after}, wall_ms{until}); };
+  const auto knows = [&](std::uint64_t after, std::uint64_t until) {
+    return knows_time(w.txn(), wall_ms{after}, wall_ms{until});
+  };
   BOOST_TEST(!knows(0, ~std::uint64_t{0}));
   for (std::uint64_t time = 1'000; time <= 5'000; time += 100) {
     w.apply_at(something(), wall_ms{time});
-    w.pass();  // has no time
+    w.pass(); // has no time
   }
   for (int i = 0; i < 5; ++i)
     w.apply_at(something(), wall_ms{9'000});

@@ -25,8 +25,12 @@ SIGNET_BOT(stranger) {
 
 namespace {
 
-std::string wish(int slot, const std::string& more = "") { return R"({"day":"2024-01-05","slot":)" + std::to_string(slot) + more + "}"; }
-void is_refused(person& who, const std::string& sentence) { check(has(std::string{who.got_message().text()}, sentence), "not refused: " + sentence); }
+std::string wish(int slot, const std::string& more = "") {
+  return R"({"day":"2024-01-05","slot":)" + std::to_string(slot) + more + "}";
+}
+void is_refused(person& who, const std::string& sentence) {
+  check(has(std::string{who.got_message().text()}, sentence), "not refused: " + sentence);
+}
 
 } // namespace
 
@@ -46,8 +50,10 @@ BOOST_AUTO_TEST_CASE(of_24_who_want_one_slot_one_gets_it) {
     winners.insert(booked[0]->name());
     booked[0]->sends("Move", R"({"from":)" + wish(3) + R"(,"to":)" + wish(4) + "}");
     booked[0]->got("Booked: 2024-01-05, slot 4");
-    check(w.rows<clinic::Visit>("day", "2024-01-05", "slots").size() == 2 && w.rows<clinic::Visit>("day", "2024-01-05", "waiting").size() == 22 &&
-          w.state<clinic::Day>("day", "2024-01-05")->getTickets() == 23, "the first who waited has not moved up");
+    check(w.rows<clinic::Visit>("day", "2024-01-05", "slots").size() == 2 &&
+              w.rows<clinic::Visit>("day", "2024-01-05", "waiting").size() == 22 &&
+              w.state<clinic::Day>("day", "2024-01-05")->getTickets() == 23,
+          "the first who waited has not moved up");
   });
   BOOST_TEST(winners.size() > 3U);
 }
@@ -58,9 +64,13 @@ BOOST_AUTO_TEST_CASE(the_clinic_refuses_reminds_and_knows_its_staff) {
   alice.sends("Book", wish(0));
   alice.got("Booked: 2024-01-05, slot 0");
   for (const auto& [type, body, sentence] : std::vector<std::array<std::string, 3>>{
-         {"Book", wish(0), "is taken"}, {"Book", wish(40), "Name a day"}, {"Book", R"({"day":"2024-02-30"})", "Name a day"},
-         {"Book", R"({"day":"2023-01-01"})", "is over"}, {"Cancel", wish(0), "not yours"}, {"Agenda", wish(0), "for staff"},
-         {"Move", R"({"from":)" + wish(0) + R"(,"to":)" + wish(1) + "}", "not yours"}}) {
+           {"Book", wish(0), "is taken"},
+           {"Book", wish(40), "Name a day"},
+           {"Book", R"({"day":"2024-02-30"})", "Name a day"},
+           {"Book", R"({"day":"2023-01-01"})", "is over"},
+           {"Cancel", wish(0), "not yours"},
+           {"Agenda", wish(0), "for staff"},
+           {"Move", R"({"from":)" + wish(0) + R"(,"to":)" + wish(1) + "}", "not yours"}}) {
     bob.sends(type, body);
     is_refused(bob, sentence);
   }
@@ -109,7 +119,8 @@ BOOST_AUTO_TEST_CASE(everybody_is_served_after_an_hour_of_outage) {
   for (int i = 0; i < 100; ++i)
     w.user(std::to_string(i)).sends(i < 3 ? "fail bug" : "http https://service.invalid");
   BOOST_TEST(w.dead_letters().size() == 3U);
-  BOOST_TEST(has(failure_of([&] { w.user("9").got("200 fine"); }), "\"200 fine\" of juggler, and nothing has come; it waits for a service"));
+  BOOST_TEST(has(failure_of([&] { w.user("9").got("200 fine"); }),
+                 "\"200 fine\" of juggler, and nothing has come; it waits for a service"));
   w.advance(61min);
   for (int i = 0; i < 100; ++i)
     w.user(std::to_string(i)).got(i < 3 ? "sorry" : "200 fine");
@@ -141,7 +152,8 @@ BOOST_AUTO_TEST_CASE(files_and_objects) {
 }
 
 BOOST_AUTO_TEST_CASE(keys_sort_as_their_parts_do) {
-  const std::vector<bots::typed_key> rising{{"", 1}, {"a", INT64_MIN}, {"a", -1}, {"a", 0}, {"a", 9}, {"a", 10}, {"a", UINT64_MAX}, {"a b", 0}, {"ä", 0}};
+  const std::vector<bots::typed_key> rising{{"", 1},   {"a", INT64_MIN},  {"a", -1},  {"a", 0}, {"a", 9},
+                                            {"a", 10}, {"a", UINT64_MAX}, {"a b", 0}, {"ä", 0}};
   BOOST_TEST(std::ranges::is_sorted(rising, {}, &bots::typed_key::encoded));
   for (const auto& key : rising)
     BOOST_TEST((bots::typed_key::decode(key.encoded()) == key));
@@ -159,7 +171,7 @@ BOOST_AUTO_TEST_CASE(a_dialogue_keeps_neither_the_id_of_a_request_nor_a_setting)
   request.config = {{"token", "hush"}};
   auto again = run_turn(juggler_program(), request);
   BOOST_TEST((again.state == first.state.value()));
-  again.state->data.at(as_text(again.state->data).find("\"id\":0") + 5) = '7';  // as the first release wrote it
+  again.state->data.at(as_text(again.state->data).find("\"id\":0") + 5) = '7'; // as the first release wrote it
   BOOST_TEST((bots::without_request_ids(again).state == first.state));
 }
 

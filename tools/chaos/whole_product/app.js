@@ -5,37 +5,41 @@ import { Signet, fileAt } from '../../../clients/javascript/src/node.js'
 const say = (what) => console.log(JSON.stringify(what))
 const me = await Signet.open({ ...JSON.parse(process.argv[2]), timeoutMs: 0 })
 
-async function contentsOf (file) {
+async function contentsOf(file) {
   try {
     return { file: Buffer.from(await (await file.blob()).arrayBuffer()).toString('base64') }
   } catch (error) {
     if (error.code === 'not_found') return { file: null }
-    throw error  // the message comes again
+    throw error // the message comes again
   }
 }
 
 me.on('error', ({ code, message }) => say({ event: 'error', code, message }))
-me.on('clear', () => {})  // expected for bots
-me.on('message', async ({ text, toMany, file, type }) => say({ event: 'message', text, type, toMany, ...file && await contentsOf(file) }))
+me.on('clear', () => {}) // expected for bots
+me.on('message', async ({ text, toMany, file, type }) =>
+  say({ event: 'message', text, type, toMany, ...(file && (await contentsOf(file))) })
+)
 
 const commands = {
-  async send ({ to, text, file, expires, ...options }) {
+  async send({ to, text, file, expires, ...options }) {
     if (expires) options.expires = new Date(expires * 1000)
-    const { index, link } = await (file ? me.send(to, await fileAt(file), { ...options, text }) : me.send(to, text, options))
+    const { index, link } = await (file
+      ? me.send(to, await fileAt(file), { ...options, text })
+      : me.send(to, text, options))
     return { index, link }
   },
-  async write ({ to, text, object }) {
-    const latest = object && await me.latest(object)
+  async write({ to, text, object }) {
+    const latest = object && (await me.latest(object))
     const { index, link, version } = await me.send(to, text, { version: me.nextVersion(latest?.newest) })
     return { index, link, object: version.permalink }
   },
-  async latest ({ object, index }) {
+  async latest({ object, index }) {
     return { text: (await me.latest(object, { index }))?.text ?? '' }
   },
-  async erase (place) {
+  async erase(place) {
     await me.erase(place)
   },
-  async connected () {
+  async connected() {
     await me.lookup(me.permalink)
     return { permalink: me.permalink }
   }
@@ -43,7 +47,10 @@ const commands = {
 
 for await (const line of createInterface({ input: process.stdin })) {
   const { id, command, ...how } = JSON.parse(line)
-  commands[command](how).then((answer) => say({ id, ...answer }), (error) => say({ id, error: error.code ?? String(error) }))
+  commands[command](how).then(
+    (answer) => say({ id, ...answer }),
+    (error) => say({ id, error: error.code ?? String(error) })
+  )
 }
 await me.close()
 process.exit(0)

@@ -8,7 +8,7 @@ import typing
 
 import signet_bot
 
-SEQUENCE, IS_BROKEN, SERVICE = json.loads('''SETTINGS''')
+SEQUENCE, IS_BROKEN, SERVICE = json.loads("""SETTINGS""")
 ACCOUNTS, TELLERS = 4, 3
 # The previous release has neither journals nor impersonal mail, and its deadlines abandon a callee.
 HAS_JOURNALS = hasattr(signet_bot, "CONTRACT_OF_JOURNALS")
@@ -28,7 +28,13 @@ async def audit(c: signet_bot.Context) -> None:
     for key in range(TELLERS):
         await c.call("teller", key, "wait")
     books = [json.loads(await c.call("account", key, "books")) for key in range(ACCOUNTS)]
-    c.reply(c.text + " " + json.dumps({"gained": sum(each["gained"] for each in books), "debits": [id for each in books for id in each["debits"]]}))
+    c.reply(
+        c.text
+        + " "
+        + json.dumps(
+            {"gained": sum(each["gained"] for each in books), "debits": [id for each in books for id in each["debits"]]}
+        )
+    )
 
 
 @teller.on("Transfer")
@@ -37,7 +43,14 @@ async def transfer(c: signet_bot.Context) -> None:
     if SEQUENCE == 2:
         await c.call("account", wish["from"], "check", **MAIL)
     try:
-        await c.call("account", wish["from"], wish, type="Debit", within_ms=wish["within_ms"] if HAS_JOURNALS else 24 * signet_bot.HOUR_MS, **MAIL)
+        await c.call(
+            "account",
+            wish["from"],
+            wish,
+            type="Debit",
+            within_ms=wish["within_ms"] if HAS_JOURNALS else 24 * signet_bot.HOUR_MS,
+            **MAIL,
+        )
     except signet_bot.CallFailed:  # a debit that is late may still count
         c.tell("account", wish["from"], wish, type="Undo", **MAIL)
         return
@@ -66,7 +79,9 @@ def debit(c: signet_bot.Context) -> None:
 
 
 teller.on("text")(lambda c: None)
-account.on("text")(lambda c: c.reply(json.dumps(c.state or {"gained": 0, "debits": []}) if c.text == "books" else "fine"))
+account.on("text")(
+    lambda c: c.reply(json.dumps(c.state or {"gained": 0, "debits": []}) if c.text == "books" else "fine")
+)
 account.on("Credit")(lambda c: book(c, c.object()["amount"]))
 account.on("Undo")(lambda c: book(c, c.object()["amount"] * (c.object()["id"] in (c.state or {}).get("debits", ()))))
 

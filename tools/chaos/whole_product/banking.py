@@ -16,7 +16,9 @@ class Bank:
     def __init__(self, world: World) -> None:
         self.world = world
         self.ids = itertools.count(1)
-        self.keys: dict[int, set[tuple[str, str]]] = collections.defaultdict(set)  # transfer -> its call paths, with their idempotency keys
+        self.keys: dict[int, set[tuple[str, str]]] = collections.defaultdict(
+            set
+        )  # transfer -> its call paths, with their idempotency keys
         self.paid_at: dict[int, float] = {}
         self.is_of_older_release = False
         bank = self
@@ -26,7 +28,9 @@ class Bank:
                 if len(words := self.rfile.readline().decode().split()) == 3:
                     self.wfile.write(b"+" if bank.take_fee(int(words[0]), words[1], words[2]) else b"-")
 
-        with socket.socket(type=socket.SOCK_DGRAM) as probe:  # sends nothing; it finds the address at which the nodes reach this process
+        with socket.socket(
+            type=socket.SOCK_DGRAM
+        ) as probe:  # sends nothing; it finds the address at which the nodes reach this process
             probe.connect(world.cluster.nodes[0].address)
             self.service = socketserver.ThreadingTCPServer((probe.getsockname()[0], 0), Fees)
         self.service.daemon_threads = True

@@ -17,12 +17,18 @@ def check_delivery(world: World, readers: list[str]) -> None:
     for message in world.model.all():
         for name in readers:
             if message.is_required(name) and name not in message.delivered:
-                raise Finding(f"not-delivered/{message.workload}", f"{name} was never given {message}; last error: {world.people[name].last_error}")
+                raise Finding(
+                    f"not-delivered/{message.workload}",
+                    f"{name} was never given {message}; last error: {world.people[name].last_error}",
+                )
 
 
 def check_inbox(world: World, person: CommandLine, node: Node) -> None:
     succeeded, texts = person.inbox("--from", 1, node=node)
-    tokens, copies = ([token for text, is_copy in texts if is_copy == wanted for token in TOKEN.findall(text)[:1]] for wanted in (False, True))
+    tokens, copies = (
+        [token for text, is_copy in texts if is_copy == wanted for token in TOKEN.findall(text)[:1]]
+        for wanted in (False, True)
+    )
     if not succeeded:
         raise Finding("inbox-fails", f"{person.name} at node {node.name}: {person.last_error}")
     for token in tokens:  # the command line counts this as a delivery
@@ -38,13 +44,17 @@ def check_inboxes(world: World, person: CommandLine) -> None:
 
 
 def stored_tokens(node: Node) -> set[str]:
-    bodies = re.findall(r'"body":"([0-9a-f]*)"', node.signet("log", node.data, "--contents", "--json", check=False).stdout)
+    bodies = re.findall(
+        r'"body":"([0-9a-f]*)"', node.signet("log", node.data, "--contents", "--json", check=False).stdout
+    )
     return {token for body in bodies for token in TOKEN.findall(bytes.fromhex(body).decode("latin-1"))}
 
 
 def check_stores(world: World) -> None:
     """Deleted texts and files are on no node, and the other files are on every node."""
-    deleted = [each for each in world.model.all() if each.is_deleted_everywhere() and each.channel in ("direct", "room")]
+    deleted = [
+        each for each in world.model.all() if each.is_deleted_everywhere() and each.channel in ("direct", "room")
+    ]
     for node in world.cluster.nodes:
         stored = stored_tokens(node)
         files = {path.stem for path in node.data.glob("files/*")}
@@ -52,25 +62,43 @@ def check_stores(world: World) -> None:
             # What a room did with a message is a turn, which the rule for read messages does not cover.
             if message.token in stored and message.channel == "direct" or message.file_id in files:
                 reason = min(message.deleted.values())
-                raise Finding(f"outlives-{reason}/{message.workload}", f"node {node.name} still stores {message} after {reason}")
+                raise Finding(
+                    f"outlives-{reason}/{message.workload}", f"node {node.name} still stores {message} after {reason}"
+                )
         for message in world.model.all():
-            if message.workload == "plain" and message.token not in stored and any(map(message.is_required, message.readers)):
+            if (
+                message.workload == "plain"
+                and message.token not in stored
+                and any(map(message.is_required, message.readers))
+            ):
                 raise Finding("not-stored", f"the log of node {node.name} lacks {message}")
-            if message.file_id and any(map(message.is_required, message.readers)) and not (node.data / "files" / message.file_id).exists():
+            if (
+                message.file_id
+                and any(map(message.is_required, message.readers))
+                and not (node.data / "files" / message.file_id).exists()
+            ):
                 raise Finding("file-not-copied", f"node {node.name} lacks the file of {message}")
         if missing := (node.ask() or {}).get("files", {}).get("missing"):
             raise Finding("files-missing", f"node {node.name} reports {missing} missing files")
 
 
 def check_quota(world: World) -> None:
-    listed = {each["who"]: each["waiting_bytes"] for each in json_lines(world.try_command("member", "list").stdout) if "who" in each}
+    listed = {
+        each["who"]: each["waiting_bytes"]
+        for each in json_lines(world.try_command("member", "list").stdout)
+        if "who" in each
+    }
     least, most = world.model.waiting_bytes(world.sleeper.name)
     if not least <= listed.get(world.sleeper.permalink, -1) <= most:
-        raise Finding("quota-differs", f"{listed.get(world.sleeper.permalink)} bytes count for the offline reader; {least} to {most} are waiting")
+        raise Finding(
+            "quota-differs",
+            f"{listed.get(world.sleeper.permalink)} bytes count for the offline reader; {least} to {most} are waiting",
+        )
 
 
 def verify(world: World, node: Node) -> None:
     """Stops the node for `signet verify`. A file that was damaged gets some time to be fetched again."""
+
     def once() -> None:
         node.stop()
         done = node.signet("verify", node.data, check=False)
@@ -78,7 +106,11 @@ def verify(world: World, node: Node) -> None:
         world.settle()
         if done.returncode != 0:
             time.sleep(5)
-            raise Finding("file-stays-damaged" if " file" in done.stdout else "verify-fails", f"node {node.name}: {done.stdout}{done.stderr}")
+            raise Finding(
+                "file-stays-damaged" if " file" in done.stdout else "verify-fails",
+                f"node {node.name}: {done.stdout}{done.stderr}",
+            )
+
     world.eventually(once)
 
 
@@ -86,7 +118,9 @@ def check_all(world: World, wakes_sleeper: bool) -> None:
     world.model.apply_rules()
     world.eventually(lambda: check_quota(world))
     readers = [name for name in world.people if wakes_sleeper or name != world.sleeper.name]
-    world.eventually(lambda: check_delivery(world, readers), 70)  # an app may wait for up to a minute before it connects again
+    world.eventually(
+        lambda: check_delivery(world, readers), 70
+    )  # an app may wait for up to a minute before it connects again
     world.model.apply_rules()
     with concurrent.futures.ThreadPoolExecutor() as pool:
         audited = [person for name in readers if isinstance(person := world.people[name], CommandLine)]

@@ -24,8 +24,18 @@ def check_total(world: World, person: Person, key: str | None) -> None:
             raise Finding("handled-twice", f"the bot reports to {each.name}: {twice}")
     question = f"total{random.getrandbits(32)}"
     text, how = request(key, question)
-    total = int(next(each for each in world.ask_bot(person, "tally", text, question, **how) if each.startswith(question)).split()[1])
-    sent = [each for each in world.model.all() if each.channel == (key or "conversation") and (key or each.author == person.name)]
+    total = int(
+        next(
+            each for each in world.ask_bot(person, "tally", text, question, **how) if each.startswith(question)
+        ).split()[1]
+    )
+    sent = [
+        each
+        for each in world.model.all()
+        if each.channel == (key or "conversation") and (key or each.author == person.name)
+    ]
     least = sum(each.author in each.delivered and not each.rolled_back for each in sent)
     if not least <= total <= len(sent):
-        raise Finding("counter-differs", f"the counter of {key or person.name} is {total}, not between {least} and {len(sent)}")
+        raise Finding(
+            "counter-differs", f"the counter of {key or person.name} is {total}, not between {least} and {len(sent)}"
+        )

@@ -31,7 +31,7 @@ class Message:
     workload: str
     author: str
     readers: list[str]
-    channel: str                # messages of one author in one channel keep their order
+    channel: str  # messages of one author in one channel keep their order
     began: float
     acknowledged: float = math.inf
     expires: float = math.inf
@@ -40,16 +40,27 @@ class Message:
     file_id: str | None = None
     rolled_back: bool = False
     first_delivered: float = math.inf
-    is_forwarded_again: bool = False  # a restore has kept this post, and may have rolled back the turn in which the room forwarded it
+    is_forwarded_again: bool = (
+        False  # a restore has kept this post, and may have rolled back the turn in which the room forwarded it
+    )
     optional: set[str] = dataclasses.field(default_factory=set)
-    deleted: dict[str, str] = dataclasses.field(default_factory=dict)       # reader -> reason
+    deleted: dict[str, str] = dataclasses.field(default_factory=dict)  # reader -> reason
     seen_gone: set[str] = dataclasses.field(default_factory=set)
     delivered: set[str] = dataclasses.field(default_factory=set)
-    read_at: dict[str, float] = dataclasses.field(default_factory=dict)     # reader -> when their read position had passed it
-    unread_again: set[str] = dataclasses.field(default_factory=set)         # readers whose read position a restore has moved before it
+    read_at: dict[str, float] = dataclasses.field(
+        default_factory=dict
+    )  # reader -> when their read position had passed it
+    unread_again: set[str] = dataclasses.field(
+        default_factory=set
+    )  # readers whose read position a restore has moved before it
 
     def is_required(self, reader: str) -> bool:
-        may_be_gone = reader in self.optional or reader in self.deleted or self.expires < math.inf and time.time() > self.expires - 1
+        may_be_gone = (
+            reader in self.optional
+            or reader in self.deleted
+            or self.expires < math.inf
+            and time.time() > self.expires - 1
+        )
         return reader in self.readers and self.acknowledged < math.inf and not self.rolled_back and not may_be_gone
 
     def is_deleted_everywhere(self) -> bool:
@@ -126,7 +137,13 @@ class Model:
             message.unread_again |= {reader for reader, at in message.read_at.items() if at > backup_began}
             for reader, reason in list(message.deleted.items()):
                 # An author may send a rolled-back message again, and then it is a new message in the emptied inbox.
-                is_undone = reason == "retention" or reason == "emptying" and message.rolled_back or reason != "expiry" and not knows_erasures
+                is_undone = (
+                    reason == "retention"
+                    or reason == "emptying"
+                    and message.rolled_back
+                    or reason != "expiry"
+                    and not knows_erasures
+                )
                 if is_undone:
                     del message.deleted[reader]
                     message.optional.add(reader)
@@ -158,7 +175,14 @@ class Model:
     def waiting_bytes(self, reader: str) -> tuple[int, int]:
         """Bounds for the bytes that count against the inbox quota of a reader."""
         envelope_max = 2_000
-        waiting = [each for each in self.all() if reader in each.readers and each.channel != ROOM
-                   and (reader not in each.delivered or each.rolled_back or reader in each.unread_again)]
-        return (sum(len(each.file or b"") for each in waiting if each.is_required(reader) and reader not in each.delivered),
-                sum(len(each.file or b"") * 11 // 10 + envelope_max for each in waiting if reader not in each.deleted))
+        waiting = [
+            each
+            for each in self.all()
+            if reader in each.readers
+            and each.channel != ROOM
+            and (reader not in each.delivered or each.rolled_back or reader in each.unread_again)
+        ]
+        return (
+            sum(len(each.file or b"") for each in waiting if each.is_required(reader) and reader not in each.delivered),
+            sum(len(each.file or b"") * 11 // 10 + envelope_max for each in waiting if reader not in each.deleted),
+        )

@@ -91,11 +91,17 @@ class CommandLine(Person):
         return self.run("id", "publish", self.name).returncode == 0
 
     def send(self, to: str, text: str, **how: typing.Any) -> Json | None:
-        flags = [word for key, value in how.items() for word in (f"--{key}", f"{value}s" if key == "expires" else value)]
+        flags = [
+            word for key, value in how.items() for word in (f"--{key}", f"{value}s" if key == "expires" else value)
+        ]
         done = self.talk("send", "--to", to, *flags, text)
         if "signet id rotate" in done.stderr:
             self.run("id", "rotate", self.name)
-        return {key: json_lines(done.stdout)[-1].get(key, 0) for key in ("index", "link")} if done.returncode == 0 else None
+        return (
+            {key: json_lines(done.stdout)[-1].get(key, 0) for key in ("index", "link")}
+            if done.returncode == 0
+            else None
+        )
 
     def unsend(self, place: Json) -> bool:
         return self.talk("erase", "--index", place["index"], "--link", place["link"]).returncode == 0
@@ -107,9 +113,15 @@ class CommandLine(Person):
         texts = []
         for line in json_lines(done.stdout):
             file = line.get("file", {})
-            text = file.get("text") or line.get("text") or base64.urlsafe_b64decode(line.get("body_base64url", "") + "==").decode()
+            text = (
+                file.get("text")
+                or line.get("text")
+                or base64.urlsafe_b64decode(line.get("body_base64url", "") + "==").decode()
+            )
             if file:
-                self.world.check_file(self.name, text, pathlib.Path(file["saved"]).read_bytes() if file.get("saved") else None, file["id"])
+                self.world.check_file(
+                    self.name, text, pathlib.Path(file["saved"]).read_bytes() if file.get("saved") else None, file["id"]
+                )
             if text:
                 texts.append((text, line["type"] == "Said" and line["recipient"] == self.permalink))
         shutil.rmtree(saved)
@@ -134,13 +146,21 @@ class App(Person):
         self.writing = threading.Lock()
 
     def attach(self) -> bool:
-        options = {"url": [url_of(node) for node in self.world.cluster.nodes], "nodeKey": self.world.node_keys(),
-                   "store": str(self.world.cluster.directory / f"{self.name}.store")}
+        options = {
+            "url": [url_of(node) for node in self.world.cluster.nodes],
+            "nodeKey": self.world.node_keys(),
+            "store": str(self.world.cluster.directory / f"{self.name}.store"),
+        }
         if options != self.options or not self.process:
             self.close()
             self.options = options
-            self.process = subprocess.Popen(["node", str(pathlib.Path(__file__).with_name("app.js")), json.dumps(options)], text=True,
-                                            stdin=subprocess.PIPE, stdout=subprocess.PIPE, preexec_fn=sandbox.die_with_parent)
+            self.process = subprocess.Popen(
+                ["node", str(pathlib.Path(__file__).with_name("app.js")), json.dumps(options)],
+                text=True,
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                preexec_fn=sandbox.die_with_parent,
+            )
             threading.Thread(target=self.listen, args=(self.process.stdout,), daemon=True).start()
         self.permalink = (answer := self.ask("connected") or {}).get("permalink", self.permalink)
         return bool(answer)

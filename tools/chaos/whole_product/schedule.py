@@ -59,14 +59,19 @@ class Schedule:
     def step_every_workload(self) -> None:
         """In a quiet cluster, every workload must get an acknowledgement."""
         for name in self.workloads:
-            self.world.until(f"the workload {name} is acknowledged", functools.partial(WORKLOADS[name].step, self.world, self.draw_for(f"quiet {name}")))
+            self.world.until(
+                f"the workload {name} is acknowledged",
+                functools.partial(WORKLOADS[name].step, self.world, self.draw_for(f"quiet {name}")),
+            )
 
     def play(self, operation: str) -> None:
         world = self.world
         self.played.append(operation)
         world.note(f"--- round {len(self.played)}: {operation}")
         stop = threading.Event()
-        threads = [threading.Thread(target=world.guarded, args=(self.keep_working, name, stop)) for name in self.workloads]
+        threads = [
+            threading.Thread(target=world.guarded, args=(self.keep_working, name, stop)) for name in self.workloads
+        ]
         for thread in threads:
             thread.start()
         try:

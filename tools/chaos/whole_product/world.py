@@ -28,7 +28,7 @@ class World:
         self.findings: list[Finding] = []
         self.memory: dict[str, typing.Any] = {}  # of workloads and operations, by their names
         self.cluster = Cluster(nodes, SETTINGS, disk_mib=400, echo=False)
-        self.may_exit = False                    # the present fault explains the exit codes 71 and 72
+        self.may_exit = False  # the present fault explains the exit codes 71 and 72
         self.bots: dict[str, str] = {}
         self.guests = 0
         self.people: dict[str, Person] = {}
@@ -63,7 +63,9 @@ class World:
 
     def deploy_tally(self) -> None:
         program = self.cluster.directory / "tally.py"
-        program.write_text(pathlib.Path(__file__).with_name("tally.py").read_text().replace("VERSION", str(time.time_ns())))
+        program.write_text(
+            pathlib.Path(__file__).with_name("tally.py").read_text().replace("VERSION", str(time.time_ns()))
+        )
         self.bots["tally"] = self.command("bot", "deploy", program)["identity"]
 
     def close(self, failed: bool) -> None:
@@ -71,7 +73,9 @@ class World:
             person.close()
         if failed:  # their disks are about to be unmounted
             for node in self.cluster.nodes:
-                shutil.copytree(node.data, node.directory / "kept", ignore=shutil.ignore_patterns("*.sock"), dirs_exist_ok=True)
+                shutil.copytree(
+                    node.data, node.directory / "kept", ignore=shutil.ignore_patterns("*.sock"), dirs_exist_ok=True
+                )
         self.cluster.close(failed)
 
     # --- waiting and reporting
@@ -127,19 +131,25 @@ class World:
         try:
             done = node.signet(*words, "--data", node.data, "--json", check=False, timeout=3 * PATIENCE_S)
         except subprocess.TimeoutExpired as late:
-            raise Finding("no-progress", f"signet {' '.join(map(str, words))} does not end at node {node.name}") from late
+            raise Finding(
+                "no-progress", f"signet {' '.join(map(str, words))} does not end at node {node.name}"
+            ) from late
         self.note(f"at {node.name}: {' '.join(map(str, words))} exits with {done.returncode} {done.stderr.strip()}")
         return done
 
     def command(self, *words: object, node: Node | None = None) -> Json:
         """Repeats a command until it succeeds, and returns its last line."""
+
         def attempt() -> list[Json] | None:
             done = self.try_command(*words, node=node)
             return json_lines(done.stdout) or [{}] if done.returncode == 0 else None
+
         return self.until(f"signet {' '.join(map(str, words))} succeeds", attempt)[-1]
 
     def recover(self, node: Node) -> None:
-        node.link_key = json_lines(node.signet("recover", "--config", node.conf, "--name", node.name, "--json").stdout)[-1]["link_key"]
+        node.link_key = json_lines(node.signet("recover", "--config", node.conf, "--name", node.name, "--json").stdout)[
+            -1
+        ]["link_key"]
         self.cluster.write_configuration()
         node.start()
 
@@ -155,20 +165,28 @@ class World:
 
     def settle(self) -> None:
         """Waits until every node is a ready voter and has applied what was committed."""
+
         def is_settled() -> bool:
             self.tend_nodes()
             nodes = self.cluster.nodes
             committed = max(node.replica().get("committed_index", 0) for node in nodes)
             for node, said in ((node, node.ask() or {}) for node in nodes):
                 voters = [each["node"] for each in said.get("replica", {}).get("members", []) if each["voter"]]
-                if not said.get("ready") or sorted(voters) != [each.name for each in nodes] or said["replica"]["applied_index"] < committed:
+                if (
+                    not said.get("ready")
+                    or sorted(voters) != [each.name for each in nodes]
+                    or said["replica"]["applied_index"] < committed
+                ):
                     return False
                 node.node_key = said["node_key"]
             return True
+
         self.until("all nodes are ready voters", is_settled, 2 * PATIENCE_S)
 
     def set_rules(self, **spans: str) -> None:
-        self.command("retention", "set", "--yes", *(word for name, span in spans.items() for word in (f"--{name}", span)))
+        self.command(
+            "retention", "set", "--yes", *(word for name, span in spans.items() for word in (f"--{name}", span))
+        )
 
     # --- people
 
@@ -205,6 +223,7 @@ class World:
         def replies() -> list[str] | None:
             person.read()
             return list(person.replies) if any(each.startswith(answer) for each in person.replies) else None
+
         return self.until(f"{bot} answers {person.name}", replies)
 
     def check_file(self, reader: str, text: str, content: bytes | None, file_id: str | None) -> None:

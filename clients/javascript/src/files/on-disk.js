@@ -4,13 +4,15 @@ import { basename, resolve } from 'node:path'
 import { wrong } from '../values.js'
 
 /** What send() takes for a file. Unlike a Blob it is found again after a restart. @param {string} path */
-export async function fileAt (path, { type = 'application/octet-stream' } = {}) {
+export async function fileAt(path, { type = 'application/octet-stream' } = {}) {
   const about = await fs.stat(path)
   if (!about.isFile()) throw wrong(`${path} is no file that can be read twice`)
   const whole = resolve(path)
-  async function read (from, to) {
+  async function read(from, to) {
     const file = await fs.open(whole)
-    const { buffer, bytesRead } = await file.read(new Uint8Array(to - from), 0, to - from, from).finally(() => file.close())
+    const { buffer, bytesRead } = await file
+      .read(new Uint8Array(to - from), 0, to - from, from)
+      .finally(() => file.close())
     if (bytesRead < to - from) throw new Error('it is shorter than it was')
     return buffer.buffer
   }
@@ -19,7 +21,7 @@ export async function fileAt (path, { type = 'application/octet-stream' } = {}) 
 }
 
 /** Unless it has changed. @param {string} place */
-export async function findFile (place) {
+export async function findFile(place) {
   const file = await fileAt(place.slice(place.indexOf(' ') + 1))
   return file.place === place ? file : undefined
 }

@@ -16,20 +16,20 @@ export class Pace {
   #blocksMax
 
   /** @param {number} blocksMax */
-  constructor (blocksMax) {
+  constructor(blocksMax) {
     this.#blocksMax = blocksMax
   }
 
-  get #piece () {
+  get #piece() {
     return Math.max(1, Math.min(Math.floor(this.#window / 4), pieceBlocksMax))
   }
 
-  get hasRoom () {
+  get hasRoom() {
     return this.#underWay + this.#piece <= this.#window
   }
 
   /** Resolves with how many of them may be asked for now; give them back with `done`. @param {number} wanted @returns {Promise<number>} */
-  take (wanted) {
+  take(wanted) {
     return new Promise((resolve) => {
       this.#waiting.push({ wanted, resolve })
       this.done(0)
@@ -37,10 +37,10 @@ export class Pace {
   }
 
   /** @param {number} blocks */
-  done (blocks, bytes = 0, tookMs = 0) {
+  done(blocks, bytes = 0, tookMs = 0) {
     this.#underWay -= blocks
     if (bytes >= chunkBytes) {
-      this.#fastestMs = this.#window < 2 ? tookMs : Math.min(this.#fastestMs, tookMs)  // alone it has not queued behind us
+      this.#fastestMs = this.#window < 2 ? tookMs : Math.min(this.#fastestMs, tookMs) // alone it has not queued behind us
       const change = tookMs <= this.#fastestMs * 1.1 + queueMs ? blocks / 4 : -blocks / 2
       this.#window = Math.max(1, Math.min(this.#window + change, this.#blocksMax))
     }

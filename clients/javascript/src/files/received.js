@@ -9,10 +9,13 @@ const askedAheadMax = 8
 const harmless = /^(image\/(png|jpeg|gif|webp|avif|heic)|(audio|video)\/[a-z0-9-]+|application\/pdf|text\/plain)$/
 
 /** @type {(bytes: Uint8Array) => import('./tree.js').Card | undefined} */
-export function readCard (bytes) {
+export function readCard(bytes) {
   const { name, size, owner, root, key, text = '' } = attempt(() => JSON.parse(textOf(bytes))) ?? {}
-  const isGood = [owner, root, key ?? root].every(isHexId) && Number.isInteger(size) && size >= 0 && size <= fileBytesMax
-  return isGood && typeof name === 'string' && typeof text === 'string' ? { name, size, owner, root, key, text } : undefined
+  const isGood =
+    [owner, root, key ?? root].every(isHexId) && Number.isInteger(size) && size >= 0 && size <= fileBytesMax
+  return isGood && typeof name === 'string' && typeof text === 'string'
+    ? { name, size, owner, root, key, text }
+    : undefined
 }
 
 /** The file that a message names. Nothing is fetched before it is asked for. */
@@ -21,7 +24,7 @@ export class ReceivedFile {
   #attachment
 
   /** @param {import('./tree.js').Card} card @param {string} type @param {() => import('../attachment.js').Attachment} attachment */
-  constructor (card, type, attachment) {
+  constructor(card, type, attachment) {
     this.#card = card
     this.#attachment = attachment
     this.name = card.name
@@ -31,27 +34,27 @@ export class ReceivedFile {
   }
 
   /** For passing it on. @param {ReceivedFile} file */
-  static cardOf (file) {
+  static cardOf(file) {
     return file.#card
   }
 
-  stream ({ start = 0, end = this.size } = {}) {
+  stream({ start = 0, end = this.size } = {}) {
     if (!Number.isInteger(start) || start < 0 || !Number.isInteger(end)) throw wrong('start and end count bytes')
     const chunks = this.#read(start, Math.min(end, this.size))
     return new ReadableStream({
-      pull: (into) => chunks.next().then(({ done, value }) => done ? into.close() : into.enqueue(value)),
+      pull: (into) => chunks.next().then(({ done, value }) => (done ? into.close() : into.enqueue(value))),
       cancel: () => void chunks.return().catch(() => {})
     })
   }
 
-  async blob () {
+  async blob() {
     /** @type {any[]} */
     const parts = []
     for await (const chunk of this.#read(0, this.size)) parts.push(chunk)
     return new Blob(parts, { type: harmless.test(this.type) ? this.type : 'application/octet-stream' })
   }
 
-  async url () {
+  async url() {
     const connection = await this.#attachment().attached()
     if (this.private || !connection.url.startsWith('ws')) return URL.createObjectURL(await this.blob())
     const { path } = await connection.ask('file', { ticket: new Tree(this.#card).id, type: this.type })
@@ -59,22 +62,26 @@ export class ReceivedFile {
   }
 
   /** Goes on where it was, on whatever connection there is. */
-  async * #read (at, end) {
-    for (let failures = 0; at < end;) {
+  async *#read(at, end) {
+    for (let failures = 0; at < end; ) {
       const attachment = this.#attachment()
-      const connection = await attachment.attached().catch((error) => { if (error.code !== 'unreachable') throw error })
+      const connection = await attachment.attached().catch((error) => {
+        if (error.code !== 'unreachable') throw error
+      })
       if (!connection) continue
       const tree = new Tree(this.#card)
       const [first, last] = [at, end - 1].map((byte) => blockOf(Math.floor(byte / tree.plainBytes)))
       try {
-        for (let above; (above = tree.lacks(first)) !== undefined;) await blocksOf(connection, tree, above, above + 1).next()
+        for (let above; (above = tree.lacks(first)) !== undefined; )
+          await blocksOf(connection, tree, above, above + 1).next()
         for await (const chunk of blocksOf(connection, tree, first, last + 1)) {
           const wanted = chunk.subarray(at % tree.plainBytes).subarray(0, end - at)
           at += wanted.length
           yield wanted
         }
       } catch (error) {
-        if (!connection.isOver && (!['wrong_hash', 'unavailable'].includes(error.code) || ++failures === triesMax)) throw error
+        if (!connection.isOver && (!['wrong_hash', 'unavailable'].includes(error.code) || ++failures === triesMax))
+          throw error
         attachment.leave(connection)
         await attachment.pause(0)
       }
@@ -83,23 +90,27 @@ export class ReceivedFile {
 }
 
 /** The plain chunks of blocks [next, end). @param {import('../connection.js').Connection} connection @param {Tree} tree @param {number} next @param {number} end */
-async function * blocksOf (connection, tree, next, end) {
+async function* blocksOf(connection, tree, next, end) {
   const { down: pace } = connection
   const id = tree.id
   let pieceMax = Infinity
-  for (const asked = []; next < end || asked.length > 0;) {
+  for (const asked = []; next < end || asked.length > 0; ) {
     while (next < end && (asked.length === 0 || (pace.hasRoom && asked.length < askedAheadMax))) {
       const count = await pace.take(Math.min(end - next, pieceMax))
       const began = performance.now()
       const answer = connection.ask('file', { get: id, first: next, count })
-      answer.then(({ bytes }) => pace.done(count, bytes.length, performance.now() - began), () => pace.done(count))
+      answer.then(
+        ({ bytes }) => pace.done(count, bytes.length, performance.now() - began),
+        () => pace.done(count)
+      )
       asked.push({ first: next, count, answer })
       next += count
     }
     const { first, count, answer } = asked.shift()
     const { count: given, bytes } = await answer
-    if (!(Number.isInteger(given) && given >= 1 && given <= count)) throw new SignetError('wrong_hash', 'The node gives other blocks than were asked for')
+    if (!(Number.isInteger(given) && given >= 1 && given <= count))
+      throw new SignetError('wrong_hash', 'The node gives other blocks than were asked for')
     if (given < count) [asked.length, next, pieceMax] = [0, first + given, given]
-    yield * tree.open(first, given, bytes)
+    yield* tree.open(first, given, bytes)
   }
 }

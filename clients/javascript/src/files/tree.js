@@ -30,7 +30,7 @@ export class Tree {
   #key
 
   /** @param {Card} card */
-  constructor (card) {
+  constructor(card) {
     this.card = card
     this.#key = card.key && unhex(card.key)
     this.plainBytes = card.key ? chunkBytes - tagBytes : chunkBytes
@@ -39,34 +39,49 @@ export class Tree {
     this.blocks = 1 + count(this.chunks, pageChunks) + this.chunks
   }
 
-  get id () {
+  get id() {
     return hex(hash('file', unhex(this.card.owner), unhex(this.card.root), number(this.size, 8)))
   }
 
-  #sizeOf (block) {
+  #sizeOf(block) {
     if (isChunk(block)) return Math.min(chunkBytes, this.size - chunkOf(block) * chunkBytes)
-    return 32 * (block === 0 ? count(this.chunks, pageChunks) : Math.min(pageChunks, this.chunks - pageOf(block) * pageChunks))
+    return (
+      32 *
+      (block === 0 ? count(this.chunks, pageChunks) : Math.min(pageChunks, this.chunks - pageOf(block) * pageChunks))
+    )
   }
 
-  #holds (block, bytes) {
-    const [list, at] = block === 0 ? [unhex(this.card.root), 0] : isChunk(block) ? [this.#pages[pageOf(block)], chunkOf(block) % pageChunks] : [this.#top, pageOf(block)]
+  #holds(block, bytes) {
+    const [list, at] =
+      block === 0
+        ? [unhex(this.card.root), 0]
+        : isChunk(block)
+          ? [this.#pages[pageOf(block)], chunkOf(block) % pageChunks]
+          : [this.#top, pageOf(block)]
     return equal(list.subarray(32 * at, 32 * at + 32), hash('block', bytes))
   }
 
-  async #chunksOf (source, first, end) {
+  async #chunksOf(source, first, end) {
     const [from, to] = [first, end].map((chunk) => Math.min(chunk * this.plainBytes, this.card.size))
-    const plain = new Uint8Array(await source.slice(from, to).arrayBuffer().catch((cause) => {
-      throw new SignetError('file_changed', `${this.card.name} cannot be read (${cause.message})`, { cause })
-    }))
-    return Array.from({ length: end - first }, (_, i) => plain.subarray(i * this.plainBytes, (i + 1) * this.plainBytes))
-      .map((chunk, i) => this.#key ? lock(this.#key, chunk, first + i) : chunk)
+    const plain = new Uint8Array(
+      await source
+        .slice(from, to)
+        .arrayBuffer()
+        .catch((cause) => {
+          throw new SignetError('file_changed', `${this.card.name} cannot be read (${cause.message})`, { cause })
+        })
+    )
+    return Array.from({ length: end - first }, (_, i) =>
+      plain.subarray(i * this.plainBytes, (i + 1) * this.plainBytes)
+    ).map((chunk, i) => (this.#key ? lock(this.#key, chunk, first + i) : chunk))
   }
 
   /** Reads all of it once, and finds the root. `breathe` is awaited between pieces. @param {Source} source @param {() => unknown} breathe */
-  async grow (source, breathe) {
+  async grow(source, breathe) {
     const hashes = new Uint8Array(32 * this.chunks)
     for (let at = 0; at < this.chunks; await breathe()) {
-      for (const chunk of await this.#chunksOf(source, at, Math.min(at + hashedAtOnce, this.chunks))) hashes.set(hash('block', chunk), 32 * at++)
+      for (const chunk of await this.#chunksOf(source, at, Math.min(at + hashedAtOnce, this.chunks)))
+        hashes.set(hash('block', chunk), 32 * at++)
     }
     this.#pages = inParts(hashes, 32 * pageChunks)
     this.#top = join(...this.#pages.map((page) => hash('block', page)))
@@ -75,35 +90,40 @@ export class Tree {
   }
 
   /** @param {Source} source @param {number} first @param {number} many */
-  async read (source, first, many) {
+  async read(source, first, many) {
     const blocks = Array.from({ length: many }, (_, i) => first + i)
     const wanted = blocks.filter(isChunk).map(chunkOf)
     const chunks = wanted.length > 0 ? await this.#chunksOf(source, wanted[0], wanted.at(-1) + 1) : []
     return blocks.map((block) => {
       const bytes = isChunk(block) ? chunks.shift() : block === 0 ? this.#top : this.#pages[pageOf(block)]
       // Another content under the same key and nonce must not leave.
-      if (!this.#holds(block, bytes)) throw new SignetError('file_changed', `${this.card.name} has changed while it was sent`)
+      if (!this.#holds(block, bytes))
+        throw new SignetError('file_changed', `${this.card.name} has changed while it was sent`)
       return bytes
     })
   }
 
   /** The block that a reader must see before this one, if any. @param {number} block */
-  lacks (block) {
+  lacks(block) {
     if (block > 0 && !this.#top) return 0
     return isChunk(block) && !this.#pages[pageOf(block)] ? 1 + pageOf(block) * (pageChunks + 1) : undefined
   }
 
   /** Checks blocks, and gives the plain chunks among them. @param {number} first @param {number} many @param {Uint8Array} bytes */
-  open (first, many, bytes) {
+  open(first, many, bytes) {
     const chunks = []
     for (let block = first, at = 0; block < first + many; ++block) {
-      const content = bytes.subarray(at, at += this.#sizeOf(block))
-      if (content.length !== this.#sizeOf(block) || !this.#holds(block, content)) throw new SignetError('wrong_hash', `Block ${block} of a file is not what its author sent`)
+      const content = bytes.subarray(at, (at += this.#sizeOf(block)))
+      if (content.length !== this.#sizeOf(block) || !this.#holds(block, content))
+        throw new SignetError('wrong_hash', `Block ${block} of a file is not what its author sent`)
       if (block === 0) this.#top = join(content)
       else if (!isChunk(block)) this.#pages = Object.assign([], { [pageOf(block)]: join(content) })
       else chunks.push(this.#key ? unlock(this.#key, content, chunkOf(block)) : content)
     }
-    if (chunks.includes(undefined)) throw new SignetError('unreadable', 'A file does not open with the key that its author has sent', { reason: 'damaged' })
+    if (chunks.includes(undefined))
+      throw new SignetError('unreadable', 'A file does not open with the key that its author has sent', {
+        reason: 'damaged'
+      })
     return chunks
   }
 }

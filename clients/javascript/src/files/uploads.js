@@ -22,36 +22,43 @@ const givesWayMs = 200
 export class Uploads {
   #device
   #left = []
-  #trees = new Map()  // print → the last one that is being made of it
+  #trees = new Map() // print → the last one that is being made of it
 
   /** @param {import('../device.js').Device} device */
-  constructor (device) {
+  constructor(device) {
     this.#device = device
   }
 
-  get pending () {
+  get pending() {
     return this.#device.state.under('upload/').length
   }
 
-  load () {
+  load() {
     this.#left = this.#device.state.under('upload/')
   }
 
   /** Goes on with what an earlier run has left. */
-  resume () {
+  resume() {
     const { store } = this.#device
-    for (const [id, upload] of this.#left.splice(0)) this.#run(id, upload, upload.place && store.findFile(upload.place), {}, false).catch(() => {})
+    for (const [id, upload] of this.#left.splice(0))
+      this.#run(id, upload, upload.place && store.findFile(upload.place), {}, false).catch(() => {})
   }
 
-  forgetKeys () {
+  forgetKeys() {
     const { state } = this.#device
-    for (const [print, { at }] of state.under('filekey/')) if (at + dayMs < Date.now()) state.shred({ [`filekey/${print}`]: null })
+    for (const [print, { at }] of state.under('filekey/'))
+      if (at + dayMs < Date.now()) state.shred({ [`filekey/${print}`]: null })
   }
 
   /** @param {import('../message.js').Draft} draft @param {Source} source @param {How} how */
-  async send (draft, source, how) {
+  async send(draft, source, how) {
     const { state, store, self } = this.#device
-    const card = { name: String(how.name ?? source.name ?? 'file'), size: source.size, owner: self.permalink, text: how.text }
+    const card = {
+      name: String(how.name ?? source.name ?? 'file'),
+      size: source.size,
+      owner: self.permalink,
+      text: how.text
+    }
     const id = hex(random(16))
     const place = await store.keepFile?.(id, source).catch(() => undefined)
     const upload = { draft, card, place, print: hex(hash('file', JSON.stringify([source.name, source.size]))) }
@@ -60,18 +67,28 @@ export class Uploads {
   }
 
   /** @param {string} id @param {Upload} upload @param {Source | Promise<Source>} found @param {How} how @param {boolean} isAwaited */
-  async #run (id, upload, found, how, isAwaited) {
+  async #run(id, upload, found, how, isAwaited) {
     const { state, store, events } = this.#device
-    const end = () => state.save({ [`upload/${id}`]: null }).then(() => upload.place && store.dropFile?.(upload.place)).catch(() => {})
+    const end = () =>
+      state
+        .save({ [`upload/${id}`]: null })
+        .then(() => upload.place && store.dropFile?.(upload.place))
+        .catch(() => {})
     try {
       const source = await Promise.resolve(found).catch(() => undefined)
-      if (!isAwaited) await this.#device.attachment.pause(0)  // the application adds its listeners
-      if (source?.size !== upload.card.size) throw new SignetError('file_changed', `${upload.card.name} is not there any more, or has changed`)
+      if (!isAwaited) await this.#device.attachment.pause(0) // the application adds its listeners
+      if (source?.size !== upload.card.size)
+        throw new SignetError('file_changed', `${upload.card.name} is not there any more, or has changed`)
       const isPrivate = await this.#persist(how, (connection) => this.#judge(connection, upload))
       const tree = await this.#treeOf(upload, source, isPrivate, how)
       await this.#persist(how, (connection) => this.#put(connection, tree, source, how))
       end()
-      return this.#device.send({ ...upload.draft, body: base64(join(JSON.stringify(tree.card))), file: tree.id, privacy: isPrivate ? 'required' : 'off' })
+      return this.#device.send({
+        ...upload.draft,
+        body: base64(join(JSON.stringify(tree.card))),
+        file: tree.id,
+        privacy: isPrivate ? 'required' : 'off'
+      })
     } catch (error) {
       if (this.#device.closed) throw this.#device.closed
       await end()
@@ -82,15 +99,15 @@ export class Uploads {
   }
 
   /** @param {How} how */
-  #check ({ signal }) {
+  #check({ signal }) {
     if (this.#device.closed) throw this.#device.closed
     if (signal?.aborted) throw new SignetError('aborted', 'The upload was called off')
   }
 
   /** On one connection after the other, however long that takes. */
-  async #persist (how, work) {
+  async #persist(how, work) {
     const { attachment } = this.#device
-    for (let failures = 0; ;) {
+    for (let failures = 0; ; ) {
       this.#check(how)
       const connection = await attachment.attached(1000).catch(() => null)
       try {
@@ -98,27 +115,35 @@ export class Uploads {
       } catch (error) {
         if (!connection.isOver && !passing.includes(error.code)) throw error
         if (error.code === 'not_leader') attachment.leave(connection)
-        if (!connection.isOver) this.#device.report(new SignetError('delayed', `The node takes no files in (${error.code})`))
+        if (!connection.isOver)
+          this.#device.report(new SignetError('delayed', `The node takes no files in (${error.code})`))
         await attachment.pause(connection.isOver ? 0 : Math.min(retryMs[0] * 2 ** failures++, retryMs[1]))
       }
     }
   }
 
   /** Before anything is read: whether it fits, and whether it is private. */
-  async #judge (connection, { draft, card }) {
-    const limit = connection.packetBytesMax < chunkBytes + 256 ? -1 : Math.min((await connection.ask('file', { limit: true })).limit, fileBytesMax)
-    if (card.size > limit) throw new SignetError('too_large', `${card.name} has ${card.size} bytes, and a file at most ${Math.max(limit, 0)} here`)
+  async #judge(connection, { draft, card }) {
+    const limit =
+      connection.packetBytesMax < chunkBytes + 256
+        ? -1
+        : Math.min((await connection.ask('file', { limit: true })).limit, fileBytesMax)
+    if (card.size > limit)
+      throw new SignetError(
+        'too_large',
+        `${card.name} has ${card.size} bytes, and a file at most ${Math.max(limit, 0)} here`
+      )
     return this.#device.sender.wouldBePrivate(connection, draft)
   }
 
   /** With the key of the last time if not a byte has changed, else with a new one. One file to many people takes turns here. */
-  #treeOf ({ card, print }, source, isPrivate, how) {
+  #treeOf({ card, print }, source, isPrivate, how) {
     const { state } = this.#device
     const grow = (key) => new Tree({ ...card, key }).grow(source, () => this.#check(how))
     if (!isPrivate) return grow()
     const make = async () => {
       const before = state.get(`filekey/${print}`)
-      const same = before && await grow(before.key)
+      const same = before && (await grow(before.key))
       const tree = before && same.card.root === before.root ? same : await grow(hex(random(32)))
       await state.save({ [`filekey/${print}`]: { key: tree.card.key, root: tree.card.root, at: Date.now() } })
       return tree
@@ -129,13 +154,14 @@ export class Uploads {
   }
 
   /** @param {Connection} connection @param {Tree} tree @param {Source} source @param {How} how */
-  async #put (connection, tree, source, how) {
+  async #put(connection, tree, source, how) {
     const { size, root } = tree.card
-    const tell = (blocks) => attempt(() => how.onProgress?.({ sent: Math.floor(size * blocks / tree.blocks), size }))
+    const tell = (blocks) => attempt(() => how.onProgress?.({ sent: Math.floor((size * blocks) / tree.blocks), size }))
     for (;;) {
       this.#check(how)
       const { have, stored } = await connection.ask('file', { begin: root, size: tree.size })
-      if (!(Number.isInteger(have) && have >= 0 && have <= tree.blocks)) throw connection.drop(new SignetError('untrue', 'The node has more of a file than there is'))
+      if (!(Number.isInteger(have) && have >= 0 && have <= tree.blocks))
+        throw connection.drop(new SignetError('untrue', 'The node has more of a file than there is'))
       tell(have)
       if (have === tree.blocks && stored) return
       await this.#stream(connection, tree, source, have, how, tell)
@@ -143,7 +169,7 @@ export class Uploads {
   }
 
   /** Until all has been sent, or the node stands elsewhere than we think. */
-  async #stream (connection, tree, source, next, how, tell) {
+  async #stream(connection, tree, source, next, how, tell) {
     const { up: pace, packetBytesMax } = connection
     const id = tree.id
     let last, problem
@@ -152,19 +178,25 @@ export class Uploads {
       this.#check(how)
       const first = next
       const count = await pace.take(Math.min(tree.blocks - first, Math.floor((packetBytesMax - 256) / chunkBytes)))
-      const blocks = await tree.read(source, first, count).catch((error) => { pace.done(count); throw error })
+      const blocks = await tree.read(source, first, count).catch((error) => {
+        pace.done(count)
+        throw error
+      })
       await this.#device.sender.whenIdle(givesWayMs)
       const began = performance.now()
       next = Math.max(next, first + count)
-      last = connection.ask('file', { put: id, first }, ...blocks).then(({ have }) => {
-        pace.done(count, blocks[0].length, performance.now() - began)
-        isAstray ||= !(have >= first + count && have <= tree.blocks)
-        if (!isAstray) next = Math.max(next, have)
-        if (!isAstray) tell(have)
-      }, (error) => {
-        pace.done(count)
-        problem ??= error
-      })
+      last = connection.ask('file', { put: id, first }, ...blocks).then(
+        ({ have }) => {
+          pace.done(count, blocks[0].length, performance.now() - began)
+          isAstray ||= !(have >= first + count && have <= tree.blocks)
+          if (!isAstray) next = Math.max(next, have)
+          if (!isAstray) tell(have)
+        },
+        (error) => {
+          pace.done(count)
+          problem ??= error
+        }
+      )
     }
     await last
     if (problem) throw problem

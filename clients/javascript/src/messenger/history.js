@@ -13,46 +13,55 @@ export class History {
   #nextEnd = Infinity
 
   /** @param {import('../device.js').Device} device */
-  constructor (device) {
+  constructor(device) {
     this.#device = device
     this.#sweep()
   }
 
-  end () {
+  end() {
     clearTimeout(this.#timer)
   }
 
   /** As it is stored. @param {string} link @returns {Facts | undefined} */
-  find (link) {
+  find(link) {
     return this.#device.state.get(`history/${link}`)
   }
 
   /** @param {Facts} stored */
-  put (stored) {
+  put(stored) {
     this.#device.state.set({ [`history/${stored.link}`]: stored })
   }
 
   /** Returns it as it is kept, or undefined if it is over already. @param {Facts} facts @returns {Facts | undefined} */
-  add (facts) {
+  add(facts) {
     const { state, self } = this.#device
     if (state.get(`back/${facts.link}${facts.from}`)) return void this.#eraseAtNodes(facts)
     if (facts.expires <= Date.now()) return undefined
     const chat = facts.group ?? (facts.from === self.permalink ? facts.to : facts.from)
     const { marks = [] } = state.get(`early/${facts.link}`) ?? {}
-    const stored = { marks: marks.filter(({ from }) => from === chat), ...toStored(facts), chat, ...this.find(facts.link) }
+    const stored = {
+      marks: marks.filter(({ from }) => from === chat),
+      ...toStored(facts),
+      chat,
+      ...this.find(facts.link)
+    }
     this.put(stored)
     this.#wakeAt(facts.expires)
     return { ...stored, bytes: facts.bytes }
   }
 
   /** In the order of the cluster. @param {string} [chat] @returns {any[]} */
-  of (chat) {
-    return this.#device.state.under('history/').map(([, stored]) => stored).filter((each) => (chat ?? each.chat) === each.chat && !(each.expires <= Date.now()))
-      .sort((a, b) => a.index - b.index || (a.number ?? a.n) - (b.number ?? b.n)).map((each) => new Message(this.#device, fromStored(each)))
+  of(chat) {
+    return this.#device.state
+      .under('history/')
+      .map(([, stored]) => stored)
+      .filter((each) => (chat ?? each.chat) === each.chat && !(each.expires <= Date.now()))
+      .sort((a, b) => a.index - b.index || (a.number ?? a.n) - (b.number ?? b.n))
+      .map((each) => new Message(this.#device, fromStored(each)))
   }
 
   /** @param {string} from @param {string} link */
-  takeBack (from, link) {
+  takeBack(from, link) {
     this.#device.state.set({ [`back/${link}${from}`]: { expires: Date.now() + rememberedMs } })
     const stored = this.find(link)
     if (stored?.from !== from) return
@@ -61,30 +70,32 @@ export class History {
   }
 
   /** What our own inbox holds of it. If that fails, the box stays until the rules of retention take it. */
-  #eraseAtNodes (/** @type {any} */ facts) {
+  #eraseAtNodes(/** @type {any} */ facts) {
     const place = facts.to === this.#device.self.permalink ? facts : facts.copy
     if (place) this.#device.client.erase(place).catch(() => {})
   }
 
-  #delete (/** @type {Facts} */ { link, chat }, reason) {
+  #delete(/** @type {Facts} */ { link, chat }, reason) {
     this.#device.state.shred({ [`history/${link}`]: null, [`aside/${link}`]: null })
     this.#device.emit('deleted', { link, chat, reason })
   }
 
-  #wakeAt (time) {
+  #wakeAt(time) {
     if (!(time < this.#nextEnd) || this.#device.closed) return
     this.#nextEnd = time
     clearTimeout(this.#timer)
     this.#timer = setTimeout(() => this.#sweep(), Math.max(0, Math.min(time - Date.now(), dayMs)))
   }
 
-  #sweep () {
+  #sweep() {
     const { state } = this.#device
     this.#nextEnd = Infinity
     this.#wakeAt(Date.now() + dayMs)
-    for (const [, stored] of state.under('history/')) stored.expires <= Date.now() ? this.#delete(stored, 'expired') : this.#wakeAt(stored.expires)
+    for (const [, stored] of state.under('history/'))
+      stored.expires <= Date.now() ? this.#delete(stored, 'expired') : this.#wakeAt(stored.expires)
     for (const prefix of ['back/', 'early/']) {
-      for (const [key, { expires }] of state.under(prefix)) if (expires <= Date.now()) state.set({ [prefix + key]: null })
+      for (const [key, { expires }] of state.under(prefix))
+        if (expires <= Date.now()) state.set({ [prefix + key]: null })
     }
   }
 }

@@ -15,17 +15,20 @@ export class Marks {
   #early = 0
 
   /** @param {import('../device.js').Device} device */
-  constructor (device) {
+  constructor(device) {
     this.#device = device
   }
 
-  end () {
+  end() {
     clearTimeout(this.#timer)
   }
 
   /** @param {string} link */
-  read (link) {
-    const { messenger: { history }, self } = this.#device
+  read(link) {
+    const {
+      messenger: { history },
+      self
+    } = this.#device
     const stored = history.find(link)
     if (!stored || stored.isRead) return
     history.put({ ...stored, isRead: true })
@@ -34,25 +37,50 @@ export class Marks {
   }
 
   /** For its author. @param {Facts} message @param {string} kind */
-  note ({ from, link, group, private: isPrivate }, kind) {
-    const { options: { marks = true }, messenger } = this.#device
-    if (marks && isPrivate && (!group || messenger.groups.closeCircle(group).includes(from))) this.#gather(from, kind, link)
+  note({ from, link, group, private: isPrivate }, kind) {
+    const {
+      options: { marks = true },
+      messenger
+    } = this.#device
+    if (marks && isPrivate && (!group || messenger.groups.closeCircle(group).includes(from)))
+      this.#gather(from, kind, link)
   }
 
-  #gather (to, kind, link) {
+  #gather(to, kind, link) {
     this.#device.state.set({ [`mark/${to}/${kind}/${link}`]: true })
     this.#timer ??= setTimeout(() => this.flush(), gatherMs)
   }
 
-  async flush () {
-    const { state, attachment: { connection }, readers, sender, messenger, self } = this.#device
+  async flush() {
+    const {
+      state,
+      attachment: { connection },
+      readers,
+      sender,
+      messenger,
+      self
+    } = this.#device
     clearTimeout(this.#timer)
     this.#timer = undefined
     const people = [...new Set(state.under('mark/').map(([key]) => key.slice(0, 64)))]
-    if (people.length === 0 || !connection || !await readers.refresh(connection, people).catch(() => null) || this.#device.closed) return
+    if (
+      people.length === 0 ||
+      !connection ||
+      !(await readers.refresh(connection, people).catch(() => null)) ||
+      this.#device.closed
+    )
+      return
     for (const to of people) {
-      for (const keys of inParts(state.under(`mark/${to}/`).map(([key]) => key), linksMax)) {
-        const note = { what: 'marks', ...Object.fromEntries(kinds.map((kind) => [kind, keys.filter((key) => key.startsWith(kind)).map((key) => key.slice(-64))])) }
+      for (const keys of inParts(
+        state.under(`mark/${to}/`).map(([key]) => key),
+        linksMax
+      )) {
+        const note = {
+          what: 'marks',
+          ...Object.fromEntries(
+            kinds.map((kind) => [kind, keys.filter((key) => key.startsWith(kind)).map((key) => key.slice(-64))])
+          )
+        }
         state.set(Object.fromEntries(keys.map((key) => [`mark/${to}/${key}`, null])))
         if (to === self.permalink) messenger.tellOwn(note)
         else if (readers.of(to).readsNotes) sender.note(to, note)
@@ -61,22 +89,36 @@ export class Marks {
   }
 
   /** @param {any} note @param {Facts} by */
-  take (note, { from, device }) {
+  take(note, { from, device }) {
     for (const kind of kinds) {
       for (const link of [note[kind]].flat().filter(isHexId)) this.#takeOne(link, { from, device, kind })
     }
   }
 
-  #takeOne (link, mark) {
-    const { state, self, messenger: { history, groups } } = this.#device
+  #takeOne(link, mark) {
+    const {
+      state,
+      self,
+      messenger: { history, groups }
+    } = this.#device
     const stored = history.find(link)
-    if (!stored) {  // it may have overtaken the outcome, or the note of the device that sent it
-      if (++this.#early < earlyMax) state.set({ [`early/${link}`]: { marks: [...state.get(`early/${link}`)?.marks ?? [], mark], expires: Date.now() + dayMs } })
+    if (!stored) {
+      // it may have overtaken the outcome, or the note of the device that sent it
+      if (++this.#early < earlyMax)
+        state.set({
+          [`early/${link}`]: {
+            marks: [...(state.get(`early/${link}`)?.marks ?? []), mark],
+            expires: Date.now() + dayMs
+          }
+        })
       return
     }
-    const isReader = stored.from === self.permalink && (stored.group ? groups.closeCircle(stored.group) : [stored.to]).includes(mark.from)
+    const isReader =
+      stored.from === self.permalink &&
+      (stored.group ? groups.closeCircle(stored.group) : [stored.to]).includes(mark.from)
     if (mark.from === self.permalink && mark.kind === 'read' && !stored.isRead) stored.isRead = true
-    else if (isReader && !stored.marks.some(({ device, kind }) => device === mark.device && kind === mark.kind)) stored.marks.push(mark)
+    else if (isReader && !stored.marks.some(({ device, kind }) => device === mark.device && kind === mark.kind))
+      stored.marks.push(mark)
     else return
     history.put(stored)
     this.#device.emit('mark', { link, chat: stored.chat, ...mark })

@@ -17,8 +17,13 @@ const answered = new Promise((resolve) => {
   me.on('message', async (message) => {
     const { from, text, bytes, type, time, thread, replyTo, link, position, index, n, device } = message
     answers.push(`${position} ${n} ${text} ${type}`)
-    const isWhole = from === friend.permalink && device === friend.device && bytes.length > 0 && time instanceof Date &&
-      [thread, replyTo, link].every((each) => each.length === 64) && index > 0
+    const isWhole =
+      from === friend.permalink &&
+      device === friend.device &&
+      bytes.length > 0 &&
+      time instanceof Date &&
+      [thread, replyTo, link].every((each) => each.length === 64) &&
+      index > 0
     if (!isWhole) say('a message lacks something')
     if (answers.length % 3 === 0) resolve(undefined)
   })
@@ -44,7 +49,11 @@ say('lookup', permalink === me.permalink, profile, devices.length, version % 2)
 const invitation = await me.addDevice()
 const laptop = await Signet.open({ url, store: memoryStore(), identity: invitation })
 say('laptop', laptop.permalink === me.permalink, laptop.device !== me.device)
-const closed = new Promise((resolve) => laptop.on('state', (state, reason) => { if (state === 'closed') resolve(reason.code) }))
+const closed = new Promise((resolve) =>
+  laptop.on('state', (state, reason) => {
+    if (state === 'closed') resolve(reason.code)
+  })
+)
 laptop.on('error', () => {})
 await me.removeDevice(laptop.device)
 say('removed', await closed)

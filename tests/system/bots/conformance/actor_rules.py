@@ -4,14 +4,25 @@ from scenario import BRIEF, COULD_NOT, GATE, LIST, NOTES, PAY, SAY, TYPED, Scena
 
 class ActorRules(Scenario):
     def test_tells_and_calls_count_once_in_the_order_in_which_they_were_sent(self):
-        self.says(["tell", self.a, [["note", "1"]]], ["tell", self.a, [["note", "2"], ["say", "to the person"]]],
-                  ["call", self.a, [["note", "3"], ["call", self.b, [["say", "deep"]]], ["note"], NOTES, SAY]], SAY, ["call", self.b, []], SAY)
+        self.says(
+            ["tell", self.a, [["note", "1"]]],
+            ["tell", self.a, [["note", "2"], ["say", "to the person"]]],
+            ["call", self.a, [["note", "3"], ["call", self.b, [["say", "deep"]]], ["note"], NOTES, SAY]],
+            SAY,
+            ["call", self.b, []],
+            SAY,
+        )
         self.gets("to the person", "123deep", "")
         self.env.replay()
 
     def test_tables_are_ordered_and_belong_to_one_actor(self):
-        self.says(["call", self.a, [["put", "y", "2"], ["put", "x", "1"], ["put", "z", "3"]]], ["call", self.a, [["delete", "z"], LIST, SAY]], SAY,
-                  ["call", self.b, [LIST, SAY]], SAY)
+        self.says(
+            ["call", self.a, [["put", "y", "2"], ["put", "x", "1"], ["put", "z", "3"]]],
+            ["call", self.a, [["delete", "z"], LIST, SAY]],
+            SAY,
+            ["call", self.b, [LIST, SAY]],
+            SAY,
+        )
         self.gets("x=1 y=2 ", "")
 
     def test_a_key_of_more_than_one_line_is_refused_to_the_user(self):
@@ -26,7 +37,13 @@ class ActorRules(Scenario):
         self.gets("answered", "next")
 
     def test_a_refused_call_throws_and_what_came_before_it_stays(self):
-        self.says(["try", self.a, [["refuse", "No."]]], SAY, ["note", "kept"], ["call", self.a, [["refuse", "Never."]]], ["say", "unreached"])
+        self.says(
+            ["try", self.a, [["refuse", "No."]]],
+            SAY,
+            ["note", "kept"],
+            ["call", self.a, [["refuse", "Never."]]],
+            ["say", "unreached"],
+        )
         self.says(NOTES, SAY)
         self.gets("failed: No.", refusal("Never."), "kept")
 
@@ -49,7 +66,13 @@ class ActorRules(Scenario):
         self.env.replay()
 
     def test_a_handler_waits_hundreds_of_times_and_keeps_a_large_state(self):
-        self.says(["fill", 30_000], ["note"], ["repeat", 150, ["call", self.a, [["note", "."]]]], ["note", "y"], ["say", "done"])
+        self.says(
+            ["fill", 30_000],
+            ["note"],
+            ["repeat", 150, ["call", self.a, [["note", "."]]]],
+            ["note", "y"],
+            ["say", "done"],
+        )
         self.gets("done")
         self.has_notes(self.a, "." * 150)
 
@@ -77,15 +100,25 @@ class ActorRules(Scenario):
         self.gets("ä\n")
 
     def test_a_key_is_a_text_a_number_or_several(self):
-        for key, encoded in (self.a, self.a), (7, f"{7:020}"), (-1, f"-{2**64 - 1}"), ([self.a, 2], f"{self.a}\t{2:020}"):
+        for key, encoded in (
+            (self.a, self.a),
+            (7, f"{7:020}"),
+            (-1, f"-{2**64 - 1}"),
+            ([self.a, 2], f"{self.a}\t{2:020}"),
+        ):
             self.says(["call", key, [["key"], SAY]], SAY)
             self.gets(encoded)
 
     def test_rows_are_read_by_key_range_and_prefix_in_the_order_of_their_keys(self):
         keys = [10, -20, 9, -3, ["day", 10], ["day", 9], ["days", 1]]
         self.says(["call", self.a, [["put", key, str(number)] for number, key in enumerate(keys)]])
-        for read, found in ((["find", 9], "2"), (["find", 8], "none"), (["range", -20, 10], "1 3 2 "), (["after", -20, 2], "3 2 "),
-                            (["under", ["day"]], "5 4 ")):
+        for read, found in (
+            (["find", 9], "2"),
+            (["find", 8], "none"),
+            (["range", -20, 10], "1 3 2 "),
+            (["after", -20, 2], "3 2 "),
+            (["under", ["day"]], "5 4 "),
+        ):
             self.says(["call", self.a, [read, SAY]], SAY)
             self.gets(found)
         self.says(["call", self.a, [["put", 0, "new"], ["delete", 9], ["range", -3, 11], SAY]], SAY)
@@ -111,7 +144,9 @@ class ActorRules(Scenario):
         self.letter("bug", self.a)
 
     def test_writing_to_the_state_from_before_an_await_fails_the_turn(self):
-        self.fails("was written to after it", ["note", "x"], ["hold_state"], ["call", self.a, []], ["write_held_state", "y"])
+        self.fails(
+            "was written to after it", ["note", "x"], ["hold_state"], ["call", self.a, []], ["write_held_state", "y"]
+        )
         self.says(NOTES, SAY)
         self.gets("x")
 
@@ -123,8 +158,17 @@ class ActorRules(Scenario):
         self.env.replay()
 
     def test_a_kind_that_is_not_open_refuses_another_bot_and_continues(self):
-        self.says(["call", self.a, [["try", self.b, [["note", "x"]], {"kind": "conformer/brief"}], SAY], {"kind": "partner/box"}], SAY,
-                  ["call", self.b, [NOTES, SAY], BRIEF], SAY)
+        self.says(
+            [
+                "call",
+                self.a,
+                [["try", self.b, [["note", "x"]], {"kind": "conformer/brief"}], SAY],
+                {"kind": "partner/box"},
+            ],
+            SAY,
+            ["call", self.b, [NOTES, SAY], BRIEF],
+            SAY,
+        )
         self.gets("failed: " + COULD_NOT, "")
         self.letter("open_to", self.b)
 

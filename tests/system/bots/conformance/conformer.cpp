@@ -1,4 +1,5 @@
-// The bot of the conformance suite. Each text is a script: a JSON list of steps. conformer.py does the same in Python, and lists the steps.
+// The bot of the conformance suite. Each text is a script: a JSON list of steps. conformer.py does the same in Python,
+// and lists the steps.
 #include "conformer.hpp"
 
 #include "conformer.capnp.h"
@@ -23,7 +24,8 @@ struct script {
   std::string last{};
   std::optional<Notes::Builder> held{};
 
-  script(std::string of, std::string_view text) : release{std::move(of)}, steps(json::parse(text).get<std::deque<json>>()) {}
+  script(std::string of, std::string_view text)
+      : release{std::move(of)}, steps(json::parse(text).get<std::deque<json>>()) {}
 
   /// Loops and conditions are expanded here. Null: the script has ended.
   json next() {
@@ -32,7 +34,8 @@ struct script {
       steps.pop_front();
       if (step[0] != "only" && step[0] != "repeat")
         return step;
-      for (auto number = step[0] == "repeat" ? step[1].get<std::size_t>() : std::size_t{step[1] == release}; number > 0; --number)
+      for (auto number = step[0] == "repeat" ? step[1].get<std::size_t>() : std::size_t{step[1] == release}; number > 0;
+           --number)
         steps.push_front(numbered(step[2], number));
     }
     return {};
@@ -62,15 +65,17 @@ json options_of(const json& step) { return step.size() > 3 ? step[3] : json::obj
 
 parcel mail_of(context& c, const json& step) {
   const auto text = step[2].dump();
-  const auto mail = options_of(step).value("typed", false) ? c.make<Notes>([&](auto notes) { notes.setText(text); }) : parcel{text};
+  const auto mail =
+      options_of(step).value("typed", false) ? c.make<Notes>([&](auto notes) { notes.setText(text); }) : parcel{text};
   return options_of(step).value("impersonal", false) ? context::impersonal(mail) : mail;
 }
 
 std::string request(context& c, const json& step) {
-  const auto answer = c.http(step[1].get<std::string>(), {.url = c.config("service") + step[3].get<std::string>(),
-                                                          .method = step[2],
-                                                          .headers = step.size() > 5 ? step[5].get<text_map>() : text_map{},
-                                                          .body = step[4]});
+  const auto answer =
+      c.http(step[1].get<std::string>(), {.url = c.config("service") + step[3].get<std::string>(),
+                                          .method = step[2],
+                                          .headers = step.size() > 5 ? step[5].get<text_map>() : text_map{},
+                                          .body = step[4]});
   return std::to_string(answer.status) + " " + answer.body;
 }
 
@@ -190,8 +195,8 @@ void take_step(context& c, const json& step, script& run) {
     c.refuse(text);
   else if (verb == "fail")
     throw error{text};
-  else if (!use_messages(c, verb, text, step) && !use_table(c, verb, step, run.last) && !use_state(c, verb, text, run) &&
-           !use_inputs(c, verb, text, step, run))
+  else if (!use_messages(c, verb, text, step) && !use_table(c, verb, step, run.last) &&
+           !use_state(c, verb, text, run) && !use_inputs(c, verb, text, step, run))
     throw error{"unknown step " + verb};
 }
 
@@ -243,7 +248,9 @@ class conformer_bot final : public program {
 public:
   explicit conformer_bot(const std::string& release) : program{release == "p" ? "partner" : "conformer"} {
     const auto run = [release](context& c) { return run_script(c, {release, c.text()}); };
-    const auto run_typed = [release](context& c, Notes::Reader notes) { return run_script(c, {release, notes.getText().cStr()}); };
+    const auto run_typed = [release](context& c, Notes::Reader notes) {
+      return run_script(c, {release, notes.getText().cStr()});
+    };
     version(release);
     attempts(2);
     retry_for(std::chrono::hours{1});
@@ -268,11 +275,13 @@ public:
     on_offline([](context& c) { note(c, "-"); });
     on_dead_letter([release](context& c) { apologise(c, release); });
     if (release == "2")
-      migrate<Notes, Length>([](auto old, auto now) { now.setBytes(static_cast<std::uint32_t>(old.getText().size())); });
+      migrate<Notes, Length>(
+          [](auto old, auto now) { now.setBytes(static_cast<std::uint32_t>(old.getText().size())); });
   }
 };
 
-const registration registered{[]() -> const program& { return conformer_release(std::string(1, release_marker[sizeof release_marker - 2])); }};
+const registration registered{
+    []() -> const program& { return conformer_release(std::string(1, release_marker[sizeof release_marker - 2])); }};
 
 } // namespace
 

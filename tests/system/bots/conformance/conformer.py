@@ -28,7 +28,10 @@ class Script:
         while self.steps:
             step = self.steps.pop(0)
             if step[0] == "repeat":
-                self.steps[:0] = [[step[2][0], str(n), *step[2][2:]] if step[2][1:2] == ["#"] else step[2] for n in range(1, step[1] + 1)]
+                self.steps[:0] = [
+                    [step[2][0], str(n), *step[2][2:]] if step[2][1:2] == ["#"] else step[2]
+                    for n in range(1, step[1] + 1)
+                ]
             elif step[0] == "only":
                 self.steps[:0] = [step[2]] * (step[1] == self.version_name)
             else:
@@ -84,7 +87,9 @@ class Script:
         self.c.seal_sent()
 
     def do_version(self, which, forks):
-        self.c.send_version(self.c.user, {"object": which, "number": 0, "link": ""} if forks else self.c.object(which), "new")
+        self.c.send_version(
+            self.c.user, {"object": which, "number": 0, "link": ""} if forks else self.c.object(which), "new"
+        )
 
     def do_tell(self, *arguments):
         self.mail(self.c.tell, *arguments)
@@ -185,7 +190,9 @@ def values(rows):
 
 
 def make(release):
-    bot = signet_bot.Bot("partner" if release == "p" else "conformer", version=release, attempts_max=2, retry_ms=signet_bot.HOUR_MS)
+    bot = signet_bot.Bot(
+        "partner" if release == "p" else "conformer", version=release, attempts_max=2, retry_ms=signet_bot.HOUR_MS
+    )
 
     def run(c):
         return Script(c, release, c.text).run()

@@ -77,7 +77,9 @@ class CppRules(Scenario):
         self.assertEqual((len(verification["what"]), verification["how"]), (64, "by eye"))
 
     def test_state_and_rows_are_migrated_when_they_are_read(self):
-        self.says(["call", self.a, [["note", "four"], ["put", "k", "seventy"]]], ["tell", self.a, [["state_length"], SAY]])
+        self.says(
+            ["call", self.a, [["note", "four"], ["put", "k", "seventy"]]], ["tell", self.a, [["state_length"], SAY]]
+        )
         letter = self.letter("no migrate<Old, New>()", self.a)
         self.env.deploy("2")
         self.env.retry(letter)

@@ -21,15 +21,28 @@ class EffectRules(Scenario):
         self.assertEqual(len(self.requests("ok")), 2)
 
     def test_other_statuses_are_answers_and_redirects_are_followed(self):
-        for method, path, body, answer in (("GET", "404", "", "404 GET"), ("POST", "500", "a", "500 POSTa"), ("POST", "307", "ä", "200 POSTä"),
-                                           ("POST", "303", "a", "200 GET"), ("POST", "302", "a", "200 GET"), ("POST", "300", "a", "300 POSTa"),
-                                           ("PUT", "301", "a", "200 PUTa"), ("POST", "308", "a", "200 POSTa"), ("HEAD", "303", "", "200 "),
-                                           ("OPTIONS", "ok", "", "200 OPTIONS")):
+        for method, path, body, answer in (
+            ("GET", "404", "", "404 GET"),
+            ("POST", "500", "a", "500 POSTa"),
+            ("POST", "307", "ä", "200 POSTä"),
+            ("POST", "303", "a", "200 GET"),
+            ("POST", "302", "a", "200 GET"),
+            ("POST", "300", "a", "300 POSTa"),
+            ("PUT", "301", "a", "200 PUTa"),
+            ("POST", "308", "a", "200 POSTa"),
+            ("HEAD", "303", "", "200 "),
+            ("OPTIONS", "ok", "", "200 OPTIONS"),
+        ):
             self.says(["http", "pay", method, path, body], SAY)
             self.gets(answer)
 
     def test_a_request_whose_answer_cannot_be_used_is_not_repeated(self):
-        for method, path, error, requests in ("POST", "large", "more than 65536 bytes", 1), ("POST", "loop", "redirects more than 5", 6):
+        for method, path, error, requests in ("POST", "large", "more than 65536 bytes", 1), (
+            "POST",
+            "loop",
+            "redirects more than 5",
+            6,
+        ):
             self.says(["http", "pay", method, path, ""])
             self.gets_apology()
             self.env.retry(self.letter(error))

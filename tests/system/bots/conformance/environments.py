@@ -35,8 +35,20 @@ class Service:
     def answer(self, method, url, key, body):
         path = urllib.parse.urlsplit(url).path[1:]
         self.seen.append((method, path, key))
-        status = 503 if path == "gate" and not self.is_open else 307 if path == "loop" else int(path) if path.isdigit() else 200
-        return status, "x" * 70_000 if path == "large" else "" if method == "HEAD" else method + body, {"Location": "/loop" if path == "loop" else "/ok"}
+        status = (
+            503
+            if path == "gate" and not self.is_open
+            else 307
+            if path == "loop"
+            else int(path)
+            if path.isdigit()
+            else 200
+        )
+        return (
+            status,
+            "x" * 70_000 if path == "large" else "" if method == "HEAD" else method + body,
+            {"Location": "/loop" if path == "loop" else "/ok"},
+        )
 
 
 class PythonWorld:
@@ -46,7 +58,12 @@ class PythonWorld:
         self.world = signet_testing.World(self.releases["1"], conformer.make("p"))
         self.world.config["service"] = "https://service.invalid/"
         self.world.services = dict.fromkeys(("pay", "charge", "ship"), self.serve)
-        self.retry, self.drop, self.move, self.wait = self.world.retry, self.world.drop, self.world.moves, self.world.advance
+        self.retry, self.drop, self.move, self.wait = (
+            self.world.retry,
+            self.world.drop,
+            self.world.moves,
+            self.world.advance,
+        )
         self.configure, self.replay = self.world.config.__setitem__, self.world.check_replay
 
     def serve(self, asked):
@@ -93,7 +110,9 @@ class PythonWorld:
 class CppWorld:
     def __init__(self):
         self.service = Service()
-        self.driver = subprocess.Popen([BUILD / "world_driver"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.driver = subprocess.Popen(
+            [BUILD / "world_driver"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+        )
         self.configure("service", "https://service.invalid/")
 
     def __getattr__(self, verb):
@@ -106,6 +125,7 @@ class CppWorld:
                     assert "failure" not in answer, answer["failure"]
                     return answer["answer"]
                 said = self.service.answer(*answer["request"])
+
         return command
 
     def person(self, name):
@@ -125,12 +145,23 @@ class RealNode:
         self.releases, self.identities, self.people = {}, {}, {}
         for release in "p21":
             copy = self.node.directory / f"release{release}{program.suffix}"
-            copy.write_bytes(program.read_bytes().replace(b"conformer release 1", b"conformer release " + release.encode()))
+            copy.write_bytes(
+                program.read_bytes().replace(b"conformer release 1", b"conformer release " + release.encode())
+            )
             copy.chmod(0o755)
             deployed = self.order("bot", "deploy", copy)
             self.releases[release], self.identities[release] = deployed["release"], deployed["identity"]
         self.bot, self.release = bytes.fromhex(self.identities["1"]), "1"
-        self.order("bot", "config", "conformer", f"service=https://{self.host}/", "--allow-host", self.host, "--allow-address", "127.0.0.1")
+        self.order(
+            "bot",
+            "config",
+            "conformer",
+            f"service=https://{self.host}/",
+            "--allow-host",
+            self.host,
+            "--allow-address",
+            "127.0.0.1",
+        )
 
     def start_node(self, enter):
         environment = self
@@ -138,12 +169,15 @@ class RealNode:
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self):
                 sent = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
-                status, body, headers = environment.service.answer(self.command, self.path, self.headers["Idempotency-Key"], sent)
+                status, body, headers = environment.service.answer(
+                    self.command, self.path, self.headers["Idempotency-Key"], sent
+                )
                 self.send_response(status)
                 for name, text in {**headers, "Content-Length": len(body.encode())}.items():
                     self.send_header(name, text)
                 self.end_headers()
                 self.wfile.write(b"" if self.command == "HEAD" else body.encode())
+
             do_POST = do_PUT = do_HEAD = do_OPTIONS = do_GET
 
             def log_message(self, *_):
@@ -187,7 +221,9 @@ class RealNode:
 
     def send(self, name, text, kind, **fields):
         who = self.people[name]
-        assert codes(who.client.send(envelope.Batch(who.client.key, [who.lane.next(text.encode(), kind=kind, **fields)]))) == ["accepted"]
+        assert codes(
+            who.client.send(envelope.Batch(who.client.key, [who.lane.next(text.encode(), kind=kind, **fields)]))
+        ) == ["accepted"]
 
     def send_file(self, name, content):
         who = self.people[name]
@@ -207,7 +243,9 @@ class RealNode:
         return [each["content"].decode() for each in client.messages()]
 
     def letters(self):
-        return [(each["letter"], each["actor"], each["error"]) for each in self.order("bot", "dead-letters", "conformer")]
+        return [
+            (each["letter"], each["actor"], each["error"]) for each in self.order("bot", "dead-letters", "conformer")
+        ]
 
     def retry(self, letter):
         done = self.node.signet("bot", "retry", "conformer", letter, "--data", self.node.data, check=False)
@@ -238,7 +276,9 @@ class RealNode:
         whose = [("--user", each.identity.permalink.hex()) for each in self.people.values() if not each.is_erased]
         for how in whose + [("--actor", each) for each in self.actors]:
             done = self.node.signet("replay", "--bot", "conformer", *how, "--data", self.node.data, check=False)
-            assert "differs" not in done.stdout and (done.returncode == 0 or "no turn to replay" in done.stderr), done.stdout + done.stderr
+            assert "differs" not in done.stdout and (done.returncode == 0 or "no turn to replay" in done.stderr), (
+                done.stdout + done.stderr
+            )
 
     def close(self):
         for each in self.people.values():

@@ -9,7 +9,11 @@ class ErasureRules(Scenario):
 
     def test_erased_mail_becomes_a_dead_letter_and_impersonal_mail_is_delivered(self):
         self.hold(self.a)
-        self.says(["tell", self.a, [["note", "personal "]]], ["tell", self.a, [["has_user"], ["note"], ["say", "to nobody"]], IMPERSONAL], ["say", "sent"])
+        self.says(
+            ["tell", self.a, [["note", "personal "]]],
+            ["tell", self.a, [["has_user"], ["note"], ["say", "to nobody"]], IMPERSONAL],
+            ["say", "sent"],
+        )
         self.gets("sent")
         self.env.erase("alice")
         self.open_gate()
@@ -19,7 +23,10 @@ class ErasureRules(Scenario):
 
     def test_erasure_takes_rows_and_journals_and_frees_the_actors_that_waited(self):
         self.hold(self.c)
-        self.says(["tell", self.b, [["put", "k", "private"]]], ["call", self.a, [["call", self.b, [["send", "sent"], ["call", self.c, []]]], ["note", "x"]]])
+        self.says(
+            ["tell", self.b, [["put", "k", "private"]]],
+            ["call", self.a, [["call", self.b, [["send", "sent"], ["call", self.c, []]]], ["note", "x"]]],
+        )
         self.gets("sent")
         self.env.erase("alice")
         self.open_gate()
@@ -27,11 +34,18 @@ class ErasureRules(Scenario):
         self.says(["call", self.b, [LIST, SAY]], SAY, who="bob")
         self.gets("", who="bob")
         self.env.retry(self.letter("journal", self.a))
-        self.assertEqual(sorted(of for _, of, _ in self.env.letters()), sorted(f"box/{key}" for key in (self.a, self.b, self.c)))
+        self.assertEqual(
+            sorted(of for _, of, _ in self.env.letters()), sorted(f"box/{key}" for key in (self.a, self.b, self.c))
+        )
 
     def test_an_impersonal_invocation_survives_the_erasure_of_its_person(self):
         self.hold(self.b)
-        transfer = [["send", "sent"], ["call", self.b, [["note", "debit "]], IMPERSONAL], ["call", self.b, [["note", "credit"]], IMPERSONAL], ["note", "done"]]
+        transfer = [
+            ["send", "sent"],
+            ["call", self.b, [["note", "debit "]], IMPERSONAL],
+            ["call", self.b, [["note", "credit"]], IMPERSONAL],
+            ["note", "done"],
+        ]
         self.says(["tell", self.a, transfer, IMPERSONAL])
         self.gets("sent")
         self.env.erase("alice")
@@ -60,7 +74,9 @@ class ErasureRules(Scenario):
 
     def test_a_handler_that_has_sent_a_setting_resumes_only_with_the_same_value(self):
         self.env.configure(self.a, "five")
-        self.says(["call", self.a, [["setting", self.a], ["tell_last", self.b], ["call", self.b, [GATE]], ["note", "done"]]])
+        self.says(
+            ["call", self.a, [["setting", self.a], ["tell_last", self.b], ["call", self.b, [GATE]], ["note", "done"]]]
+        )
         self.waits_at_gate()
         self.env.configure(self.a, "nine")
         self.open_gate()

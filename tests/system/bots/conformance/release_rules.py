@@ -4,7 +4,12 @@ from scenario import COULD_NOT, GATE, PAY, RELEASE, SAY, Scenario
 
 class ReleaseRules(Scenario):
     def test_an_invocation_that_has_called_finishes_on_its_release(self):
-        self.says(["only", "2", ["call", self.b, [["note", "checked"]]]], ["call", self.a, [GATE, ["note", "debit"]]], RELEASE, SAY)
+        self.says(
+            ["only", "2", ["call", self.b, [["note", "checked"]]]],
+            ["call", self.a, [GATE, ["note", "debit"]]],
+            RELEASE,
+            SAY,
+        )
         self.waits_at_gate()
         self.env.deploy("2")
         self.says(RELEASE, SAY)
@@ -31,8 +36,13 @@ class ReleaseRules(Scenario):
         self.has_notes(self.a, "debit")
 
     def test_a_replay_that_asks_for_something_else_fails_and_repeats_nothing(self):
-        self.says(["only", "1", ["call", self.a, [["note", "300"]]]], ["only", "2", ["call", self.a, [["note", "check"]]]],
-                  ["call", self.b, [GATE]], RELEASE, SAY)
+        self.says(
+            ["only", "1", ["call", self.a, [["note", "300"]]]],
+            ["only", "2", ["call", self.a, [["note", "check"]]]],
+            ["call", self.b, [GATE]],
+            RELEASE,
+            SAY,
+        )
         self.waits_at_gate()
         self.env.deploy("2")
         self.env.move()
@@ -44,8 +54,19 @@ class ReleaseRules(Scenario):
         self.has_notes(self.a, "300")
 
     def test_a_retry_resumes_where_the_handler_stopped(self):
-        transfer = [["call", self.b, [["note", "debit "]]], PAY, ["only", "1", ["fail", "bug"]], ["call", self.b, [["note", "credit"]]], ["send", "done"]]
-        self.says(["try", self.a, transfer], SAY, ["call", self.a, [["call", self.c, []], ["note", "between"]]], ["say", "other work"])
+        transfer = [
+            ["call", self.b, [["note", "debit "]]],
+            PAY,
+            ["only", "1", ["fail", "bug"]],
+            ["call", self.b, [["note", "credit"]]],
+            ["send", "done"],
+        ]
+        self.says(
+            ["try", self.a, transfer],
+            SAY,
+            ["call", self.a, [["call", self.c, []], ["note", "between"]]],
+            ["say", "other work"],
+        )
         self.gets("failed: " + COULD_NOT, "other work")
         self.env.deploy("2")
         self.env.retry(self.letter("bug"))
@@ -56,7 +77,9 @@ class ReleaseRules(Scenario):
         self.env.replay()
 
     def test_a_retry_on_a_release_that_renames_a_request_does_not_make_it_again(self):
-        self.says(["only", "1", PAY], ["only", "2", ["http", "charge", "POST", "ok", "5"]], ["only", "1", ["fail", "bug"]])
+        self.says(
+            ["only", "1", PAY], ["only", "2", ["http", "charge", "POST", "ok", "5"]], ["only", "1", ["fail", "bug"]]
+        )
         letter = self.letter("bug")
         self.env.deploy("2")
         self.env.retry(letter)
@@ -74,7 +97,10 @@ class ReleaseRules(Scenario):
 
     def test_one_letter_is_resumed_while_the_actor_stands_at_another(self):
         bug = ["only", "1", ["fail", "first"]]
-        self.says(["try", self.a, [["call", self.b, []], bug, ["call", self.b, []], ["send", "resumed"]]], ["tell", self.a, [["fail", "second"]]])
+        self.says(
+            ["try", self.a, [["call", self.b, []], bug, ["call", self.b, []], ["send", "resumed"]]],
+            ["tell", self.a, [["fail", "second"]]],
+        )
         self.letter("second")
         self.env.deploy("2")
         self.env.retry(self.letter("first"))

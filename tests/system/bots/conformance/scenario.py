@@ -61,8 +61,13 @@ class Scenario:
 
     def letter(self, error, actor=None):
         """The number of the dead letter whose error has this text."""
-        return self.until(f"a dead letter with {error!r}",
-                          lambda: next((n for n, of, text in self.env.letters() if error in text and actor in (None, of.partition("/")[2])), None))
+        return self.until(
+            f"a dead letter with {error!r}",
+            lambda: next(
+                (n for n, of, text in self.env.letters() if error in text and actor in (None, of.partition("/")[2])),
+                None,
+            ),
+        )
 
     def has_no_letters(self):
         self.until("no dead letters", lambda: not self.env.letters())

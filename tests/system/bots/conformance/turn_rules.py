@@ -17,7 +17,14 @@ class TurnRules(Scenario):
         self.env.replay()
 
     def test_a_refusal_undoes_everything_else_and_is_no_failure(self):
-        self.says(["note", "x"], ["say", "no"], ["put", "k", "v"], ["tell", self.a, [["note", "x"]]], ["remind", "t", 1, [["say", "no"]]], ["refuse", "Why?"])
+        self.says(
+            ["note", "x"],
+            ["say", "no"],
+            ["put", "k", "v"],
+            ["tell", self.a, [["note", "x"]]],
+            ["remind", "t", 1, [["say", "no"]]],
+            ["refuse", "Why?"],
+        )
         self.says(NOTES, SAY, LIST, SAY)
         self.gets(refusal("Why?"), "", "")
         self.has_notes(self.a, "")
@@ -42,17 +49,26 @@ class TurnRules(Scenario):
         self.has_no_letters()
 
     def test_what_breaks_a_limit_fails_the_turn(self):
-        for error, *steps in (("bytes of state", ["fill", 70_000], ["note"]), ("bytes of one message", ["fill", 200_000], SAY),
-                              ("messages sent in one turn", ["repeat", 257, ["say", "x"]]), ("tells in one turn", ["repeat", 257, ["tell", self.a, []]]),
-                              ("timer's name", ["remind", "n" * 65, 1, []]), ("timer's payload", ["remind", "t", 1, ["x" * 5000]]),
-                              ("in one row", ["put", "k", "x" * 66_000]), ("in one tell", ["tell", self.a, ["x" * 66_000]]),
-                              ("actor_kind", ["tell", "key", [], {"kind": "nothing"}]), ("not_for_here", ["send_to", "12" * 32]),
-                              ("messages of one turn", ["fill", 150_000], ["repeat", 4, SAY]),
-                              ("timers changed", ["repeat", 257, ["remind", "#", 1, []]]), ("rows changed", ["repeat", 1025, ["put", "#", "v"]]),
-                              ("mail and changed rows", ["repeat", 8, ["put", "#", "x" * 60_000]]), ("reads in one turn", ["repeat", 257, ["find", "#"]]),
-                              ("outside calls and their answers", ["fill", 66_000], ["effect", "e"]),
-                              ("with the name before it", ["put", ["k" * 128, "k" * 128], "v"]),
-                              ("two outside calls of one name", ["effect", "e"], ["effect", "e"])):
+        for error, *steps in (
+            ("bytes of state", ["fill", 70_000], ["note"]),
+            ("bytes of one message", ["fill", 200_000], SAY),
+            ("messages sent in one turn", ["repeat", 257, ["say", "x"]]),
+            ("tells in one turn", ["repeat", 257, ["tell", self.a, []]]),
+            ("timer's name", ["remind", "n" * 65, 1, []]),
+            ("timer's payload", ["remind", "t", 1, ["x" * 5000]]),
+            ("in one row", ["put", "k", "x" * 66_000]),
+            ("in one tell", ["tell", self.a, ["x" * 66_000]]),
+            ("actor_kind", ["tell", "key", [], {"kind": "nothing"}]),
+            ("not_for_here", ["send_to", "12" * 32]),
+            ("messages of one turn", ["fill", 150_000], ["repeat", 4, SAY]),
+            ("timers changed", ["repeat", 257, ["remind", "#", 1, []]]),
+            ("rows changed", ["repeat", 1025, ["put", "#", "v"]]),
+            ("mail and changed rows", ["repeat", 8, ["put", "#", "x" * 60_000]]),
+            ("reads in one turn", ["repeat", 257, ["find", "#"]]),
+            ("outside calls and their answers", ["fill", 66_000], ["effect", "e"]),
+            ("with the name before it", ["put", ["k" * 128, "k" * 128], "v"]),
+            ("two outside calls of one name", ["effect", "e"], ["effect", "e"]),
+        ):
             with self.subTest(error):
                 self.fails(error, *steps)
         self.gets_nothing_more()
@@ -79,6 +95,7 @@ class TurnRules(Scenario):
         def has_both():
             self.says(NOTES, SAY)
             return "-+" in self.env.take("alice")
+
         self.until("both changes", has_both)
 
     def test_a_version_that_forks_its_object_fails(self):
@@ -90,19 +107,28 @@ class TurnRules(Scenario):
         self.letter("object_fork")
 
     def test_a_timer_fires_once_and_can_be_replaced_or_cancelled(self):
-        self.says(["remind", "t", 100, [["say", "replaced"]]], ["remind", "t", 300, [["say", "second"]]], ["remind", "u", 200, [["say", "first"]]],
-                  ["remind", "v", 100, [["say", "cancelled"]]], ["cancel", "v"])
+        self.says(
+            ["remind", "t", 100, [["say", "replaced"]]],
+            ["remind", "t", 300, [["say", "second"]]],
+            ["remind", "u", 200, [["say", "first"]]],
+            ["remind", "v", 100, [["say", "cancelled"]]],
+            ["cancel", "v"],
+        )
         self.gets("first", "second")
         self.gets_nothing_more()
         self.env.replay()
 
     def test_a_timer_in_the_past_fires_at_once(self):
-        self.says(["remind", "t", -5_000, [["say", "late"]]], ["remind", "u", -2**50, [["say", "late"]]])
+        self.says(["remind", "t", -5_000, [["say", "late"]]], ["remind", "u", -(2**50), [["say", "late"]]])
         self.gets("late", "late")
 
     def test_mail_and_timers_are_handled_in_the_order_in_which_they_became_due(self):
         bids = [["repeat", 100, ["tell", self.a, [["note", "b"]]]], ["say", "sent"]]
-        self.says(["call", self.a, [["remind", "close", 3_000, [["note", "T"]]]]], ["tell", self.a, [GATE, ["remind", "past", -9_000, [["note", "P"]]]]], *bids)
+        self.says(
+            ["call", self.a, [["remind", "close", 3_000, [["note", "T"]]]]],
+            ["tell", self.a, [GATE, ["remind", "past", -9_000, [["note", "P"]]]]],
+            *bids,
+        )
         self.gets("sent")
         self.env.wait(3_500)
         self.says(["tell", self.a, [["note", "l"]]], ["say", "sent"])
@@ -127,7 +153,12 @@ class TurnRules(Scenario):
         self.assertEqual(self.env.letters(), [])
 
     def test_the_dead_letter_handler_may_tell_and_set_timers_but_keeps_no_state(self):
-        last_steps = [["note", "x"], ["put", "k", "v"], ["tell", self.a, [["note", "told"]]], ["remind", "t", 1, [["say", "timer"]]]]
+        last_steps = [
+            ["note", "x"],
+            ["put", "k", "v"],
+            ["tell", self.a, [["note", "told"]]],
+            ["remind", "t", 1, [["say", "timer"]]],
+        ]
         self.fails("told", ["fail", json.dumps(last_steps)])
         self.gets("timer")
         self.says(NOTES, SAY, LIST, SAY)
@@ -161,7 +192,13 @@ class TurnRules(Scenario):
         self.assertEqual(self.env.take_file("alice"), "made " + self.a)
 
     def test_a_bot_has_a_conversation_with_another_bot(self):
-        self.says(["send_to", self.env.partner(), [["tell", self.a, [["send_to", self.ids["alice"]]], {"kind": "conformer/box"}]]])
+        self.says(
+            [
+                "send_to",
+                self.env.partner(),
+                [["tell", self.a, [["send_to", self.ids["alice"]]], {"kind": "conformer/box"}]],
+            ]
+        )
         self.gets("hello")
 
     def test_a_message_to_many_skips_bots_and_erased_people(self):

@@ -1,5 +1,6 @@
-// The C++ test environment for the conformance suite: one command a line on standard input, one answer a line on standard output, as JSON.
-// The service of c.http is that of the suite: the driver writes {"request": …} and reads the response.
+// The C++ test environment for the conformance suite: one command a line on standard input, one answer a line on
+// standard output, as JSON. The service of c.http is that of the suite: the driver writes {"request": …} and reads the
+// response.
 #include "conformer.hpp"
 
 #include <iostream>
@@ -17,7 +18,8 @@ json read_line() {
 }
 
 signet::bots::http_response ask_service(const signet::bots::http_request& request) {
-  std::cout << json{{"request", {request.method, request.url, request.headers.at("Idempotency-Key"), request.body}}} << std::endl;
+  std::cout << json{{"request", {request.method, request.url, request.headers.at("Idempotency-Key"), request.body}}}
+            << std::endl;
   const auto answer = read_line();
   return {answer[0], answer[1], answer[2].get<signet::bots::text_map>()};
 }

@@ -35,7 +35,17 @@ class Suspended(Operating):
     def deploy_banks(self, sdk, checks_first):
         environment = {**os.environ, "PKG_CONFIG_PATH": f"{sdk}/lib/pkgconfig"}
         flags = subprocess.check_output(["pkg-config", "--cflags", "--libs", "signet-bot"], text=True, env=environment)
-        subprocess.run(["c++", HERE / "transfer.cpp", "-o", self.here / "bank", *["-DCHECKS_FIRST"] * checks_first, *flags.split()], check=True)
+        subprocess.run(
+            [
+                "c++",
+                HERE / "transfer.cpp",
+                "-o",
+                self.here / "bank",
+                *["-DCHECKS_FIRST"] * checks_first,
+                *flags.split(),
+            ],
+            check=True,
+        )
         (self.here / "bank.py").write_text(PYTHON_BANK.replace("CHECKS_FIRST", str(checks_first)))
         for program in "bank", "bank.py":
             self.order("bot", "deploy", self.here / program)
@@ -46,7 +56,9 @@ class Suspended(Operating):
 
     def has_replies(self, expected):
         for who in BANKS.values():
-            self.assertEqual(wait_for("replies", lambda: len(got := self.inbox(who)) >= len(expected) and got, 60), expected)
+            self.assertEqual(
+                wait_for("replies", lambda: len(got := self.inbox(who)) >= len(expected) and got, 60), expected
+            )
 
     def test_transfers_complete_once(self):
         previous, newer = os.environ["SIGNET_PREVIOUS"], os.environ["SIGNET_BINARY"]

@@ -1,4 +1,5 @@
-// A transfer of two calls. The test builds it with the SDK of the previous release, and with CHECKS_FIRST as a later version.
+// A transfer of two calls. The test builds it with the SDK of the previous release, and with CHECKS_FIRST as a later
+// version.
 #include <signet/bot.hpp>
 
 SIGNET_BOT(cpp_bank) {

@@ -6,7 +6,7 @@ from .envelope import Batch, H, Refused
 
 
 def cut(whole, size):
-    return [whole[at:at + size] for at in range(0, max(len(whole), 1), size)]
+    return [whole[at : at + size] for at in range(0, max(len(whole), 1), size)]
 
 
 class File:
@@ -24,14 +24,18 @@ class File:
         return client.ask_desk(FILE, begin=self.root.hex(), size=self.size)
 
     def put(self, client, first, count=1):
-        return client.ask_desk(FILE, b"".join(self.blocks[first:first + count]), put=self.id, first=first)
+        return client.ask_desk(FILE, b"".join(self.blocks[first : first + count]), put=self.id, first=first)
 
     def upload(self, client, count=15):
         answer = self.begin(client)
         while not answer.get("stored"):
             if answer.get("error") not in (None, "not_leader", "unknown_outcome"):
                 raise Refused(answer["error"])
-            answer = self.put(client, answer["have"], count) if answer.get("have", len(self.blocks)) < len(self.blocks) else self.begin(client)
+            answer = (
+                self.put(client, answer["have"], count)
+                if answer.get("have", len(self.blocks)) < len(self.blocks)
+                else self.begin(client)
+            )
         return self
 
     def card(self):
@@ -46,6 +50,6 @@ class File:
         """Gives "whole", or why not."""
         for first in range(0, len(self.blocks), 15):
             answer = client.ask_desk(FILE, get=self.id, first=first, count=15)
-            if answer.get("bytes", b"") != b"".join(self.blocks[first:first + 15]):
+            if answer.get("bytes", b"") != b"".join(self.blocks[first : first + 15]):
                 return answer.get("error", "other bytes")
         return "whole"

@@ -14,7 +14,7 @@ class Reader:
     """Which messages are new: positions are a node's word, lanes are signed."""
 
     def __init__(self):
-        self.lanes = {}   # signing key -> (n, link) of the last message that was taken
+        self.lanes = {}  # signing key -> (n, link) of the last message that was taken
 
     def begin(self):
         """The inbox is read from its beginning."""
@@ -42,7 +42,7 @@ class Person:
         self.address, self.identity, self.timeout = address, identity, timeout
         self.client = self.node_key = self.cluster = None
         self.reader, self.inbox, self.problems = Reader(), [], []
-        self.lanes = {}   # recipient -> Lane
+        self.lanes = {}  # recipient -> Lane
         self.client_id = "p" + identity.permalink.hex()[:12]
 
     def close(self):
@@ -91,24 +91,31 @@ class Person:
             if outcome["code"] not in ("accepted", "duplicate"):
                 raise Refused(f"receipt: {outcome['code']}")
             self._prove(client, batch.links[0], outcome["index"])
+
         self.until(publish)
 
     def _prove(self, client, link, index):
         seal, _ = client.ask_proof(index=index, message=link.hex(), timeout=self.timeout)
         if "error" in seal:
             raise Refused(f"no seal: {seal['error']}")
-        if seal["message"] != link.hex() or seal["log"]["index"] != index or seal["head"]["cluster"] != client.cluster.hex():
+        if (
+            seal["message"] != link.hex()
+            or seal["log"]["index"] != index
+            or seal["head"]["cluster"] != client.cluster.hex()
+        ):
             raise Refused("the seal of something else")
         seals.check_seal(seal, {self.node_key})
 
     def read(self, count):
         """Waits for so many messages altogether."""
+
         def pull(client):
             while len(self.inbox) < count:
                 for entry in client.messages(1, timeout=self.timeout):
                     if self.reader.take(entry):
                         self.inbox.append(entry["content"].decode())
                 client.acknowledge(self.reader.position)
+
         self.until(pull)
         return self.inbox
 
@@ -117,6 +124,7 @@ class Person:
 
     def publish(self, version):
         """Done when another connection shows it, too: a node can keep to itself what it was given."""
+
         def ask(client):
             answer, _ = client.ask_identity(publish=version, timeout=self.timeout)
             if answer["code"] != "ok":
@@ -126,6 +134,7 @@ class Person:
             answer, _ = client.ask_identity(byPermalink=self.identity.permalink, timeout=self.timeout)
             envelope.check_chain(self.identity.permalink, answer["versions"])
             return version in answer["versions"]
+
         self.until(ask)
         self.close()
         while not self.until(is_there):

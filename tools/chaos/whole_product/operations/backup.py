@@ -9,11 +9,16 @@ from ..world import World
 def run(world: World, draw: random.Random) -> None:
     node, began = draw.choice(world.cluster.nodes), world.now()
     file, trial = world.cluster.directory / f"{began}.backup", world.cluster.directory / "trial"
-    world.until("a backup succeeds", lambda: file.unlink(missing_ok=True) or world.try_command("backup", file, node=node).returncode == 0)
+    world.until(
+        "a backup succeeds",
+        lambda: file.unlink(missing_ok=True) or world.try_command("backup", file, node=node).returncode == 0,
+    )
     shutil.rmtree(trial, ignore_errors=True)
     for words in ("restore", file, "--data", trial, "--name", node.name, "--new-keys"), ("verify", trial):
         done = node.signet(*words, check=False)
         if done.returncode != 0:
-            raise Finding("backup-incomplete", f"a backup exited with 0, and its {words[0]} fails: {done.stdout}{done.stderr}")
+            raise Finding(
+                "backup-incomplete", f"a backup exited with 0, and its {words[0]} fails: {done.stdout}{done.stderr}"
+            )
     shutil.rmtree(trial)
     world.memory.setdefault("backup", []).append((file, began, [each.name for each in world.cluster.nodes]))

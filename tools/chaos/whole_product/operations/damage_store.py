@@ -21,4 +21,5 @@ def run(world: World, draw: random.Random) -> None:
         said = node.ask() or {}
         passes[0] = min(passes[0], said.get("looked_through", passes[0]))
         return said.get("ready", False) and not said["damage"] and said["looked_through"] >= passes[0] + 2
+
     world.until(f"node {node.name} has healed", is_sound, 150)

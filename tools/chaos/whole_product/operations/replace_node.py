@@ -32,8 +32,13 @@ def run(world: World, draw: random.Random) -> None:
             (staying[0].data / "files" / name).unlink(missing_ok=True)
         if world.try_command("cluster", "remove", old.name, "--wait", 4, node=staying[1]).returncode == 0:
             for name in files:
-                if sum((node.data / "files" / name).exists() for node in (new, *staying)) == 1 and is_still_named(world, name):
-                    raise Finding("remove-endangers-files", f"node {old.name} was removed while only one other voter has file {name}")
+                if sum((node.data / "files" / name).exists() for node in (new, *staying)) == 1 and is_still_named(
+                    world, name
+                ):
+                    raise Finding(
+                        "remove-endangers-files",
+                        f"node {old.name} was removed while only one other voter has file {name}",
+                    )
         for node in new, staying[0]:
             (node.disk / "filler").unlink()
     world.command("cluster", "remove", old.name, node=staying[1])

@@ -30,12 +30,19 @@ def run(world: World, draw: random.Random) -> None:
         for path in node.data.iterdir():
             if path.name not in kept:
                 shutil.rmtree(path) if path.is_dir() else path.unlink()
-        done = world.try_command("restore", file, "--name", node.name, *(("--erasures", listed) if erasures.returncode == 0 else ()), node=node)
+        done = world.try_command(
+            "restore",
+            file,
+            "--name",
+            node.name,
+            *(("--erasures", listed) if erasures.returncode == 0 else ()),
+            node=node
+        )
         if done.returncode != 0:
             raise Finding("restore-fails", done.stderr)
     world.model.restore(*world.memory["restore"])  # clients have handled answers that were under way
     world.memory["restored_at"] = world.now()
-    world.model.deletes_unread = True              # the backup may be from a time with any rule
+    world.model.deletes_unread = True  # the backup may be from a time with any rule
     for node in world.cluster.nodes:
         node.start()
     world.memory["backup"] = [each for each in world.memory["backup"] if each[1] <= began]

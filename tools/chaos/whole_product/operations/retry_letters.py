@@ -12,7 +12,10 @@ def run(world: World, draw: random.Random) -> None:
     letter = world.until("a dead letter", bank.letters)[0]["letter"]
     bank.deploy(other)
     world.command("bot", "retry", "bank", letter)
-    world.until("a retry that does not match", lambda: [each for each in bank.letters() if "does not go on with a call" in each["error"]])
+    world.until(
+        "a retry that does not match",
+        lambda: [each for each in bank.letters() if "does not go on with a call" in each["error"]],
+    )
     bank.deploy(sequence)
     for each in bank.letters():
         world.command("bot", "retry", "bank", each["letter"])

@@ -8,8 +8,16 @@ from ..world import World
 
 def run(world: World, draw: random.Random) -> None:
     def may_be_unsent(channel: str, reader: str) -> list[str]:
-        found = [each.token for each in world.model.all() if each.channel == channel and each.is_required(reader) and each.expires == math.inf
-                 and (reader in each.delivered) == (channel == ROOM) and each.place["index"] and each.author in world.people]
+        found = [
+            each.token
+            for each in world.model.all()
+            if each.channel == channel
+            and each.is_required(reader)
+            and each.expires == math.inf
+            and (reader in each.delivered) == (channel == ROOM)
+            and each.place["index"]
+            and each.author in world.people
+        ]
         return draw.sample(found, min(3, len(found)))
 
     for token in may_be_unsent("direct", world.sleeper.name) + may_be_unsent(ROOM, world.bob.name):

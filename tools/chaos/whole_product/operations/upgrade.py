@@ -27,5 +27,7 @@ def run(world: World, draw: random.Random) -> None:
         node.program = None
         node.start()
         world.settle()
-    world.until("the feature level rises", lambda: all(node.replica().get("level", 0) > level for node in world.cluster.nodes))
+    world.until(
+        "the feature level rises", lambda: all(node.replica().get("level", 0) > level for node in world.cluster.nodes)
+    )
     world.newer = None

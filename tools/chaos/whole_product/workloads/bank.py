@@ -13,7 +13,9 @@ def prepare(world: World) -> None:
 
 def step(world: World, draw: random.Random) -> bool:
     clerk = draw.choice((world.alice, world.guest))
-    return bank_of(world).order(clerk, draw.randrange(4), draw.randrange(4), draw.randrange(20, 100), draw.choice((150, 3_600_000)))
+    return bank_of(world).order(
+        clerk, draw.randrange(4), draw.randrange(4), draw.randrange(20, 100), draw.choice((150, 3_600_000))
+    )
 
 
 def check_books(world: World) -> None:
@@ -22,11 +24,18 @@ def check_books(world: World) -> None:
         raise Finding("bank-letter", f"the bank has a dead letter: {letters[0]}")
     restored_at = world.memory.get("restored_at", 0)
     paid = {transfer for transfer, at in list(bank.paid_at.items()) if at > restored_at}
-    books = json.loads(next(each for each in world.ask_bot(world.alice, "bank", question, question) if each.startswith(question)).split(" ", 1)[1])
+    books = json.loads(
+        next(
+            each for each in world.ask_bot(world.alice, "bank", question, question) if each.startswith(question)
+        ).split(" ", 1)[1]
+    )
     if books["gained"] != 0:
         raise Finding("bank-total", f"the accounts have gained {books['gained']} in total")
     if len(set(books["debits"])) != len(books["debits"]) or not paid <= set(books["debits"]) <= set(bank.paid_at):
-        raise Finding("bank-debits", f"the fees of {sorted(paid)} were paid, and these debits are booked: {sorted(books['debits'])}")
+        raise Finding(
+            "bank-debits",
+            f"the fees of {sorted(paid)} were paid, and these debits are booked: {sorted(books['debits'])}",
+        )
 
 
 def check(world: World) -> None:

@@ -5,4 +5,6 @@ from ..world import World
 
 
 def step(world: World, draw: random.Random) -> bool:
-    return world.send_direct("files", draw, privacy=draw.choice(("off", "required")), file=draw.randbytes(draw.choice((16, 20_000, 300_000))))
+    return world.send_direct(
+        "files", draw, privacy=draw.choice(("off", "required")), file=draw.randbytes(draw.choice((16, 20_000, 300_000)))
+    )
