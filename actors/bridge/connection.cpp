@@ -3,6 +3,7 @@
 
 #include "actors/bridge/link_messages.hpp"
 #include "actors/security/refusals.hpp"
+#include "messages/envelope/login.hpp"
 
 #include <boost/asio/post.hpp>
 #include <caf/send.hpp>

@@ -5,16 +5,21 @@
 #include <caf/actor_system.hpp>
 
 namespace signet::supervision {
+namespace {
 
-child_spec periodic(std::string id, std::chrono::microseconds first_pause,
-                    std::function<std::chrono::microseconds()> run) {
-  const auto behave = [first_pause,
-                       run = std::move(run)](periodic_actor::pointer self) -> periodic_actor::behavior_type {
-    guard(self);
-    self->delayed_send(self, first_pause, tick_atom_v);
-    return {[self, run](tick_atom) { self->delayed_send(self, run(), tick_atom_v); }};
-  };
-  return worker(std::move(id), "job", [behave](starting& at) { return at.self().spawn<caf::detached>(behave); });
+periodic_actor::behavior_type run_periodically(periodic_actor::pointer self, std::chrono::microseconds first_pause,
+                                               const periodic_job& run) {
+  guard(self);
+  self->delayed_send(self, first_pause, tick_atom_v);
+  return {[self, run](tick_atom) { self->delayed_send(self, run(), tick_atom_v); }};
+}
+
+} // namespace
+
+child_spec periodic(std::string id, std::chrono::microseconds first_pause, periodic_job run) {
+  return worker(std::move(id), "job", [first_pause, run = std::move(run)](starting& at) {
+    return at.self().spawn<caf::detached>(run_periodically, first_pause, run);
+  });
 }
 
 } // namespace signet::supervision

@@ -8,8 +8,10 @@ namespace signet::supervision {
 
 using periodic_actor = caf::typed_actor<caf::reacts_to<tick_atom>>; // INTERNAL: run the job
 
-/// `run` returns the pause before its next call. If it throws, the actor fails. `first_pause` follows each start.
-child_spec periodic(std::string id, std::chrono::microseconds first_pause,
-                    std::function<std::chrono::microseconds()> run);
+/// Returns the pause before its next call. If it throws, the actor fails.
+using periodic_job = std::function<std::chrono::microseconds()>;
+
+/// `first_pause` follows each start.
+child_spec periodic(std::string id, std::chrono::microseconds first_pause, periodic_job run);
 
 } // namespace signet::supervision

@@ -114,7 +114,9 @@ class Supervision(Visited):
         restarts = self.restarts()
         self.assertEqual(restarts, {name: crashes.count(name) for name in restarts})
         # The same sessions reach the new prover, reporter and sealer.
-        self.assertNotIn("error", writer.ask_proof(message=loads[0].result().link.hex())[0])
+        lane = loads[0].result()
+        receipt = writer.send(batch(writer, lane, b"to be sealed"))[0]
+        self.assertNotIn("error", writer.ask_proof(index=receipt["outcomes"][0]["index"], message=lane.link.hex())[0])
         wait_for("a new status", lambda: services(watcher.watch()[0]["supervision"])["files"]["restarts"] == 4)
         self.assertRegex(
             self.order("status", "--tree"),
