@@ -95,12 +95,30 @@ void file_sweep::look_at_directory() {
        --left, name_.increment(none)) {
     const auto id = digest::parse(name_->path().stem().string());
     const auto txn = ports.disk.read();
-    if (id && !storage::find_file(txn, *id) &&
-        storage::file_store::shred(name_->path(), storage::read_applied(txn).index)) {
+    if (!id || storage::find_file(txn, *id))
+      continue;
+    const auto known_up_to = has_caught_up_ ? log_index{UINT64_MAX} : storage::read_applied(txn).index;
+    if (storage::file_store::shred(name_->path(), known_up_to)) {
       keeper_.forget(*id);
       opened_.erase(*id);
+    } else if (!has_caught_up_) {
+      catch_up(*id);
     }
   }
+}
+
+/// A file names the entry that announced it, so that a store which is being rebuilt keeps the files that it does not
+/// know yet. But that entry may never come: a restore has rolled it back, or the number is damaged. Once this node has
+/// applied an entry that it proposed itself, it knows all entries from before its start. The entry drops a file that
+/// does not exist, which changes nothing.
+void file_sweep::catch_up(const digest& unknown) {
+  if (std::exchange(is_catching_up_, true))
+    return;
+  const file_change nothing{file_change::kind::dropped, {permalink{unknown.raw}, unknown}};
+  keeper_.ports().propose(file_changed_entry(nothing), true, [this](ec code) {
+    is_catching_up_ = false;
+    has_caught_up_ = code == ec::ok;
+  });
 }
 
 } // namespace signet

@@ -28,6 +28,7 @@ private:
   void fetch_wanted();
   bool is_here(const storage::file_row& row);
   void look_at_directory();
+  void catch_up(const digest& unknown);
 
   storage::file_store& files_;
   file_keeper& keeper_;
@@ -39,6 +40,7 @@ private:
   std::set<digest> wanted_; // missing, and not asked for yet in this pass
   digest fetched_last_;     // with more missing files than fit there, the next pass goes on behind this one
   bool shreds_store_ = false;
+  bool is_catching_up_ = false, has_caught_up_ = false;
 };
 
 } // namespace signet

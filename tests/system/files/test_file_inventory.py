@@ -93,6 +93,14 @@ class Copies(Operating):
         c.stop()
         self.assertEqual((self.verified(), self.saved("bob")), ({"a": 1, "b": 1}, [content]))
 
+    def test_a_file_with_a_damaged_header_is_deleted_with_its_message(self):
+        self.found("abc")
+        self.send_file("him", "bob")
+        for node in self.cluster.members:
+            flip(whole_files(node)[0], 33)
+        self.order("member", "erase", "him")
+        wait_for("the deletion", lambda: not any(list(node.data.glob("files/*")) for node in self.cluster.members))
+
 
 class OneNode(Operating):
     def test_an_unavailable_file_holds_its_message_back_and_is_saved_later(self):
@@ -128,6 +136,19 @@ class OneNode(Operating):
         self.assertEqual(self.restore(good["file"], keep=("keys", "files")).returncode, 0)
         a.verify()
         self.serving(a)
+        self.assertEqual(self.saved("bob"), [content])
+
+    def test_files_that_a_restore_has_rolled_back_are_deleted(self):
+        (a,) = self.found("a")
+        content = self.send_file("alice", "bob")
+        kept = whole_files(a)
+        self.order("backup", self.here / "old")
+        self.send_file("alice", "bob")
+        (lost,) = set(whole_files(a)) - set(kept)
+        flip(lost, 33)  # the index of its announcement, which the restored log will never reach
+        self.restore(self.here / "old", keep=("keys", "files"))
+        self.serving(a)
+        wait_for("the deletion", lambda: sorted(a.data.glob("files/*")) == kept)
         self.assertEqual(self.saved("bob"), [content])
 
     def test_keys_from_before_the_first_file_open_all_files(self):
