@@ -6,6 +6,8 @@ import { SignetError } from './errors.js'
 const backoffMs = [500, 60000]
 /** An attachment that lasted so long was a good one: the next attempt begins with a short wait again. */
 const steadyMs = 10000
+/** A node whose inbox is shorter than ours lets us in, so there is no outage: the bound has doubled at most so often. */
+const doublingsWhenBehindMax = 3
 export const connectMsMax = 20000
 /** So often a tab that owns the store comes back when one that has lost it logs in behind it. */
 const comebacksMax = 3
@@ -71,6 +73,7 @@ export class Attachment {
       const isFarewell = farewells.includes(error.code) && !isOwner && this.#latest.nodeKey !== undefined
       if (!(error instanceof SignetError) || final.includes(error.code) || isFarewell || isRefused)
         return this.#device.stop(error)
+      if (error.code === 'not_found') failures = Math.min(failures, doublingsWhenBehindMax)
       this.#lastError = error
       this.#device.emit('state', 'connecting', error)
       await this.pause(Math.random() * Math.min(backoffMs[0] * 2 ** failures++, backoffMs[1]))

@@ -1,6 +1,7 @@
 """After a restore from an old backup, what was deleted stays deleted, and senders and readers resume."""
 import json
 import pathlib
+import socket
 import sys
 import unittest
 
@@ -150,6 +151,34 @@ class Clients(Operating):
         self.send("bob", me, "--privacy", "off", "--count", 2, "from bob")
         self.send("him", me, "--privacy", "off", "from him")
         self.assertEqual(self.app(count=3)["heard"], ["from bob"] * 2 + ["from him"])
+
+    def test_an_app_does_not_wait_long_for_a_shorter_inbox_after_an_outage(self):
+        (a,) = self.found("a")
+        me = self.app()["me"]
+        self.order("backup", self.here / "old")
+        self.send("alice", me, "--privacy", "off", "--count", 2, "before")
+        self.app(count=2)
+        self.restore(self.here / "old")
+        self.serving(a)
+        # Eight attempts fail before each one that reaches the node. The pauses are recorded instead of made.
+        program = """
+const [url, path, module, deadPort] = given
+const { Attachment } = await import(module)
+const pauses = []
+Math.random = () => 1
+Attachment.prototype.pause = async (ms) => pauses.push(ms)
+const me = await Signet.open({ url: [...Array(8).fill(`mqtt://127.0.0.1:${deadPort}`), url], store: path })
+me.on('message', () => {})
+me.on('error', () => {})
+while (pauses.length < 9) await new Promise((resolve) => setTimeout(resolve, 20))
+await me.close()
+console.log(JSON.stringify(pauses))
+"""
+        module = pathlib.Path(__file__).resolve().parents[3] / "clients/javascript/src/attachment.js"
+        with socket.socket() as deaf:
+            deaf.bind(("127.0.0.1", 0))
+            said = javascript(program, a.url, str(self.here / "app.store"), str(module), str(deaf.getsockname()[1]))
+        self.assertEqual(json.loads(said)[7:9], [60_000, 4_000])
 
     def test_an_app_writes_on_although_the_cluster_has_lost_proven_messages(self):
         (a,) = self.found("a")
