@@ -40,9 +40,8 @@ class Message:
     file_id: str | None = None
     rolled_back: bool = False
     first_delivered: float = math.inf
-    is_forwarded_again: bool = (
-        False  # a restore has kept this post, and may have rolled back the turn in which the room forwarded it
-    )
+    # A restore has kept this message, and may have rolled back the turn in which a bot forwarded or answered it.
+    is_forwarded_again: bool = False
     optional: set[str] = dataclasses.field(default_factory=set)
     deleted: dict[str, str] = dataclasses.field(default_factory=dict)  # reader -> reason
     seen_gone: set[str] = dataclasses.field(default_factory=set)
@@ -133,7 +132,7 @@ class Model:
         """The cluster is back at a backup. Rules and read positions are rolled back with it; expiry is not."""
         for message in self.all():
             message.rolled_back |= message.acknowledged > backup_began
-            message.is_forwarded_again |= message.channel == ROOM and message.first_delivered > backup_began
+            message.is_forwarded_again |= message.channel != "direct" and message.first_delivered > backup_began
             message.unread_again |= {reader for reader, at in message.read_at.items() if at > backup_began}
             for reader, reason in list(message.deleted.items()):
                 # An author may send a rolled-back message again, and then it is a new message in the emptied inbox.

@@ -113,7 +113,9 @@ class World:
                 check()
                 return
             except Finding as finding:
-                if time.monotonic() > deadline or self.findings or finding.code.startswith("deleted-returns"):
+                if self.findings:  # this check may only have been cut short
+                    raise self.findings[0] from None
+                if time.monotonic() > deadline or finding.code.startswith("deleted-returns"):
                     raise
             self.tend_nodes()
             time.sleep(0.3)
