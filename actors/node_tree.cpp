@@ -14,6 +14,7 @@
 #include "actors/session/registry.hpp"
 #include "actors/session/verifier.hpp"
 #include "actors/supervision/periodic.hpp"
+#include "storage/setup/logging.hpp"
 
 #include <caf/event_based_actor.hpp>
 #include <caf/stateful_actor.hpp>
