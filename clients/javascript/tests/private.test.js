@@ -191,6 +191,8 @@ for (const history of [true, false]) {
     await phone.send(friend.permalink, 'sent')
     await phone.send(id, 'posted')
     await has(friend, 'posted')
+    // A delivery mark that is still under way would be encrypted for the phone alone.
+    await until(() => phone.history().every(({ from, marks }) => from !== phone.permalink || marks.length > 0))
     await phone.close()
     assert.deepEqual((await friend.send(phone.permalink, 'lost')).unreadableOn, [])
     const found = await open({ recoveryKey })
