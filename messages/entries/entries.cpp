@@ -414,7 +414,7 @@ bytes forgetting_entry(const forgetting& what) {
     out.setMarkIndex(value(what.mark.index));
     out.setMarkRows(or_none(what.mark.rows));
     out.setMarkContents(or_none(what.mark.contents));
-    auto all = out.initLives(what.what == forgetting::kind::rules ? life_fields.size() : 0);
+    auto all = out.initLives(what.what == forgetting::kind::rules ? unsigned{life_fields.size()} : 0U);
     for (unsigned i = 0; i < all.size(); ++i)
       all.set(i, what.rules.*life_fields[i].second);
   });
