@@ -100,6 +100,10 @@ result<std::string> operate(const running_node& at, const std::string& text) {
   return said.dump();
 }
 
+/// The header of each handler describes its requests, except for these:
+///   /backup    {"index", "files_missing"}: a backup was taken. It is answered when the log has recorded that
+///   /clock     {"do": "accept"}: the clock of this machine is right
+///   /cluster   see actors/replica/operator_desk.hpp
 admin_answers answers_of(const running_node& at) {
   return {.status = std::bind_front(status_json, at),
           .alive = std::bind_front(is_alive, at),

@@ -6,7 +6,7 @@ import { SignetError } from './errors.js'
 const backoffMs = [500, 60000]
 /** An attachment that lasted so long was a good one: the next attempt begins with a short wait again. */
 const steadyMs = 10000
-/** A node whose inbox is shorter than ours lets us in, so there is no outage: the bound has doubled at most so often. */
+/** Limits the doublings after a node has answered that its inbox is shorter than ours: that is no outage. */
 const doublingsWhenBehindMax = 3
 export const connectMsMax = 20000
 /** So often a tab that owns the store comes back when one that has lost it logs in behind it. */
