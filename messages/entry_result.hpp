@@ -1,5 +1,5 @@
 #pragma once
-// The kinds of log entries, and what apply says of one.
+// The result of applying one log entry.
 
 #include "messages/errors.hpp"
 #include "messages/outcome.hpp"
@@ -9,19 +9,14 @@
 
 namespace signet {
 
-/// Which member of the union LogEntry it was. The numbers are those of the schema.
-enum class entry_kind : std::uint8_t {
-  founded, identity_published, session_opened, session_renewed, sessions_closed, batch_accepted, cursors_advanced,
-  security_events, bot_deployed, bot_committed, bot_ordered, bot_started, inbox_taken, program_stored, sealing_key_named,
-  tree_head_signed, watch_granted, level_raised, clock_set, member_ordered, roster_changed, node_vouched, forgetting,
-  reader_named, file_changed, copies_found, erasures_restored,
-  unreadable,  ///< no LogEntry at all
-};
-std::string_view name(entry_kind kind);
+/// The member of the union LogEntry. The enumerators are in messages/entries/entry_kinds.hpp.
+enum class entry_kind : std::uint8_t;
+/// The bytes are no LogEntry at all.
+inline constexpr entry_kind unreadable_entry{0xff};
 
 /// What apply decided. Fields that a kind does not mention are as default-constructed.
 struct entry_result {
-  entry_kind kind = entry_kind::unreadable;
+  entry_kind kind = unreadable_entry;
   log_index index{};              ///< of this entry
   /// ok: it has taken effect, or had before. All kinds: malformed.
   ///   founded            already_exists (another cluster id stands)

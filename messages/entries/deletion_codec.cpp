@@ -35,7 +35,7 @@ bytes erasures_restored_entry(std::span<const erasure> what) {
   });
 }
 
-found_copies read_found_copies(field_reader& fields, schema::CopiesFound::Reader in) {
+found_copies read_copies_found(field_reader& fields, schema::CopiesFound::Reader in) {
   found_copies out{log_index{in.getSearchedUpTo()}};
   const auto copies = in.getCopies(); // once: each call counts the whole list against the traversal limit
   fields.good = fields.good && copies.size() <= deletions_per_entry_max;
@@ -48,7 +48,7 @@ found_copies read_found_copies(field_reader& fields, schema::CopiesFound::Reader
   return out;
 }
 
-std::vector<erasure> read_restored_erasures(field_reader& fields, capnp::List<schema::Erasure>::Reader in) {
+std::vector<erasure> read_erasures_restored(field_reader& fields, capnp::List<schema::Erasure>::Reader in) {
   std::vector<erasure> out;
   fields.good = fields.good && in.size() <= deletions_per_entry_max;
   for (unsigned i = 0; fields.good && i < in.size(); ++i) {

@@ -49,38 +49,4 @@ std::optional<std::uint16_t> entry_kind_number(bytes_view entry) {
   return has_kind ? static_cast<std::uint16_t>(entry[kind_offset] | entry[kind_offset + 1] << 8) : std::uint16_t{0};
 }
 
-std::string_view name(entry_kind kind) {
-  switch (kind) {
-    case entry_kind::founded: return "founded";
-    case entry_kind::identity_published: return "identity_published";
-    case entry_kind::session_opened: return "session_opened";
-    case entry_kind::session_renewed: return "session_renewed";
-    case entry_kind::sessions_closed: return "sessions_closed";
-    case entry_kind::batch_accepted: return "batch_accepted";
-    case entry_kind::cursors_advanced: return "cursors_advanced";
-    case entry_kind::security_events: return "security_events";
-    case entry_kind::bot_deployed: return "bot_deployed";
-    case entry_kind::bot_committed: return "bot_committed";
-    case entry_kind::bot_ordered: return "bot_ordered";
-    case entry_kind::bot_started: return "bot_started";
-    case entry_kind::inbox_taken: return "inbox_taken";
-    case entry_kind::program_stored: return "program_stored";
-    case entry_kind::sealing_key_named: return "sealing_key_named";
-    case entry_kind::tree_head_signed: return "tree_head_signed";
-    case entry_kind::watch_granted: return "watch_granted";
-    case entry_kind::level_raised: return "level_raised";
-    case entry_kind::clock_set: return "clock_set";
-    case entry_kind::member_ordered: return "member_ordered";
-    case entry_kind::roster_changed: return "roster_changed";
-    case entry_kind::node_vouched: return "node_vouched";
-    case entry_kind::reader_named: return "reader_named";
-    case entry_kind::file_changed: return "file_changed";
-    case entry_kind::copies_found: return "copies_found";
-    case entry_kind::erasures_restored: return "erasures_restored";
-    case entry_kind::forgetting: return "forgetting";
-    case entry_kind::unreadable: return "unreadable";
-  }
-  return "unreadable";
-}
-
 } // namespace signet

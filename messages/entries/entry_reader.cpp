@@ -134,7 +134,7 @@ bot_turn read_turn(field_reader& fields, schema::BotTurn::Reader in) {
   return out;
 }
 
-bot_order_given read_order(field_reader& fields, schema::BotOrdered::Reader in) {
+bot_order_given read_bot_ordered(field_reader& fields, schema::BotOrdered::Reader in) {
   using kind = bot_order_given::kind;
   bot_order_given out;
   out.bot = fields.as<permalink>(in.getBot());
@@ -160,20 +160,20 @@ bot_order_given read_order(field_reader& fields, schema::BotOrdered::Reader in) 
   return out;
 }
 
-roster_change read_roster_change(field_reader& fields, schema::RosterChanged::Reader in) {
+roster_change read_roster_changed(field_reader& fields, schema::RosterChanged::Reader in) {
   fields.good = in.getWhat() <= schema::RosterChanged::What::QUOTA && in.getAdmission() <= schema::RosterChanged::Admission::CLOSED;
   return {static_cast<roster_change::kind>(in.getWhat()), fields.text(in.getNode(), peer::node_name_bytes_max),
           fields.as_or_none<permalink>(in.getWho()), static_cast<admission_rule>(in.getAdmission()), fields.as_or_none<digest>(in.getInvitation()),
           wall_ms{in.getEndsMs()}, in.getUses(), {in.getMessagesPerDay(), in.getBytesPerDay(), in.getInboxBytes()}};
 }
 
-node_vouched read_vouched(field_reader& fields, schema::NodeVouched::Reader in) {
+node_vouched read_node_vouched(field_reader& fields, schema::NodeVouched::Reader in) {
   fields.good = in.getNode().size() > 0;
   return {fields.text(in.getNode(), peer::node_name_bytes_max),
           {fields.as<public_key>(in.getBy()), fields.as<public_key>(in.getKey()), wall_ms{in.getEndsMs()}, fields.as<signature>(in.getSignature())}};
 }
 
-file_change read_file_change(field_reader& fields, schema::FileChanged::Reader in) {
+file_change read_file_changed(field_reader& fields, schema::FileChanged::Reader in) {
   fields.good = in.getWhat() <= schema::FileChanged::What::LOST && in.getSizeBytes() <= size_when_private(file_bytes_max);
   return {static_cast<file_change::kind>(in.getWhat()), {fields.as<permalink>(in.getOwner()), fields.as<digest>(in.getRoot()), in.getSizeBytes()}, in.getLifeS()};
 }
@@ -188,191 +188,141 @@ forgetting read_forgetting(field_reader& fields, schema::Forgetting::Reader in) 
   return out;
 }
 
+founded_content read_founded(field_reader& fields, schema::Founded::Reader in) {
+  return {fields.as<cluster_id>(in.getClusterId())};
+}
+
+identity_content read_identity_published(field_reader&, capnp::Data::Reader in) { return {view_of(in)}; }
+
+opened_content read_session_opened(field_reader& fields, schema::SessionOpened::Reader in) {
+  return {fields.session(in.getKey()), wall_ms{in.getExpiresMs()}, fields.token(in), view_of(in.getIdentity()),
+          fields.as_or_none<digest>(in.getInvitation())};
+}
+
+session_renewal read_session_renewed(field_reader& fields, schema::SessionRenewed::Reader in) {
+  return {fields.session(in.getKey()), in.getEpoch(), wall_ms{in.getExpiresMs()}, fields.token(in)};
+}
+
+std::vector<session_closing> read_sessions_closed(field_reader& fields, capnp::List<schema::SessionClosed>::Reader in) {
+  return read_list<session_closing>(in, [&](schema::SessionClosed::Reader closed) {
+    return session_closing{fields.session(closed.getKey()), closed.getEpoch(),
+                           fields.text(closed.getReason(), event_text_bytes_max)};
+  });
+}
+
+batch_content read_batch_accepted(field_reader&, capnp::Data::Reader in) { return {view_of(in)}; }
+
+std::vector<cursor_moved> read_cursors_advanced(field_reader& fields, capnp::List<schema::CursorAdvanced>::Reader in) {
+  return read_list<cursor_moved>(in, [&](schema::CursorAdvanced::Reader moved) {
+    return cursor_moved{fields.as<permalink>(moved.getIdentity()), fields.as<public_key>(moved.getDeviceKey()),
+                        inbox_position{moved.getPosition()}};
+  });
+}
+
+std::vector<security_event> read_security_events(field_reader& fields, capnp::List<schema::SecurityEvent>::Reader in) {
+  return read_list<security_event>(in, [&](schema::SecurityEvent::Reader event) {
+    security_event read{{fields.text(event.getKind(), 64), fields.data(event.getSubject(), event_id_bytes_max),
+                         fields.data(event.getObject(), event_id_bytes_max),
+                         fields.text(event.getDetail(), event_text_bytes_max),
+                         fields.text(event.getSource(), event_text_bytes_max)},
+                        event.getCount()};
+    fields.good = fields.good && !read.what.kind.empty() && read.count > 0;
+    return read;
+  });
+}
+
+program_content read_program_stored(field_reader& fields, schema::ProgramStored::Reader in) {
+  program_content out{fields.as<digest>(in.getProgram()), in.getSizeBytes(), in.getPart(), view_of(in.getData())};
+  fields.good = fields.good && is_part(out);
+  return out;
+}
+
+bot_deployment read_bot_deployed(field_reader& fields, schema::BotDeployed::Reader in) {
+  bot_deployment out;
+  out.bot = fields.as<permalink>(in.getBot());
+  out.name = fields.text(in.getName(), bot_name_bytes_max);
+  out.identity = to_bytes(view_of(in.getIdentity()));
+  out.program = fields.as_or_none<digest>(in.getProgram());
+  out.manifest = fields.text(in.getManifest(), bot_manifest_bytes_max);
+  out.signer = fields.as_or_none<public_key>(in.getSigner());
+  out.signature = fields.as_or_none<signature>(in.getSignature());
+  out.step = in.getStep();
+  fields.good = fields.good && !out.name.empty() && out.signer.is_zero() == out.signature.is_zero();
+  return out;
+}
+
+started_content read_bot_started(field_reader& fields, schema::BotStarted::Reader in) {
+  if (in.getRules() > bot_rules_newest) {
+    fields.too_new = "a bot that is judged by rules " + std::to_string(in.getRules());
+    return {};
+  }
+  return {fields.as<permalink>(in.getBot()), in.getRules()};
+}
+
+committed_content read_bot_committed(field_reader& fields, schema::BotCommitted::Reader in) {
+  committed_content out{fields.as<permalink>(in.getBot()), in.getEpoch(), {}, view_of(in.getBatch())};
+  fields.good = fields.good && in.getTurns().size() > 0 && in.getTurns().size() <= bot_turns_max;
+  if (fields.good)
+    out.turns = read_list<bot_turn>(in.getTurns(), [&](auto turn) { return read_turn(fields, turn); });
+  fields.good = fields.good && count_items(out.turns) <= UINT16_MAX;
+  return out;
+}
+
+inbox_taking read_inbox_taken(field_reader& fields, schema::InboxTaken::Reader in) {
+  return {fields.session(in.getKey()), in.getEpoch()};
+}
+
+sealing_key_claim read_sealing_key_named(field_reader& fields, schema::SealingKeyNamed::Reader in) {
+  return {fields.as<public_key>(in.getKey()), fields.as<public_key>(in.getNodeKey()),
+          fields.as<signature>(in.getKeySignature()), fields.as<signature>(in.getNodeSignature())};
+}
+
+tree_head read_tree_head_signed(field_reader& fields, schema::TreeHeadSigned::Reader in) {
+  return {{}, in.getSize(), fields.as<digest>(in.getRoot()), wall_ms{in.getTimeMs()},
+          fields.as<public_key>(in.getKey()), fields.as<signature>(in.getSignature())};
+}
+
+watch_grant read_watch_granted(field_reader& fields, schema::WatchGranted::Reader in) {
+  return {fields.as<permalink>(in.getWatcher()), wall_ms{in.getEndsMs()}, in.getStep(),
+          fields.as<public_key>(in.getNodeKey()), fields.as<signature>(in.getSignature())};
+}
+
+level_content read_level_raised(field_reader& fields, schema::LevelRaised::Reader in) {
+  if (in.getLevel() > level_newest)
+    fields.too_new = "a log at level " + std::to_string(in.getLevel());
+  fields.good = in.getLevel() > level_first;
+  return {in.getLevel()};
+}
+
+clock_content read_clock_set(field_reader&, capnp::Void) { return {}; }
+
+member_ordered read_member_ordered(field_reader& fields, schema::MemberOrdered::Reader in) {
+  fields.good = in.getWhat() <= schema::MemberOrdered::What::RECOVER && in.getNode().size() > 0;
+  return {{static_cast<member_order::kind>(in.getWhat()), fields.text(in.getNode(), peer::node_name_bytes_max), in.getVotes()},
+          fields.as_or_none<peer::store_id>(in.getStore()), in.getOver()};
+}
+
+reader_record read_reader_named(field_reader& fields, capnp::Data::Reader in) {
+  return fields.need(parse_reader(view_of(in)));
+}
+
 result<entry_content> read_content(schema::LogEntry::Reader in) {
+  const auto number = static_cast<unsigned>(in.which());
+  if (!is_known_kind(number))
+    return fail(ec::wrong_format, "a log entry of kind " + std::to_string(number));
   field_reader fields;
   entry_content out;
   out.time = wall_ms{in.getTimeMs()};
-  switch (in.which()) {
-    case schema::LogEntry::FOUNDED:
-      out.kind = entry_kind::founded;
-      out.what = founded_content{fields.as<cluster_id>(in.getFounded().getClusterId())};
-      break;
-    case schema::LogEntry::IDENTITY_PUBLISHED:
-      out.kind = entry_kind::identity_published;
-      out.what = identity_content{view_of(in.getIdentityPublished())};
-      break;
-    case schema::LogEntry::SESSION_OPENED: {
-      auto opened = in.getSessionOpened();
-      out.kind = entry_kind::session_opened;
-      out.what = opened_content{fields.session(opened.getKey()), wall_ms{opened.getExpiresMs()}, fields.token(opened),
-                                view_of(opened.getIdentity()), fields.as_or_none<digest>(opened.getInvitation())};
-      break;
-    }
-    case schema::LogEntry::SESSION_RENEWED: {
-      auto renewed = in.getSessionRenewed();
-      out.kind = entry_kind::session_renewed;
-      out.what = session_renewal{fields.session(renewed.getKey()), renewed.getEpoch(), wall_ms{renewed.getExpiresMs()},
-                                 fields.token(renewed)};
-      break;
-    }
-    case schema::LogEntry::SESSIONS_CLOSED:
-      out.kind = entry_kind::sessions_closed;
-      out.what = read_list<session_closing>(in.getSessionsClosed(), [&](schema::SessionClosed::Reader closed) {
-        return session_closing{fields.session(closed.getKey()), closed.getEpoch(),
-                               fields.text(closed.getReason(), event_text_bytes_max)};
-      });
-      break;
-    case schema::LogEntry::BATCH_ACCEPTED:
-      out.kind = entry_kind::batch_accepted;
-      out.what = batch_content{view_of(in.getBatchAccepted())};
-      break;
-    case schema::LogEntry::CURSORS_ADVANCED:
-      out.kind = entry_kind::cursors_advanced;
-      out.what = read_list<cursor_moved>(in.getCursorsAdvanced(), [&](schema::CursorAdvanced::Reader moved) {
-        return cursor_moved{fields.as<permalink>(moved.getIdentity()), fields.as<public_key>(moved.getDeviceKey()),
-                            inbox_position{moved.getPosition()}};
-      });
-      break;
-    case schema::LogEntry::SECURITY_EVENTS:
-      out.kind = entry_kind::security_events;
-      out.what = read_list<security_event>(in.getSecurityEvents(), [&](schema::SecurityEvent::Reader event) {
-        security_event read{{fields.text(event.getKind(), 64), fields.data(event.getSubject(), event_id_bytes_max),
-                             fields.data(event.getObject(), event_id_bytes_max),
-                             fields.text(event.getDetail(), event_text_bytes_max),
-                             fields.text(event.getSource(), event_text_bytes_max)},
-                            event.getCount()};
-        fields.good = fields.good && !read.what.kind.empty() && read.count > 0;
-        return read;
-      });
-      break;
-    case schema::LogEntry::PROGRAM_STORED: {
-      auto stored = in.getProgramStored();
-      out.kind = entry_kind::program_stored;
-      program_content read{fields.as<digest>(stored.getProgram()), stored.getSizeBytes(), stored.getPart(),
-                           view_of(stored.getData())};
-      fields.good = fields.good && is_part(read);
-      out.what = read;
-      break;
-    }
-    case schema::LogEntry::BOT_DEPLOYED: {
-      auto deployed = in.getBotDeployed();
-      out.kind = entry_kind::bot_deployed;
-      bot_deployment read;
-      read.bot = fields.as<permalink>(deployed.getBot());
-      read.name = fields.text(deployed.getName(), bot_name_bytes_max);
-      read.identity = to_bytes(view_of(deployed.getIdentity()));
-      read.program = fields.as_or_none<digest>(deployed.getProgram());
-      read.manifest = fields.text(deployed.getManifest(), bot_manifest_bytes_max);
-      read.signer = fields.as_or_none<public_key>(deployed.getSigner());
-      read.signature = fields.as_or_none<signature>(deployed.getSignature());
-      read.step = deployed.getStep();
-      fields.good = fields.good && !read.name.empty() && read.signer.is_zero() == read.signature.is_zero();
-      out.what = std::move(read);
-      break;
-    }
-    case schema::LogEntry::BOT_STARTED: {
-      const auto started = in.getBotStarted();
-      if (started.getRules() > bot_rules_newest)
-        return fail(ec::wrong_format, "a bot that is judged by rules " + std::to_string(started.getRules()));
-      out.kind = entry_kind::bot_started;
-      out.what = started_content{fields.as<permalink>(started.getBot()), started.getRules()};
-      break;
-    }
-    case schema::LogEntry::BOT_COMMITTED: {
-      auto committed = in.getBotCommitted();
-      out.kind = entry_kind::bot_committed;
-      committed_content read{fields.as<permalink>(committed.getBot()), committed.getEpoch(), {}, view_of(committed.getBatch())};
-      fields.good = fields.good && committed.getTurns().size() > 0 && committed.getTurns().size() <= bot_turns_max;
-      if (fields.good)
-        read.turns = read_list<bot_turn>(committed.getTurns(), [&](auto turn) { return read_turn(fields, turn); });
-      fields.good = fields.good && count_items(read.turns) <= UINT16_MAX;
-      out.what = std::move(read);
-      break;
-    }
-    case schema::LogEntry::BOT_ORDERED:
-      out.kind = entry_kind::bot_ordered;
-      out.what = read_order(fields, in.getBotOrdered());
-      break;
-    case schema::LogEntry::INBOX_TAKEN: {
-      auto taken = in.getInboxTaken();
-      out.kind = entry_kind::inbox_taken;
-      out.what = inbox_taking{fields.session(taken.getKey()), taken.getEpoch()};
-      break;
-    }
-    case schema::LogEntry::SEALING_KEY_NAMED: {
-      auto named = in.getSealingKeyNamed();
-      out.kind = entry_kind::sealing_key_named;
-      out.what = sealing_key_claim{fields.as<public_key>(named.getKey()), fields.as<public_key>(named.getNodeKey()),
-                                   fields.as<signature>(named.getKeySignature()), fields.as<signature>(named.getNodeSignature())};
-      break;
-    }
-    case schema::LogEntry::TREE_HEAD_SIGNED: {
-      auto head = in.getTreeHeadSigned();
-      out.kind = entry_kind::tree_head_signed;
-      out.what = tree_head{{}, head.getSize(), fields.as<digest>(head.getRoot()), wall_ms{head.getTimeMs()},
-                           fields.as<public_key>(head.getKey()), fields.as<signature>(head.getSignature())};
-      break;
-    }
-    case schema::LogEntry::WATCH_GRANTED: {
-      auto granted = in.getWatchGranted();
-      out.kind = entry_kind::watch_granted;
-      out.what = watch_grant{fields.as<permalink>(granted.getWatcher()), wall_ms{granted.getEndsMs()}, granted.getStep(),
-                             fields.as<public_key>(granted.getNodeKey()), fields.as<signature>(granted.getSignature())};
-      break;
-    }
-    case schema::LogEntry::LEVEL_RAISED: {
-      const auto level = in.getLevelRaised().getLevel();
-      if (level > level_newest)
-        return fail(ec::wrong_format, "a log at level " + std::to_string(level));
-      out.kind = entry_kind::level_raised;
-      fields.good = level > level_first;
-      out.what = level_content{level};
-      break;
-    }
-    case schema::LogEntry::MEMBER_ORDERED: {
-      const auto ordered = in.getMemberOrdered();
-      out.kind = entry_kind::member_ordered;
-      fields.good = ordered.getWhat() <= schema::MemberOrdered::What::RECOVER && ordered.getNode().size() > 0;
-      out.what = member_ordered{{static_cast<member_order::kind>(ordered.getWhat()),
-                                 fields.text(ordered.getNode(), peer::node_name_bytes_max), ordered.getVotes()},
-                                fields.as_or_none<peer::store_id>(ordered.getStore()), ordered.getOver()};
-      break;
-    }
-    case schema::LogEntry::ROSTER_CHANGED:
-      out.kind = entry_kind::roster_changed;
-      out.what = read_roster_change(fields, in.getRosterChanged());
-      break;
-    case schema::LogEntry::NODE_VOUCHED:
-      out.kind = entry_kind::node_vouched;
-      out.what = read_vouched(fields, in.getNodeVouched());
-      break;
-    case schema::LogEntry::FORGETTING:
-      out.kind = entry_kind::forgetting;
-      out.what = read_forgetting(fields, in.getForgetting());
-      break;
-    case schema::LogEntry::READER_NAMED:
-      out.kind = entry_kind::reader_named;
-      out.what = fields.need(parse_reader(view_of(in.getReaderNamed())));
-      break;
-    case schema::LogEntry::FILE_CHANGED:
-      out.kind = entry_kind::file_changed;
-      out.what = read_file_change(fields, in.getFileChanged());
-      break;
-    case schema::LogEntry::COPIES_FOUND:
-      out.kind = entry_kind::copies_found;
-      out.what = read_found_copies(fields, in.getCopiesFound());
-      break;
-    case schema::LogEntry::ERASURES_RESTORED:
-      out.kind = entry_kind::erasures_restored;
-      out.what = read_restored_erasures(fields, in.getErasuresRestored());
-      break;
-    case schema::LogEntry::CLOCK_SET:
-      out.kind = entry_kind::clock_set;
-      out.what = clock_content{};
-      break;
-    default:
-      return fail(ec::wrong_format, "a log entry of kind " + std::to_string(static_cast<unsigned>(in.which())));
+  out.kind = static_cast<entry_kind>(number);
+  switch (out.kind) {
+#define SIGNET_ROW(kind, Member, Content, level, priority, personal, prune, read, apply, describe) \
+  case entry_kind::kind: out.what.emplace<Content>(read(fields, in.get##Member())); break;
+    SIGNET_ENTRY_KINDS(SIGNET_ROW)
+#undef SIGNET_ROW
+    case entry_kind::unreadable: break;
   }
+  if (!fields.too_new.empty())
+    return fail(ec::wrong_format, fields.too_new);
   if (!fields.good)
     return fail(ec::malformed, std::string{name(out.kind)} + " with a field that does not follow its grammar");
   return out;

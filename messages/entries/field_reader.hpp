@@ -51,6 +51,8 @@ public:
   }
 
   bool good = true;
+  /// Not empty: the entry names something that only a newer release knows, and this text says what.
+  std::string too_new;
 };
 
 } // namespace signet

@@ -25,17 +25,6 @@ bytes place_in_lane(const message_view& message) {
   return make_message(bare, header.n, header.previous).value().body;
 }
 
-template <class Content, class... Listed>
-constexpr bool is_one_of = (std::is_same_v<Content, Listed> || ...);
-
-/// The kinds of entries that are never rewritten: they hold ids, numbers, keys and what operators have decided.
-template <class Content>
-constexpr bool has_nothing_to_redact =
-    is_one_of<Content, std::monostate, founded_content, session_renewal, std::vector<session_closing>,
-              std::vector<cursor_moved>, program_content, bot_deployment, started_content, bot_order_given,
-              inbox_taking, sealing_key_claim, tree_head, watch_grant, level_content, clock_content, member_ordered,
-              roster_change, node_vouched, forgetting, reader_record, file_change, found_copies, std::vector<erasure>>;
-
 /// Takes parts out of one entry, and notes them.
 struct husker {
   const entry_content& entry;
@@ -120,24 +109,49 @@ struct husker {
         events[i].what.source.clear();
     return security_events_entry(events);
   }
-  template <class Content>
-  bytes operator()(const Content&) {
-    static_assert(has_nothing_to_redact<Content>,
-                  "say how erasure and retention redact this kind of entry, or list it in has_nothing_to_redact");
-    return {};
-  }
 };
 
+/// A kind with personal data does not compile without an overload above.
+template <personal_data personal, class Content>
+bytes redact(husker& work) {
+  if constexpr (personal == personal_data::none)
+    return {};
+  else
+    return work(std::get<Content>(work.entry.what));
+}
+
+bytes redact(husker& work) {
+  switch (work.entry.kind) {
+#define SIGNET_ROW(kind, Member, Content, level, priority, personal, ...)                                              \
+  case entry_kind::kind: return redact<personal_data::personal, Content>(work);
+    SIGNET_ENTRY_KINDS(SIGNET_ROW)
+#undef SIGNET_ROW
+    case entry_kind::unreadable: break;
+  }
+  return {};
+}
+
+std::set<std::uint16_t> numbers_below(std::size_t end) {
+  std::set<std::uint16_t> out;
+  for (std::size_t number = 0; number < end; ++number)
+    out.insert(static_cast<std::uint16_t>(number));
+  return out;
+}
+
+/// Everything in the entry that can be redacted.
 husk_parts parts_in(const entry_content& entry) {
   const auto batch = batch_of(entry);
-  const auto* bot = std::get_if<committed_content>(&entry.what);
-  const auto* events = std::get_if<std::vector<security_event>>(&entry.what);
-  husk_parts out;
-  for (auto leaves = batch ? batch->size() : version_of(entry) ? 1U : 0U; leaves > 0; --leaves)
-    out.leaves.insert(static_cast<std::uint16_t>(leaves - 1));
-  for (auto items = bot ? count_items(bot->turns) : events ? events->size() : 0; items > 0; --items)
-    out.items.insert(static_cast<std::uint16_t>(items - 1));
-  return out;
+  const auto leaves = numbers_below(batch ? batch->size() : 0);
+  switch (properties_of(entry.kind).personal) {
+    case personal_data::none: break;
+    case personal_data::messages: return {.leaves = leaves};
+    case personal_data::turns:
+      return {.leaves = leaves, .items = numbers_below(count_items(std::get<committed_content>(entry.what).turns))};
+    case personal_data::profile: return {.leaves = numbers_below(version_of(entry) ? 1 : 0)};
+    case personal_data::addresses:
+      return {.items = numbers_below(std::get<std::vector<security_event>>(entry.what).size())};
+  }
+  return {};
 }
 
 } // namespace
@@ -191,7 +205,7 @@ std::optional<bytes> make_husk(bytes_view aligned, const digest& hash, log_index
   if (!entry)
     return std::nullopt;
   husker work{*entry, parts, entry->left.value_or(remains{hash, by, static_cast<std::uint32_t>(aligned.size())}), by};
-  auto out = std::visit(work, entry->what);
+  auto out = redact(work);
   if (!work.changed || !set_entry_time(out, entry->time))
     return std::nullopt;
   for (const auto& each : work.left.messages)

@@ -76,7 +76,19 @@ private:
   write_txn& txn_;
 };
 
-void take_entry(applying& at, const founded_content& what, entry_result& out) {
+void apply_content(applying& at, entry_result& out) {
+  switch (at.entry.kind) {
+#define SIGNET_ROW(kind, Member, Content, level, priority, personal, prune, read, apply, describe)                     \
+  case entry_kind::kind: return apply(at, std::get<Content>(at.entry.what), out);
+    SIGNET_ENTRY_KINDS(SIGNET_ROW)
+#undef SIGNET_ROW
+    case entry_kind::unreadable: break;
+  }
+}
+
+} // namespace
+
+void apply_founded(applying& at, const founded_content& what, entry_result& out) {
   auto stands = find_cluster(at.txn);
   if (stands && *stands != what.cluster) {
     out.code = ec::already_exists;
@@ -87,7 +99,7 @@ void take_entry(applying& at, const founded_content& what, entry_result& out) {
   out.code = ec::ok;
 }
 
-void take_entry(applying& at, const std::vector<security_event>& what, entry_result& out) {
+void apply_security_events(applying& at, const std::vector<security_event>& what, entry_result& out) {
   for (const auto& event : what)
     at.write_event({{},
                     event.count,
@@ -99,22 +111,22 @@ void take_entry(applying& at, const std::vector<security_event>& what, entry_res
   out.code = ec::ok;
 }
 
-void take_entry(applying& at, const sealing_key_claim& what, entry_result& out) {
+void apply_sealing_key_named(applying& at, const sealing_key_claim& what, entry_result& out) {
   if (const auto cluster = find_cluster(at.txn))
     out.code = name_sealing_key(at.txn, at.index, *cluster, what);
 }
-void take_entry(applying& at, const tree_head& what, entry_result& out) {
+void apply_tree_head_signed(applying& at, const tree_head& what, entry_result& out) {
   if (const auto cluster = find_cluster(at.txn))
     out.code = take_tree_head(at.txn, at.index, *cluster, what);
 }
 
-void take_entry(applying& at, const clock_content&, entry_result& out) {
+void apply_clock_set(applying& at, const clock_content&, entry_result& out) {
   if (at.now < read_applied(at.txn).last_time)
     put_clock_set(at.txn, {at.index, at.now});
   out.code = ec::ok;
 }
 
-void take_entry(applying& at, const watch_grant& what, entry_result& out) {
+void apply_watch_granted(applying& at, const watch_grant& what, entry_result& out) {
   out.identity = what.watcher;
   const auto cluster = find_cluster(at.txn);
   if (!cluster)
@@ -126,7 +138,7 @@ void take_entry(applying& at, const watch_grant& what, entry_result& out) {
             what.node.view());
 }
 
-void take_entry(applying& at, const roster_change& what, entry_result& out) {
+void apply_roster_changed(applying& at, const roster_change& what, entry_result& out) {
   out.identity = what.who;
   out.code = change_roster(at.txn, at.index, what);
   if (out.code != ec::ok)
@@ -136,21 +148,21 @@ void take_entry(applying& at, const roster_change& what, entry_result& out) {
     erase_sessions(at, what.who);
 }
 
-void take_entry(applying& at, const node_vouched& what, entry_result& out) {
+void apply_node_vouched(applying& at, const node_vouched& what, entry_result& out) {
   if (const auto cluster = find_cluster(at.txn))
     out.code = take_voucher(at.txn, *cluster, at.now, what);
 }
 
-void take_entry(applying& at, const reader_record& what, entry_result& out) {
+void apply_reader_named(applying& at, const reader_record& what, entry_result& out) {
   out.code = take_reader(at.txn, at.index, what);
 }
-void take_entry(applying& at, const file_change& what, entry_result& out) {
+void apply_file_changed(applying& at, const file_change& what, entry_result& out) {
   out.code = change_file(at.txn, at.index, at.now, what);
 }
-void take_entry(applying& at, const member_ordered& what, entry_result& out) {
+void apply_member_ordered(applying& at, const member_ordered& what, entry_result& out) {
   out.code = take_member_order(at.txn, at.index, what);
 }
-void take_entry(applying& at, const level_content& what, entry_result& out) {
+void apply_level_raised(applying& at, const level_content& what, entry_result& out) {
   out.code = raise_level(at.txn, what.level);
   if (at.level == level_first && what.level > level_first) { // operators get one round's time to set their rules
     folding_row first;
@@ -162,9 +174,6 @@ void take_entry(applying& at, const level_content& what, entry_result& out) {
   if (at.level < level_of_copies && what.level >= level_of_copies)
     release_earlier_deletions(at);
 }
-void take_entry(applying&, std::monostate, entry_result&) {}
-
-} // namespace
 
 void applying::write_event(event_row event) {
   event.time = SIGNET_BUG("APPLY_NONDET") ? system_clock().wall() : now;
@@ -252,7 +261,7 @@ entry_result applier::apply(write_txn& txn, log_index index, bytes_view entry, c
     observed while_applying{txn, state_->fold, at.level};
     if (content) {
       out.kind = content->kind;
-      std::visit([&](const auto& what) { take_entry(at, what, out); }, content->what);
+      apply_content(at, out);
       tell_bots(at);
       keep_acceptance(txn, index, *content, out.outcomes);
       if (at.level > level_first)

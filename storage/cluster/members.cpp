@@ -1,5 +1,6 @@
 // Changing the members, as far as it needs the store and the links.
 
+#include "messages/entries/entry_kinds.hpp"
 #include "messages/util/hooks.hpp"
 #include "storage/cluster/state.hpp"
 

@@ -133,171 +133,15 @@ json describe_turn(const bot_turn& turn, const describe_options& options) {
   return out;
 }
 
-/// Adds the fields of one kind.
-struct describer {
-  json& out;
-  const entry_content& entry;
-  const describe_options& options;
-
-  void operator()(std::monostate) const {}
-  void operator()(const founded_content& what) const { out["cluster"] = what.cluster.hex(); }
-  void operator()(const identity_content& what) const { out["identity"] = describe_version(what.published, entry, options); }
-  void operator()(const opened_content& what) const {
-    if (!what.invitation.is_zero())
-      out["invitation"] = what.invitation.hex();
-    out["session"] = describe_key(what.key);
-    out["expires_ms"] = value(what.expires);
-    add_token(out, what.token);
-    if (!what.identity.empty())
-      out["identity"] = describe_version(what.identity, entry, options);
+void describe_content(json& out, const describe_context& context) {
+  switch (context.entry.kind) {
+#define SIGNET_ROW(kind, Member, Content, level, priority, personal, prune, read, apply, describe) \
+  case entry_kind::kind: return describe(out, std::get<Content>(context.entry.what), context);
+    SIGNET_ENTRY_KINDS(SIGNET_ROW)
+#undef SIGNET_ROW
+    case entry_kind::unreadable: break;
   }
-  void operator()(const session_renewal& what) const {
-    out["session"] = describe_key(what.key);
-    out["epoch"] = what.epoch;
-    out["expires_ms"] = value(what.expires);
-    add_token(out, what.token);
-  }
-  void operator()(const std::vector<session_closing>& what) const {
-    out["sessions"] = json::array();
-    for (const auto& each : what) {
-      auto one = describe_key(each.key);
-      one["epoch"] = each.epoch;
-      one["reason"] = each.reason;
-      out["sessions"].push_back(std::move(one));
-    }
-  }
-  void operator()(const inbox_taking& what) const {
-    out["session"] = describe_key(what.key);
-    out["epoch"] = what.epoch;
-  }
-  void operator()(const batch_content& what) const { out["batch"] = describe_batch(what.batch, entry, options); }
-  void operator()(const std::vector<cursor_moved>& what) const {
-    out["cursors"] = json::array();
-    for (const auto& each : what)
-      out["cursors"].push_back({{"identity", each.identity.hex()},
-                                {"device_key", each.device.hex()},
-                                {"position", value(each.position)}});
-  }
-  void operator()(const std::vector<security_event>& what) const { out["reported"] = what.size(); }
-  void operator()(const program_content& what) const {
-    out["program"] = what.program.hex();
-    out["size_bytes"] = what.size_bytes;
-    out["part"] = what.part;
-  }
-  void operator()(const bot_deployment& what) const {
-    out["bot"] = what.bot.hex();
-    out["name"] = what.name;
-    out["program"] = or_null(what.program);
-    out["signer"] = or_null(what.signer);
-    out["step"] = what.step;
-    out["manifest"] = parse_json(what.manifest);
-    out["identity"] = describe_version(what.identity, entry, options);
-  }
-  void operator()(const started_content& what) const { out["bot"] = what.bot.hex(); }
-  void operator()(const committed_content& what) const {
-    out["bot"] = what.bot.hex();
-    out["epoch"] = what.epoch;
-    out["turns"] = json::array();
-    for (const auto& turn : what.turns)
-      out["turns"].push_back(describe_turn(turn, options));
-    if (!what.batch.empty())
-      out["batch"] = describe_batch(what.batch, entry, options);
-  }
-  void operator()(const bot_order_given& what) const {
-    static constexpr std::string_view orders[] = {"pause", "resume", "retry", "drop", "release", "hand_over", "configure", "move", "remove"};
-    out["bot"] = what.bot.hex();
-    out["order"] = orders[static_cast<std::size_t>(what.what)];
-    if (what.number != 0)
-      out["number"] = what.number;
-    if (!what.user.is_zero())
-      out["user"] = what.user.hex();
-    if (!what.signer.is_zero()) {
-      out["signer"] = what.signer.hex();
-      out["step"] = what.step;
-    }
-  }
-  void operator()(const sealing_key_claim& what) const {
-    out["key"] = what.key.hex();
-    out["node_key"] = what.node.hex();
-  }
-  void operator()(const tree_head& what) const {
-    out["size"] = what.size;
-    out["root"] = what.root.hex();
-    out["head_time_ms"] = value(what.time);
-    out["key"] = what.key.hex();
-    out["signature"] = what.proof.hex();
-  }
-  void operator()(const level_content& what) const { out["level"] = what.level; }
-  void operator()(const clock_content&) const {}
-  void operator()(const member_ordered& what) const {
-    out["order"] = name(what.order.what);
-    out["node"] = what.order.node;
-    out["votes"] = what.order.votes;
-    out["over"] = what.over;
-  }
-  void operator()(const roster_change& what) const {
-    using kind = roster_change::kind;
-    out["change"] = name(what.what);
-    out["node"] = what.node;
-    if (!what.who.is_zero())
-      out["who"] = what.who.hex();
-    if (what.what == kind::admission)
-      out["admission"] = name(what.rule);
-    if (!what.invitation.is_zero())
-      out["invitation"] = what.invitation.hex();
-    if (what.what == kind::invite)
-      out.update({{"ends_ms", value(what.ends)}, {"uses", what.uses}});
-    if (what.what == kind::quota)
-      for (const auto& [quota, field] : quota_fields)
-        out[std::string(quota)] = what.limits.*field;
-  }
-  void operator()(const forgetting& what) const {
-    using kind = forgetting::kind;
-    out["what"] = name(what.what);
-    switch (what.what) {
-      case kind::rules:
-        out["node"] = what.node;
-        for (const auto& [life, field] : life_fields)
-          out[std::string(life) + "_s"] = what.rules.*field;
-        return;
-      case kind::message: out.update({{"link", what.message.hex()}, {"index", what.place}}); break;
-      case kind::inbox: out["position"] = what.place; break;
-      case kind::person: return out.update({{"node", what.node}, {"who", what.who.hex()}});
-      case kind::cut:
-      case kind::beginning: return out.update({{"index", value(what.mark.index)}, {"rows", what.mark.rows.hex()}, {"contents", what.mark.contents.hex()}});
-      case kind::step: return out.update({{"until_ms", value(what.until)}, {"budget", what.place}});
-    }
-    out.update({{"who", what.who.hex()}, {"device_key", what.device.hex()}});
-  }
-  void operator()(const node_vouched& what) const {
-    out.update({{"node", what.node}, {"by", what.what.by.hex()}, {"key", what.what.key.hex()}, {"ends_ms", value(what.what.ends)}});
-  }
-  void operator()(const reader_record& what) const {
-    out.update({{"who", what.who.hex()}, {"device_key", what.device.hex()}, {"step", what.step}, {"reads", what.reads}, {"key", what.key.hex()}});
-  }
-  void operator()(const file_change& what) const {
-    constexpr std::array words{"announced", "stored", "dropped", "lost"};
-    out.update({{"what", words.at(static_cast<std::size_t>(what.what))}, {"file", what.file.id().hex()}, {"owner", what.file.owner.hex()},
-                {"file_bytes", what.file.size_bytes}});
-  }
-  void operator()(const found_copies& what) const {
-    out.update({{"searched_up_to", value(what.searched_up_to)}, {"copies", json::array()}});
-    for (const auto& each : what.copies)
-      out["copies"].push_back({{"index", value(each.index)}, {each.is_item ? "item" : "leaf", each.place}, {"of", each.link.hex()}});
-  }
-  void operator()(const std::vector<erasure>& what) const {
-    out["erasures"] = json::array();
-    for (const auto& each : what)
-      out["erasures"].push_back(to_json(each));
-  }
-  void operator()(const watch_grant& what) const {
-    out["watcher"] = what.watcher.hex();
-    out["ends_ms"] = value(what.ends) == 0 ? json(nullptr) : json(value(what.ends));
-    out["step"] = what.step;
-    out["node_key"] = what.node.hex();
-    out["signature"] = what.signature.hex();
-  }
-};
+}
 
 bool is_message_placed(const read_txn& txn, log_index index, const stored_batch& batch, std::uint32_t leaf) {
   const auto header = batch.message(leaf).header;
@@ -328,6 +172,176 @@ std::string_view type_name(std::uint8_t type) {
 
 } // namespace
 
+void describe_founded(json& out, const founded_content& what, const describe_context&) {
+  out["cluster"] = what.cluster.hex();
+}
+void describe_identity_published(json& out, const identity_content& what, const describe_context& context) {
+  out["identity"] = describe_version(what.published, context.entry, context.options);
+}
+void describe_session_opened(json& out, const opened_content& what, const describe_context& context) {
+  if (!what.invitation.is_zero())
+    out["invitation"] = what.invitation.hex();
+  out["session"] = describe_key(what.key);
+  out["expires_ms"] = value(what.expires);
+  add_token(out, what.token);
+  if (!what.identity.empty())
+    out["identity"] = describe_version(what.identity, context.entry, context.options);
+}
+void describe_session_renewed(json& out, const session_renewal& what, const describe_context&) {
+  out["session"] = describe_key(what.key);
+  out["epoch"] = what.epoch;
+  out["expires_ms"] = value(what.expires);
+  add_token(out, what.token);
+}
+void describe_sessions_closed(json& out, const std::vector<session_closing>& what, const describe_context&) {
+  out["sessions"] = json::array();
+  for (const auto& each : what) {
+    auto one = describe_key(each.key);
+    one["epoch"] = each.epoch;
+    one["reason"] = each.reason;
+    out["sessions"].push_back(std::move(one));
+  }
+}
+void describe_inbox_taken(json& out, const inbox_taking& what, const describe_context&) {
+  out["session"] = describe_key(what.key);
+  out["epoch"] = what.epoch;
+}
+void describe_batch_accepted(json& out, const batch_content& what, const describe_context& context) {
+  out["batch"] = describe_batch(what.batch, context.entry, context.options);
+}
+void describe_cursors_advanced(json& out, const std::vector<cursor_moved>& what, const describe_context&) {
+  out["cursors"] = json::array();
+  for (const auto& each : what)
+    out["cursors"].push_back({{"identity", each.identity.hex()},
+                              {"device_key", each.device.hex()},
+                              {"position", value(each.position)}});
+}
+void describe_security_events(json& out, const std::vector<security_event>& what, const describe_context&) {
+  out["reported"] = what.size();
+}
+void describe_program_stored(json& out, const program_content& what, const describe_context&) {
+  out["program"] = what.program.hex();
+  out["size_bytes"] = what.size_bytes;
+  out["part"] = what.part;
+}
+void describe_bot_deployed(json& out, const bot_deployment& what, const describe_context& context) {
+  out["bot"] = what.bot.hex();
+  out["name"] = what.name;
+  out["program"] = or_null(what.program);
+  out["signer"] = or_null(what.signer);
+  out["step"] = what.step;
+  out["manifest"] = parse_json(what.manifest);
+  out["identity"] = describe_version(what.identity, context.entry, context.options);
+}
+void describe_bot_started(json& out, const started_content& what, const describe_context&) {
+  out["bot"] = what.bot.hex();
+}
+void describe_bot_committed(json& out, const committed_content& what, const describe_context& context) {
+  out["bot"] = what.bot.hex();
+  out["epoch"] = what.epoch;
+  out["turns"] = json::array();
+  for (const auto& turn : what.turns)
+    out["turns"].push_back(describe_turn(turn, context.options));
+  if (!what.batch.empty())
+    out["batch"] = describe_batch(what.batch, context.entry, context.options);
+}
+void describe_bot_ordered(json& out, const bot_order_given& what, const describe_context&) {
+  static constexpr std::string_view orders[] = {"pause", "resume", "retry", "drop", "release", "hand_over", "configure", "move", "remove"};
+  out["bot"] = what.bot.hex();
+  out["order"] = orders[static_cast<std::size_t>(what.what)];
+  if (what.number != 0)
+    out["number"] = what.number;
+  if (!what.user.is_zero())
+    out["user"] = what.user.hex();
+  if (!what.signer.is_zero()) {
+    out["signer"] = what.signer.hex();
+    out["step"] = what.step;
+  }
+}
+void describe_sealing_key_named(json& out, const sealing_key_claim& what, const describe_context&) {
+  out["key"] = what.key.hex();
+  out["node_key"] = what.node.hex();
+}
+void describe_tree_head_signed(json& out, const tree_head& what, const describe_context&) {
+  out["size"] = what.size;
+  out["root"] = what.root.hex();
+  out["head_time_ms"] = value(what.time);
+  out["key"] = what.key.hex();
+  out["signature"] = what.proof.hex();
+}
+void describe_level_raised(json& out, const level_content& what, const describe_context&) {
+  out["level"] = what.level;
+}
+void describe_clock_set(json&, const clock_content&, const describe_context&) {}
+void describe_member_ordered(json& out, const member_ordered& what, const describe_context&) {
+  out["order"] = name(what.order.what);
+  out["node"] = what.order.node;
+  out["votes"] = what.order.votes;
+  out["over"] = what.over;
+}
+void describe_roster_changed(json& out, const roster_change& what, const describe_context&) {
+  using kind = roster_change::kind;
+  out["change"] = name(what.what);
+  out["node"] = what.node;
+  if (!what.who.is_zero())
+    out["who"] = what.who.hex();
+  if (what.what == kind::admission)
+    out["admission"] = name(what.rule);
+  if (!what.invitation.is_zero())
+    out["invitation"] = what.invitation.hex();
+  if (what.what == kind::invite)
+    out.update({{"ends_ms", value(what.ends)}, {"uses", what.uses}});
+  if (what.what == kind::quota)
+    for (const auto& [quota, field] : quota_fields)
+      out[std::string(quota)] = what.limits.*field;
+}
+void describe_forgetting(json& out, const forgetting& what, const describe_context&) {
+  using kind = forgetting::kind;
+  out["what"] = name(what.what);
+  switch (what.what) {
+    case kind::rules:
+      out["node"] = what.node;
+      for (const auto& [life, field] : life_fields)
+        out[std::string(life) + "_s"] = what.rules.*field;
+      return;
+    case kind::message: out.update({{"link", what.message.hex()}, {"index", what.place}}); break;
+    case kind::inbox: out["position"] = what.place; break;
+    case kind::person: return out.update({{"node", what.node}, {"who", what.who.hex()}});
+    case kind::cut:
+    case kind::beginning: return out.update({{"index", value(what.mark.index)}, {"rows", what.mark.rows.hex()}, {"contents", what.mark.contents.hex()}});
+    case kind::step: return out.update({{"until_ms", value(what.until)}, {"budget", what.place}});
+  }
+  out.update({{"who", what.who.hex()}, {"device_key", what.device.hex()}});
+}
+void describe_node_vouched(json& out, const node_vouched& what, const describe_context&) {
+  out.update({{"node", what.node}, {"by", what.what.by.hex()}, {"key", what.what.key.hex()}, {"ends_ms", value(what.what.ends)}});
+}
+void describe_reader_named(json& out, const reader_record& what, const describe_context&) {
+  out.update({{"who", what.who.hex()}, {"device_key", what.device.hex()}, {"step", what.step}, {"reads", what.reads}, {"key", what.key.hex()}});
+}
+void describe_file_changed(json& out, const file_change& what, const describe_context&) {
+  constexpr std::array words{"announced", "stored", "dropped", "lost"};
+  out.update({{"what", words.at(static_cast<std::size_t>(what.what))}, {"file", what.file.id().hex()}, {"owner", what.file.owner.hex()},
+              {"file_bytes", what.file.size_bytes}});
+}
+void describe_copies_found(json& out, const found_copies& what, const describe_context&) {
+  out.update({{"searched_up_to", value(what.searched_up_to)}, {"copies", json::array()}});
+  for (const auto& each : what.copies)
+    out["copies"].push_back({{"index", value(each.index)}, {each.is_item ? "item" : "leaf", each.place}, {"of", each.link.hex()}});
+}
+void describe_erasures_restored(json& out, const std::vector<erasure>& what, const describe_context&) {
+  out["erasures"] = json::array();
+  for (const auto& each : what)
+    out["erasures"].push_back(to_json(each));
+}
+void describe_watch_granted(json& out, const watch_grant& what, const describe_context&) {
+  out["watcher"] = what.watcher.hex();
+  out["ends_ms"] = value(what.ends) == 0 ? json(nullptr) : json(value(what.ends));
+  out["step"] = what.step;
+  out["node_key"] = what.node.hex();
+  out["signature"] = what.signature.hex();
+}
+
 json describe_entry(bytes_view entry, const describe_options& options) {
   const aligned_bytes copy{entry};
   auto content = read_entry(copy.view());
@@ -336,7 +350,7 @@ json describe_entry(bytes_view entry, const describe_options& options) {
   json out{{"time_ms", value(content->time)}, {"kind", name(content->kind)}};
   if (content->left)
     out["let_go_by"] = value(content->left->by);
-  std::visit(describer{out, *content, options}, content->what);
+  describe_content(out, {*content, options});
   return out;
 }
 

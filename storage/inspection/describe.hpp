@@ -4,16 +4,13 @@
 
 #include "storage/tables/rows.hpp"
 #include "storage/tables/tables.hpp"
+#include "storage/views/entry_rules.hpp"
 
 #include <nlohmann/json_fwd.hpp>
 
 namespace signet::storage {
 
 struct verify_report;
-
-struct describe_options {
-  bool with_content = false;  ///< bodies in hex, content types, texts
-};
 
 /// One serialised LogEntry: {"time_ms", "kind", …}. Never fails: what cannot be read has kind "unreadable".
 nlohmann::json describe_entry(bytes_view entry, const describe_options& options = {});

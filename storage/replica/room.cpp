@@ -28,10 +28,7 @@ constexpr std::uint64_t bytes_of_entry = 16ULL << 10, bytes_of_payload_byte = 16
 
 /// A node does without writing these when it must: see actors/delivery/unwritten.hpp.
 bool is_routine(bytes_view entry) {
-  using enum entry_kind;
-  constexpr entry_kind routine[] = {session_opened, session_renewed,  sessions_closed,
-                                    inbox_taken,    cursors_advanced, security_events};
-  return std::ranges::count(routine, static_cast<entry_kind>(entry_kind_number(entry).value_or(0))) > 0;
+  return properties_of(static_cast<entry_kind>(entry_kind_number(entry).value_or(0))).priority == write_priority::low;
 }
 
 /// Letting go takes room before it gives any: records are written anew, and one of them may be as large as records get.

@@ -136,7 +136,7 @@ std::set<link> find_posts(const read_txn& txn, log_index original, const permali
   return out;
 }
 
-void take_entry(applying& at, const found_copies& what, entry_result& out) {
+void apply_copies_found(applying& at, const found_copies& what, entry_result& out) {
   const auto searched = read_copies_searched(at.txn);
   if (at.level < level_of_copies || what.searched_up_to >= at.index)
     return;

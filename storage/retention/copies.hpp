@@ -25,7 +25,6 @@ class husking;
 
 /// Up to which record the log has been searched.
 log_index read_copies_searched(const read_txn& txn);
-void take_entry(applying& at, const found_copies& what, entry_result& out);
 
 /// Deletes the copies in this record whose originals are deleted by the time `until`. `read_s`: the rule for read
 /// messages.

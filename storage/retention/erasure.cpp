@@ -97,31 +97,49 @@ void erase_person(applying& at, const permalink& who) {
   put<table::people>(at.txn, {who}, nobody);
 }
 
-} // namespace
-
-void purge_record(husking& work, const past_record& record) {
+void purge_messages(husking& work, const past_record& record) {
   const auto& txn = work.at.txn;
   if (const auto batch = batch_of(record.entry))
     each_header(*batch, [&, all = is_signed_by_erased(txn, *batch)](std::uint16_t leaf, const message_header& header) {
       if (all || is_erased(txn, header.recipient))
         work.parts_of(record).leaves.insert(leaf);
     });
-  if (const auto* bot = std::get_if<committed_content>(&record.entry.what)) {
-    for (std::uint16_t i = 0; i < bot->turns.size(); ++i)
-      if (is_erased(txn, bot->turns[i].user))
-        work.parts_of(record).items.insert(i);
-    each_actor_part(bot->turns, [&](std::uint16_t item, const bot_turn&, const auto& part) {
-      if (is_erased(txn, person_of(part)))
-        work.parts_of(record).items.insert(item);
-    });
-  }
+}
+
+void purge_turns(husking& work, const past_record& record) {
+  const auto& txn = work.at.txn;
+  const auto& turns = std::get<committed_content>(record.entry.what).turns;
+  for (std::uint16_t i = 0; i < turns.size(); ++i)
+    if (is_erased(txn, turns[i].user))
+      work.parts_of(record).items.insert(i);
+  each_actor_part(turns, [&](std::uint16_t item, const bot_turn&, const auto& part) {
+    if (is_erased(txn, person_of(part)))
+      work.parts_of(record).items.insert(item);
+  });
   delete_copies_in(work, record, {}, 0);
-  if (const auto version = version_of(record.entry); version && is_erased(txn, version->permalink()))
-    work.parts_of(record).leaves.insert(0);
-  if (record.entry.kind == entry_kind::security_events) // only these name addresses
-    work.drop_events(record, [&](const event_row& event) {
-      return is_erased(txn, permalink::from(event.subject).value_or(permalink{}));
-    });
+}
+
+} // namespace
+
+void purge_record(husking& work, const past_record& record) {
+  const auto& txn = work.at.txn;
+  switch (properties_of(record.entry.kind).personal) {
+    case personal_data::none: break;
+    case personal_data::messages: purge_messages(work, record); break;
+    case personal_data::turns:
+      purge_messages(work, record);
+      purge_turns(work, record);
+      break;
+    case personal_data::profile:
+      if (const auto version = version_of(record.entry); version && is_erased(txn, version->permalink()))
+        work.parts_of(record).leaves.insert(0);
+      break;
+    case personal_data::addresses:
+      work.drop_events(record, [&](const event_row& event) {
+        return is_erased(txn, permalink::from(event.subject).value_or(permalink{}));
+      });
+      break;
+  }
 }
 
 ec judge_forgetting(const read_txn& txn, const forgetting& what) {
@@ -167,7 +185,7 @@ tl::expected<std::optional<forgetting>, ec> settle_wish(const read_txn& txn, for
       [&](std::uint16_t leaf) { return batch->is_gone(leaf) ? std::nullopt : std::optional{wish}; });
 }
 
-void take_entry(applying& at, const forgetting& what, entry_result& out) {
+void apply_forgetting(applying& at, const forgetting& what, entry_result& out) {
   using kind = forgetting::kind;
   out.identity = what.who;
   out.code = judge_forgetting(at.txn, what);
@@ -195,7 +213,7 @@ void take_entry(applying& at, const forgetting& what, entry_result& out) {
   put_named<table::state>(at.txn, "lives", standing);
 }
 
-void take_entry(applying& at, const std::vector<erasure>& what, entry_result& out) {
+void apply_erasures_restored(applying& at, const std::vector<erasure>& what, entry_result& out) {
   if (at.level < level_of_copies)
     return;
   auto standing = read_lives(at.txn);

@@ -15,8 +15,6 @@ ec judge_forgetting(const read_txn& txn, const forgetting& what);
 /// What a client wants, made exact: the link of a record's only message, the end of the inbox. Nothing: it is gone
 /// already.
 tl::expected<std::optional<forgetting>, ec> settle_wish(const read_txn& txn, forgetting wish);
-void take_entry(applying& at, const forgetting& what, entry_result& out);
-void take_entry(applying& at, const std::vector<erasure>& what, entry_result& out);
 /// Behind every entry: what it holds of the erased goes at once, and so does what was refused in it, but for the
 /// evidence of forks.
 void keep_only_what_counts(applying& at, const entry_result& out);

@@ -45,7 +45,31 @@ bool names_kept_message(husking& work, const committed_content& entry) {
   });
 }
 
-need need_of_contents(husking& work, const lives_row& standing, const past_record& record) {
+bool has_published(const read_txn& txn, const past_record& record) {
+  const auto version = version_of(record.entry);
+  const auto row =
+      version ? get<table::identity_versions>(txn, {version->permalink(), version->version()}) : std::nullopt;
+  return row && row->index == record.index;
+}
+
+} // namespace
+
+need always_prune(husking&, const lives_row&, const past_record&) { return need::none; }
+
+/// For the audit trail: what operators did, and which node ran a bot from when.
+need never_prune(husking&, const lives_row&, const past_record&) { return need::lasting; }
+
+need prune_unless_published(husking& work, const lives_row&, const past_record& record) {
+  return has_published(work.at.txn, record) ? need::lasting : need::none;
+}
+
+/// Old turns are replayed with old programs.
+need prune_unused_program(husking& work, const lives_row& standing, const past_record& record) {
+  const auto& program = std::get<program_content>(record.entry.what).program;
+  return record.index > standing.turns || get<table::programs>(work.at.txn, {program}) ? need::for_now : need::none;
+}
+
+need prune_when_redacted(husking& work, const lives_row& standing, const past_record& record) {
   const auto batch = batch_of(record.entry);
   const auto* bot = std::get_if<committed_content>(&record.entry.what);
   if (!is_spent(record, (batch ? batch->size() : 0) + (bot ? count_items(bot->turns) : 0), work.at.index) &&
@@ -59,71 +83,32 @@ need need_of_contents(husking& work, const lives_row& standing, const past_recor
 }
 
 /// The list of erasures is read from the log, and a restore needs it for as long as there may be an older backup.
-need need_of_erasure(const applying& at, const lives_row& standing, const past_record& record) {
-  return at.level < level_of_copies || is_over(record.entry.time, standing.rules.backups, at.now) ? need::none
-                                                                                                  : need::for_now;
+need prune_after_backups(husking& work, const lives_row& standing, const past_record& record) {
+  return work.at.level < level_of_copies || is_over(record.entry.time, standing.rules.backups, work.at.now)
+             ? need::none
+             : need::for_now;
 }
 
-need need_of_forgetting(const applying& at, const lives_row& standing, const past_record& record) {
+need prune_retention_entry(husking& work, const lives_row& standing, const past_record& record) {
   const auto& what = std::get<forgetting>(record.entry.what);
   if (!what.node.empty())
     return need::lasting;
   return what.what == forgetting::kind::message || what.what == forgetting::kind::inbox
-             ? need_of_erasure(at, standing, record)
+             ? prune_after_backups(work, standing, record)
              : need::none;
 }
 
-bool has_published(const read_txn& txn, const past_record& record) {
-  const auto version = version_of(record.entry);
-  const auto row =
-      version ? get<table::identity_versions>(txn, {version->permalink(), version->version()}) : std::nullopt;
-  return row && row->index == record.index;
-}
-
-} // namespace
-
 need find_need(husking& work, const lives_row& standing, const past_record& record) {
-  const auto& txn = work.at.txn;
-  if (txn.last_with_prefix(table::security_events::ref, encode_key(index_key{record.index})))
+  if (work.at.txn.last_with_prefix(table::security_events::ref, encode_key(index_key{record.index})))
     return need::lasting;
   switch (record.entry.kind) {
-    using enum entry_kind;
-    case session_renewed:
-    case sessions_closed:
-    case inbox_taken:
-    case cursors_advanced:
-    case security_events:
-    case tree_head_signed:
-    case reader_named:
-    case file_changed:
-    case copies_found:
-    case node_vouched: return need::none;
-    case identity_published:
-    case session_opened: return has_published(txn, record) ? need::lasting : need::none;
-    case batch_accepted:
-    case bot_committed: return need_of_contents(work, standing, record);
-    case program_stored: // old turns are replayed with old programs
-      return record.index > standing.turns ||
-                     get<table::programs>(txn, {std::get<program_content>(record.entry.what).program})
-                 ? need::for_now
-                 : need::none;
-    case forgetting: return need_of_forgetting(work.at, standing, record);
-    case erasures_restored: return need_of_erasure(work.at, standing, record);
-    case unreadable: return record.changes_members ? need::lasting : need::none;
-    // What operators did, and who ran a bot from when. There is no default, so that a new kind does not compile until
-    // it is listed.
-    case founded:
-    case bot_deployed:
-    case bot_ordered:
-    case bot_started:
-    case sealing_key_named:
-    case watch_granted:
-    case level_raised:
-    case clock_set:
-    case member_ordered:
-    case roster_changed: break;
+#define SIGNET_ROW(kind, Member, Content, level, priority, personal, prune, ...)                                       \
+  case entry_kind::kind: return prune(work, standing, record);
+    SIGNET_ENTRY_KINDS(SIGNET_ROW)
+#undef SIGNET_ROW
+    case entry_kind::unreadable: break;
   }
-  return need::lasting;
+  return record.changes_members ? need::lasting : need::none;
 }
 
 } // namespace signet::storage

@@ -1,5 +1,6 @@
 #include "storage/verification/audit.hpp"
 
+#include "messages/entries/entry_kinds.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
 #include "storage/tables/tables.hpp"
 

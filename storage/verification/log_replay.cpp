@@ -1,5 +1,6 @@
 #include "storage/verification/log_replay.hpp"
 
+#include "messages/entries/entry_kinds.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
 
 namespace signet::storage {

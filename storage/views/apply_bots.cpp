@@ -44,11 +44,11 @@ static bool writes_to_removed_bot(const read_txn& txn, const committed_content& 
   return std::ranges::any_of(what.turns, [&](const bot_turn& turn) { return std::ranges::any_of(turn.mail, is_lost); });
 }
 
-void take_entry(applying& at, const program_content& what, entry_result& out) {
+void apply_program_stored(applying& at, const program_content& what, entry_result& out) {
   out.code = store_program_part(at.txn, what.program, what.size_bytes, what.part, what.data);
 }
 
-void take_entry(applying& at, const bot_deployment& what, entry_result& out) {
+void apply_bot_deployed(applying& at, const bot_deployment& what, entry_result& out) {
   const auto cluster = find_cluster(at.txn);
   auto publish = judge_publication(at, what.identity, out);
   if (!publish || !cluster)
@@ -62,7 +62,7 @@ void take_entry(applying& at, const bot_deployment& what, entry_result& out) {
   watch_presence(at.txn, at.index, what.bot);
 }
 
-void take_entry(applying& at, const started_content& what, entry_result& out) {
+void apply_bot_started(applying& at, const started_content& what, entry_result& out) {
   out.identity = what.bot;
   auto bot = find_bot(at.txn, what.bot);
   out.code = bot && value(bot->release) != 0 ? ec::ok : ec::not_found;
@@ -74,7 +74,7 @@ void take_entry(applying& at, const started_content& what, entry_result& out) {
   watch_presence(at.txn, at.index, what.bot);
 }
 
-void take_entry(applying& at, const bot_order_given& what, entry_result& out) {
+void apply_bot_ordered(applying& at, const bot_order_given& what, entry_result& out) {
   out.identity = what.bot;
   if (at.level == level_first && what.what == bot_order_given::kind::configure)
     return;
@@ -84,7 +84,7 @@ void take_entry(applying& at, const bot_order_given& what, entry_result& out) {
   watch_presence(at.txn, at.index, what.bot);
 }
 
-void take_entry(applying& at, const committed_content& what, entry_result& out) {
+void apply_bot_committed(applying& at, const committed_content& what, entry_result& out) {
   out.identity = what.bot;
   auto bot = find_bot(at.txn, what.bot);
   out.epoch = bot ? bot->epoch : 0;

@@ -145,7 +145,7 @@ void write_publication(applying& at, const publication& what, entry_result& out)
       }
 }
 
-void take_entry(applying& at, const identity_content& what, entry_result& out) {
+void apply_identity_published(applying& at, const identity_content& what, entry_result& out) {
   const auto publish = judge_publication(at, what.published, out);
   if (publish && publish->is_newcomer() && judge_newcomer(at.txn, out.identity, {}, at.now) == entrance::refused)
     out.code = ec::not_invited;

@@ -88,7 +88,7 @@ static void make_room_for_session(applying& at, const permalink& who) {
   at.note(security_kind::quota, who.view(), first->row.device.view(), "sessions");
 }
 
-void take_entry(applying& at, const opened_content& what, entry_result& out) {
+void apply_session_opened(applying& at, const opened_content& what, entry_result& out) {
   const auto& who = what.key.identity;
   const auto& device = what.key.device;
   std::optional<publication> publish;
@@ -138,7 +138,7 @@ void take_entry(applying& at, const opened_content& what, entry_result& out) {
   at.note(security_kind::login_ok, who.view(), device.view());
 }
 
-void take_entry(applying& at, const session_renewal& what, entry_result& out) {
+void apply_session_renewed(applying& at, const session_renewal& what, entry_result& out) {
   const auto& who = what.key.identity;
   const session_row_key key{who, what.key.client_id};
   out.identity = who;
@@ -165,7 +165,7 @@ void take_entry(applying& at, const session_renewal& what, entry_result& out) {
   at.note(security_kind::session_renewed, who.view(), what.key.device.view());
 }
 
-void take_entry(applying& at, const std::vector<session_closing>& what, entry_result& out) {
+void apply_sessions_closed(applying& at, const std::vector<session_closing>& what, entry_result& out) {
   for (const auto& closing : what) {
     const session_row_key key{closing.key.identity, closing.key.client_id};
     auto row = get<table::sessions>(at.txn, key);
@@ -181,7 +181,7 @@ void take_entry(applying& at, const std::vector<session_closing>& what, entry_re
 }
 
 /// No row changes: whether a session reads is known where it is attached. What counts is who may say so, and when.
-void take_entry(applying& at, const inbox_taking& what, entry_result& out) {
+void apply_inbox_taken(applying& at, const inbox_taking& what, entry_result& out) {
   const auto& who = what.key.identity;
   out.identity = who;
   const auto row = get<table::sessions>(at.txn, {who, what.key.client_id});
@@ -195,7 +195,7 @@ void take_entry(applying& at, const inbox_taking& what, entry_result& out) {
     out.code = judge_key(at.txn, who, what.key.device, key_purpose::sign);
 }
 
-void take_entry(applying& at, const std::vector<cursor_moved>& what, entry_result& out) {
+void apply_cursors_advanced(applying& at, const std::vector<cursor_moved>& what, entry_result& out) {
   for (const auto& moved : what) {
     auto key = find_key(at.txn, moved.device);
     if (!key || key->identity != moved.identity || moved.position > read_inbox_head(at.txn, moved.identity) ||

@@ -4,6 +4,7 @@
 
 #include "messages/entries/entry_reader.hpp"
 #include "messages/security_events.hpp"
+#include "storage/views/entry_rules.hpp"
 #include "storage/views/read.hpp"
 
 namespace signet::storage {
@@ -41,27 +42,11 @@ struct publication {
 };
 std::optional<publication> judge_publication(applying& at, bytes_view published, entry_result& out);
 void write_publication(applying& at, const publication& what, entry_result& out);
-void take_entry(applying& at, const identity_content& what, entry_result& out);
 
 // -- apply_sessions.cpp
-void take_entry(applying& at, const opened_content& what, entry_result& out);
-void take_entry(applying& at, const session_renewal& what, entry_result& out);
-void take_entry(applying& at, const std::vector<session_closing>& what, entry_result& out);
-void take_entry(applying& at, const inbox_taking& what, entry_result& out);
-void take_entry(applying& at, const std::vector<cursor_moved>& what, entry_result& out);
 void erase_session(applying& at, const session_row_key& key, const session_row& row);
 void erase_sessions(applying& at, const permalink& who);
 void tell_bots(applying& at);
 void drop_nonces(applying& at);
-
-// -- batch_plan.cpp
-void take_entry(applying& at, const batch_content& what, entry_result& out);
-
-// -- apply_bots.cpp
-void take_entry(applying& at, const program_content& what, entry_result& out);
-void take_entry(applying& at, const bot_deployment& what, entry_result& out);
-void take_entry(applying& at, const started_content& what, entry_result& out);
-void take_entry(applying& at, const bot_order_given& what, entry_result& out);
-void take_entry(applying& at, const committed_content& what, entry_result& out);
 
 } // namespace signet::storage

@@ -216,7 +216,7 @@ std::optional<stored_batch> open_batch(const applying& at, bytes_view raw) {
   return batch_of(at.entry);
 }
 
-void take_entry(applying& at, const batch_content& what, entry_result& out) {
+void apply_batch_accepted(applying& at, const batch_content& what, entry_result& out) {
   const auto batch = open_batch(at, what.batch);
   if (!batch)
     return;

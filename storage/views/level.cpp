@@ -7,41 +7,6 @@
 
 namespace signet::storage {
 
-std::uint32_t level_of(entry_kind kind) {
-  switch (kind) { // without a default, so that a new kind does not compile until it is listed
-    using enum entry_kind;
-    case founded:
-    case identity_published:
-    case session_opened:
-    case session_renewed:
-    case sessions_closed:
-    case batch_accepted:
-    case cursors_advanced:
-    case security_events:
-    case bot_deployed:
-    case bot_committed:
-    case bot_ordered:
-    case bot_started:
-    case inbox_taken:
-    case program_stored:
-    case sealing_key_named:
-    case tree_head_signed:
-    case watch_granted:
-    case level_raised: return level_first;
-    case clock_set:
-    case member_ordered:
-    case roster_changed:
-    case node_vouched:
-    case forgetting:
-    case reader_named:
-    case file_changed: return 2;
-    case copies_found:
-    case erasures_restored: return level_of_copies;
-    case unreadable: break;
-  }
-  return level_newest;
-}
-
 std::uint32_t find_level(const read_txn& txn) {
   const auto row = get<table::state>(txn, {"level"});
   return row && row->raw.size() == 4 ? read_u32(row->raw.data()) : level_first;
@@ -63,8 +28,7 @@ status check_readable(bytes_view entry, std::uint32_t level) {
   const auto number = entry_kind_number(entry);
   if (!number)
     return {}; // no entry at all: apply refuses it on every node
-  if (*number >= static_cast<std::uint16_t>(entry_kind::unreadable) ||
-      level_of(static_cast<entry_kind>(*number)) > level)
+  if (!is_known_kind(*number) || level_of(static_cast<entry_kind>(*number)) > level)
     return fail(ec::wrong_format,
                 "a log entry of kind " + std::to_string(*number) + ", which a newer release has written");
   const auto kind = static_cast<entry_kind>(*number);

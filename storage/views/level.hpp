@@ -24,16 +24,13 @@
 // A store whose log is at level n has format n + 1 (tables.hpp), so an older program refuses it, and its backups, by
 // name.
 
-#include "messages/entries/entries.hpp"
+#include "messages/entries/entry_kinds.hpp"
 #include "storage/lmdb/environment.hpp"
 
 namespace signet::storage {
 
 /// The level from which apply follows the rules that the table above lists for level 3.
 inline constexpr std::uint32_t level_of_copies = 3, level_of_journals = 3;
-
-/// From which level on entries of this kind may be written.
-std::uint32_t level_of(entry_kind kind);
 
 /// Of the applied state.
 std::uint32_t find_level(const read_txn& txn);

@@ -1,5 +1,6 @@
 // Two releases in one cluster: a node that reads level 1 stands for the older one.
 
+#include "messages/entries/entry_kinds.hpp"
 #include "tests/support/replicator_world.hpp"
 
 namespace signet::storage {

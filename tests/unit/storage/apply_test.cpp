@@ -1,3 +1,4 @@
+#include "messages/entries/entry_kinds.hpp"
 #include "storage/apply/apply.hpp"
 
 #include "tests/support/view_world.hpp"
