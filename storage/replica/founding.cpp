@@ -52,7 +52,7 @@ result<bool> replica_store::founded(const std::filesystem::path& directory, std:
   if (auto whole = check_length_at_rest(directory); !whole)
     return tl::make_unexpected(whole.error());
   // Only this table: a store of an older program lacks others, and still is one.
-  const std::array only{table::meta::ref};
+  const std::array<table_ref, 1> only{table::meta::ref};
   auto env = environment::open({.directory = directory, .read_only = true, .encrypted_by = std::move(encrypted_by)}, only);
   if (!env)
     return tl::make_unexpected(env.error());
@@ -128,7 +128,7 @@ status grow(const replica_options& options, const std::vector<std::string>& vote
 }
 
 result<bool> restored_alone(const std::filesystem::path& directory, std::shared_ptr<const data_key> encrypted_by) {
-  const std::array needed{table::meta::ref, table::log::ref};
+  const std::array<table_ref, 2> needed{table::meta::ref, table::log::ref};
   auto env = environment::open({.directory = directory, .read_only = true, .encrypted_by = std::move(encrypted_by)}, needed);
   if (!env)
     return tl::make_unexpected(env.error());

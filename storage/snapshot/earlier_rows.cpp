@@ -2,6 +2,7 @@
 
 #include "messages/envelope/labels.hpp"
 #include "messages/util/hooks.hpp"
+#include "storage/snapshot/row_redaction.hpp"
 #include "storage/tables/row_reader.hpp"
 #include "storage/views/folded.hpp"
 
@@ -53,17 +54,6 @@ bool make_bare(table_ref where, row_version& what) {
   return true;
 }
 
-template <class Table>
-std::optional<bytes> changed(bytes_view raw, const auto& change) {
-  auto read = Table::value::decode(raw);
-  if (!read)
-    return std::nullopt;
-  change(*read);
-  bytes out;
-  read->encode(out);
-  return out;
-}
-
 bool is_carried_on(table_ref where) {
   return where.slot == table::conversations::ref.slot || where.slot == table::bot_timers::ref.slot ||
          where.slot == table::dead_letters::ref.slot;
@@ -99,32 +89,6 @@ bool came_after(table_ref where, const row& found, log_index cut) {
     case table::tree_heads::ref.slot: return decode_value<table::tree_heads>(found).index > cut;
     case table::security_events::ref.slot: return decode_key<table::security_events>(found).index > cut;
     default: return false;
-  }
-}
-
-std::optional<bytes> without_contents(table_ref where, bytes_view value) {
-  bytes keys;
-  switch (where.slot) {
-    case table::identity_versions::ref.slot:
-      return changed<table::identity_versions>(value, [&](identity_version_row& what) {
-        if (const auto version = identity_version::open_stored(what.published); version && !version->profile().empty())
-          what.published = keys = version->without_profile();
-      });
-    case table::security_events::ref.slot:
-      return changed<table::security_events>(value, [](event_row& what) { what.source.clear(); });
-    case table::conversations::ref.slot:
-      return changed<table::conversations>(value, [](conversation_row& what) { what.outside.clear(); });
-    case table::bot_states::ref.slot:
-      return changed<table::bot_states>(value, [](bot_state_row& what) { what.state = {false, bytes(1)}; });
-    case table::actor_rows::ref.slot:
-      return changed<table::actor_rows>(value, [](actor_row& what) { what.value = {false, bytes(1)}; });
-    case table::mail::ref.slot: return changed<table::mail>(value, [](mail_row& what) { what.content.clear(); });
-    case table::bot_timers::ref.slot: return bytes{};
-    case table::dead_letters::ref.slot:
-      return changed<table::dead_letters>(value, [](dead_letter_row& what) {
-        what = {what.user, what.index, what.time, what.attempts, what.cause, {}, {}, {}, {}};
-      });
-    default: return std::nullopt;
   }
 }
 

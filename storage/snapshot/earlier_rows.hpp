@@ -42,8 +42,6 @@ bytes earlier_key(table_ref where, bytes_view key);
 std::optional<row_version> version_at(const row& found, log_index cut);
 /// Whether it says of itself that a later entry has made it.
 bool came_after(table_ref where, const row& found, log_index cut);
-/// Of a perishable view. Nothing: it is no such row.
-std::optional<bytes> without_contents(table_ref where, bytes_view value);
 void put_lacking(write_txn& txn, table_ref where, const row& bare, log_index cut, const digest& whole_hash);
 bool lacks_contents(const read_txn& txn);
 

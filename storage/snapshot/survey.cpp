@@ -4,6 +4,7 @@
 #include "messages/envelope/labels.hpp"
 #include "storage/metadata/rows.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
+#include "storage/snapshot/row_redaction.hpp"
 
 namespace signet::storage {
 namespace {

@@ -4,6 +4,7 @@
 
 #include "storage/tables/bot_rows.hpp"
 #include "storage/tables/rows.hpp"
+#include "storage/tables/stored_table.hpp"
 
 namespace signet::storage {
 
@@ -95,49 +96,49 @@ namespace table {
 
 /// Bot ‖ actor → its name, from its first mail on. This and the next four are written by botCommitted.
 struct actors {
-  static constexpr table_ref ref{56, "actors"};
+  static constexpr stored_table ref{56, "actors", table_scope::replicated, table_data::metadata};
   using key = bot_user_key;
   using value = raw_value;
 };
 
 /// Mail that waits, or stands as a dead letter, in the order in which it was sent.
 struct mail {
-  static constexpr table_ref ref{57, "mail", true};
+  static constexpr stored_table ref{57, "mail", table_scope::replicated, table_data::user_content};
   using key = mail_key;
   using value = mail_row;
 };
 
 /// Mail that waits, by actor.
 struct mailboxes {
-  static constexpr table_ref ref{58, "mailboxes"};
+  static constexpr stored_table ref{58, "mailboxes", table_scope::replicated, table_data::metadata};
   using key = mailbox_key;
   using value = empty_value;
 };
 
 /// The rows of all tables of all actors.
 struct actor_rows {
-  static constexpr table_ref ref{59, "actor_rows", true};
+  static constexpr stored_table ref{59, "actor_rows", table_scope::replicated, table_data::user_content};
   using key = actor_row_key;
   using value = actor_row;
 };
 
 /// Those of them that are about a person.
 struct rows_about {
-  static constexpr table_ref ref{60, "rows_about"};
+  static constexpr stored_table ref{60, "rows_about", table_scope::replicated, table_data::metadata};
   using key = about_key;
   using value = empty_value;
 };
 
 /// Written by botOrdered.
 struct bot_settings {
-  static constexpr table_ref ref{61, "bot_settings"};
+  static constexpr stored_table ref{61, "bot_settings", table_scope::replicated, table_data::metadata};
   using key = setting_key;
   using value = setting_row;
 };
 
 /// Index ‖ leaf of a message to many → how many have not let go of it. Written by botCommitted and Forgetting.
 struct holders {
-  static constexpr table_ref ref{62, "holders"};
+  static constexpr stored_table ref{62, "holders", table_scope::replicated, table_data::metadata};
   using key = event_key;
   using value = holders_row;
 };

@@ -4,6 +4,7 @@
 
 #include "storage/tables/forgetting_rows.hpp"
 #include "storage/tables/rows.hpp"
+#include "storage/tables/stored_table.hpp"
 
 namespace signet::storage {
 
@@ -46,26 +47,26 @@ namespace table {
 
 /// Where a bot has put a signed message. Written by copiesFound; erased with the copy, or when its record is pruned.
 struct copies {
-  static constexpr table_ref ref{69, "copies"};
+  static constexpr stored_table ref{69, "copies", table_scope::replicated, table_data::metadata};
   using key = copy_key;
   using value = copy_row;
 };
 /// The same rows, by the log index of the original message.
 struct originals {
-  static constexpr table_ref ref{70, "originals"};
+  static constexpr stored_table ref{70, "originals", table_scope::replicated, table_data::metadata};
   using key = original_key;
   using value = empty_value;
 };
 /// Links of erased messages that may appear again, as a copy or from an author after a restore → the entry that has
 /// erased them.
 struct tombstones {
-  static constexpr table_ref ref{71, "tombstones"};
+  static constexpr stored_table ref{71, "tombstones", table_scope::replicated, table_data::metadata};
   using key = id_key<digest>;
   using value = index_row;
 };
 /// Deleted unread messages whose bytes no longer count for the inbox quota. Erased when the reader passes them.
 struct released {
-  static constexpr table_ref ref{72, "released"};
+  static constexpr stored_table ref{72, "released", table_scope::replicated, table_data::metadata};
   using key = released_key;
   using value = released_row;
 };

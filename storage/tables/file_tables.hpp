@@ -3,6 +3,7 @@
 
 #include "messages/envelope/file_tree.hpp"
 #include "storage/tables/rows.hpp"
+#include "storage/tables/stored_table.hpp"
 
 namespace signet::storage {
 
@@ -58,28 +59,28 @@ namespace table {
 
 /// By id. Written by fileChanged; erased with the last message that names it.
 struct files {
-  static constexpr table_ref ref{65, "files"};
+  static constexpr stored_table ref{65, "files", table_scope::replicated, table_data::metadata};
   using key = id_key<digest>;
   using value = file_row;
 };
 
 /// Permalink → the newest version. Erased with the last message that carries any.
 struct objects {
-  static constexpr table_ref ref{66, "objects"};
+  static constexpr stored_table ref{66, "objects", table_scope::replicated, table_data::metadata};
   using key = id_key<digest>;
   using value = object_row;
 };
 
 /// The messages that name a file or carry a version, while their contents stand.
 struct carriers {
-  static constexpr table_ref ref{67, "carriers"};
+  static constexpr stored_table ref{67, "carriers", table_scope::replicated, table_data::metadata};
   using key = carrier_key;
   using value = carrier_row;
 };
 
 /// Index ‖ leaf → where that message stands in `carriers`.
 struct cargo {
-  static constexpr table_ref ref{68, "cargo"};
+  static constexpr stored_table ref{68, "cargo", table_scope::replicated, table_data::metadata};
   using key = event_key;
   using value = cargo_row;
 };

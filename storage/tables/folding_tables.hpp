@@ -1,55 +1,56 @@
 #pragma once
 // The tables of a log whose beginning moves. All others, and how they are used: tables.hpp.
 
-#include "storage/lmdb/environment.hpp"
 #include "storage/tables/folding_rows.hpp"
 #include "storage/tables/seal_rows.hpp"
+#include "storage/tables/stored_table.hpp"
 
 namespace signet::storage::table {
 
 /// Last index → the largest subtree of which all records are folded. This and the next four are written by Forgetting.
 struct folded {
-  static constexpr table_ref ref{49, "folded"};
+  static constexpr stored_table ref{49, "folded", table_scope::replicated, table_data::metadata};
   using key = index_key;
   using value = folded_row;
 };
 
 /// Records that a sweep has left, and that the next one looks at again.
 struct stirred {
-  static constexpr table_ref ref{50, "stirred"};
+  static constexpr stored_table ref{50, "stirred", table_scope::replicated, table_data::metadata};
   using key = index_key;
   using value = empty_value;
 };
 
 /// What folded acknowledgements have said, by the day, until the rule for read messages takes it.
 struct old_cursors {
-  static constexpr table_ref ref{51, "old_cursors"};
+  static constexpr stored_table ref{51, "old_cursors", table_scope::replicated, table_data::metadata};
   using key = old_cursor_key;
   using value = cursor_row;
 };
 
 /// A folded message whose successor in its lane is not folded → its position.
 struct lane_edges {
-  static constexpr table_ref ref{52, "lane_edges"};
+  static constexpr stored_table ref{52, "lane_edges", table_scope::replicated, table_data::metadata};
   using key = lane_run_key;
   using value = cursor_row;
 };
 
 /// That position → its link, which readers need to believe the successor.
 struct inbox_edges {
-  static constexpr table_ref ref{53, "inbox_edges"};
+  static constexpr stored_table ref{53, "inbox_edges", table_scope::replicated, table_data::metadata};
   using key = inbox_run_key;
   using value = edge_row;
 };
 
 /// Local. Rows as they were at a cut: storage/snapshot/earlier_rows.hpp.
 struct earlier {
-  static constexpr table_ref ref{54, "earlier", true}; // read and written as bytes
+  static constexpr stored_table ref{54, "earlier", table_scope::local,
+                                    table_data::user_content}; // read and written as bytes
 };
 
 /// Local. A sweeping entry → the records that it has folded and that still lie in `log`: first u64 ‖ last u64 each.
 struct doomed {
-  static constexpr table_ref ref{55, "doomed"};
+  static constexpr stored_table ref{55, "doomed", table_scope::local, table_data::metadata};
   using key = index_key;
   using value = raw_value;
 };

@@ -3,6 +3,7 @@
 // format (row_codec.hpp).
 
 #include "storage/tables/bot_rows.hpp"
+#include "storage/tables/stored_table.hpp"
 
 namespace signet::storage {
 
@@ -37,13 +38,13 @@ namespace table {
 
 /// Suspended invocations, and those of dead letters. Written by botCommitted, botOrdered and levelRaised.
 struct invocations {
-  static constexpr table_ref ref{73, "invocations"};
+  static constexpr stored_table ref{73, "invocations", table_scope::replicated, table_data::metadata};
   using key = invocation_key;
   using value = invocation_row;
 };
 /// Turns that may have acted outside of Signet and have not ended. The cause is in the row of the conversation.
 struct begun_turns {
-  static constexpr table_ref ref{74, "begun_turns"};
+  static constexpr stored_table ref{74, "begun_turns", table_scope::replicated, table_data::metadata};
   using key = bot_user_key;
   using value = begun_row;
 };

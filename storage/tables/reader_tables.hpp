@@ -3,19 +3,20 @@
 
 #include "storage/tables/rows.hpp"
 #include "storage/tables/seal_rows.hpp"
+#include "storage/tables/stored_table.hpp"
 
 namespace signet::storage::table {
 
 /// Person ‖ device → its newest reader record. Written by readerNamed; erased with the device.
 struct readers {
-  static constexpr table_ref ref{63, "readers"};
+  static constexpr stored_table ref{63, "readers", table_scope::replicated, table_data::metadata};
   using key = cursor_key;
   using value = raw_value;
 };
 
 /// The newest entries that changed somebody's devices or records → the first bytes of that permalink.
 struct reader_changes {
-  static constexpr table_ref ref{64, "reader_changes"};
+  static constexpr stored_table ref{64, "reader_changes", table_scope::replicated, table_data::metadata};
   using key = index_key;
   using value = raw_value;
 };

@@ -1,15 +1,15 @@
 #include "storage/tables/tables.hpp"
 
-#include "messages/envelope/labels.hpp"
 #include "messages/entries/husk.hpp"
-#include "storage/tables/deletion_tables.hpp"
+#include "messages/envelope/labels.hpp"
 #include "storage/tables/row_codec.hpp"
 
 #include <algorithm>
 
 namespace signet::storage {
 
-// ---- bytes of keys and values ----------------------------------------------------------------------------------------
+// ---- bytes of keys and values
+// ----------------------------------------------------------------------------------------
 
 void key_bytes::raw(bytes_view x) {
   if (x.size() > raw_.size() - size_)
@@ -69,7 +69,8 @@ std::optional<leaf_list> leaf_list::decode(bytes_view raw) {
   return whole(in, std::move(out));
 }
 
-// ---- keys ------------------------------------------------------------------------------------------------------------
+// ---- keys
+// ------------------------------------------------------------------------------------------------------------
 
 static bool is_client_id(std::string_view id) { return !id.empty() && id.size() <= client_id_bytes_max; }
 
@@ -98,7 +99,8 @@ SIGNET_KEY(cursor_key)
 SIGNET_KEY(event_key)
 SIGNET_KEY(fork_key)
 
-// ---- values ----------------------------------------------------------------------------------------------------------
+// ---- values
+// ----------------------------------------------------------------------------------------------------------
 
 template <>
 inline constexpr bool ends_open<event_row> = false;
@@ -161,49 +163,39 @@ SIGNET_VALUE(fork_row)
 SIGNET_VALUE(member_seen_row, row.older_stores.size() <= older_stores_max)
 SIGNET_VALUE(watcher_row)
 
-// ---- the tables ------------------------------------------------------------------------------------------------------
+// ---- the tables
+// ------------------------------------------------------------------------------------------------------
+
+template <class... Tables>
+static constexpr std::array<stored_table, sizeof...(Tables)> definitions_of(table_list<Tables...>) {
+  return {Tables::ref...};
+}
+template <class... Tables>
+static constexpr std::array<table_ref, sizeof...(Tables)> references_of(table_list<Tables...>) {
+  return {Tables::ref...};
+}
+
+static constexpr auto table_definitions = definitions_of(table::every{});
+static_assert(
+    [] {
+      for (std::size_t i = 0; i < table_definitions.size(); ++i)
+        if (table_definitions[i].slot != i)
+          return false;
+      return true;
+    }(),
+    "a table's slot is its place in table::every");
 
 std::span<const table_ref> all_tables() {
-  static constexpr table_ref all[] = {
-    table::meta::ref,         table::log::ref,           table::state::ref,          table::identities::ref,
-    table::identity_versions::ref, table::keys::ref,     table::links::ref,          table::lanes::ref,
-    table::inbox::ref,        table::sessions::ref,      table::session_ends::ref,   table::nonces::ref,
-    table::nonce_ends::ref,   table::cursors::ref,       table::security_events::ref, table::event_counters::ref,
-    table::forks::ref,        table::bots::ref,          table::dead_letters::ref,   table::members_seen::ref,
-    table::programs::ref,     table::program_parts::ref, table::bot_releases::ref,   table::conversations::ref,
-    table::bot_states::ref,   table::bot_queue::ref,     table::bot_timers::ref,     table::bot_timer_names::ref,
-    table::letter_retries::ref, table::bot_charters::ref,    table::resting_letters::ref,
-    table::presence_watches::ref, table::presence_changes::ref,
-    table::partly_accepted::ref, table::log_nodes::ref,     table::tree_heads::ref,      table::sealing_keys::ref,
-    table::bot_seals::ref,    table::watchers::ref,     table::people::ref,         table::invitations::ref,
-    table::node_keys::ref,    table::vouchers::ref,     table::erased::ref,         table::dues::ref,
-    table::clearing::ref,     table::cleared::ref,      table::aged_cursors::ref,   table::memory_sources::ref,
-    table::folded::ref,       table::stirred::ref,      table::old_cursors::ref,    table::lane_edges::ref,
-    table::inbox_edges::ref,  table::earlier::ref,      table::doomed::ref,         table::actors::ref,
-    table::mail::ref,         table::mailboxes::ref,    table::actor_rows::ref,     table::rows_about::ref,
-    table::bot_settings::ref, table::holders::ref,      table::readers::ref,        table::reader_changes::ref,
-    table::files::ref,        table::objects::ref,      table::carriers::ref,       table::cargo::ref,
-    table::copies::ref,       table::originals::ref,    table::tombstones::ref,     table::released::ref,
-    table::invocations::ref,  table::begun_turns::ref,
-  };
-  static_assert([] {
-    for (std::size_t i = 0; i < std::size(all); ++i)
-      if (all[i].slot != i)
-        return false;
-    return true;
-  }(), "a table's slot is its place in this list");
+  static constexpr auto all = references_of(table::every{});
   return all;
 }
 
-bool is_replicated(table_ref where) {
-  return where.slot != table::meta::ref.slot && where.slot != table::log::ref.slot &&
-         where.slot != table::members_seen::ref.slot && where.slot != table::earlier::ref.slot && where.slot != table::doomed::ref.slot;
-}
+bool is_replicated(table_ref where) { return table_definitions[where.slot].replicated; }
 
 namespace detail {
 void throw_undecodable(table_ref where, bytes_view key) {
   throw storage_failure(ec::corrupt, "table " + std::string{where.name} + ", key " + to_hex(key) +
-                                       ": the row does not have the shape of its table; run: signet verify DATA");
+                                         ": the row does not have the shape of its table; run: signet verify DATA");
 }
 bytes& value_buffer() {
   thread_local bytes buffer;
