@@ -1,6 +1,6 @@
 #include "actors/session/session.hpp"
 
-#include "actors/session/desks.hpp"
+#include "actors/session/request_dispatcher.hpp"
 #include "actors/sender/sender.hpp"
 #include "actors/session/core.hpp"
 #include "actors/session/stored_reads.hpp"

@@ -22,7 +22,7 @@ constexpr bool may_publish(topic_role role) { return role < topic_role::receipts
 constexpr bool may_subscribe(topic_role role) {
   return role >= topic_role::session && role != topic_role::foreign;
 }
-/// Answered outside of the session core: actors/session/desks.hpp.
+/// Answered outside of the session core: actors/session/request_dispatcher.hpp.
 constexpr bool is_for_desks(topic_role role) { return role > topic_role::seal && may_publish(role); }
 inline constexpr std::string_view offers_property = "offers", desks_offered = "readers,signal,file,object";
 /// Only with a grant; for all others these topics are as foreign as any that does not exist.

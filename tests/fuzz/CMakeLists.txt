@@ -22,7 +22,7 @@ foreach(program IN ITEMS fuzz_websocket replay_websocket fuzz_session_preauth re
 endforeach()
 foreach(program IN ITEMS fuzz_question replay_question)
   if(TARGET ${program})
-    target_sources(${program} PRIVATE "${PROJECT_SOURCE_DIR}/actors/requests/question.cpp")
+    target_sources(${program} PRIVATE "${PROJECT_SOURCE_DIR}/actors/requests/client_request.cpp")
   endif()
 endforeach()
 foreach(program IN ITEMS fuzz_file replay_file)

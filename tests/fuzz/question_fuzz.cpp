@@ -1,5 +1,5 @@
 // A request that speaks JSON: whatever it holds, it is answered once, and within its limit.
-#include "actors/requests/question.hpp"
+#include "actors/requests/client_request.hpp"
 
 #include <cstdlib>
 

@@ -1,4 +1,4 @@
-#include "actors/files/object_desk.hpp"
+#include "actors/files/object_requests.hpp"
 
 #include "messages/envelope/delivery.hpp"
 #include "storage/views/cargo.hpp"

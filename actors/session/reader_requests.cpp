@@ -1,4 +1,4 @@
-#include "actors/session/reader_desk.hpp"
+#include "actors/session/reader_requests.hpp"
 
 #include "storage/views/readers.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/requests/question.hpp"
+#include "actors/requests/client_request.hpp"
 #include "messages/util/json_input.hpp"
 
 namespace signet {

@@ -1,9 +1,9 @@
-#include "actors/session/desks.hpp"
+#include "actors/session/request_dispatcher.hpp"
 
-#include "actors/files/file_desk.hpp"
-#include "actors/files/object_desk.hpp"
+#include "actors/files/file_requests.hpp"
+#include "actors/files/object_requests.hpp"
 #include "actors/requests/answer_or_else.hpp"
-#include "actors/session/reader_desk.hpp"
+#include "actors/session/reader_requests.hpp"
 #include "actors/supervision/guard.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/readers.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // Versions of objects (docs/protocol.md, 19).
 
-#include "actors/requests/question.hpp"
+#include "actors/requests/client_request.hpp"
 #include "storage/lmdb/environment.hpp"
 
 namespace signet {

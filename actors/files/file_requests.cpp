@@ -1,4 +1,4 @@
-#include "actors/files/file_desk.hpp"
+#include "actors/files/file_requests.hpp"
 
 #include "actors/files/download.hpp"
 #include "storage/views/files.hpp"

@@ -2,7 +2,7 @@
 // Uploads and downloads of attached clients (docs/protocol.md, 18.3).
 
 #include "actors/files/files.hpp"
-#include "actors/requests/question.hpp"
+#include "actors/requests/client_request.hpp"
 
 namespace signet {
 

@@ -1,7 +1,7 @@
 #pragma once
 // What the sender of a private message asks (docs/protocol.md, 16.2).
 
-#include "actors/requests/question.hpp"
+#include "actors/requests/client_request.hpp"
 #include "storage/lmdb/environment.hpp"
 
 namespace signet {
