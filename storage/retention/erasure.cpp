@@ -6,6 +6,7 @@
 #include "storage/retention/steps.hpp"
 #include "storage/retention/sweep.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
+#include "storage/tables/precondition.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/bots.hpp"
 #include "storage/views/folded.hpp"
@@ -75,6 +76,8 @@ bool is_cleared(const read_txn& txn, const permalink& who, inbox_position up_to)
 }
 
 void erase_person(applying& at, const permalink& who) {
+  require_before_deleting(!find_bot(at.txn, who), "a bot is never erased as a person", at.index);
+  require_before_deleting(!is_erased(at.txn, who), "a person is erased only once", at.index);
   put<table::erased>(at.txn, {who}, {at.index});
   erase_sessions(at, who);
   at.moved.clear(); // no bot is told of him any more

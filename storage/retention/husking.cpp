@@ -2,6 +2,7 @@
 
 #include "messages/util/hooks.hpp"
 #include "storage/log/times.hpp"
+#include "storage/tables/precondition.hpp"
 #include "storage/views/cargo.hpp"
 #include "storage/views/folded.hpp"
 #include "storage/views/level.hpp"
@@ -155,6 +156,7 @@ void husking::finish() {
   for (const auto index : loosened_)
     stir(at.txn, index);
   for (auto& [index, parts] : wanted_) {
+    require_before_deleting(index <= at.index, "an entry redacts no record after itself", index);
     stir(at.txn, index);
     auto record = must_stand(at.txn, index);
     const aligned_bytes whole{record.payload};

@@ -6,6 +6,7 @@
 #include "storage/retention/need.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
+#include "storage/tables/precondition.hpp"
 #include "storage/views/folded.hpp"
 #include "storage/views/quota.hpp"
 
@@ -29,7 +30,7 @@ bool is_login(const event_row& event) {
 class sweeper {
 public:
   sweeper(husking& work, const lives_row& standing, wall_ms until)
-      : work_{work}, txn_{work.at.txn}, standing_{standing}, until_{until} {}
+      : work_{work}, txn_{work.at.txn}, standing_{standing}, until_{until}, sealed_end_{sealed_end(txn_)} {}
 
   void look_at(const past_record& record) {
     if (standing_.rules.events == 0)
@@ -80,6 +81,8 @@ private:
   }
 
   void fold(const past_record& record) {
+    require_before_deleting(record.index < sealed_end_, "a tree head covers every pruned record", record.index);
+    require_before_deleting(!is_folded(txn_, record.index), "a record is pruned only once", record.index);
     if (const auto* moves = std::get_if<std::vector<cursor_moved>>(&record.entry.what);
         moves && record.index > standing_.read)
       keep_cursors(record, *moves);
@@ -100,6 +103,7 @@ private:
   write_txn& txn_;
   const lives_row& standing_;
   const wall_ms until_;
+  const log_index sealed_end_;
   std::vector<std::pair<log_index, log_index>> folded_;
 };
 

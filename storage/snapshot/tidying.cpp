@@ -2,6 +2,8 @@
 
 #include "messages/util/failpoints.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
+#include "storage/tables/precondition.hpp"
+#include "storage/views/folded.hpp"
 
 namespace signet::storage {
 namespace {
@@ -17,8 +19,12 @@ std::size_t delete_folded(write_txn& txn, log_index beginning, std::size_t rows)
     for (bytes_view each = stretches; each.size() >= 16; each = each.subspan(16)) {
       auto first = read_u64(each.data());
       const auto last = read_u64(each.data() + 8);
-      for (; first <= last && rows > 0; ++first, --rows)
-        erase<table::log>(txn, {log_index{first}});
+      for (; first <= last && rows > 0; ++first, --rows) {
+        const log_index index{first};
+        require_before_deleting(index < key.index, "a record is older than the entry that prunes it", index);
+        require_before_deleting(is_folded(txn, index), "the Merkle tree keeps the hash of a pruned record", index);
+        erase<table::log>(txn, {index});
+      }
       if (first <= last) {
         append_u64(rest, first);
         append_u64(rest, last);
