@@ -7,6 +7,6 @@
 namespace signet {
 
 /// On the keeper's thread.
-void attend_to_file(file_keeper& keeper, const file_door& door, const question& asked);
+void attend_to_file(file_keeper& keeper, const file_door& door, const client_request& request);
 
 } // namespace signet

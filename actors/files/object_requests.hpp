@@ -6,6 +6,6 @@
 
 namespace signet {
 
-void attend_to_object(const storage::read_txn& txn, const question& asked);
+void attend_to_object(const storage::read_txn& txn, const client_request& request);
 
 } // namespace signet

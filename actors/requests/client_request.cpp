@@ -3,7 +3,7 @@
 
 namespace signet {
 
-void question::read(bytes raw) {
+void client_request::read(bytes raw) {
   payload = share(std::move(raw));
   const auto all = as_text(*payload);
   const auto end = all.find("}\n");
@@ -12,7 +12,7 @@ void question::read(bytes raw) {
   fields = parse_json<json>(text, {.bytes_max = 16'384, .depth_max = 16});
 }
 
-void question::answer(json what, bytes_view behind) const {
+void client_request::answer(json what, bytes_view behind) const {
   const auto line = [&](json& of) {
     if (has("id") && fields["id"].is_number_unsigned())
       of["id"] = fields["id"];
@@ -27,13 +27,13 @@ void question::answer(json what, bytes_view behind) const {
   tell(std::move(out), std::move(when_full));
 }
 
-void question::answer(ec code) const { answer(code == ec::ok ? json::object() : json{{"error", name(code)}}); }
+void client_request::answer(ec code) const { answer(code == ec::ok ? json::object() : json{{"error", name(code)}}); }
 
-void question::refuse(const error& why) const {
+void client_request::refuse(const error& why) const {
   why.context.empty() ? answer(why.code) : answer({{"error", name(why.code)}, {"detail", why.context}});
 }
 
-void question::attend(const std::function<void()>& work) const {
+void client_request::attend(const std::function<void()>& work) const {
   if (!fields.is_object())
     return answer(ec::malformed);
   try {
@@ -43,14 +43,14 @@ void question::attend(const std::function<void()>& work) const {
   }
 }
 
-bytes question::octets(const char* name, std::size_t size_max) const {
+bytes client_request::octets(const char* name, std::size_t size_max) const {
   auto out = from_base64url(json_fields::text(fields, name));
   if (!out || out->size() > size_max)
     throw json_fields::wrong_field{name};
   return std::move(*out);
 }
 
-std::vector<permalink> question::people(const char* name) const {
+std::vector<permalink> client_request::people(const char* name) const {
   constexpr std::size_t people_max = 100;
   if (!has(name))
     return {};

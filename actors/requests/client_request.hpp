@@ -10,13 +10,13 @@
 namespace signet {
 
 /// Answered once, on any thread.
-struct question {
+struct client_request {
   using json = json_fields::json;
 
   permalink who;
   public_key device;
   std::size_t answer_bytes_max = 0;
-  /// See desk_said.
+  /// See service_reply.
   std::function<void(bytes answer, bytes when_full)> tell;
   json fields{}; ///< not an object: it could not be read
   shared_bytes payload{};

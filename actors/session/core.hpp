@@ -78,7 +78,7 @@ private:
   void on(in::stale&);
   void on(in::close&);
   void on(in::yield&);
-  void on(desk_said&);
+  void on(service_reply&);
 
   // handshake (core_handshake.cpp)
   void take_connect(mqtt::connect& packet);
@@ -137,7 +137,7 @@ private:
   void put(session_output one) { outputs_.push_back(std::move(one)); }
   void send(mqtt::packet packet);
   void report(security_kind kind, std::string_view detail);
-  bool is_full() const { return inbound_.full() || at_desks_ >= settings_.receive_maximum; }
+  bool is_full() const { return inbound_.full() || open_requests_ >= settings_.receive_maximum; }
   bool v5() const { return facts_.v5(); }
 
   surroundings around_;
@@ -176,7 +176,7 @@ private:
   steady_ms paused_since_{};                 // or since the link last took something
   std::size_t paused_with_ = 0;
   std::size_t credit_held_ = 0;
-  std::size_t at_desks_ = 0;                 // requests without an answer
+  std::size_t open_requests_ = 0;                 // requests without an answer
   token_bucket lookups_, identities_, proofs_;
   steady_ms next_picture_ = never;           // while this client watches
   bool picture_asked_ = false;

@@ -65,9 +65,9 @@ void session_core::take(mqtt::publish& packet) {
     return pump_inbound();
   }
   const auto slot = inbound_.open(packet.id);
-  if (is_for_desks(*role)) {
-    ++at_desks_;
-    put(out::ask_desk{*role, std::move(packet.payload), payload_bytes_max_, at_desks_ <= settings_.receive_maximum});
+  if (is_request_topic(*role)) {
+    ++open_requests_;
+    put(out::service_request{*role, std::move(packet.payload), payload_bytes_max_, open_requests_ <= settings_.receive_maximum});
     inbound_.complete(slot, reason_code::success);
     return pump_inbound();
   }
@@ -83,10 +83,10 @@ void session_core::take(mqtt::publish& packet) {
   pump_delivery();
 }
 
-void session_core::on(desk_said& what) {
+void session_core::on(service_reply& what) {
   if (phase_ != phase::attached || !standing())
     return;
-  at_desks_ -= what.answers ? 1 : 0;
+  open_requests_ -= what.answers ? 1 : 0;
   if (queued_ >= settings_.output_pause_bytes && !what.when_full.empty())
     what.payload = std::move(what.when_full);
   if (what.answers || queued_ < signals_queued_bytes_max)

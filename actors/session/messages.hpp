@@ -136,7 +136,7 @@ SIGNET_SESSION_MESSAGE(proof_asked)
 SIGNET_SESSION_MESSAGE(proof_found)
 SIGNET_SESSION_MESSAGE(picture_asked)
 SIGNET_SESSION_MESSAGE(node_picture)
-SIGNET_SESSION_MESSAGE(desk_said)
+SIGNET_SESSION_MESSAGE(service_reply)
 CAF_END_TYPE_ID_BLOCK(signet_sessions)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::close_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::yield_asked)
@@ -155,7 +155,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::proof_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::proof_found)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::picture_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::node_picture)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::desk_said)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::service_reply)
 
 namespace signet {
 

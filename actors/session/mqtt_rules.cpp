@@ -88,7 +88,7 @@ mqtt::connack make_connack(const connect_facts& facts, const session_settings& s
   if (facts.enhanced)
     props.add(property_id::authentication_method, std::string{login_method});
   if (facts.asks_offers)
-    props.add_user(std::string{offers_property}, std::string{desks_offered});
+    props.add_user(std::string{offers_property}, offered_requests());
   props.add_user("session-expires-at", fixed_time(expires));
   props.add_user("server-time", fixed_time(now));
   return out;

@@ -130,7 +130,7 @@ using session_input =
   std::variant<in::started, in::packet_came, in::read_done, in::malformed, in::lost, in::ticked, in::output_refused,
                in::verified, in::opening_answered, in::renewal_answered, in::identity_answered, in::erasure_answered, in::batch_answered,
                in::proof_answered, in::picture_came, in::attached, in::inbox_answered, in::inbox_grew, in::identity_moved,
-               in::stale, in::close, in::yield, desk_said>;
+               in::stale, in::close, in::yield, service_reply>;
 
 // ---- outputs, to be done in order -----------------------------------------------------------------------------------
 
@@ -146,7 +146,7 @@ struct renew_session { session_renewal renewal; };       ///< propose; answer: r
 struct publish_identity { std::uint64_t slot = 0; bytes version; bool own = false; };  ///< propose; answer: identity_answered
 struct erase { std::uint64_t slot = 0; forgetting wish; };  ///< propose; answer: erasure_answered
 struct find_proof { std::uint64_t slot = 0; proof_request asked; };  ///< of the prover; answer: proof_answered
-struct ask_desk { topic_role role{}; bytes payload; std::size_t answer_bytes_max = 0; bool has_credit = true; };  ///< answer: desk_said
+struct service_request { topic_role role{}; bytes payload; std::size_t answer_bytes_max = 0; bool has_credit = true; };  ///< answer: service_reply
 struct ask_picture {};                                   ///< of the reporter; answer: picture_came
 struct submit { std::uint64_t slot = 0; std::uint32_t attempt = 0; submit_batch batch; };
 struct attach {
@@ -167,7 +167,7 @@ struct leave { std::string_view reason; std::uint32_t park_s = 0; parked_state s
 using session_output = std::variant<out::allow, out::limit_output, out::send, out::give_credit, out::close_link,
                                     out::verify, out::open_session, out::renew_session, out::publish_identity, out::find_proof,
                                     out::ask_picture, out::submit, out::attach, out::follow, out::ask_inbox, out::leave_inbox,
-                                    out::erase, out::ask_desk, out::move_cursor, out::report, out::hand_over, out::leave>;
+                                    out::erase, out::service_request, out::move_cursor, out::report, out::hand_over, out::leave>;
 using session_outputs = std::vector<session_output>;
 
 } // namespace signet

@@ -1,15 +1,19 @@
-#include "actors/session/reader_requests.hpp"
+// Handles the topic `readers`: what the sender of a private message asks (docs/protocol.md, 16.2).
 
+#include "actors/session/request_context.hpp"
+#include "actors/supervision/guard.hpp"
 #include "storage/views/readers.hpp"
+
+#include <caf/event_based_actor.hpp>
 
 namespace signet {
 namespace {
 
-question::json show_reader(const storage::read_txn& txn, const permalink& who) {
-  question::json out{{"who", who.hex()},
-                     {"versions", question::json::array()},
-                     {"records", question::json::array()},
-                     {"bot", storage::find_bot(txn, who).has_value()}};
+client_request::json show_reader(const storage::read_txn& txn, const permalink& who) {
+  client_request::json out{{"who", who.hex()},
+                           {"versions", client_request::json::array()},
+                           {"records", client_request::json::array()},
+                           {"bot", storage::find_bot(txn, who).has_value()}};
   for (const auto& version : storage::read_identity_chain(txn, who).versions)
     out["versions"].push_back(to_base64url(version));
   for (const auto& record : storage::read_readers(txn, who))
@@ -17,31 +21,56 @@ question::json show_reader(const storage::read_txn& txn, const permalink& who) {
   return out;
 }
 
-} // namespace
-
-question::json show_readers(const storage::read_txn& txn, const question& asked) {
-  question::json out{{"index", value(storage::read_applied(txn).index)},
-                     {"inbox_end", value(storage::read_inbox_head(txn, asked.who))}};
-  if (asked.has("since")) {
-    const auto changed = storage::readers_changed(txn, log_index{asked.number("since")});
-    out["changed"] = changed ? question::json(*changed) : question::json("all");
+client_request::json show_readers(const storage::read_txn& txn, const client_request& request) {
+  client_request::json out{{"index", value(storage::read_applied(txn).index)},
+                           {"inbox_end", value(storage::read_inbox_head(txn, request.who))}};
+  if (request.has("since")) {
+    const auto changed = storage::readers_changed(txn, log_index{request.number("since")});
+    out["changed"] = changed ? client_request::json(*changed) : client_request::json("all");
   }
   if (const auto bot =
-          asked.has("bot") ? storage::find_bot_named(txn, json_fields::text(asked.fields, "bot")) : std::nullopt)
+          request.has("bot") ? storage::find_bot_named(txn, json_fields::text(request.fields, "bot")) : std::nullopt)
     out["bot"] = bot->hex();
-  for (const auto& to : asked.people("lanes")) {
-    const auto lane = storage::read_lane(txn, {asked.device, to});
+  for (const auto& to : request.people("lanes")) {
+    const auto lane = storage::read_lane(txn, {request.device, to});
     out["lanes"].push_back({{"n", value(lane.n)}, {"link", lane.link.hex()}});
   }
   auto size = out.dump().size() + 64;
-  for (const auto& who : asked.people("people")) {
+  for (const auto& who : request.people("people")) {
     auto one = show_reader(txn, who);
     size += one.dump().size() + 1;
-    if (size > asked.answer_bytes_max && out.contains("people"))
+    if (size > request.answer_bytes_max && out.contains("people"))
       break;
     out["people"].push_back(std::move(one));
   }
   return out;
+}
+
+void announce_key(request_context& context, const client_request& request) {
+  const auto record = parse_reader(request.octets("publish", reader_record::size));
+  if (!record || record->who != request.who)
+    return request.answer(record ? ec::not_authorized : ec::malformed);
+  if (!context.admit(context.key_announcements, request))
+    return;
+  const auto txn = context.services.disk->read();
+  if (const auto code = storage::judge_reader(txn, *record);
+      code != ec::ok || std::ranges::count(storage::read_readers(txn, request.who), *record) > 0)
+    return request.answer(code);
+  const std::chrono::milliseconds timeout{context.services.settings.entry_timeout_ms};
+  context.session
+      ->request(context.services.replica, timeout, propose_entry{share(reader_named_entry(*record)), false, true})
+      .then([request](const entry_result& applied) { request.answer(applied.code); },
+            [request](const caf::error& why) { request.answer(from_caf(why).code); });
+}
+
+} // namespace
+
+void handle_readers_request(request_context& context, const client_request& request) {
+  if (request.has("publish"))
+    return announce_key(context, request);
+  const auto cost = 1 + 4 * request.people("people").size() + request.people("lanes").size();
+  if (context.admit(context.lookups, request, cost))
+    request.answer(show_readers(context.services.disk->read(), request));
 }
 
 } // namespace signet

@@ -94,7 +94,7 @@ private:
   void act(out::erase& what);
   void act(out::find_proof& what);
   void act(out::ask_picture&);
-  void act(out::ask_desk& what) { desks_->ask(std::move(what)); }
+  void act(out::service_request& what) { requests_->dispatch(std::move(what)); }
   void act(out::submit& what);
   void act(out::attach& what);
   void act(out::follow& what);
@@ -116,7 +116,7 @@ private:
   std::optional<stored_reads> reads_;
   std::unique_ptr<gate_ticket> gate_;
   std::optional<session_core> core_;
-  std::optional<session_desks> desks_;
+  std::optional<request_dispatcher> requests_;
   std::optional<session_share> share_;
   std::optional<permalink> following_;
   wake_flag wake_;
@@ -171,7 +171,7 @@ caf::behavior session_state::make_behavior() {
             return promise;
           },
           [this](const staleness& what) { step(in::stale{what.stale}); },
-          [this](desk_said& what) { step(std::move(what)); },
+          [this](service_reply& what) { step(std::move(what)); },
           [this](follow_atom) { ask_inbox_again(); },
           [this](tick_atom) {  // the registry's ticker
             wake_at_ = never;
@@ -382,7 +382,7 @@ void session_state::act(out::attach& what) {
 
 void session_state::act(out::follow& what) {
   following_ = what.who;
-  desks_.emplace(self_, *services_, core_->key());
+  requests_.emplace(self_, *services_, core_->key());
   self_->send(services_->fanout, follow_atom_v, what.who, me(), wake_);
 }
 

@@ -6,14 +6,14 @@
 
 namespace signet {
 
-signal_board::seat signal_board::sit_down(const permalink& who, caf::actor_addr session) {
+signal_board::subscription signal_board::subscribe(const permalink& who, caf::actor_addr session) {
   const std::lock_guard lock{mutex_};
-  return seats_.emplace(who, std::move(session));
+  return subscribers_.emplace(who, std::move(session));
 }
 
-void signal_board::get_up(seat which) {
+void signal_board::unsubscribe(subscription which) {
   const std::lock_guard lock{mutex_};
-  seats_.erase(which);
+  subscribers_.erase(which);
 }
 
 void signal_board::send(const permalink& to, bytes_view payload) {
@@ -30,11 +30,11 @@ void signal_board::pass_on(bytes_view signal) {
   std::vector<caf::actor> sessions; // outlives the lock: the last handle of a session makes it get up
   {
     const std::lock_guard lock{mutex_};
-    for (auto [at, end] = seats_.equal_range(*permalink::from(signal.first(permalink::size))); at != end; ++at)
+    for (auto [at, end] = subscribers_.equal_range(*permalink::from(signal.first(permalink::size))); at != end; ++at)
       sessions.push_back(caf::actor_cast<caf::actor>(at->second));
   }
   for (const auto& each : sessions)
-    caf::anon_send(each, desk_said{topic_role::signal, to_bytes(signal.subspan(permalink::size)), false});
+    caf::anon_send(each, service_reply{role_of("signet/v1/signal"), to_bytes(signal.subspan(permalink::size)), false});
 }
 
 } // namespace signet

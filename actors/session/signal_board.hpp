@@ -16,9 +16,9 @@ public:
   explicit signal_board(std::function<void(bytes_view)> to_other_nodes = {})
       : to_other_nodes_{std::move(to_other_nodes)} {}
 
-  using seat = std::multimap<permalink, caf::actor_addr>::iterator;
-  seat sit_down(const permalink& who, caf::actor_addr session);
-  void get_up(seat which);
+  using subscription = std::multimap<permalink, caf::actor_addr>::iterator;
+  subscription subscribe(const permalink& who, caf::actor_addr session);
+  void unsubscribe(subscription which);
 
   void send(const permalink& to, bytes_view payload);
   /// permalink ‖ payload, for the sessions of this node.
@@ -27,7 +27,7 @@ public:
 private:
   std::function<void(bytes_view)> to_other_nodes_;
   std::mutex mutex_;
-  std::multimap<permalink, caf::actor_addr> seats_;
+  std::multimap<permalink, caf::actor_addr> subscribers_;
 };
 
 } // namespace signet

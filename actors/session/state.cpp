@@ -4,9 +4,17 @@ namespace signet {
 namespace {
 
 constexpr std::string_view topic_prefix = "signet/v1/";
-constexpr auto topics = std::to_array<std::string_view>(
-  {"signet/v1/outbox", "signet/v1/ack", "signet/v1/session", "signet/v1/identity", "signet/v1/seal", "signet/v1/readers", "signet/v1/signal",
-   "signet/v1/file", "signet/v1/object", "signet/v1/receipts", "signet/v1/inbox", "signet/v1/status", "signet/v1/metrics"});
+constexpr auto topics = [] {
+  std::array<std::string_view, static_cast<std::size_t>(topic_role::foreign)> out;
+  auto next = out.begin();
+  for (const auto* name : {"signet/v1/outbox", "signet/v1/ack", "signet/v1/session", "signet/v1/identity", "signet/v1/seal"})
+    *next++ = name;
+  for (const auto& topic : request_topics)
+    *next++ = topic.name;
+  for (const auto* name : {"signet/v1/receipts", "signet/v1/inbox", "signet/v1/status", "signet/v1/metrics"})
+    *next++ = name;
+  return out;
+}();
 
 } // namespace
 
@@ -20,6 +28,13 @@ topic_role role_of(std::string_view topic) {
 
 std::string_view topic_of(topic_role role) {
   return role == topic_role::foreign ? std::string_view{} : topics[static_cast<std::size_t>(role)];
+}
+
+std::string offered_requests() {
+  std::string out;
+  for (const auto& topic : request_topics)
+    out.append(out.empty() ? "" : ",").append(topic.name.substr(topic_prefix.size()));
+  return out;
 }
 
 std::string_view name(close_reason reason) {

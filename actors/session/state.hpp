@@ -1,6 +1,7 @@
 #pragma once
 // The topics a session knows, and what of it outlives a connection.
 
+#include "actors/session/request_topics.hpp"
 #include "messages/ids.hpp"
 #include "messages/mqtt/packets.hpp"
 
@@ -13,8 +14,10 @@
 
 namespace signet {
 
-/// The topics, all of them: signet/v1/ and these words.
-enum class topic_role : std::uint8_t { outbox, ack, session, identity, seal, readers, signal, file, object, receipts, inbox, status, metrics, foreign };
+/// The topics, all of them: signet/v1/ and these words. The rows of request_topics have the numbers from first_request on.
+enum class topic_role : std::uint8_t {
+  outbox, ack, session, identity, seal, first_request, receipts = first_request + std::size(request_topics), inbox, status, metrics, foreign
+};
 topic_role role_of(std::string_view topic);
 std::string_view topic_of(topic_role role);
 /// What a client may publish to, and what it may subscribe to.
@@ -23,8 +26,14 @@ constexpr bool may_subscribe(topic_role role) {
   return role >= topic_role::session && role != topic_role::foreign;
 }
 /// Answered outside of the session core: actors/session/request_dispatcher.hpp.
-constexpr bool is_for_desks(topic_role role) { return role > topic_role::seal && may_publish(role); }
-inline constexpr std::string_view offers_property = "offers", desks_offered = "readers,signal,file,object";
+constexpr bool is_request_topic(topic_role role) { return role >= topic_role::first_request && may_publish(role); }
+/// `role` must be a request topic.
+constexpr const request_topic& request_topic_of(topic_role role) {
+  return request_topics[static_cast<std::size_t>(role) - static_cast<std::size_t>(topic_role::first_request)];
+}
+inline constexpr std::string_view offers_property = "offers";
+/// The value of that property: the last levels of the request topics, separated by commas.
+std::string offered_requests();
 /// Only with a grant; for all others these topics are as foreign as any that does not exist.
 constexpr bool is_for_watchers(topic_role role) { return role == topic_role::status || role == topic_role::metrics; }
 
@@ -75,8 +84,8 @@ struct parked_state {
   bool operator==(const parked_state&) const = default;
 };
 
-/// DESKS → SESSION: for the client, on this topic.
-struct desk_said {
+/// REQUEST HANDLERS → SESSION: for the client, on this topic.
+struct service_reply {
   topic_role role{};
   bytes payload;
   bool answers = true;  ///< else nobody has asked for it, and it may be dropped

@@ -8,7 +8,8 @@ using namespace signet;
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   constexpr std::size_t limit = 128;
   int answers = 0;
-  question asked{{}, {}, limit, [&](const bytes& answer, const bytes&) { answers += answer.size() <= limit ? 1 : 2; }};
+  client_request asked{
+      {}, {}, limit, [&](const bytes& answer, const bytes&) { answers += answer.size() <= limit ? 1 : 2; }};
   asked.read({data, data + size});
   asked.attend([&] {
     const auto people = asked.people("people").size(), payload = asked.octets("payload", 8).size();

@@ -67,7 +67,7 @@ private:
   void act(connection&, out::limit_output&) {}
   void act(connection&, out::give_credit&) {}
   void act(connection&, out::find_proof&) {}
-  void act(connection&, out::ask_desk&) {}
+  void act(connection&, out::service_request&) {}
   void act(connection&, out::ask_picture&) {}
   void act(connection&, out::report& what);
   void act(connection& c, out::send& what);

@@ -451,7 +451,7 @@ private:
   void take(out::attach& what) { attaches.push_back(std::move(what)); }
   void take(out::follow&) {}
   void take(out::erase&) {}
-  void take(out::ask_desk&) {}
+  void take(out::service_request&) {}
   void take(out::ask_inbox&) { ++inbox_asked; }
   void take(out::leave_inbox&) { ++inbox_left; }
   void take(out::move_cursor& what) {
