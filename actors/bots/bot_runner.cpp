@@ -1,7 +1,7 @@
 #include "actors/bots/bot_runner.hpp"
 
 #include "actors/bots/sandbox.hpp"
-#include "actors/files/lender.hpp"
+#include "actors/files/bot_access.hpp"
 #include "actors/requests/answer_or_else.hpp"
 #include "actors/supervision/guard.hpp"
 #include "signet/turn_json.hpp"

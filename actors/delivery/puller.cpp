@@ -1,7 +1,7 @@
 #include "actors/delivery/puller.hpp"
 
 #include "messages/envelope/delivery.hpp"
-#include "storage/retention/folded_runs.hpp"
+#include "storage/retention/pruned_runs.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/views/audiences.hpp"
 #include "storage/views/read.hpp"

@@ -1,7 +1,7 @@
 #include "actors/files/files.hpp"
 
+#include "actors/files/bot_access.hpp"
 #include "actors/files/census_taker.hpp"
-#include "actors/files/lender.hpp"
 #include "actors/files/sweep.hpp"
 #include "actors/links/peering.hpp"
 #include "actors/supervision/guard.hpp"

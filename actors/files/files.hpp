@@ -3,7 +3,7 @@
 // message.
 
 #include "actors/files/census_board.hpp"
-#include "actors/files/keeper.hpp"
+#include "actors/files/service.hpp"
 #include "messages/actors.hpp"
 
 #include <caf/actor_addr.hpp>

@@ -1,7 +1,7 @@
 #include "actors/files/object_requests.hpp"
 
 #include "messages/envelope/delivery.hpp"
-#include "storage/views/cargo.hpp"
+#include "storage/views/attachments.hpp"
 
 namespace signet {
 

@@ -2,7 +2,7 @@
 // SCRUB: reads this node's copies of files and has the keeper repair those that are damaged. It reads all of them once
 // in each period, and at once those that a census asks about. On the keeper's thread.
 
-#include "actors/files/keeper.hpp"
+#include "actors/files/service.hpp"
 #include "storage/files/inventory.hpp"
 
 namespace signet {

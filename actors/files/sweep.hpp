@@ -3,7 +3,7 @@
 // has gone, and proposes to drop what nobody has named. It also overwrites stores that compaction has replaced. It
 // needs no events, so it is right after any crash, restore or absence.
 
-#include "actors/files/keeper.hpp"
+#include "actors/files/service.hpp"
 
 namespace signet {
 

@@ -1,8 +1,8 @@
 #pragma once
-// STORE WATCH: scrubs the store (storage/verification/patrol.hpp) in a small part of its time, again and again. Damage
-// ends the process, which restarts and heals.
+// STORE WATCH: scrubs the store (storage/verification/store_scrub.hpp) in a small part of its time, again and again.
+// Damage ends the process, which restarts and heals.
 
-#include "storage/verification/patrol.hpp"
+#include "storage/verification/store_scrub.hpp"
 
 #include <atomic>
 #include <chrono>

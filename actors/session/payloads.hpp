@@ -3,7 +3,7 @@
 
 #include "actors/session/state.hpp"
 #include "messages/errors.hpp"
-#include "messages/entries/forgetting.hpp"
+#include "messages/entries/retention_command.hpp"
 
 #include <variant>
 

@@ -7,7 +7,7 @@
 #include "messages/envelope/reader.hpp"
 #include "messages/envelope/voucher.hpp"
 #include "messages/events.hpp"
-#include "messages/entries/forgetting.hpp"
+#include "messages/entries/retention_command.hpp"
 #include "messages/entries/invocation.hpp"
 #include "messages/entries/member_order.hpp"
 #include "messages/entries/roster.hpp"

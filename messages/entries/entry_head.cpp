@@ -1,6 +1,6 @@
 // Time and kind of an entry, without reading the rest.
 #include "messages/entries/entries.hpp"
-#include "messages/entries/husk.hpp"
+#include "messages/entries/redaction.hpp"
 
 namespace signet {
 namespace {

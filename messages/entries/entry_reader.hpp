@@ -6,7 +6,7 @@
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/identity.hpp"
 #include "messages/envelope/seal.hpp"
-#include "messages/entries/husk.hpp"
+#include "messages/entries/redaction.hpp"
 
 #include <optional>
 #include <variant>

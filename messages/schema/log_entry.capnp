@@ -346,7 +346,7 @@ struct NodeVouched {
 }
 
 struct Forgetting {
-  # Contents go, or get a life. Which fields count for what: messages/entries/forgetting.hpp.
+  # Contents go, or get a life. Which fields count for what: messages/entries/retention_command.hpp.
   what @0 :What;
   node @1 :Text;
   who @2 :Identity.Permalink;

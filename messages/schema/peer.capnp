@@ -127,7 +127,7 @@ struct PeerPiece {
   beginning @0 :LogIndex;
   from @1 :Data;           # at most 512 bytes
   next @2 :Data;           # likewise
-  rows @3 :Data;           # storage/snapshot/pieces.hpp
+  rows @3 :Data;           # storage/snapshot/chunks.hpp
 }
 struct PeerCheckpoint {
   index @0 :LogIndex;      # 1 or more

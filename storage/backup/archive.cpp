@@ -4,7 +4,7 @@
 #include "storage/log/entry_proofs.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/tables/row_reader.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 
 namespace signet::storage {
 namespace {

@@ -4,11 +4,11 @@
 #include "storage/lmdb/data_file.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/metadata/rows.hpp"
-#include "storage/retention/husking.hpp"
+#include "storage/retention/redaction_plan.hpp"
+#include "storage/snapshot/digest.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
-#include "storage/snapshot/survey.hpp"
 #include "storage/views/files.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/views/read.hpp"
 
 #include <algorithm>

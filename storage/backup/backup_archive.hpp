@@ -9,7 +9,7 @@
 //   version  = "signet-backup-1\n": in the clear | "signet-backup-2\n": locked
 //   part     = as many bytes as the manifest says of it, and of the hash that it says
 //   log      = records { size u32 ‖ value }: the values of table log (storage/log/event_log.hpp), from behind the beginning on, over all parts
-//   rows     = of the beginning (storage/snapshot/pieces.hpp), before the log
+//   rows     = of the beginning (storage/snapshot/chunks.hpp), before the log
 //   tree     = only in files of `signet archive`, which hold nothing else: archive.hpp
 //   files    = behind the log: file_upkeep.hpp
 //   keys     = secrets of the node (storage/setup/kept_keys.hpp); only in a locked archive

@@ -3,8 +3,8 @@
 #include "messages/util/json_input.hpp"
 #include "storage/retention/copies.hpp"
 #include "storage/retention/erasure.hpp"
-#include "storage/retention/husking.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/retention/redaction_plan.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/views/read.hpp"
 
 #include <set>

@@ -1,6 +1,6 @@
 #include "storage/backup/file_upkeep.hpp"
 
-#include "storage/retention/husking.hpp"
+#include "storage/retention/redaction_plan.hpp"
 #include "storage/views/files.hpp"
 #include "storage/views/read.hpp"
 

@@ -1,6 +1,6 @@
 // A store from a backup: the second half of backup.hpp.
 #include "messages/util/sync_directory.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/lmdb/store_files.hpp"
 #include "storage/log/entry_proofs.hpp"
 #include "storage/metadata/rows.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // The inside of the replicator; shared by the files of this room only.
 
-#include "storage/snapshot/arrival.hpp"
+#include "storage/snapshot/install.hpp"
 #include "storage/cluster/peers.hpp"
 #include "storage/cluster/replicator.hpp"
 #include "storage/log/entry_proofs.hpp"

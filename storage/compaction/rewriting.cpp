@@ -3,7 +3,7 @@
 #include "messages/util/failpoints.hpp"
 #include "storage/lmdb/store_files.hpp"
 #include "storage/metadata/rows.hpp"
-#include "storage/snapshot/arrival.hpp"
+#include "storage/snapshot/install.hpp"
 #include "storage/tables/tables.hpp"
 
 #include <algorithm>

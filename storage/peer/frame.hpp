@@ -15,7 +15,7 @@
 // ec::malformed, too_large above frame_bytes_max. How Cap'n Proto lays a frame out is not judged. What needs the state to be judged (terms that jump, configurations, who may send what) is not judged
 // here: that is the business of raft::core and the replicator.
 
-#include "messages/entries/forgetting.hpp"
+#include "messages/entries/retention_command.hpp"
 #include "messages/entries/member_order.hpp"
 #include "storage/raft/types.hpp"
 
@@ -156,7 +156,7 @@ struct member_assigned {
   bool operator==(const member_assigned&) const = default;
 };
 
-/// Joining node → any member, and back: storage/snapshot/pieces.hpp. Who has another beginning says nothing.
+/// Joining node → any member, and back: storage/snapshot/chunks.hpp. Who has another beginning says nothing.
 struct piece_asked {
   log_index beginning{};
   bytes from;

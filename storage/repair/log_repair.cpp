@@ -3,7 +3,7 @@
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/retention/erasure.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 
 #include <algorithm>
 #include <map>

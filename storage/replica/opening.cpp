@@ -1,7 +1,7 @@
 // From a data directory to a running core.
 
-#include "storage/snapshot/arrival.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/snapshot/install.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/replica/state.hpp"
 
 #include <algorithm>

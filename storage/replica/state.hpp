@@ -4,7 +4,7 @@
 #include "messages/entries/entries.hpp"
 #include "messages/util/failpoints.hpp"
 #include "messages/util/hooks.hpp"
-#include "storage/snapshot/tidying.hpp"
+#include "storage/snapshot/cleanup.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/metadata/rows.hpp"
 #include "storage/replica/store.hpp"

@@ -17,7 +17,7 @@
 // storage_failure: the process must exit (71); a restart recovers from what is durable. Belongs to one thread.
 
 #include "messages/bytes.hpp"
-#include "messages/entries/forgetting.hpp"
+#include "messages/entries/retention_command.hpp"
 #include "messages/seams.hpp"
 #include "storage/lmdb/environment.hpp"
 #include "storage/log/entry_proofs.hpp"

@@ -1,10 +1,10 @@
 #include "storage/retention/copies.hpp"
 
 #include "storage/retention/erasure.hpp"
-#include "storage/retention/husking.hpp"
+#include "storage/retention/redaction_plan.hpp"
 #include "storage/views/actors.hpp"
-#include "storage/views/folded.hpp"
 #include "storage/views/level.hpp"
+#include "storage/views/pruned.hpp"
 
 namespace signet::storage {
 namespace {

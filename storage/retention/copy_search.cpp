@@ -3,9 +3,9 @@
 #include "messages/envelope/delivery.hpp"
 #include "messages/util/json_input.hpp"
 #include "storage/retention/copies.hpp"
-#include "storage/retention/husking.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/retention/redaction_plan.hpp"
 #include "storage/views/level.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/views/read.hpp"
 
 #include <nlohmann/json.hpp>

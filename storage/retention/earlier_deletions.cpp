@@ -1,7 +1,7 @@
 #include "storage/retention/earlier_deletions.hpp"
 
-#include "storage/retention/husking.hpp"
-#include "storage/views/cargo.hpp"
+#include "storage/retention/redaction_plan.hpp"
+#include "storage/views/attachments.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/runs.hpp"
 

@@ -1,7 +1,7 @@
 #pragma once
 // NEED: whether an old record still serves anybody.
 
-#include "storage/retention/husking.hpp"
+#include "storage/retention/redaction_plan.hpp"
 
 namespace signet::storage {
 

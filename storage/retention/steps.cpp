@@ -2,14 +2,14 @@
 
 #include "storage/retention/copies.hpp"
 #include "storage/retention/erasure.hpp"
-#include "storage/retention/husking.hpp"
+#include "storage/retention/redaction_plan.hpp"
 #include "storage/retention/sweep.hpp"
 #include "storage/seals/stored_tree.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/audiences.hpp"
-#include "storage/views/folded.hpp"
 #include "storage/views/invocations.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/runs.hpp"
 

@@ -2,12 +2,12 @@
 
 #include "messages/util/failpoints.hpp"
 #include "storage/retention/copies.hpp"
-#include "storage/retention/folded_runs.hpp"
 #include "storage/retention/need.hpp"
+#include "storage/retention/pruned_runs.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
 #include "storage/tables/precondition.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/views/quota.hpp"
 
 namespace signet::storage {

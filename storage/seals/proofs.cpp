@@ -1,6 +1,6 @@
 #include "storage/seals/proofs.hpp"
 
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/runs.hpp"

@@ -1,6 +1,6 @@
 #include "storage/seals/sealing.hpp"
 
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/log/times.hpp"
 #include "messages/entries/entry_reader.hpp"
 #include "storage/views/read.hpp"

@@ -1,6 +1,6 @@
 #include "storage/seals/stored_tree.hpp"
 
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/tables/tables.hpp"
 #include "messages/entries/entry_reader.hpp"
 #include "storage/views/runs.hpp"

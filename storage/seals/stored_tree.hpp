@@ -6,7 +6,7 @@
 #include "messages/envelope/seal.hpp"
 #include "storage/lmdb/environment.hpp"
 #include "storage/tables/row_parts.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 
 #include <map>
 #include <optional>

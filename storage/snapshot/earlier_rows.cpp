@@ -4,7 +4,7 @@
 #include "messages/util/hooks.hpp"
 #include "storage/snapshot/row_redaction.hpp"
 #include "storage/tables/row_reader.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 
 namespace signet::storage {
 namespace {

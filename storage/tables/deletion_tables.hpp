@@ -2,7 +2,7 @@
 // What deletion needs in order to reach copies and counters, from feature level 3 on. The order of a struct's fields is
 // its format (row_codec.hpp).
 
-#include "storage/tables/forgetting_rows.hpp"
+#include "storage/tables/retention_rows.hpp"
 #include "storage/tables/rows.hpp"
 #include "storage/tables/stored_table.hpp"
 

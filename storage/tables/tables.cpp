@@ -1,6 +1,6 @@
 #include "storage/tables/tables.hpp"
 
-#include "messages/entries/husk.hpp"
+#include "messages/entries/redaction.hpp"
 #include "messages/envelope/labels.hpp"
 #include "storage/tables/row_codec.hpp"
 

@@ -2,7 +2,7 @@
 // AUDIT: a log that is replayed must lack exactly what its entries have let go. A husk cannot be hashed, so the chain
 // does not show this.
 
-#include "messages/entries/husk.hpp"
+#include "messages/entries/redaction.hpp"
 #include "storage/apply/apply.hpp"
 
 namespace signet::storage {

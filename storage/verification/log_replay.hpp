@@ -2,7 +2,7 @@
 // LOG REPLAY: an empty store becomes what its log says, entry by entry: for `signet verify`, which compares it, and for restore,
 // which keeps it.
 
-#include "storage/snapshot/survey.hpp"
+#include "storage/snapshot/digest.hpp"
 #include "storage/verification/audit.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/apply/apply.hpp"

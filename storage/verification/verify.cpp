@@ -5,7 +5,7 @@
 #include "messages/util/descriptor.hpp"
 #include "messages/util/json_input.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/lmdb/store_files.hpp"
 #include "storage/log/entry_proofs.hpp"
 #include "storage/seals/sealing.hpp"

@@ -2,7 +2,7 @@
 // BATCH PLAN: what one batch does to lanes and inboxes. All of it is judged before any of it is written.
 
 #include "storage/views/applying.hpp"
-#include "storage/views/cargo.hpp"
+#include "storage/views/attachments.hpp"
 
 #include <algorithm>
 

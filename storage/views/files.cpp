@@ -1,6 +1,6 @@
 #include "storage/views/files.hpp"
 
-#include "storage/views/cargo.hpp"
+#include "storage/views/attachments.hpp"
 #include "storage/views/erased.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/quota.hpp"

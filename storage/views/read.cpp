@@ -1,7 +1,7 @@
 #include "storage/views/read.hpp"
 
 #include "storage/views/erased.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/views/runs.hpp"
 
 namespace signet::storage {

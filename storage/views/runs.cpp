@@ -1,6 +1,6 @@
 #include "storage/views/runs.hpp"
 
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/views/read.hpp"
 
 namespace signet::storage {

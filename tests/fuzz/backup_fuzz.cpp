@@ -1,5 +1,5 @@
 // Backups that somebody hands on: what can be read comes back the same when it is written, and nothing is believed that is not whole.
-#include "storage/snapshot/survey.hpp"
+#include "storage/snapshot/digest.hpp"
 #include "storage/backup/archive.hpp"
 #include "storage/backup/backup_archive.hpp"
 

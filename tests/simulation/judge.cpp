@@ -2,7 +2,7 @@
 
 #include "messages/envelope/identity.hpp"
 #include "tests/simulation/cast.hpp"
-#include "tests/support/surveyed.hpp"
+#include "tests/support/snapshot_digest.hpp"
 
 #include <algorithm>
 

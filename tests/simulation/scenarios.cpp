@@ -2,7 +2,7 @@
 #include "storage/retention/steps.hpp"
 #include "tests/simulation/campaign.hpp"
 #include "tests/simulation/chance.hpp"
-#include "tests/support/surveyed.hpp"
+#include "tests/support/snapshot_digest.hpp"
 #include "tests/support/test_sealer.hpp"
 
 namespace signet::simulation {

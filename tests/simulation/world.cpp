@@ -1,7 +1,7 @@
 #include "tests/simulation/world.hpp"
 
 #include "messages/util/failpoints.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/verification/verify.hpp"
 #include "tests/simulation/bank.hpp"
 #include "tests/simulation/bots.hpp"

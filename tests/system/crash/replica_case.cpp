@@ -8,7 +8,7 @@
 
 #include "messages/entries/entries.hpp"
 #include "messages/util/hooks.hpp"
-#include "storage/snapshot/arrival.hpp"
+#include "storage/snapshot/install.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/retention/steps.hpp"
 #include "storage/log/event_log.hpp"
@@ -16,7 +16,7 @@
 #include "storage/views/read.hpp"
 #include "tests/support/bot_turns.hpp"
 #include "tests/support/living_keys.hpp"
-#include "tests/support/surveyed.hpp"
+#include "tests/support/snapshot_digest.hpp"
 #include "tests/support/test_sealer.hpp"
 #include "tests/system/crash/promises.hpp"
 #include "tests/system/crash/replica_parts.hpp"

@@ -3,7 +3,7 @@
 #include "storage/lmdb/damage.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/tables/tables.hpp"
-#include "storage/verification/patrol.hpp"
+#include "storage/verification/store_scrub.hpp"
 #include "tests/support/scratch_directory.hpp"
 
 #include <atomic>

@@ -1,6 +1,6 @@
 #pragma once
 // Keys and values of what lets contents go. The order of a struct's fields is its format (row_codec.hpp).
-#include "messages/entries/forgetting.hpp"
+#include "messages/entries/retention_command.hpp"
 #include "storage/tables/row_parts.hpp"
 
 namespace signet::storage {

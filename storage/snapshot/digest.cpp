@@ -1,6 +1,6 @@
-#include "storage/snapshot/survey.hpp"
+#include "storage/snapshot/digest.hpp"
 
-#include "messages/entries/husk.hpp"
+#include "messages/entries/redaction.hpp"
 #include "messages/envelope/labels.hpp"
 #include "storage/metadata/rows.hpp"
 #include "storage/snapshot/earlier_rows.hpp"

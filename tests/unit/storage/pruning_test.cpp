@@ -1,11 +1,11 @@
 // Which records are folded, what is still proved and served then, and what `signet verify` makes of a beginning.
-#include "storage/retention/folded_runs.hpp"
+#include "storage/retention/pruned_runs.hpp"
 #include "storage/seals/proofs.hpp"
-#include "storage/snapshot/tidying.hpp"
+#include "storage/snapshot/cleanup.hpp"
 #include "storage/views/quota.hpp"
 #include "tests/support/bot_turns.hpp"
-#include "tests/support/forgetting_world.hpp"
-#include "tests/support/surveyed.hpp"
+#include "tests/support/retention_fixture.hpp"
+#include "tests/support/snapshot_digest.hpp"
 #include "tests/support/test_sealer.hpp"
 
 using namespace signet;

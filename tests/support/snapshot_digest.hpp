@@ -1,9 +1,9 @@
 #pragma once
 // A whole survey at once.
 
+#include "storage/snapshot/digest.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
-#include "storage/snapshot/survey.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 
 namespace signet::testing {
 

@@ -1,4 +1,4 @@
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 #include "messages/envelope/seal.hpp"
 
 namespace signet::storage {

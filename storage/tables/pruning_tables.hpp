@@ -1,7 +1,7 @@
 #pragma once
 // The tables of a log whose beginning moves. All others, and how they are used: tables.hpp.
 
-#include "storage/tables/folding_rows.hpp"
+#include "storage/tables/pruning_rows.hpp"
 #include "storage/tables/seal_rows.hpp"
 #include "storage/tables/stored_table.hpp"
 

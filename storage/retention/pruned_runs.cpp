@@ -1,6 +1,6 @@
-#include "storage/retention/folded_runs.hpp"
+#include "storage/retention/pruned_runs.hpp"
 
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/runs.hpp"

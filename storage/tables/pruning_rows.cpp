@@ -1,4 +1,4 @@
-#include "storage/tables/folding_rows.hpp"
+#include "storage/tables/pruning_rows.hpp"
 
 #include "storage/tables/row_codec.hpp"
 

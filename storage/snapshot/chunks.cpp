@@ -1,8 +1,8 @@
-#include "storage/snapshot/pieces.hpp"
+#include "storage/snapshot/chunks.hpp"
 
 #include "storage/snapshot/earlier_rows.hpp"
 #include "storage/tables/row_reader.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 
 namespace signet::storage {
 namespace {

@@ -8,7 +8,7 @@
 // `rows` is the same on all sound nodes. `contents` may differ on one that passed the cut while it caught up, with
 // husks of later entries.
 
-#include "storage/snapshot/pieces.hpp"
+#include "storage/snapshot/chunks.hpp"
 
 namespace signet::storage {
 

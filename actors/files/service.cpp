@@ -1,4 +1,4 @@
-#include "actors/files/keeper.hpp"
+#include "actors/files/service.hpp"
 
 #include "storage/metadata/rows.hpp"
 #include "storage/replica/disk_reserve.hpp"

@@ -1,4 +1,4 @@
-#include "actors/files/lender.hpp"
+#include "actors/files/bot_access.hpp"
 
 #include "storage/setup/founding.hpp"
 #include "storage/views/files.hpp"

@@ -1,7 +1,7 @@
 // Contents that go while everything else happens, and what must hold of what is left.
 
 #include "storage/retention/erasure.hpp"
-#include "storage/retention/husking.hpp"
+#include "storage/retention/redaction_plan.hpp"
 #include "storage/retention/steps.hpp"
 #include "tests/simulation/world.hpp"
 #include "tests/support/living_keys.hpp"

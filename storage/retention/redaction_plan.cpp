@@ -1,11 +1,11 @@
-#include "storage/retention/husking.hpp"
+#include "storage/retention/redaction_plan.hpp"
 
 #include "messages/util/hooks.hpp"
 #include "storage/log/times.hpp"
 #include "storage/tables/precondition.hpp"
-#include "storage/views/cargo.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/views/attachments.hpp"
 #include "storage/views/level.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/views/quota.hpp"
 
 namespace signet::storage {

@@ -1,4 +1,4 @@
-#include "storage/verification/patrol.hpp"
+#include "storage/verification/store_scrub.hpp"
 
 #include "storage/tables/tables.hpp"
 

@@ -24,7 +24,7 @@ inline constexpr std::array<std::pair<std::string_view, std::uint32_t lives::*>,
 /// The life of events when an operator has said "forever": with none, logins go with their records.
 inline constexpr std::uint32_t said_for_ever = UINT32_MAX;
 
-/// What a store held after the entry at `index`: storage/snapshot/survey.hpp.
+/// What a store held after the entry at `index`: storage/snapshot/digest.hpp.
 struct beginning_mark {
   log_index index{}; ///< 0: the empty store
   digest rows{}, contents{};

@@ -1,10 +1,10 @@
-#include "storage/snapshot/arrival.hpp"
+#include "storage/snapshot/install.hpp"
 
 #include "messages/util/failpoints.hpp"
 #include "messages/util/hooks.hpp"
 #include "storage/lmdb/store_files.hpp"
+#include "storage/snapshot/digest.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
-#include "storage/snapshot/survey.hpp"
 
 namespace signet::storage {
 namespace {

@@ -3,12 +3,12 @@
 #include "messages/util/spans.hpp"
 #include "storage/lmdb/packing.hpp"
 #include "storage/retention/erasure.hpp"
-#include "storage/retention/husking.hpp"
+#include "storage/retention/redaction_plan.hpp"
 #include "storage/retention/steps.hpp"
 #include "storage/verification/verify.hpp"
 #include "storage/views/quota.hpp"
-#include "tests/support/forgetting_world.hpp"
 #include "tests/support/living_keys.hpp"
+#include "tests/support/retention_fixture.hpp"
 #include "tests/support/view_world.hpp"
 
 #include <boost/test/unit_test.hpp>

@@ -1,9 +1,9 @@
-#include "storage/snapshot/tidying.hpp"
+#include "storage/snapshot/cleanup.hpp"
 
 #include "messages/util/failpoints.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
 #include "storage/tables/precondition.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 
 namespace signet::storage {
 namespace {

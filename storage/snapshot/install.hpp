@@ -2,7 +2,7 @@
 // ARRIVAL: a blank node takes a beginning into a store of its own, DATA/arriving. Each piece is committed with how far
 // it has come, so it goes on after a crash. Nobody reads that store before its digests are those that were wanted.
 
-#include "storage/snapshot/pieces.hpp"
+#include "storage/snapshot/chunks.hpp"
 
 namespace signet::storage {
 

@@ -1,5 +1,5 @@
 // How a node fetches files from its peers. The test plays the peers and the clock.
-#include "actors/files/keeper.hpp"
+#include "actors/files/service.hpp"
 #include "storage/views/files.hpp"
 #include "tests/support/view_world.hpp"
 

@@ -1,8 +1,8 @@
 // Work that takes long and that nobody waits for: a slice in a turn, and a rest behind each.
 #include "storage/replica/state.hpp"
+#include "storage/snapshot/digest.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
-#include "storage/snapshot/survey.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 
 namespace signet::storage {
 

@@ -1,4 +1,4 @@
-#include "storage/views/cargo.hpp"
+#include "storage/views/attachments.hpp"
 
 #include "storage/views/erased.hpp"
 #include "storage/views/files.hpp"

@@ -1,4 +1,4 @@
-#include "messages/entries/husk.hpp"
+#include "messages/entries/redaction.hpp"
 
 #include "messages/entries/entry_reader.hpp"
 

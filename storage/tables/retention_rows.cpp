@@ -1,4 +1,4 @@
-#include "storage/tables/forgetting_rows.hpp"
+#include "storage/tables/retention_rows.hpp"
 
 #include "storage/tables/row_codec.hpp"
 

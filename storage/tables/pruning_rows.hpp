@@ -1,7 +1,7 @@
 #pragma once
 // Keys and values of a log whose beginning moves. The order of a struct's fields is its format (row_codec.hpp).
 
-#include "messages/entries/forgetting.hpp"
+#include "messages/entries/retention_command.hpp"
 #include "storage/tables/rows.hpp"
 
 namespace signet::storage {
