@@ -59,7 +59,7 @@ struct node::state {
     if (peers)
       peers->say(aside::signal, signal);
   });
-  std::shared_ptr<file_door> files = std::make_shared<file_door>(settings);
+  std::shared_ptr<file_service_handle> files = std::make_shared<file_service_handle>(settings);
   caf_config config;
   std::optional<caf::actor_system> system;
   supervision::directory services;

@@ -6,7 +6,7 @@ std::string_view name(proof_problem why) {
   switch (why) {
     case proof_problem::malformed: return "malformed";
     case proof_problem::not_found: return "not_found";
-    case proof_problem::folded: return "folded";
+    case proof_problem::pruned: return "folded";
     case proof_problem::not_sealed: return "not_sealed";
     case proof_problem::behind: return "behind";
     case proof_problem::rate_limited: return "rate_limited";

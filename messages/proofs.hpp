@@ -26,7 +26,7 @@ using proof_request = std::variant<seal_request, consistency_request>;
 enum class proof_problem : std::uint8_t {
   malformed,
   not_found,     ///< no such message, or none of this client's: nobody learns which
-  folded,        ///< that record is gone; or that tree head is old, and not the last one of its day
+  pruned,        ///< that record is gone; or that tree head is old, and not the last one of its day
   not_sealed,    ///< not under a tree head yet: that takes some seconds
   behind,        ///< this node has not applied that much of the log, or has no such tree head yet
   rate_limited,

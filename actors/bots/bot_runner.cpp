@@ -267,8 +267,8 @@ void bot_state::carry_out(const fetch_for_bot& order) {
   };
   if (!lent_in_.empty() && order.wanted.request.url.starts_with(bots::file_url)) {
     const auto if_lost = [tell, id = order.id] { tell({id, bot_fetched::kind::away, "the file service is restarting"}); };
-    const file_lender::wish wish{who_, name_, order, answer_or_else(std::function<void(bot_fetched)>{tell}, if_lost)};
-    return services_.files->post([wish](file_keeper&, file_lender& lender) { lender.serve(wish); });
+    const bot_file_access::job job{who_, name_, order, answer_or_else(std::function<void(bot_fetched)>{tell}, if_lost)};
+    return services_.files->post([job](file_service&, bot_file_access& bot_access) { bot_access.serve(job); });
   }
   if (!fetcher_)
     fetcher_ = std::make_unique<http_fetcher>(name_, tell);

@@ -60,7 +60,7 @@ struct bot_services {
   fanout_actor fanout;
   key_folder keys;
   std::string launcher = "/proc/self/exe";  ///< a signet binary, for hosts in a process of their own
-  std::shared_ptr<class file_door> files{};  ///< null: bots get none
+  std::shared_ptr<class file_service_handle> files{};  ///< null: bots get none
   const trusted_bots* trusted = nullptr;
   clock_source* clock = &system_clock();
   random_source* random = &system_random();

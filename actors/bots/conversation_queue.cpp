@@ -30,7 +30,7 @@ void conversation_queue::forget() {
   ward_ready_.clear();
   unfinished_.clear();
   ward_unfinished_.clear();
-  beginning_.clear();
+  snapshot_.clear();
   later_.clear();
   ended_.clear();
   ended_bytes_ = 0;
@@ -77,7 +77,7 @@ void conversation_queue::written(std::size_t count) {
     --conversation.unwritten;
     conversation.moved = true;
     if (turn.is_begin_record()) {
-      if (auto begun = beginning_.extract(turn.user))
+      if (auto begun = snapshot_.extract(turn.user))
         unfinished(conversation.suspect).push_back(std::move(begun.mapped()));
     } else if (turn.what == bot_turn::outcome::failed) {
       conversation.not_before =
@@ -113,7 +113,7 @@ conversation_queue::conversation& conversation_queue::reload(const permalink& us
       ++anew.unwritten;
     }
   anew.read = anew.ahead.handled;
-  beginning_.erase(user);
+  snapshot_.erase(user);
   timers_read_.reset(); // what else it had to do is read again
   timers_due_ = retries_asked_ = true;
   seals_read_.reset();

@@ -96,7 +96,7 @@ public:
   /// The rows of the store, and of turns that are not durable yet.
   row_scan rows_of(const permalink& user) const;
   /// Records in the log that this turn is about to act outside. It runs again when that is durable.
-  void record_beginning(turn_so_far what);
+  void record_snapshot(turn_so_far what);
   /// Makes a dead letter of a cause for which no handler can run. The conversation continues.
   void reject_turn(bot_turn turn, std::string_view error);
   void end_turn(bot_turn turn, std::vector<bots::outgoing> messages);
@@ -162,7 +162,7 @@ private:
   bool mail_arrived_ = false; // there may be more behind mail_seen_
   bool mail_first_ = true;    // mail and the rest take turns, so neither starves
   std::deque<turn_so_far> unfinished_, ward_unfinished_;
-  std::unordered_map<permalink, turn_so_far, id_hash> beginning_; // they wait until their beginning is durable
+  std::unordered_map<permalink, turn_so_far, id_hash> snapshot_; // they wait until their beginning is durable
   std::uint64_t last_turn_ = 0;
   struct streak {
     std::uint64_t turns = 0;

@@ -18,14 +18,14 @@ void conversation_queue::run_again(turn_so_far what) {
   unfinished(where.suspect).push_back(std::move(what));
 }
 
-void conversation_queue::record_beginning(turn_so_far what) {
+void conversation_queue::record_snapshot(turn_so_far what) {
   what.turn.marks.begun = true;
   auto record = what.turn;
   record.what = bot_turn::outcome::failed;
   record.outside.clear();
   record.marks.journal = journal_change::begins;
   what.id = conversations_.at(record.user).running = next_turn_id();
-  beginning_.insert_or_assign(record.user, std::move(what));
+  snapshot_.insert_or_assign(record.user, std::move(what));
   end_turn(std::move(record), {});
 }
 

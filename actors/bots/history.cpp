@@ -28,7 +28,7 @@ class conversation_walk {
 public:
   conversation_walk(const storage::environment& store, const permalink& bot, const permalink& user,
                     const std::function<bool(const past_turn&)>& visit)
-    : store_{store}, stored_{store, bot, {}}, bot_{bot}, user_{user}, visit_{visit}, front_{storage::read_folding(store.read()).front} {}
+    : store_{store}, stored_{store, bot, {}}, bot_{bot}, user_{user}, visit_{visit}, front_{storage::read_pruning(store.read()).front} {}
 
   /// False: the visitor has had enough.
   bool take(log_index index, const entry_content& entry) {
@@ -95,8 +95,8 @@ private:
   /// twice says the same. So a turn counts when the next one is there.
   bool take(found_turn found) {
     const auto number = newest_ ? newest_->turn.number : counted_;
-    const bool may_follow_folded = (newest_ ? newest_->index : log_index{}) < front_;
-    if ((found.turn.number > number + 1 && !may_follow_folded) || found.turn.number < number)
+    const bool may_follow_pruned = (newest_ ? newest_->index : log_index{}) < front_;
+    if ((found.turn.number > number + 1 && !may_follow_pruned) || found.turn.number < number)
       return true;
     if (newest_ && found.lacks_messages && found.turn == newest_->turn)  // of an entry that came twice, the log keeps them once
       return true;
@@ -117,7 +117,7 @@ private:
     out.attempts = found.turn.attempt;
     out.request = request_of(found);
     out.result = result_of(found.turn);
-    if (const auto txn = store_.read(); found.turn.messages > 0 && !storage::is_folded(txn, found.index))
+    if (const auto txn = store_.read(); found.turn.messages > 0 && !storage::is_pruned(txn, found.index))
       out.result.messages = messages_of(storage::load_batch(txn, found.index).batch, found.first_message, found.turn.messages);
     const bool whole = add_actor_parts(found, out) && add_journal(found.turn, out.request) && is_whole(found, out);
     remember(found);

@@ -119,7 +119,7 @@ std::vector<permalink> stored_bot::arrivals(inbox_position& seen, std::size_t ru
     if (out.size() >= runs_max)
       return false;
     // All messages of a run come from one batch, and so from one author.
-    if (auto signer = storage::is_folded(txn, run.index) ? std::nullopt : storage::find_key(txn, batch(txn, run.index).batch.signer()))
+    if (auto signer = storage::is_pruned(txn, run.index) ? std::nullopt : storage::find_key(txn, batch(txn, run.index).batch.signer()))
       out.push_back(signer->identity);
     seen = storage::last_of(run);
     return true;
@@ -169,7 +169,7 @@ lane_tail stored_bot::lane(const permalink& recipient) {
 }
 
 const loaded_batch& stored_bot::batch(const storage::read_txn& txn, log_index index) {
-  if (const auto newest = storage::read_lives(txn).newest; std::exchange(batches_as_of_, newest) != newest) {
+  if (const auto newest = storage::read_retention(txn).newest; std::exchange(batches_as_of_, newest) != newest) {
     batches_.clear();
     batches_at_.clear();
     batches_bytes_ = 0;
@@ -195,7 +195,7 @@ bots::message_arrived stored_bot::message(const storage::read_txn& txn, inbox_po
                                                   "; run: signet verify DATA");
   bots::message_arrived out;
   out.position = position;
-  if (slices.front().is_folded()) {
+  if (slices.front().is_pruned()) {
     out.type = gone_type;
     return out;
   }
@@ -235,7 +235,7 @@ std::string stored_bot::object(const permalink& which) {
 
 /// The same whenever it is made: a turn that is run again is given what it was given.
 bots::message_sealed stored_bot::sealed(const storage::read_txn& txn, const sealed_place& place) {
-  if (storage::is_folded(txn, place.index))  // of a turn that is long done
+  if (storage::is_pruned(txn, place.index))  // of a turn that is long done
     return {};
   const auto seal = storage::make_seal(txn, tree_, place.index, place.leaf);
   if (!seal)

@@ -119,7 +119,7 @@ std::optional<std::string> bot_hosts::continue_turn(std::uint64_t host, turn_so_
   auto& where = *queue_.find(what.turn.user);
   const auto& marks = what.turn.marks;
   if (scene_.has_journals && !marks.begun && is_about_to_act_outside(result)) {
-    queue_.record_beginning(std::move(what));
+    queue_.record_snapshot(std::move(what));
   } else if (result.begin) {
     return "it asks to begin, and its request has not offered that";
   } else if (result.read) {

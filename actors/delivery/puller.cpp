@@ -54,7 +54,7 @@ std::optional<pulled_delivery> pull_inbox(const storage::read_txn& txn, const pe
                                           inbox_position last, std::size_t payload_bytes_max) {
   delivery_builder builder{payload_bytes_max};
   std::vector<std::shared_ptr<const loaded_batch>> batches;  // must live until finish()
-  const auto as_of = storage::read_lives(txn).newest;
+  const auto as_of = storage::read_retention(txn).newest;
   const auto cleared = value(as_of) == 0 ? inbox_position{} : storage::inbox_gone(txn, who);
   const bool any_to_many = txn.count(storage::table::holders::ref) > 0;
   bool full = false;
@@ -66,10 +66,10 @@ std::optional<pulled_delivery> pull_inbox(const storage::read_txn& txn, const pe
       break;
     const auto before = position;
     for (const auto& slice : slices) {
-      if (slice.is_folded()) {
+      if (slice.is_pruned()) {
         for (auto left = slice.leaves.size(); left > 0 && !full; --left) {
           full = position > last || builder.message_count() >= messages_max ||
-                 !builder.add_reference(position, {}, storage::folded_link(txn, who, position), 0, true);
+                 !builder.add_reference(position, {}, storage::pruned_link(txn, who, position), 0, true);
           position = next(position);
         }
         if (full)

@@ -30,8 +30,8 @@ struct news_reader {
     if (what.what == roster_change::kind::ban)
       out.identities.push_back(what.who);
   }
-  void operator()(const forgetting& what) const {
-    if (what.what == forgetting::kind::person)
+  void operator()(const retention_command& what) const {
+    if (what.what == retention_command::kind::person)
       out.identities.push_back(what.who);
   }
   void operator()(const identity_content& what) const { add_identity(what.published); }

@@ -41,8 +41,8 @@ result<std::filesystem::path> make_lending_directory(const std::filesystem::path
   });
 }
 
-struct file_lender::work {
-  wish asked;
+struct bot_file_access::work {
+  job asked;
   digest name;
   std::filesystem::path path, written;
   descriptor file{};
@@ -65,30 +65,30 @@ struct file_lender::work {
   std::uint64_t size() const { return static_cast<std::uint64_t>(::lseek(file.get(), 0, SEEK_END)); }
 };
 
-file_lender::file_lender(file_keeper& keeper, const file_door& door)
-    : keeper_{keeper}, door_{door}, place_{door.lent_in} {
+bot_file_access::bot_file_access(file_service& service, const file_service_handle& door)
+    : service_{service}, door_{door}, place_{door.lent_in} {
   empty_lending_place(place_);
 }
-file_lender::~file_lender() { empty_lending_place(place_); }
+bot_file_access::~bot_file_access() { empty_lending_place(place_); }
 
-void file_lender::take_back() {
+void bot_file_access::take_back() {
   std::erase_if(lent_, [&](const auto& each) {
-    return each.second <= keeper_.ports().clock.steady() && (::unlink(each.first.c_str()) == 0 || errno == ENOENT);
+    return each.second <= service_.ports().clock.steady() && (::unlink(each.first.c_str()) == 0 || errno == ENOENT);
   });
 }
 
-void file_lender::go_on(void (file_lender::*step)(const work_ptr&), const work_ptr& what) const {
-  door_.post([step, what](file_keeper&, file_lender& lender) { (lender.*step)(what); });
+void bot_file_access::go_on(void (bot_file_access::*step)(const work_ptr&), const work_ptr& what) const {
+  door_.post([step, what](file_service&, bot_file_access& bot_access) { (bot_access.*step)(what); });
 }
 
-void file_lender::serve(const wish& asked) {
+void bot_file_access::serve(const job& asked) {
   const auto& request = asked.order.wanted.request;
   const auto name = digest::parse(request.url.substr(bots::file_url.size())).value_or(digest{});
   const auto path = place_ / asked.bot_name / (name.hex() + (request.method == "GET" ? "" : ".made"));
   const auto what = std::make_shared<work>(
       work{asked, name, path,
            request.method == "GET" ? path.string() + "." + std::to_string(asked.order.id) : path.string()});
-  lent_[what->path] = lent_[what->written] = keeper_.ports().clock.steady() + lent_for_ms;
+  lent_[what->path] = lent_[what->written] = service_.ports().clock.steady() + lent_for_ms;
   if (const auto opened = what->open(); !opened)
     return what->answer(tl::make_unexpected(opened.error()));
   if (request.method == "GET")
@@ -99,35 +99,35 @@ void file_lender::serve(const wish& asked) {
   store(what);
 }
 
-void file_lender::lend(const work_ptr& what) {
-  const auto row = storage::find_file_for(keeper_.ports().disk.read(), what->name, what->asked.bot);
-  if (!row || !keeper_.has_room(0))
+void bot_file_access::lend(const work_ptr& what) {
+  const auto row = storage::find_file_for(service_.ports().disk.read(), what->name, what->asked.bot);
+  if (!row || !service_.has_room(0))
     return what->answer(row ? fail(ec::disk_full)
                             : fail(ec::not_found, "the file has gone, or was never sent to this bot"));
-  lent_[what->path] = lent_[what->written] = keeper_.ports().clock.steady() + lent_for_ms;
+  lent_[what->path] = lent_[what->written] = service_.ports().clock.steady() + lent_for_ms;
   if (what->block == row->name.blocks())
     return what->answer(::rename(what->written.c_str(), what->path.c_str()) == 0 ? result<std::string>{}
                                                                                  : io_failure("lending a file"));
   const auto first = what->block + (is_chunk(what->block) ? 0 : what->block == 0 ? 2 : 1);
   const auto count =
       std::min({piece_blocks_max, row->name.blocks() - first, page_chunks - chunk_of(first) % page_chunks});
-  keeper_.get(*row, first, count, [this, what, first, count](const result<bytes>& chunks) {
+  service_.get(*row, first, count, [this, what, first, count](const result<bytes>& chunks) {
     const auto written = chunks.and_then(
         [&](const bytes& all) { return write_exactly(what->file, std::uint64_t{chunk_of(first)} * chunk_bytes, all); });
     if (!written)
       return what->answer(tl::make_unexpected(written.error()));
     what->block = first + count;
-    go_on(&file_lender::lend, what);
+    go_on(&bot_file_access::lend, what);
   });
 }
 
-status file_lender::gather(work& what) {
+status bot_file_access::gather(work& what) {
   const auto& request = what.asked.order.wanted.request;
   const auto said = request.headers.find("at");
   const auto at = said == request.headers.end() ? 0 : std::strtoull(said->second.c_str(), nullptr, 10);
-  if (at > what.size() || !keeper_.has_room(request.body.size()))
+  if (at > what.size() || !service_.has_room(request.body.size()))
     return fail(at > what.size() ? ec::unavailable : ec::disk_full);
-  if (at + request.body.size() > keeper_.rules().file_bytes_max)
+  if (at + request.body.size() > service_.rules().file_bytes_max)
     return fail(ec::too_large, "storage.file_bytes_max");
   if (auto written = write_exactly(what.file, at, as_bytes(request.body)); !written || request.method != "POST")
     return written;
@@ -139,20 +139,20 @@ status file_lender::gather(work& what) {
       .map([&](file_tree tree) { what.tree = std::move(tree); });
 }
 
-void file_lender::store(const work_ptr& what) {
+void bot_file_access::store(const work_ptr& what) {
   const auto& name = what->tree->name();
-  keeper_.begin(name, [this, what, &name](const result<upload_standing>& standing) {
+  service_.begin(name, [this, what, &name](const result<upload_standing>& standing) {
     if (standing && standing->stored)
       return what->answer(nlohmann::json{
           {"file", name.id().hex()}, {"owner", name.owner.hex()}, {"root", name.root.hex()}, {"size", name.size_bytes}}
                               .dump());
     if (!standing)
       return what->answer(tl::make_unexpected(standing.error()));
-    door_.post([what, &name, first = standing->held](file_keeper& keeper, file_lender& lender) {
+    door_.post([what, &name, first = standing->held](file_service& service, bot_file_access& bot_access) {
       const auto put = what->tree->read(first, piece_blocks_max).and_then([&](const bytes& blocks) {
-        return keeper.put(name.owner, name.id(), first, blocks);
+        return service.put(name.owner, name.id(), first, blocks);
       });
-      put ? lender.store(what) : what->answer(tl::make_unexpected(put.error()));
+      put ? bot_access.store(what) : what->answer(tl::make_unexpected(put.error()));
     });
   });
 }

@@ -1,7 +1,7 @@
 #pragma once
-// LENDER: files as bots see them. Each bot may read one directory. There the node puts, for some minutes, the plain
-// bytes of files that the bot asks for, and gathers those that it makes. The requests stand in docs/files.md. On the
-// keeper's thread.
+// BOT FILE ACCESS: files as bots see them. Each bot may read one directory. There the node puts, for some minutes, the
+// plain bytes of files that the bot asks for, and gathers those that it makes. The requests stand in docs/files.md. On
+// the keeper's thread.
 
 #include "actors/files/files.hpp"
 #include "actors/requests/bot_request.hpp"
@@ -13,20 +13,20 @@ std::filesystem::path lending_place(const std::filesystem::path& data, bool is_e
 /// Makes the directory of one bot. Any thread.
 result<std::filesystem::path> make_lending_directory(const std::filesystem::path& place, const std::string& bot);
 
-class file_lender {
+class bot_file_access {
 public:
   /// Both take back all that is lent.
-  file_lender(file_keeper& keeper, const file_door& door);
-  ~file_lender();
-  file_lender(const file_lender&) = delete;
+  bot_file_access(file_service& service, const file_service_handle& door);
+  ~bot_file_access();
+  bot_file_access(const bot_file_access&) = delete;
 
-  struct wish {
+  struct job {
     permalink bot;
     std::string bot_name;
     fetch_for_bot order;
     std::function<void(bot_fetched)> tell;
   };
-  void serve(const wish& asked);
+  void serve(const job& asked);
   /// What has been there for too long.
   void take_back();
 
@@ -37,10 +37,10 @@ private:
   void lend(const work_ptr& what);
   void store(const work_ptr& what);
   status gather(work& what);
-  void go_on(void (file_lender::*step)(const work_ptr&), const work_ptr& what) const;
+  void go_on(void (bot_file_access::*step)(const work_ptr&), const work_ptr& what) const;
 
-  file_keeper& keeper_;
-  const file_door& door_;
+  file_service& service_;
+  const file_service_handle& door_;
   std::filesystem::path place_;
   std::map<std::filesystem::path, steady_ms> lent_;
 };

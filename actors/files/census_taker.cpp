@@ -16,7 +16,7 @@ void census_taker::hear(const std::string& node, const file_frame& frame) {
   if (frame.what == file_word::check) {
     const auto found = scrub_.check(frame.id, frame.number);
     const std::array state{static_cast<std::uint8_t>(found.state)};
-    keeper_.ports().say(file_frame{file_word::checked, frame.id, found.blocks, state}.encode(), node);
+    service_.ports().say(file_frame{file_word::checked, frame.id, found.blocks, state}.encode(), node);
   } else if (frame.what == file_word::checked && frame.rest.size() == 1) {
     take(node, frame.id, {copy_state{frame.rest[0]}, frame.number});
   } else if (const auto file = page_.find(frame.id);
@@ -42,12 +42,12 @@ void census_taker::take(const std::string& node, const digest& id, file_scrub::f
 }
 
 void census_taker::begin(steady_ms since) {
-  const auto txn = keeper_.ports().disk.read();
+  const auto txn = service_.ports().disk.read();
   const auto members = storage::find_members(txn).value_or(storage::placed_configuration{}).members;
   census_.emplace();
   for (const auto& each : members)
     census_->asked.insert(each.address);
-  self_ = members.size() == 1 ? members.front().address : keeper_.rules().node;
+  self_ = members.size() == 1 ? members.front().address : service_.rules().node;
   takes_word_ = storage::find_level(txn) < storage::level_of_copies;
   since_ = since;
   after_.reset();
@@ -55,7 +55,7 @@ void census_taker::begin(steady_ms since) {
 }
 
 bool census_taker::turn_page() {
-  const auto txn = keeper_.ports().disk.read();
+  const auto txn = service_.ports().disk.read();
   for (const auto& [id, file] : std::exchange(page_, {}))
     if (storage::find_file(txn, id)) // else it was deleted meanwhile
       census_->by_holders[file.holders].add(file.name);
@@ -77,7 +77,7 @@ bool census_taker::turn_page() {
 void census_taker::ask_open() {
   ask_at_ = now() + census_repeat_ms;
   const auto age_ms = static_cast<std::uint32_t>(std::min<std::uint64_t>(value(now()) - value(since_), UINT32_MAX));
-  const auto& say = keeper_.ports().say;
+  const auto& say = service_.ports().say;
   for (auto& [id, file] : page_) {
     for (const auto& node : storage::node_set{file.open}) {
       if (node == self_) {

@@ -1,7 +1,7 @@
 #pragma once
 // CENSUS TAKER: asks every member to verify its copy of each stored file, some files at a time, and answers such
 // questions of other nodes. Below feature level 3 a member may run a release that cannot verify on request; then its
-// word that it has the file counts. On the keeper's thread.
+// word that it has the file counts. On the file service's thread.
 
 #include "actors/files/census_board.hpp"
 #include "actors/files/scrub.hpp"
@@ -10,8 +10,8 @@ namespace signet {
 
 class census_taker {
 public:
-  census_taker(file_keeper& keeper, file_scrub& scrub, census_board& board)
-      : keeper_{keeper}, scrub_{scrub}, board_{board} {}
+  census_taker(file_service& service, file_scrub& scrub, census_board& board)
+      : service_{service}, scrub_{scrub}, board_{board} {}
 
   void hear(const std::string& node, const file_frame& frame);
   void step();
@@ -28,9 +28,9 @@ private:
   bool turn_page();
   void ask_open();
   void take(const std::string& node, const digest& id, file_scrub::finding found);
-  steady_ms now() const { return keeper_.ports().clock.steady(); }
+  steady_ms now() const { return service_.ports().clock.steady(); }
 
-  file_keeper& keeper_;
+  file_service& service_;
   file_scrub& scrub_;
   census_board& board_;
   std::optional<storage::file_census> census_;

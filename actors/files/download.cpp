@@ -20,7 +20,7 @@ bool is_plain_media_type(std::string_view text) {
   });
 }
 
-std::optional<file_ticket> read_ticket(const file_door& door, std::string_view text) {
+std::optional<file_ticket> read_ticket(const file_service_handle& door, std::string_view text) {
   const auto opened =
       door.ticket_key.decrypt({}, from_base64url(text.substr(0, text.find_first_of("/?"))).value_or(bytes{}));
   if (!opened)
@@ -42,14 +42,15 @@ std::string response_head(std::string_view status, std::string_view type, std::u
          "no-referrer\r\nConnection: close\r\n\r\n";
 }
 
-/// On the keeper's thread.
+/// On the file service's thread.
 class file_download : public std::enable_shared_from_this<file_download> {
 public:
-  file_download(std::shared_ptr<file_door> door, websocket::plain_request request)
+  file_download(std::shared_ptr<file_service_handle> door, websocket::plain_request request)
       : door_{std::move(door)}, request_{std::move(request)} {}
 
   void ask(const http_part& then) {
-    door_->post([self = shared_from_this(), then](file_keeper& keeper, file_lender&) { self->next(keeper, then); });
+    door_->post(
+        [self = shared_from_this(), then](file_service& service, bot_file_access&) { self->next(service, then); });
   }
 
   void answer_part(const http_part& then) {
@@ -72,12 +73,12 @@ private:
     return stands ? storage::find_file_for(txn, ticket_->file, ticket_->who) : std::nullopt;
   }
 
-  void next(file_keeper& keeper, const http_part& then) {
+  void next(file_service& service, const http_part& then) {
     if (!has_begun_)
       ticket_ = read_ticket(*door_, std::string_view{request_.target}.substr(files_path.size()));
-    if (!ticket_ || (!has_begun_ && ticket_->ends <= keeper.ports().clock.steady()))
+    if (!ticket_ || (!has_begun_ && ticket_->ends <= service.ports().clock.steady()))
       return refuse(then, "403 Forbidden", "This ticket is over, or of another node. Ask for a new one.");
-    const auto row = find(keeper.ports().disk.read());
+    const auto row = find(service.ports().disk.read());
     if (!row)
       return refuse(then, "404 Not Found", "This file has gone.");
     std::string head;
@@ -98,7 +99,7 @@ private:
     const auto chunk = static_cast<std::uint32_t>(at_ / chunk_bytes);
     const auto count = std::min({piece_blocks_max, page_chunks - chunk % page_chunks,
                                  static_cast<std::uint32_t>(count_chunks(end_, chunk_bytes)) - chunk});
-    keeper.get(*row, block_of(chunk), count, [self = shared_from_this(), head, then](result<bytes> chunks) {
+    service.get(*row, block_of(chunk), count, [self = shared_from_this(), head, then](result<bytes> chunks) {
       self->give(head, std::move(chunks), then);
     });
   }
@@ -116,7 +117,7 @@ private:
     then(std::move(*chunks), at_ == end_);
   }
 
-  std::shared_ptr<file_door> door_;
+  std::shared_ptr<file_service_handle> door_;
   websocket::plain_request request_;
   std::optional<file_ticket> ticket_;
   std::uint64_t at_ = 0, end_ = 0;
@@ -125,7 +126,7 @@ private:
 
 } // namespace
 
-std::string path_of(const file_door& door, const file_ticket& ticket) {
+std::string path_of(const file_service_handle& door, const file_ticket& ticket) {
   bytes raw;
   for (const auto id : {ticket.file.view(), ticket.who.view(), ticket.device.view()})
     append(raw, id);
@@ -150,7 +151,7 @@ std::optional<std::pair<std::uint64_t, std::uint64_t>> read_range(std::string_vi
   return first <= last ? std::optional{std::pair{std::min(first, size), last < size ? last + 1 : size}} : std::nullopt;
 }
 
-http_parts answer_download(const std::shared_ptr<file_door>& door, bytes_view request) {
+http_parts answer_download(const std::shared_ptr<file_service_handle>& door, bytes_view request) {
   auto asked = websocket::read_plain_request(request);
   if (!asked || !asked->target.starts_with(files_path))
     return nullptr;

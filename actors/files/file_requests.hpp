@@ -6,7 +6,7 @@
 
 namespace signet {
 
-/// On the keeper's thread.
-void attend_to_file(file_keeper& keeper, const file_door& door, const client_request& request);
+/// On the file service's thread.
+void attend_to_file(file_service& service, const file_service_handle& door, const client_request& request);
 
 } // namespace signet

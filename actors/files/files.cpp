@@ -12,7 +12,7 @@
 
 namespace signet {
 struct file_job {
-  file_door::job work;
+  file_service_handle::job work;
   std::string from{}; ///< without work: a frame of this node
   bytes frame{};
   link_credit_ptr credit{};
@@ -27,7 +27,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::file_job)
 namespace signet {
 namespace {
 
-constexpr std::chrono::milliseconds hurried_tick{1}, busy_tick{50}, idle_tick{1'000}, file_entry_patience{5'000};
+constexpr std::chrono::milliseconds hurried_tick{1}, busy_tick{50}, idle_tick{1'000}, file_entry_timeout{5'000};
 
 file_rules file_rules_from(const node_settings& settings) {
   const auto& said = settings.storage;
@@ -36,7 +36,7 @@ file_rules file_rules_from(const node_settings& settings) {
           static_cast<std::uint32_t>(said.unnamed_file_s)};
 }
 
-using files_actor = caf::typed_actor<caf::reacts_to<file_job>,                          // file_door
+using files_actor = caf::typed_actor<caf::reacts_to<file_job>,                          // file_service_handle
                                      caf::reacts_to<tick_atom>,                         // INTERNAL: every second
                                      caf::reacts_to<turn_atom>,                         // INTERNAL: while there is work
                                      caf::replies_to<status_asked>::with<std::string>>; // ADMIN
@@ -49,42 +49,42 @@ public:
   files_actor::behavior_type start(const file_services& services) {
     supervision::guard(self_);
     fail_stop_ = services.fail_stop;
-    keeper_ports ports{services.disk, services.clock, {}, {}};
+    file_service_ports ports{services.disk, services.clock, {}, {}};
     if (auto* peers = services.peers)
       ports.say = [peers](bytes_view frame, const std::string& node) { peers->say(aside::files, frame, node); };
     ports.propose = [this, replica = services.replica](bytes entry, bool from_reserve,
                                                        const std::function<void(ec)>& then) {
-      self_->request(replica, file_entry_patience, propose_entry{share(std::move(entry)), from_reserve, true})
+      self_->request(replica, file_entry_timeout, propose_entry{share(std::move(entry)), from_reserve, true})
           .then([this, then](const entry_result& applied) { guarded([&] { then(applied.code); }); },
                 [this, then](const caf::error& why) { guarded([&] { then(from_caf(why).code); }); });
     };
     files_.emplace(services.settings.data, services.settings.encrypted_by);
     if (const auto synced = files_->sync_names(); !synced)
       fail_stop_(render(synced.error()));
-    keeper_.emplace(*files_, file_rules_from(services.settings), std::move(ports));
-    sweep_.emplace(*files_, *keeper_);
+    service_.emplace(*files_, file_rules_from(services.settings), std::move(ports));
+    sweep_.emplace(*files_, *service_);
     if (std::error_code none; services.settings.encrypted_by) // what a crash has left before it was encrypted
       std::filesystem::remove_all(lending_place(services.settings.data, false), none);
-    lender_.emplace(*keeper_, *services.door);
-    scrub_.emplace(*files_, *keeper_,
+    bot_access_.emplace(*service_, *services.door);
+    scrub_.emplace(*files_, *service_,
                    static_cast<std::uint64_t>(services.settings.storage.look_through_every_s) * 1'000);
-    census_.emplace(*keeper_, *scrub_, services.door->census);
+    census_.emplace(*service_, *scrub_, services.door->census);
     self_->send(self_, tick_atom_v);
     return {[this](const file_job& job) {
-              guarded([&] { job.work ? job.work(*keeper_, *lender_) : hear(job.from, job.frame); });
+              guarded([&] { job.work ? job.work(*service_, *bot_access_) : hear(job.from, job.frame); });
             },
             [this](tick_atom) {
               self_->delayed_send(self_, idle_tick, tick_atom_v);
               guarded([&] {
                 sweep_->step();
                 scrub_->step(sweep_->stored_bytes());
-                lender_->take_back();
+                bot_access_->take_back();
               });
             },
             [this](turn_atom) {
               is_armed_ = false;
               guarded([&] {
-                keeper_->tick();
+                service_->tick();
                 sweep_->step();
                 scrub_->step(sweep_->stored_bytes());
               });
@@ -95,7 +95,7 @@ public:
               return nlohmann::json{{"count", found.files},
                                     {"size_bytes", found.size_bytes},
                                     {"missing", found.missing},
-                                    {"full", !keeper_->has_room(0)},
+                                    {"full", !service_->has_room(0)},
                                     {"scrubs", scrub_->passes()}}
                   .dump();
             }};
@@ -104,7 +104,7 @@ public:
 private:
   void hear(const std::string& node, bytes_view raw) {
     if (const auto frame = file_frame::decode(raw)) {
-      keeper_->hear(node, *frame);
+      service_->hear(node, *frame);
       census_->hear(node, *frame);
     }
   }
@@ -116,7 +116,7 @@ private:
       storage::note_damage(why);
       fail_stop_(why.what());
     }
-    const bool is_busy = !keeper_->is_idle() || sweep_->is_under_way() || scrub_->is_under_way() ||
+    const bool is_busy = !service_->is_idle() || sweep_->is_under_way() || scrub_->is_under_way() ||
                          scrub_->has_requests() || census_->is_under_way();
     if (is_busy && !std::exchange(is_armed_, true))
       self_->delayed_send(self_, scrub_->has_requests() ? hurried_tick : busy_tick, turn_atom_v);
@@ -125,9 +125,9 @@ private:
   files_actor::pointer self_;
   std::function<void(const std::string&)> fail_stop_;
   std::optional<storage::file_store> files_;
-  std::optional<file_keeper> keeper_;
+  std::optional<file_service> service_;
   std::optional<file_sweep> sweep_;
-  std::optional<file_lender> lender_;
+  std::optional<bot_file_access> bot_access_;
   std::optional<file_scrub> scrub_;
   std::optional<census_taker> census_;
   bool is_armed_ = false;
@@ -135,37 +135,37 @@ private:
 
 } // namespace
 
-file_door::file_door(const node_settings& settings)
+file_service_handle::file_service_handle(const node_settings& settings)
     : lent_in{lending_place(settings.data, settings.encrypted_by != nullptr)} {}
 
-void file_door::listen_to(peering& peers) const {
+void file_service_handle::listen_to(peering& peers) const {
   peers.listen(aside::files, [this](const std::string& node, bytes_view frame, const link_credit_ptr& credit) {
     caf::anon_send(caf::actor_cast<files_actor>(current()), file_job{{}, node, to_bytes(frame), credit});
   });
 }
 
-caf::actor_addr file_door::current() const {
+caf::actor_addr file_service_handle::current() const {
   const std::lock_guard lock{mutex_};
   return actor_;
 }
 
-void file_door::post(job what) const {
+void file_service_handle::post(job what) const {
   caf::anon_send(caf::actor_cast<files_actor>(current()), file_job{std::move(what)});
 }
 
-void file_door::wake() const {
-  post([](file_keeper&, file_lender&) {});
+void file_service_handle::wake() const {
+  post([](file_service&, bot_file_access&) {});
 }
 
-storage::file_answer file_door::judge(const storage::file_question& question, const storage::environment& disk,
-                                      steady_ms now) {
+storage::file_answer file_service_handle::judge(const storage::file_question& question,
+                                                const storage::environment& disk, steady_ms now) {
   auto out = census.judge(question, disk.read().count(storage::table::files::ref), now);
   if (census.wanted())
     wake();
   return out;
 }
 
-void file_door::lead_to(caf::actor_addr actor) {
+void file_service_handle::lead_to(caf::actor_addr actor) {
   const std::lock_guard lock{mutex_};
   actor_ = std::move(actor);
 }

@@ -1,5 +1,5 @@
 #pragma once
-// FILES: the actor in which the keeper works, on a thread of its own. Whatever it does with the disk holds up no
+// FILES: the actor in which the file service works, on a thread of its own. Whatever it does with the disk holds up no
 // message.
 
 #include "actors/files/census_board.hpp"
@@ -11,18 +11,18 @@
 
 namespace signet {
 
-class file_lender;
+class bot_file_access;
 class peering;
 struct node_settings;
 
 /// How everybody reaches it, whichever actor it is now. Thread-safe.
-class file_door {
+class file_service_handle {
 public:
-  file_door() = default;
-  explicit file_door(const node_settings& settings);
+  file_service_handle() = default;
+  explicit file_service_handle(const node_settings& settings);
 
   /// A job is destroyed without running if the actor fails first. Whoever waits for an answer uses answer_or_else.
-  using job = std::function<void(file_keeper&, file_lender&)>;
+  using job = std::function<void(file_service&, bot_file_access&)>;
   void post(job what) const;
   /// The actor looks for work, such as a census that was asked for.
   void wake() const;
@@ -51,7 +51,7 @@ struct file_services {
   const clock_source& clock;
   peering* peers; ///< null: this node stands alone
   replica_actor replica;
-  std::shared_ptr<file_door> door;
+  std::shared_ptr<file_service_handle> door;
   std::function<void(const std::string&)> fail_stop;
 };
 /// It also answers status_asked.

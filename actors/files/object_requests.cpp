@@ -15,7 +15,7 @@ void attend_to_object(const storage::read_txn& txn, const client_request& reques
   if (!found)
     return request.answer(ec::not_found);
   const auto loaded = storage::load_batch(txn, found->message.index);
-  if (loaded.batch.is_gone(found->message.ordinal)) // a node that catches up meets husks before their time
+  if (loaded.batch.is_gone(found->message.ordinal)) // a node that catches up meets redacted records before their time
     return request.answer(ec::behind);
   delivery_builder message{delivery_bytes_max};
   if (!message.add(inbox_position{1}, found->message.index, loaded.batch, found->message.ordinal))

@@ -11,16 +11,16 @@ constexpr std::uint64_t verified_kept_ms = 600'000;
 
 } // namespace
 
-file_scrub::file_scrub(storage::file_store& files, file_keeper& keeper, std::uint64_t period_ms)
-    : files_{files}, keeper_{keeper}, period_ms_{period_ms}, pass_at_{now() +
-                                                                      std::min(period_ms, first_pass_after_ms)} {}
+file_scrub::file_scrub(storage::file_store& files, file_service& service, std::uint64_t period_ms)
+    : files_{files}, service_{service}, period_ms_{period_ms}, pass_at_{now() +
+                                                                        std::min(period_ms, first_pass_after_ms)} {}
 
 file_scrub::finding file_scrub::check(const digest& id, std::uint64_t age_ms) {
   asked_ = now();
-  const auto row = storage::find_file(keeper_.ports().disk.read(), id);
+  const auto row = storage::find_file(service_.ports().disk.read(), id);
   if (!row || !files_.has(id)) {
     verified_.erase(id);
-    return {copy_state::lacking, row ? keeper_.held_so_far(id) : 0};
+    return {copy_state::lacking, row ? service_.held_so_far(id) : 0};
   }
   if (const auto verified = verified_.find(id); verified != verified_.end() && verified->second + age_ms >= now())
     return {copy_state::verified, row->name.blocks()};
@@ -32,8 +32,8 @@ std::size_t file_scrub::read_on(reading& what) {
   if (what.check.is_done())
     return 0;
   const auto piece = what.check.read_next();
-  if (!piece && storage::find_file(keeper_.ports().disk.read(), what.row.name.id()))
-    keeper_.repair(what.row, render(piece.error()));
+  if (!piece && storage::find_file(service_.ports().disk.read(), what.row.name.id()))
+    service_.repair(what.row, render(piece.error()));
   return piece ? piece->blocks.size() : 0;
 }
 
@@ -70,7 +70,7 @@ void file_scrub::pass_on(steady_ms until) {
       continue;
     }
     current_.reset();
-    const auto next = storage::read_files(keeper_.ports().disk.read(), after_, 1);
+    const auto next = storage::read_files(service_.ports().disk.read(), after_, 1);
     is_passing_ = !next.empty();
     after_ = is_passing_ ? std::optional{next.front().name.id()} : std::nullopt;
     if (!is_passing_)

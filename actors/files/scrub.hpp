@@ -1,6 +1,6 @@
 #pragma once
-// SCRUB: reads this node's copies of files and has the keeper repair those that are damaged. It reads all of them once
-// in each period, and at once those that a census asks about. On the keeper's thread.
+// SCRUB: reads this node's copies of files and has the file service repair those that are damaged. It reads all of them
+// once in each period, and at once those that a census asks about. On the file service's thread.
 
 #include "actors/files/service.hpp"
 #include "storage/files/inventory.hpp"
@@ -10,7 +10,7 @@ namespace signet {
 class file_scrub {
 public:
   /// `period_ms` 0: only on request.
-  file_scrub(storage::file_store& files, file_keeper& keeper, std::uint64_t period_ms);
+  file_scrub(storage::file_store& files, file_service& service, std::uint64_t period_ms);
 
   struct finding {
     copy_state state{};
@@ -33,10 +33,10 @@ private:
   /// Reads one piece and returns its size; 0: this copy is finished.
   std::size_t read_on(reading& what);
   void pass_on(steady_ms until);
-  steady_ms now() const { return keeper_.ports().clock.steady(); }
+  steady_ms now() const { return service_.ports().clock.steady(); }
 
   storage::file_store& files_;
-  file_keeper& keeper_;
+  file_service& service_;
   const std::uint64_t period_ms_;
   std::map<digest, steady_ms> verified_; // when each was verified for a census
   std::map<digest, reading> requested_;

@@ -20,7 +20,7 @@ bool is_wrong_block(const status& added) {
 
 } // namespace
 
-file_keeper::transfer& file_keeper::open(const storage::file_row& row) {
+file_service::transfer& file_service::open(const storage::file_row& row) {
   const auto id = row.name.id();
   if (!transfers_.contains(id)) {
     if (transfers_.size() >= transfers_max)
@@ -38,13 +38,13 @@ file_keeper::transfer& file_keeper::open(const storage::file_row& row) {
   return out;
 }
 
-void file_keeper::forget(const digest& id) {
+void file_service::forget(const digest& id) {
   if (auto gone = transfers_.extract(id))
     for (const auto& [until, look] : gone.mapped().waiting)
       look(gone.mapped(), true);
 }
 
-bool file_keeper::has_room(std::uint64_t size_bytes) const {
+bool file_service::has_room(std::uint64_t size_bytes) const {
   std::error_code failed;
   auto disk = std::filesystem::space(files_.directory(), failed);
   if (failed)
@@ -53,7 +53,7 @@ bool file_keeper::has_room(std::uint64_t size_bytes) const {
   return disk.available >= reserve + std::max(reserve / 4, margin_bytes_min) + size_bytes;
 }
 
-bool file_keeper::is_majority(const std::function<bool(const std::string&)>& counts) const {
+bool file_service::is_majority(const std::function<bool(const std::string&)>& counts) const {
   const auto txn = ports_.disk.read();
   const auto orders = storage::read_member_orders(txn);
   // While a voter is being removed, the others need a majority as well: the check for that removal may have passed this
@@ -71,7 +71,7 @@ bool file_keeper::is_majority(const std::function<bool(const std::string&)>& cou
   return lead > 0 && lead_of_staying > 0;
 }
 
-status file_keeper::add(transfer& to, std::uint32_t first, bytes_view blocks) {
+status file_service::add(transfer& to, std::uint32_t first, bytes_view blocks) {
   if (!has_room(blocks.size()))
     return fail(ec::disk_full);
   auto added = to.file.add(first, blocks);
@@ -82,21 +82,21 @@ status file_keeper::add(transfer& to, std::uint32_t first, bytes_view blocks) {
   return added;
 }
 
-result<bytes> file_keeper::read(transfer& from, std::uint32_t first, std::uint32_t count) {
+result<bytes> file_service::read(transfer& from, std::uint32_t first, std::uint32_t count) {
   auto out = from.file.read(first, count);
   if (!out)
     distrust(from, render(out.error()));
   return out;
 }
 
-void file_keeper::distrust(transfer& what, const std::string& reason) {
+void file_service::distrust(transfer& what, const std::string& reason) {
   spdlog::warn("file_damaged file={} reason=\"{}\" next=\"it is fetched again if another node has it\"", what.id.hex(),
                reason);
   what.file.distrust();
   tell(what, word::who);
 }
 
-void file_keeper::repair(const storage::file_row& row, const std::string& reason) {
+void file_service::repair(const storage::file_row& row, const std::string& reason) {
   if (auto& copy = open(row); copy.file.is_whole())
     distrust(copy, reason);
   fetch(row);
@@ -104,19 +104,19 @@ void file_keeper::repair(const storage::file_row& row, const std::string& reason
 
 // ---- clients --------------------------------------------------------------------------------------------------------
 
-void file_keeper::begin(const file_name& name, const answer<upload_standing>& then) {
+void file_service::begin(const file_name& name, const answer<upload_standing>& then) {
   const auto row = storage::find_file(ports_.disk.read(), name.id());
   if (!row) {
-    const file_change wish{file_change::kind::announced, name, rules_.unnamed_s};
+    const file_change request{file_change::kind::announced, name, rules_.unnamed_s};
     if (name.size_bytes > size_when_private(rules_.file_bytes_max))
       return then(fail(ec::too_large, "a file has at most " + std::to_string(rules_.file_bytes_max) +
                                           " bytes here; the operator can raise storage.file_bytes_max"));
     if (const auto may = has_room(name.size_bytes)
-                             ? storage::judge_file_change(ports_.disk.read(), ports_.clock.wall(), wish)
+                             ? storage::judge_file_change(ports_.disk.read(), ports_.clock.wall(), request)
                              : ec::disk_full;
         may != ec::ok)
       return then(fail(may));
-    return ports_.propose(file_changed_entry(wish), false,
+    return ports_.propose(file_changed_entry(request), false,
                           [this, name, then](ec code) { code == ec::ok ? begin(name, then) : then(fail(code)); });
   }
   auto& upload = open(*row);
@@ -133,8 +133,8 @@ void file_keeper::begin(const file_name& name, const answer<upload_standing>& th
   });
 }
 
-result<std::uint32_t> file_keeper::put(const permalink& owner, const digest& id, std::uint32_t first,
-                                       bytes_view blocks) {
+result<std::uint32_t> file_service::put(const permalink& owner, const digest& id, std::uint32_t first,
+                                        bytes_view blocks) {
   const auto row = storage::find_file(ports_.disk.read(), id);
   if (!row || row->name.owner != owner)
     return fail(ec::not_found);
@@ -149,8 +149,8 @@ result<std::uint32_t> file_keeper::put(const permalink& owner, const digest& id,
   return added.map([&] { return upload.file.held(); });
 }
 
-void file_keeper::get(const storage::file_row& row, std::uint32_t first, std::uint32_t count,
-                      const answer<bytes>& then) {
+void file_service::get(const storage::file_row& row, std::uint32_t first, std::uint32_t count,
+                       const answer<bytes>& then) {
   auto& download = open(row);
   wait(download, [this, first, count, then, had = download.file.held()](transfer& it, bool is_late) {
     auto blocks = first + count <= it.file.held() ? read(it, first, count) : fail(ec::unavailable);
@@ -161,7 +161,7 @@ void file_keeper::get(const storage::file_row& row, std::uint32_t first, std::ui
   });
 }
 
-void file_keeper::wait(transfer& at, std::function<bool(transfer&, bool)> look) {
+void file_service::wait(transfer& at, std::function<bool(transfer&, bool)> look) {
   if (look(at, false))
     return;
   if (at.waiting.empty())
@@ -170,7 +170,7 @@ void file_keeper::wait(transfer& at, std::function<bool(transfer&, bool)> look) 
   settle(at);
 }
 
-void file_keeper::propose(transfer& of, file_change::kind what) {
+void file_service::propose(transfer& of, file_change::kind what) {
   if (std::exchange(of.is_proposed, true))
     return;
   ports_.propose(file_changed_entry({what, of.file.name(), rules_.unnamed_s}), false, [this, id = of.id](ec code) {
@@ -183,7 +183,7 @@ void file_keeper::propose(transfer& of, file_change::kind what) {
   });
 }
 
-void file_keeper::settle(transfer& what) {
+void file_service::settle(transfer& what) {
   const auto row =
       what.is_uploaded_here && what.file.is_whole() ? storage::find_file(ports_.disk.read(), what.id) : std::nullopt;
   const auto has_all = [&](const std::string& node) {
@@ -198,19 +198,19 @@ void file_keeper::settle(transfer& what) {
 
 // ---- other nodes ----------------------------------------------------------------------------------------------------
 
-void file_keeper::say(word what, const digest& id, std::uint32_t block, bytes_view rest,
-                      const std::string& node) const {
+void file_service::say(word what, const digest& id, std::uint32_t block, bytes_view rest,
+                       const std::string& node) const {
   if (ports_.say)
     ports_.say(file_frame{what, id, block, rest}.encode(), node);
 }
 
-void file_keeper::tell(transfer& of, word what, const std::string& node) {
+void file_service::tell(transfer& of, word what, const std::string& node) {
   of.said = what == word::who ? now() : of.said;
   say(what, of.id, of.file.is_whole() ? of.file.held() : std::min(of.file.held(), of.file.name().blocks() - 1), {},
       node);
 }
 
-void file_keeper::hear(const std::string& node, const file_frame& frame) {
+void file_service::hear(const std::string& node, const file_frame& frame) {
   const auto& [what, id, block, rest] = frame;
   const auto row = what > word::blocks ? std::nullopt : storage::find_file(ports_.disk.read(), id);
   if (!row || block > row->name.blocks())
@@ -242,7 +242,7 @@ void file_keeper::hear(const std::string& node, const file_frame& frame) {
   settle(it);
 }
 
-void file_keeper::pull(transfer& what) {
+void file_service::pull(transfer& what) {
   const auto best = std::ranges::max_element(what.theirs, {}, [](const auto& each) { return each.second; });
   if (best == what.theirs.end() || best->second <= what.file.held())
     return;
@@ -270,14 +270,14 @@ void file_keeper::pull(transfer& what) {
 }
 
 /// In turns, so that a photo does not wait for a film.
-void file_keeper::pull_all() {
+void file_service::pull_all() {
   const auto next = transfers_.upper_bound(pulled_last_);
   const auto one = [&](auto& each) { pull(each.second); };
   std::for_each(next, transfers_.end(), one);
   std::for_each(transfers_.begin(), next, one);
 }
 
-bool file_keeper::fetch(const storage::file_row& row) {
+bool file_service::fetch(const storage::file_row& row) {
   const auto is_busy = [&](const auto& each) {
     return !each.second.file.is_whole() && now() < each.second.said + lost_after_ms;
   };
@@ -291,7 +291,7 @@ bool file_keeper::fetch(const storage::file_row& row) {
 
 /// Few requests to a node are open at a time. If each file waited for its own timeout, a dead node would delay them one
 /// after another.
-void file_keeper::abandon_source(const std::string& node) {
+void file_service::abandon_source(const std::string& node) {
   for (auto& [id, each] : transfers_) {
     const bool was_asked = each.source == node && !each.asked.empty();
     if (was_asked)
@@ -301,7 +301,7 @@ void file_keeper::abandon_source(const std::string& node) {
   }
 }
 
-void file_keeper::tick() {
+void file_service::tick() {
   for (auto& [id, each] : transfers_) {
     if (!each.asked.empty() && each.asked.front().at + lost_after_ms <= now())
       abandon_source(each.source);

@@ -1,5 +1,5 @@
 #pragma once
-// FILE KEEPER: takes blocks from clients and from other nodes, and gives them out. One thread; plain C++.
+// FILE FILE SERVICE: takes blocks from clients and from other nodes, and gives them out. One thread; plain C++.
 //
 // Nobody pushes. A node says how much it has of a file, and whoever has less asks for more. So an upload is copied
 // while it runs, and the same exchange mends a node that was away or has lost its files. Whoever knows that a majority
@@ -24,12 +24,12 @@ struct file_rules {
   std::uint32_t unnamed_s = 0;
 };
 
-struct keeper_ports {
+struct file_service_ports {
   const storage::environment& disk;
   const clock_source& clock;
   /// To all if no node is named.
   std::function<void(bytes_view frame, const std::string& node)> say;
-  /// Answered later, on the keeper's thread.
+  /// Answered later, on the file service's thread.
   std::function<void(bytes entry, bool from_reserve, std::function<void(ec)>)> propose;
 };
 
@@ -39,12 +39,12 @@ struct upload_standing {
 };
 
 /// Answers may come within the call. Throws storage_failure.
-class file_keeper {
+class file_service {
 public:
   template <class T>
   using answer = std::function<void(result<T>)>;
 
-  file_keeper(storage::file_store& files, file_rules rules, keeper_ports ports)
+  file_service(storage::file_store& files, file_rules rules, file_service_ports ports)
       : files_{files}, rules_{std::move(rules)}, ports_{std::move(ports)} {}
 
   /// Announces it if need be. Once all blocks are here, it waits some seconds for `stored`. too_large, quota,
@@ -70,7 +70,7 @@ public:
   bool has_room(std::uint64_t size_bytes) const;
   bool is_idle() const { return transfers_.empty(); }
   const file_rules& rules() const { return rules_; }
-  const keeper_ports& ports() const { return ports_; }
+  const file_service_ports& ports() const { return ports_; }
 
 private:
   using word = file_word;
@@ -109,7 +109,7 @@ private:
 
   storage::file_store& files_;
   file_rules rules_;
-  keeper_ports ports_;
+  file_service_ports ports_;
   std::map<digest, transfer> transfers_;
   std::map<std::string, pace> paces_;
   digest pulled_last_;

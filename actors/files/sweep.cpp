@@ -13,7 +13,7 @@ constexpr std::uint64_t sweep_rest_ms = 2'000, shredding_ms_max = 20;
 } // namespace
 
 void file_sweep::step() {
-  const auto now = keeper_.ports().clock.steady();
+  const auto now = service_.ports().clock.steady();
   if (row_ || rows_at_ <= now) {
     look_at_rows();
     rows_at_ = now + sweep_rest_ms + found_.files / 2;
@@ -27,7 +27,7 @@ void file_sweep::step() {
 }
 
 file_sweep::counts file_sweep::count() {
-  const auto rows = keeper_.ports().disk.read().count(storage::table::files::ref);
+  const auto rows = service_.ports().disk.read().count(storage::table::files::ref);
   if (rows <= swept_at_once || (rows != found_.files && !row_))
     look_at_rows();
   auto out = found_;
@@ -46,12 +46,12 @@ bool file_sweep::is_here(const storage::file_row& row) {
     return true;
   if (storage::stored_file{files_, row}.looks_whole())
     return opened_.insert(id).second;
-  keeper_.repair(row, "it is cut short, or does not open with the keys of this node");
+  service_.repair(row, "it is cut short, or does not open with the keys of this node");
   return false;
 }
 
 void file_sweep::look_at_rows() {
-  const auto& ports = keeper_.ports();
+  const auto& ports = service_.ports();
   const auto rows = storage::read_files(ports.disk.read(), row_, swept_at_once);
   for (const auto& row : rows) {
     ++so_far_.files;
@@ -75,8 +75,8 @@ void file_sweep::look_at_rows() {
 
 void file_sweep::fetch_wanted() {
   for (; !wanted_.empty(); wanted_.erase(wanted_.begin())) {
-    const auto row = storage::find_file(keeper_.ports().disk.read(), *wanted_.begin());
-    if (row && !files_.has(*wanted_.begin()) && !keeper_.fetch(*row))
+    const auto row = storage::find_file(service_.ports().disk.read(), *wanted_.begin());
+    if (row && !files_.has(*wanted_.begin()) && !service_.fetch(*row))
       return;
     fetched_last_ = *wanted_.begin();
   }
@@ -86,7 +86,7 @@ void file_sweep::fetch_wanted() {
 
 void file_sweep::look_at_directory() {
   const std::filesystem::directory_iterator end;
-  const auto& ports = keeper_.ports();
+  const auto& ports = service_.ports();
   std::error_code none;
   if (name_ == end)
     name_ = {files_.directory(), none};
@@ -99,7 +99,7 @@ void file_sweep::look_at_directory() {
       continue;
     const auto known_up_to = has_caught_up_ ? log_index{UINT64_MAX} : storage::read_applied(txn).index;
     if (storage::file_store::shred(name_->path(), known_up_to)) {
-      keeper_.forget(*id);
+      service_.forget(*id);
       opened_.erase(*id);
     } else if (!has_caught_up_) {
       catch_up(*id);
@@ -115,7 +115,7 @@ void file_sweep::catch_up(const digest& unknown) {
   if (std::exchange(is_catching_up_, true))
     return;
   const file_change nothing{file_change::kind::dropped, {permalink{unknown.raw}, unknown}};
-  keeper_.ports().propose(file_changed_entry(nothing), true, [this](ec code) {
+  service_.ports().propose(file_changed_entry(nothing), true, [this](ec code) {
     is_catching_up_ = false;
     has_caught_up_ = code == ec::ok;
   });

@@ -9,7 +9,7 @@ namespace signet {
 
 class file_sweep {
 public:
-  file_sweep(storage::file_store& files, file_keeper& keeper) : files_{files}, keeper_{keeper} {}
+  file_sweep(storage::file_store& files, file_service& service) : files_{files}, service_{service} {}
 
   void step();
   bool is_under_way() const {
@@ -31,7 +31,7 @@ private:
   void catch_up(const digest& unknown);
 
   storage::file_store& files_;
-  file_keeper& keeper_;
+  file_service& service_;
   std::optional<digest> row_;
   std::filesystem::directory_iterator name_;
   steady_ms rows_at_{}, directory_at_{};

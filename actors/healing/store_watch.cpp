@@ -9,7 +9,7 @@ std::chrono::microseconds store_watch::step() {
   // Rests so many times as long as it reads: a twentieth of a core, or of a disk.
   constexpr int rest_parts = 20;
   const auto before = steady::now();
-  const auto read = patrol_.next();
+  const auto read = scrub_.next();
   auto pause = rest_parts * (steady::now() - before);
   if (read.pass_done) {
     ++passes_;

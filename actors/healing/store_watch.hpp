@@ -13,7 +13,7 @@ class store_watch {
 public:
   /// A pass begins so long after the one before began, or when that has ended. `store` outlives this.
   store_watch(const storage::environment& store, std::filesystem::path data, std::chrono::seconds every)
-      : patrol_{store}, data_{std::move(data)}, every_{every} {}
+      : scrub_{store}, data_{std::move(data)}, every_{every} {}
 
   /// Reads one slice, and returns the pause before the next. Throws storage_failure.
   std::chrono::microseconds step();
@@ -21,7 +21,7 @@ public:
   std::uint64_t passes() const { return passes_; }
 
 private:
-  storage::patrol patrol_;
+  storage::store_scrub scrub_;
   const std::filesystem::path data_;
   const std::chrono::seconds every_;
   std::chrono::steady_clock::time_point begun_ = std::chrono::steady_clock::now();

@@ -211,11 +211,11 @@ json zones_of(const json& members, const std::map<std::string, std::string>& zon
       const bool named = found != zone_of.end() && !found->second.empty();
       const auto zone = named ? found->second : "node " + node;
       // A leader of the first release says only who is linked.
-      const bool lives = each.value("alive", each.value("linked", true));
+      const bool retention_ttls = each.value("alive", each.value("linked", true));
       ++voters[zone];
-      alive[zone] += lives;
+      alive[zone] += retention_ttls;
       ++all;
-      all_alive += lives;
+      all_alive += retention_ttls;
     }
   json zones = json::array();
   bool any = all > 1;

@@ -20,7 +20,7 @@ constexpr auto tick_after_min = 5ms;
 constexpr auto tick_after_max = 1s;
 constexpr std::uint64_t secret_asked_again_ms = 5'000;
 // Whoever asks waits for less.
-constexpr auto cursors_patience = 1s;
+constexpr auto cursors_timeout = 1s;
 } // namespace
 
 void replica_state::start(replica_services services) {
@@ -154,7 +154,7 @@ void replica_state::take_request(const storage::peer_request& what) {
       ask_for_turn();
     };
     if (cursors_)
-      self_->request(cursors_, cursors_patience, *whose).then([=](caf::unit_t) { answer(); }, [=](const caf::error&) { answer(); });
+      self_->request(cursors_, cursors_timeout, *whose).then([=](caf::unit_t) { answer(); }, [=](const caf::error&) { answer(); });
     else
       answer();
   } else if (!rounds_->receive(what)) {

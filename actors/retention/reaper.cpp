@@ -15,10 +15,10 @@ constexpr auto idle_rest = 500ms, rest_between_steps = 10ms;
 constexpr std::uint64_t gathered_ms = 3'000;
 
 void propose_step(reaper_self self, wall_ms until, bool from_reserve) {
-  const forgetting step{.what = forgetting::kind::step,
-                        .place = from_reserve ? storage::small_step_budget : storage::step_budget,
-                        .until = until};
-  self->request(self->state.services.replica, 10s, propose_entry{share(forgetting_entry(step)), from_reserve, true})
+  const retention_command step{.what = retention_command::kind::step,
+                               .place = from_reserve ? storage::small_step_budget : storage::step_budget,
+                               .until = until};
+  self->request(self->state.services.replica, 10s, propose_entry{share(retention_entry(step)), from_reserve, true})
       .then([=](const entry_result&) { self->delayed_send(self, rest_between_steps, tick_atom_v); },
             [=](const caf::error& why) {
               // Beside a reader freed pages are not used again, and steps would eat the room that the next ones need.

@@ -7,7 +7,7 @@ namespace {
 /// Lanes of one author with messages of which nobody knows whether they stand. Above it the oldest knowledge goes.
 constexpr std::size_t in_doubt_max = 4'096;
 
-bool is_of_cargo(const outcome& actual, const outcome& predicted) {
+bool is_attachment_call(const outcome& actual, const outcome& predicted) {
   return predicted.good() && (actual.code >= outcome_code::file_missing || actual.code == outcome_code::malformed);
 }
 
@@ -83,7 +83,7 @@ lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const me
     }
     said = last->judge.judge({header.n, header.previous, message.link}, log_index{}, why, [&](lane_number n) {
       const auto stands = applied.standing(id, n);
-      if (!stands.folded)
+      if (!stands.pruned)
         return stands;
       if (!proven)
         proven.emplace(messages.size(), [&](std::size_t leaf) { return messages[leaf]; }, [&](const permalink& to, lane_number number) {
@@ -137,7 +137,7 @@ bool lane_gate::came_too_early(std::uint64_t ticket, std::span<const outcome> ac
   if (found == batches_.end() || found->second.predicted.size() != actual.size())
     return false;
   // What only apply judges leaves gaps behind it, and would do so each time.
-  for (std::size_t i = 0; i < actual.size() && !is_of_cargo(actual[i], found->second.predicted[i]); ++i)
+  for (std::size_t i = 0; i < actual.size() && !is_attachment_call(actual[i], found->second.predicted[i]); ++i)
     if (actual[i].code == outcome_code::gap && found->second.predicted[i].good())
       return true;
   return false;

@@ -11,8 +11,8 @@ void handle_file_request(request_context& context, const client_request& request
   auto queued = request;
   queued.tell = answer_or_else(request.tell, [request] { request.answer(ec::overloaded); });
   const auto& files = context.services.files;
-  files->post([queued = std::move(queued), files](file_keeper& keeper, file_lender&) {
-    queued.attend([&] { attend_to_file(keeper, *files, queued); });
+  files->post([queued = std::move(queued), files](file_service& service, bot_file_access&) {
+    queued.attend([&] { attend_to_file(service, *files, queued); });
   });
 }
 

@@ -120,7 +120,7 @@ void session_core::take_session_request(std::uint64_t slot, bytes_view payload) 
     report(security_kind::rate_limit, "requests");
     return refuse_request(slot, ec::rate_limited, reason_code::quota_exceeded);
   }
-  if (const auto* asked = std::get_if<forgetting>(&*request)) {
+  if (const auto* asked = std::get_if<retention_command>(&*request)) {
     auto wish = *asked;
     wish.who = key_.identity;
     wish.device = key_.device;

@@ -40,9 +40,9 @@ result<session_request> read_session_request(bytes_view raw) {
         const auto which = given.empty() ? link{} : link::from(given);
         if (!which)
           return fail(ec::malformed, "link");
-        return session_request{forgetting{.what = forgetting::kind::message, .message = *which, .place = in.getErase().getIndex()}};
+        return session_request{retention_command{.what = retention_command::kind::message, .message = *which, .place = in.getErase().getIndex()}};
       }
-      case schema::SessionRequest::EMPTY_INBOX: return session_request{forgetting{.what = forgetting::kind::inbox, .place = in.getEmptyInbox()}};
+      case schema::SessionRequest::EMPTY_INBOX: return session_request{retention_command{.what = retention_command::kind::inbox, .place = in.getEmptyInbox()}};
     }
     return fail(ec::malformed, "a request of an unknown kind");
   });

@@ -17,7 +17,7 @@ struct renew_request { std::string token; };
 struct explicit_acks_request { bool on = true; };
 struct deliver_from_request { inbox_position first{}; };
 struct where_request {};
-using session_request = std::variant<renew_request, explicit_acks_request, deliver_from_request, where_request, forgetting>;
+using session_request = std::variant<renew_request, explicit_acks_request, deliver_from_request, where_request, retention_command>;
 /// `too_large`, `malformed`: also a request of a kind that this version does not know.
 result<session_request> read_session_request(bytes_view raw);
 

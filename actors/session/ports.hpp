@@ -58,8 +58,8 @@ public:
   /// Whether an identity that is not published yet would be let in.
   virtual bool admits(const permalink&, const digest& /* invitation */, wall_ms) { return true; }
   virtual std::vector<voucher> vouchers(wall_ms) { return {}; }
-  /// As storage::settle_wish.
-  virtual tl::expected<std::optional<forgetting>, ec> settle(forgetting wish) { return std::optional{std::move(wish)}; }
+  /// As storage::resolve_erasure.
+  virtual tl::expected<std::optional<retention_command>, ec> settle(retention_command wish) { return std::optional{std::move(wish)}; }
   virtual bool is_spent(const public_key&, const token_nonce&) { return false; }
   /// What the machine's clock says while the node does not go by it; 0: it does.
   virtual wall_ms doubted_time() { return {}; }
@@ -144,7 +144,7 @@ struct verify { signature_task task; };                  ///< for a stranger: se
 struct open_session { session_opening opening; };        ///< propose; answer: opening_answered
 struct renew_session { session_renewal renewal; };       ///< propose; answer: renewal_answered
 struct publish_identity { std::uint64_t slot = 0; bytes version; bool own = false; };  ///< propose; answer: identity_answered
-struct erase { std::uint64_t slot = 0; forgetting wish; };  ///< propose; answer: erasure_answered
+struct erase { std::uint64_t slot = 0; retention_command wish; };  ///< propose; answer: erasure_answered
 struct find_proof { std::uint64_t slot = 0; proof_request asked; };  ///< of the prover; answer: proof_answered
 struct service_request { topic_role role{}; bytes payload; std::size_t answer_bytes_max = 0; bool has_credit = true; };  ///< answer: service_reply
 struct ask_picture {};                                   ///< of the reporter; answer: picture_came

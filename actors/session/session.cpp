@@ -24,7 +24,7 @@ using std::chrono::milliseconds;
 // Deadlines closer than this get a timer of their own; the others wait for the registry's ticker.
 constexpr std::uint64_t own_timer_ms_max = 150;
 // For what other nodes know of a cursor: they answer within some ms, or not at all.
-constexpr milliseconds cursor_patience{300};
+constexpr milliseconds cursor_timeout{300};
 // The inbox of a device could not be taken now: there is no majority.
 constexpr milliseconds ask_again_after{500};
 
@@ -289,7 +289,7 @@ void session_state::act(out::publish_identity& what) {
 }
 
 void session_state::act(out::erase& what) {
-  propose({share(forgetting_entry(what.wish)), true, true}, [this, slot = what.slot](const entry_outcome& outcome) {
+  propose({share(retention_entry(what.wish)), true, true}, [this, slot = what.slot](const entry_outcome& outcome) {
     const auto& [problem, applied, no_room] = outcome;
     step(in::erasure_answered{slot, problem != ec::ok ? problem : applied.code});
   });
@@ -351,7 +351,7 @@ void session_state::ask_others(const session_key& key) {
     if (const auto next = std::exchange(when_answered_, nullptr))
       next();
   };
-  self_->request(services_->replica, cursor_patience, cursor_asked{key.identity, key.device})
+  self_->request(services_->replica, cursor_timeout, cursor_asked{key.identity, key.device})
     .then([=](caf::unit_t) { answered(); }, [=](const caf::error&) { answered(); });
 }
 

@@ -42,7 +42,7 @@ struct session_services {
   std::shared_ptr<session_counts> counts = std::make_shared<session_counts>();
   std::shared_ptr<unwritten> beside_log = std::make_shared<unwritten>();
   std::shared_ptr<signal_board> signals = std::make_shared<signal_board>();
-  std::shared_ptr<file_door> files = std::make_shared<file_door>();
+  std::shared_ptr<file_service_handle> files = std::make_shared<file_service_handle>();
   clock_source* clock = &system_clock();
   std::function<wall_ms()> doubted_time{};  ///< see session_reads; thread-safe
   random_source* random = &system_random();

@@ -61,7 +61,7 @@ bool stored_reads::admits(const permalink& who, const digest& invitation, wall_m
 
 std::vector<voucher> stored_reads::vouchers(wall_ms now) { return storage::read_vouchers(txn(), now); }
 
-tl::expected<std::optional<forgetting>, ec> stored_reads::settle(forgetting wish) { return storage::settle_wish(txn(), std::move(wish)); }
+tl::expected<std::optional<retention_command>, ec> stored_reads::settle(retention_command command) { return storage::resolve_erasure(txn(), std::move(command)); }
 
 bool stored_reads::is_spent(const public_key& device, const token_nonce& nonce) {
   return storage::get<storage::table::nonces>(txn(), {device, nonce}) || (beside_ && beside_->is_spent(device, nonce));

@@ -29,7 +29,7 @@ public:
   wall_ms watches_until(const permalink& who) override;
   bool admits(const permalink& who, const digest& invitation, wall_ms now) override;
   std::vector<voucher> vouchers(wall_ms now) override;
-  tl::expected<std::optional<forgetting>, ec> settle(forgetting wish) override;
+  tl::expected<std::optional<retention_command>, ec> settle(retention_command command) override;
   bool is_spent(const public_key& device, const token_nonce& nonce) override;
   wall_ms doubted_time() override { return doubted_ ? doubted_() : wall_ms{}; }
 

@@ -140,7 +140,7 @@ void keep_all(context::parts& parts) {
 
 /// Who has called is told, whatever the handler did. So the actor can go on; it also does behind mail that it may not
 /// take.
-turn_result keep_last_word(context::parts& parts, bool failed) {
+turn_result keep_dead_letter_effects(context::parts& parts, bool failed) {
   auto& result = parts.result;
   if (failed) {
     result = failure(parts.request, {}, std::move(result.outside));
@@ -205,7 +205,7 @@ turn_result run_turn(const program& of, const turn_request& request, const outsi
     if (request.given_up) {
       if (parts.refused)
         keep_refusal_only(parts, c);
-      return keep_last_word(parts, (failed && !parts.refused) || parts.outside_failed);
+      return keep_dead_letter_effects(parts, (failed && !parts.refused) || parts.outside_failed);
     }
     if (parts.outside_failed)
       return failure(parts, describe_failure(parts.outside_failed));

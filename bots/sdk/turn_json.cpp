@@ -22,14 +22,14 @@ answered answered_by(const outgoing& message, const turn_request& of) {
   return cause && message.to == of.user ? answered{cause->link, cause->thread} : answered{};
 }
 
-void write_cargo(json& into, const auto& message) {
+void write_attachments(json& into, const auto& message) {
   if (!message.file.is_zero())
     into["file"] = message.file.hex();
   if (const version_mark& version = message.version; version.number != 0)
     into["version"] = {{"object", version.object.hex()}, {"number", version.number}, {"link", version.link.hex()}, {"previous", version.previous.hex()}};
 }
 
-void read_cargo(json_fields& from, auto& message) {
+void read_attachments(json_fields& from, auto& message) {
   message.file = from.find_id<digest>("file").value_or(digest{});
   if (const auto* said = from.find("version")) {
     json_fields version{*said, "version"};
@@ -72,7 +72,7 @@ json cause_to_json(const message_arrived& message) {
     out["thread"] = message.thread.hex();
   if (!message.reply_to.is_zero())
     out["reply_to"] = message.reply_to.hex();
-  write_cargo(out, message);
+  write_attachments(out, message);
   if (!message.signed_by_author.empty())
     out["signed"] = message.signed_by_author;
   write_body(out, message.body);
@@ -103,7 +103,7 @@ message_arrived message_from_json(const json& value) {
   message.index = log_index{fields.get_number("index")};
   message.time = wall_ms{fields.get_number("time_ms")};
   message.type = fields.get_text("type");
-  read_cargo(fields, message);
+  read_attachments(fields, message);
   if (const auto* proof = fields.find_text("signed"))
     message.signed_by_author = *proof;
   if (const auto* content_type = fields.find_text("content_type"))
@@ -152,7 +152,7 @@ json to_json(const outgoing& message, const turn_request& of) {
   json out = json::object();
   for (const auto& who : message.audience)
     out["audience"].push_back(who.hex());
-  write_cargo(out, message);
+  write_attachments(out, message);
   if (message.to != of.user)
     out["to"] = message.to.hex();
   if (message.type != "text")
@@ -172,7 +172,7 @@ outgoing outgoing_from_json(const json& value, const turn_request& of) {
   json_fields fields{value, "send"};
   outgoing message;
   message.to = fields.find_id<permalink>("to").value_or(of.user);
-  read_cargo(fields, message);
+  read_attachments(fields, message);
   std::set<permalink> audience;
   const auto* listed = fields.find("audience");
   each(listed, "audience", [&](const json& item) {

@@ -6,20 +6,20 @@
 
 namespace signet::testing {
 
-shelf::shelf()
+fake_file_store::fake_file_store()
     : directory_{std::filesystem::temp_directory_path() / ("signet-world-" + std::to_string(std::random_device{}()))} {}
 
-shelf::~shelf() {
+fake_file_store::~fake_file_store() {
   std::error_code ignored;
   std::filesystem::remove_all(directory_, ignored);
 }
 
-void shelf::append_to(const std::string& name, std::string_view content) const {
+void fake_file_store::append_to(const std::string& name, std::string_view content) const {
   std::filesystem::create_directory(directory_);
   std::ofstream{directory_ / name, std::ios::binary | std::ios::app} << content;
 }
 
-bots::outgoing shelf::put(std::string_view name, std::string_view content) {
+bots::outgoing fake_file_store::put(std::string_view name, std::string_view content) {
   bots::outgoing out;
   std::ranges::copy(std::to_string(std::hash<std::string_view>{}(content)), out.file.raw.begin());
   if (!std::filesystem::exists(directory_ / out.file.hex()))
@@ -30,19 +30,19 @@ bots::outgoing shelf::put(std::string_view name, std::string_view content) {
   return out;
 }
 
-std::string shelf::content_of(bytes_view card) const {
+std::string fake_file_store::content_of(bytes_view card) const {
   std::ifstream file{directory_ / nlohmann::json::parse(card).at("root").get<std::string>(), std::ios::binary};
   return {std::istreambuf_iterator<char>{file}, {}};
 }
 
-void shelf::note(const bots::outgoing& message) {
+void fake_file_store::note(const bots::outgoing& message) {
   if (message.version.number == 0)
     return;
   objects_[message.version.object.hex()] = bots::object_answer(message.version, message.type, message.body);
   newest_[message.version.object] = message.version;
 }
 
-std::optional<std::string> shelf::judge(const std::vector<bots::outgoing>& messages) const {
+std::optional<std::string> fake_file_store::judge(const std::vector<bots::outgoing>& messages) const {
   std::map<permalink, bots::version_mark> written;
   for (const auto& message : messages) {
     const auto& version = message.version;
@@ -58,7 +58,7 @@ std::optional<std::string> shelf::judge(const std::vector<bots::outgoing>& messa
   return std::nullopt;
 }
 
-std::string shelf::answer(const bots::http_request& request) {
+std::string fake_file_store::answer(const bots::http_request& request) {
   const auto name = request.url.substr(request.url.find('/') + 1);
   if (request.url.starts_with(bots::object_url))
     return objects_[name];

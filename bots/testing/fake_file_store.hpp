@@ -7,11 +7,11 @@
 
 namespace signet::testing {
 
-class shelf {
+class fake_file_store {
 public:
-  shelf();
-  ~shelf();
-  shelf(const shelf&) = delete;
+  fake_file_store();
+  ~fake_file_store();
+  fake_file_store(const fake_file_store&) = delete;
 
   /// It is made with the first file.
   const std::filesystem::path& directory() const { return directory_; }

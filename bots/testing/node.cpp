@@ -104,7 +104,7 @@ conversation& node::talk(bot_at_work& bot, const permalink& user) {
 
 link node::send(const permalink& from, const permalink& to, bots::outgoing message, std::uint32_t depth) {
   const auto name = draw_id<link>();
-  cargo.note(message);
+  attachments.note(message);
   if (erased_.contains(from))
     throw failure{name_of(from) + " was erased, and can send nothing"};
   if (erased_.contains(to))
@@ -244,7 +244,7 @@ bots::turn_request node::request_for(const conversation& where, const waiting& c
   out.contract = bots::contract_of_journals;
   out.actor = where.actor;
   out.config = bot.config;
-  out.config.emplace(bots::files_setting, cargo.directory());
+  out.config.emplace(bots::files_setting, attachments.directory());
   out.begun = plan.begun;
   out.moved = plan.release.moved;
   if (plan.start.what == bots::turn_start::kind::resumes)

@@ -154,7 +154,7 @@ public:
     bool reports_outage = false;                              ///< the last answer of `server` has
   };
   std::map<std::string, effect, std::less<>> effects;
-  shelf cargo;
+  fake_file_store attachments;
 
   // For failures.
   std::string name_of(const permalink& who) const;

@@ -35,7 +35,7 @@ std::optional<std::string> node::judge(bot_at_work& bot, const bots::turn_result
     if (auto wrong = judge_address(mail, to ? &to->program->manifest().actors : nullptr))
       return wrong;
   }
-  return cargo.judge(result.messages);
+  return attachments.judge(result.messages);
 }
 
 std::optional<std::string> node::find_deadlock(const bot_at_work& bot, const conversation& where,

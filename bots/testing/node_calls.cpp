@@ -81,7 +81,7 @@ bots::turn_result node::call(conversation& where, const waiting& cause, const tu
 void node::fetch(bots::turn_result& asked, bool may_fail) {
   const auto& [name, key, request] = *asked.http;
   if (!bots::is_external(request.url)) {
-    if (auto answer = cargo.answer(request); !name.empty())
+    if (auto answer = attachments.answer(request); !name.empty())
       asked.outside.push_back({name, std::move(answer)});
     return;
   }

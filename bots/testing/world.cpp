@@ -40,13 +40,13 @@ void person::sends(const bots::any_object& value, const bots::object_type& type)
   sends(bots::name_of(type), as_text(body), bots::content_type_json);
 }
 
-void person::sends_file(std::string_view name, std::string_view content) { node_.send(id_, bot_, node_.cargo.put(name, content), 0); }
+void person::sends_file(std::string_view name, std::string_view content) { node_.send(id_, bot_, node_.attachments.put(name, content), 0); }
 
 std::string person::got_file() {
   const auto came = next("a file");
   if (came.type != "signet.file")
     throw failure{name_ + " expects a file and has got the " + came.type + " " + std::string{came.text()}};
-  return node_.cargo.content_of(came.body);
+  return node_.attachments.content_of(came.body);
 }
 
 void person::connects() { node_.connect(id_, 1); }

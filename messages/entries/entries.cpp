@@ -400,7 +400,7 @@ bytes file_changed_entry(const file_change& what) {
   });
 }
 
-bytes forgetting_entry(const forgetting& what) {
+bytes retention_entry(const retention_command& what) {
   return build(256, [&](auto& entry) {
     const auto or_none = [](const auto& id) { return octets(id.is_zero() ? bytes_view{} : id.view()); };
     auto out = entry.initForgetting();
@@ -414,9 +414,9 @@ bytes forgetting_entry(const forgetting& what) {
     out.setMarkIndex(value(what.mark.index));
     out.setMarkRows(or_none(what.mark.rows));
     out.setMarkContents(or_none(what.mark.contents));
-    auto all = out.initLives(what.what == forgetting::kind::rules ? unsigned{life_fields.size()} : 0U);
+    auto all = out.initLives(what.what == retention_command::kind::rules ? unsigned{ttl_fields.size()} : 0U);
     for (unsigned i = 0; i < all.size(); ++i)
-      all.set(i, what.rules.*life_fields[i].second);
+      all.set(i, what.rules.*ttl_fields[i].second);
   });
 }
 

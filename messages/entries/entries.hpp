@@ -238,7 +238,7 @@ inline constexpr std::uint32_t level_newest = 3;
 bytes level_raised_entry(std::uint32_t level);
 bytes roster_changed_entry(const roster_change& what);
 bytes node_vouched_entry(const node_vouched& what);
-bytes forgetting_entry(const forgetting& what);
+bytes retention_entry(const retention_command& what);
 bytes reader_named_entry(const reader_record& what);
 bytes file_changed_entry(const file_change& what);
 bytes clock_set_entry();

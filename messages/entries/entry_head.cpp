@@ -32,7 +32,7 @@ status set_entry_time(std::span<std::uint8_t> entry, wall_ms time) {
   return {};
 }
 result<wall_ms> entry_time(bytes_view entry) {
-  entry = remains_of(entry) ? bare_entry(entry) : entry;
+  entry = trailer_of(entry) ? bare_entry(entry) : entry;
   if (!has_time(entry))
     return fail(ec::malformed, "not a log entry of one segment");
   std::uint64_t time = 0;

@@ -114,8 +114,8 @@ struct committed_content {
     read_roster_changed, apply_roster_changed, describe_roster_changed)                                                \
   X(node_vouched, NodeVouched, node_vouched, 2, normal, none, always_prune,                                            \
     read_node_vouched, apply_node_vouched, describe_node_vouched)                                                      \
-  X(forgetting, Forgetting, forgetting, 2, normal, none, prune_retention_entry,                                        \
-    read_forgetting, apply_forgetting, describe_forgetting)                                                            \
+  X(forgetting, Forgetting, retention_command, 2, normal, none, prune_retention_entry,                                 \
+    read_retention_command, apply_retention_command, describe_retention_command)                                       \
   X(reader_named, ReaderNamed, reader_record, 2, normal, none, always_prune,                                           \
     read_reader_named, apply_reader_named, describe_reader_named)                                                      \
   X(file_changed, FileChanged, file_change, 2, normal, none, always_prune,                                             \

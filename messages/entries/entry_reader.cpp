@@ -178,13 +178,13 @@ file_change read_file_changed(field_reader& fields, schema::FileChanged::Reader 
   return {static_cast<file_change::kind>(in.getWhat()), {fields.as<permalink>(in.getOwner()), fields.as<digest>(in.getRoot()), in.getSizeBytes()}, in.getLifeS()};
 }
 
-forgetting read_forgetting(field_reader& fields, schema::Forgetting::Reader in) {
-  fields.good = in.getWhat() <= schema::Forgetting::What::BEGINNING && in.getLives().size() <= life_fields.size();
-  forgetting out{static_cast<forgetting::kind>(in.getWhat()), fields.text(in.getNode(), peer::node_name_bytes_max), fields.as_or_none<permalink>(in.getWho()),
+retention_command read_retention_command(field_reader& fields, schema::Forgetting::Reader in) {
+  fields.good = in.getWhat() <= schema::Forgetting::What::BEGINNING && in.getLives().size() <= ttl_fields.size();
+  retention_command out{static_cast<retention_command::kind>(in.getWhat()), fields.text(in.getNode(), peer::node_name_bytes_max), fields.as_or_none<permalink>(in.getWho()),
                  fields.as_or_none<public_key>(in.getDeviceKey()), fields.as_or_none<link>(in.getMessage()), in.getPlace(), wall_ms{in.getUntilMs()}};
   out.mark = {log_index{in.getMarkIndex()}, fields.as_or_none<digest>(in.getMarkRows()), fields.as_or_none<digest>(in.getMarkContents())};
   for (unsigned i = 0; fields.good && i < in.getLives().size(); ++i)
-    out.rules.*life_fields[i].second = in.getLives()[i];
+    out.rules.*ttl_fields[i].second = in.getLives()[i];
   return out;
 }
 
@@ -331,7 +331,7 @@ result<entry_content> read_content(schema::LogEntry::Reader in) {
 } // namespace
 
 result<entry_content> read_entry(bytes_view aligned) {
-  auto left = remains_of(aligned);
+  auto left = trailer_of(aligned);
   auto out = read_outer_aligned<schema::LogEntry>(left ? bare_entry(aligned) : aligned, entry_bytes_max, read_content);
   if (out)
     out->left = std::move(left);

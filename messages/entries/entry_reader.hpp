@@ -22,7 +22,7 @@ struct entry_content {
 #define SIGNET_ROW(kind, Member, Content, ...) , Content
   std::variant<std::monostate SIGNET_ENTRY_KINDS(SIGNET_ROW)> what;
 #undef SIGNET_ROW
-  std::optional<remains> left;  ///< of a husk
+  std::optional<redaction_trailer> left;  ///< of a redacted record
 };
 
 /// `aligned` must stand on a word boundary and outlive what is returned. `too_large`, `malformed`; `wrong_format`: a kind,

@@ -5,7 +5,7 @@
 namespace signet {
 namespace {
 
-constexpr std::size_t remains_head_bytes = 32 + 4 + 4 + 2 + 2, gone_message_bytes = 2 + 4 + 32 + 8,
+constexpr std::size_t trailer_head_bytes = 32 + 4 + 4 + 2 + 2, gone_message_bytes = 2 + 4 + 32 + 8,
                       gone_item_bytes = 2 + 8;
 
 std::uint16_t u16_at(const std::uint8_t* at) { return static_cast<std::uint16_t>(at[0] << 8 | at[1]); }
@@ -26,10 +26,10 @@ bytes place_in_lane(const message_view& message) {
 }
 
 /// Takes parts out of one entry, and notes them.
-struct husker {
+struct entry_redactor {
   const entry_content& entry;
-  husk_parts& parts;
-  remains left;
+  redacted_parts& parts;
+  redaction_trailer left;
   log_index by;
   bool changed = false;
 
@@ -113,14 +113,14 @@ struct husker {
 
 /// A kind with personal data does not compile without an overload above.
 template <personal_data personal, class Content>
-bytes redact(husker& work) {
+bytes redact(entry_redactor& work) {
   if constexpr (personal == personal_data::none)
     return {};
   else
     return work(std::get<Content>(work.entry.what));
 }
 
-bytes redact(husker& work) {
+bytes redact(entry_redactor& work) {
   switch (work.entry.kind) {
 #define SIGNET_ROW(kind, Member, Content, level, priority, personal, ...)                                              \
   case entry_kind::kind: return redact<personal_data::personal, Content>(work);
@@ -139,7 +139,7 @@ std::set<std::uint16_t> numbers_below(std::size_t end) {
 }
 
 /// Everything in the entry that can be redacted.
-husk_parts parts_in(const entry_content& entry) {
+redacted_parts parts_in(const entry_content& entry) {
   const auto batch = batch_of(entry);
   const auto leaves = numbers_below(batch ? batch->size() : 0);
   switch (properties_of(entry.kind).personal) {
@@ -162,17 +162,17 @@ bytes_view bare_entry(bytes_view payload) {
   return payload.first(std::min(payload.size(), 8 + 8 * std::size_t{__builtin_bswap32(read_u32(payload.data() + 4))}));
 }
 
-std::optional<remains> remains_of(bytes_view payload) {
+std::optional<redaction_trailer> trailer_of(bytes_view payload) {
   const auto raw = payload.subspan(bare_entry(payload).size());
-  if (raw.size() < remains_head_bytes)
+  if (raw.size() < trailer_head_bytes)
     return std::nullopt;
   const auto* at = raw.data();
   const std::size_t messages = u16_at(at + 40), items = u16_at(at + 42);
   if (messages + items == 0 ||
-      raw.size() != (remains_head_bytes + messages * gone_message_bytes + items * gone_item_bytes + 7) / 8 * 8)
+      raw.size() != (trailer_head_bytes + messages * gone_message_bytes + items * gone_item_bytes + 7) / 8 * 8)
     return std::nullopt;
-  remains out{*digest::from(raw.first(32)), {}, read_u32(at + 32), read_u32(at + 36)};
-  for (at += remains_head_bytes; out.messages.size() < messages; at += gone_message_bytes) {
+  redaction_trailer out{*digest::from(raw.first(32)), {}, read_u32(at + 32), read_u32(at + 36)};
+  for (at += trailer_head_bytes; out.messages.size() < messages; at += gone_message_bytes) {
     out.messages.push_back({u16_at(at), read_u32(at + 2), *link::from({at + 6, 32})});
     out.by = std::max(out.by, out.leaves[u16_at(at)] = log_index{read_u64(at + 38)});
   }
@@ -181,7 +181,7 @@ std::optional<remains> remains_of(bytes_view payload) {
   return out;
 }
 
-void append(bytes& entry, const remains& what) {
+void append(bytes& entry, const redaction_trailer& what) {
   append(entry, what.hash.view());
   append_u32(entry, what.entry_bytes);
   append_u32(entry, what.batch_bytes);
@@ -200,11 +200,12 @@ void append(bytes& entry, const remains& what) {
   entry.resize((entry.size() + 7) / 8 * 8);
 }
 
-std::optional<bytes> make_husk(bytes_view aligned, const digest& hash, log_index by, husk_parts& parts) {
+std::optional<bytes> redact_entry(bytes_view aligned, const digest& hash, log_index by, redacted_parts& parts) {
   const auto entry = read_entry(aligned);
   if (!entry)
     return std::nullopt;
-  husker work{*entry, parts, entry->left.value_or(remains{hash, by, static_cast<std::uint32_t>(aligned.size())}), by};
+  entry_redactor work{
+      *entry, parts, entry->left.value_or(redaction_trailer{hash, by, static_cast<std::uint32_t>(aligned.size())}), by};
   auto out = redact(work);
   if (!work.changed || !set_entry_time(out, entry->time))
     return std::nullopt;
@@ -214,12 +215,12 @@ std::optional<bytes> make_husk(bytes_view aligned, const digest& hash, log_index
   return out;
 }
 
-bytes barest_husk(bytes_view payload, const digest& hash, log_index as_of) {
+bytes fully_redacted(bytes_view payload, const digest& hash, log_index as_of) {
   const aligned_bytes whole{payload};
   auto parts = parts_in(read_entry(whole.view()).value_or(entry_content{}));
-  auto husk = parts.empty() ? std::nullopt : make_husk(whole.view(), hash, {}, parts);
-  auto out = husk ? std::move(*husk) : to_bytes(payload);
-  if (auto left = remains_of(out)) {
+  auto redacted = parts.empty() ? std::nullopt : redact_entry(whole.view(), hash, {}, parts);
+  auto out = redacted ? std::move(*redacted) : to_bytes(payload);
+  if (auto left = trailer_of(out)) {
     for (auto* gone : {&left->leaves, &left->items})
       for (auto& [part, by] : *gone)
         by = by > as_of ? log_index{} : by;

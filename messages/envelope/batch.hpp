@@ -144,7 +144,7 @@ public:
   const public_key& signer() const { return signer_; }
   const signature& proof() const { return proof_; }
   bytes_view body(std::uint32_t leaf) const { return bodies_[leaf]; }
-  /// Of a husk: the bodies of these hold only their place in the lane. Before anything else is asked. False: it has no such leaves.
+  /// Of a redacted record: the bodies of these hold only their place in the lane. Before anything else is asked. False: it has no such leaves.
   bool note_gone(std::span<const gone_message> all);
   bool is_gone(std::uint32_t leaf) const { return !gone_.empty() && gone_[leaf]; }
   /// Of the body as it was signed.

@@ -26,7 +26,7 @@ enum class label : std::uint8_t {
   state,         ///< hash: state of the views
   tree_head,     ///< signature of a sealing key over cluster id · size · root · time
   backup,        ///< hash: parts and manifest of a backup
-  beginning,     ///< hash: the rows with which a log begins
+  base_snapshot,     ///< hash: the rows with which a log begins
   actor,         ///< hash: the name of an actor
   admin,         ///< reserved
   derived_key,   ///< hash: seed of a key, over a cluster's secret · what the key is for
@@ -69,7 +69,7 @@ inline constexpr std::array label_table{
   label_row{label::state, "signet/v1/state\0"sv},
   label_row{label::tree_head, "signet/v1/tree-head\0"sv},
   label_row{label::backup, "signet/v1/backup\0"sv},
-  label_row{label::beginning, "signet/v1/beginning\0"sv},
+  label_row{label::base_snapshot, "signet/v1/beginning\0"sv},
   label_row{label::actor, "signet/v1/actor\0"sv},
   label_row{label::admin, "signet/v1/admin\0"sv},
   label_row{label::derived_key, "signet/v1/derived-key\0"sv},

@@ -21,7 +21,7 @@
 //   conf_change_before, _after  the leader appends a configuration
 //   before_vote_allowed         a member that has caught up is about to get its vote
 // While the beginning of the log moves, and a new node takes it (storage/snapshot):
-//   records_folded, beginning_moved        in the open transaction
+//   records_folded, beginning_moved          in the open transaction
 //   cut_surveyed, folded_deleted           the others are about to be told; records go, in the open transaction
 //   arrival_copied, arrival_compared       a piece is durable; the last one is, and the digests are right
 //   swap_before_rename, swap_renamed       of each of the two files of a store; both have their names, unsynced

@@ -12,20 +12,20 @@
 //   TRUNC_COMMITTED   a conflict in the log truncates down to the commit index
 //   SHIP_OVER_NEWER   a range of the log that comes in replaces what stands behind it, too
 //   KEYS_STAY         the key of a row that has gone is not destroyed
-//   REMAINS_DIFFER    a husk holds something that only this node knows
+//   REMAINS_DIFFER    a redacted record holds something that only this node knows
 //   RESENT_STAYS      a message that is sent again keeps its contents in the log
-//   FOLD_UNREAD       a record is folded although it holds contents
-//   FOLD_BY_SIGHT     a record is folded because this node has it as a husk
+//   FOLD_UNREAD       a record is pruned although it holds contents
+//   FOLD_BY_SIGHT     a record is pruned because this node has it as a redacted record
 //   PIN_IGNORED       an invocation that has called or acted outside continues on the newest release
 //   LETTER_FORGETS    a dead letter loses its journal
 //   DEADLINE_ABANDONS a deadline stops a callee that has begun
 //   PRUNED_UNPROVEN   any message under a pruned lane number counts as a duplicate
-//   EARLIER_LOST      a row's value at the beginning gives way to that at the next cut
-//   DELETE_EARLY      folded records are deleted at the cut, before it is the beginning
-//   BEGIN_UNASKED     the beginning moves without a member that is away
-//   CONTENTS_UNASKED  the beginning moves although members held other contents
-//   SEND_FOLDED       consensus is given entries from before the beginning
-//   BEGINNING_OF_ONE  a new node takes the beginning that one voter tells
+//   EARLIER_LOST      a row's value at the snapshot gives way to that at the next cut
+//   DELETE_EARLY      pruned records are deleted at the cut, before it is the snapshot
+//   BEGIN_UNASKED     the snapshot moves without a member that is away
+//   CONTENTS_UNASKED  the snapshot moves although members held other contents
+//   SEND_FOLDED       consensus is given entries from before the snapshot
+//   BEGINNING_OF_ONE  a new node takes the snapshot that one voter tells
 //   ROWS_UNCHECKED    a new node does not compare what has come with the digests
 //   APPLY_NONDET      apply reads a clock
 //   DEDUP_FORGET      the first batch that a process applies leaves no lane heads

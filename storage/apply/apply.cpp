@@ -165,9 +165,9 @@ void apply_member_ordered(applying& at, const member_ordered& what, entry_result
 void apply_level_raised(applying& at, const level_content& what, entry_result& out) {
   out.code = raise_level(at.txn, what.level);
   if (at.level == level_first && what.level > level_first) { // operators get one round's time to set their rules
-    folding_row first;
+    pruning_row first;
     first.began = at.now;
-    put_folding(at.txn, first);
+    put_pruning(at.txn, first);
   }
   if (at.level < level_of_journals && what.level >= level_of_journals)
     pin_waiting_calls(at.txn);
@@ -197,7 +197,7 @@ void applying::note(security_kind kind, bytes_view subject, bytes_view object, s
 struct applier::state {
   state_fold fold;
   batch_plan batches;
-  husk_listener on_husk;
+  redaction_listener on_redaction;
   digest state_hash; ///< after the newest entry
 
   /// Last of all, not part of the hash that it holds.
@@ -255,7 +255,7 @@ entry_result applier::apply(write_txn& txn, log_index index, bytes_view entry, c
               verified,
               content ? *content : unreadable,
               find_level(txn),
-              state_->on_husk,
+              state_->on_redaction,
               state_->fold.earlier};
   {
     observed while_applying{txn, state_->fold, at.level};
@@ -283,7 +283,7 @@ void applier::pass(write_txn& txn, log_index index) {
   state_->write_applied(txn, index, before.last_time, before.state_hash, {}, state::is_known(before));
 }
 
-void applier::listen(husk_listener to) { state_->on_husk = std::move(to); }
+void applier::listen(redaction_listener to) { state_->on_redaction = std::move(to); }
 
 const digest& applier::state_hash() const { return state_->state_hash; }
 

@@ -47,7 +47,7 @@ public:
   /// the entry, changes nothing but the time that it takes, and may be null.
   entry_result apply(write_txn& txn, log_index index, bytes_view entry, const verified_batch* verified = nullptr);
 
-  void listen(husk_listener to);
+  void listen(redaction_listener to);
   /// Passes an entry that is no command (barrier, change of members): only applied index and state hash move.
   void pass(write_txn& txn, log_index index);
 

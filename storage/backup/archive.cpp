@@ -20,9 +20,9 @@ void add_subtree(bytes& out, unsigned level, const digest& root) {
 void add_record(bytes& out, const read_txn& txn, log_index index, bool contents) {
   const auto sealed = find_sealed_batch(txn, index);
   auto record = get<table::log>(txn, {index}).value();
-  bytes husk;
+  bytes redacted;
   if (!contents && record.type == 1)
-    record.payload = husk = barest_husk(record.payload, record_hash(index, record), log_index{UINT64_MAX});
+    record.payload = redacted = fully_redacted(record.payload, record_hash(index, record), log_index{UINT64_MAX});
   out.push_back(static_cast<std::uint8_t>(archived::record));
   append_to_log_part(out, record);
   append_field(out, sealed ? encode(sealed->accepted) : bytes{});
@@ -108,7 +108,7 @@ private:
 bytes earlier_leaves(const read_txn& txn, std::uint64_t& size, const digest& root) {
   stored_tree tree;
   if (!has_root(txn, size))
-    size = value(find_folded(txn, log_index{size})->last);
+    size = value(find_pruned(txn, log_index{size})->last);
   else if (size > value(read_applied(txn).index) || (size != 0 && tree.root(txn, size) != root))
     throw storage_failure(ec::version_conflict, "this log does not go on from the newest file there: it is behind, or "
                                                 "was restored; wait, or name another directory");
@@ -122,16 +122,16 @@ bytes earlier_leaves(const read_txn& txn, std::uint64_t& size, const digest& roo
 void add_leaves(bytes& out, const read_txn& txn, std::uint64_t& size, std::uint64_t end, bool contents) {
   for (constexpr std::size_t part_bytes = 4U << 20; size < end && out.size() < part_bytes; txn.forget_rows()) {
     const log_index index{++size};
-    const auto folded = find_folded(txn, index);
-    if (!folded) {
+    const auto pruned = find_pruned(txn, index);
+    if (!pruned) {
       add_record(out, txn, index, contents);
       continue;
     }
-    size = value(folded->last);
-    if (folded->first() != index || size > end)
+    size = value(pruned->last);
+    if (pruned->first() != index || size > end)
       throw storage_failure(ec::overloaded,
                             "records were folded while they were read; type it again, and archive earlier");
-    add_subtree(out, folded->root.level, folded->root.hash);
+    add_subtree(out, pruned->root.level, pruned->root.hash);
   }
 }
 
@@ -144,7 +144,7 @@ result<archive_summary> write_archive(const backup_options& options, log_index a
   auto manifest = store.and_then([&](const auto& opened) { return begin_manifest(opened->read(), options); });
   if (!manifest)
     return tl::make_unexpected(manifest.error());
-  (*store)->hold_beginning();
+  (*store)->hold_snapshot();
   auto size = value(after);
   auto part = earlier_leaves((*store)->read(), size, root);
   const auto head = find_tree_head((*store)->read()).value_or(tree_head{});
@@ -171,7 +171,7 @@ result<archive_summary> write_archive(const backup_options& options, log_index a
   }
   manifest->index = manifest->applied = log_index{head.size};
   manifest->head = head.root;
-  manifest->beginning = {};
+  manifest->base_snapshot = {};
   return out->finish(*manifest).map([&] { return check.found; });
 } catch (const storage_failure& failure) {
   return tl::make_unexpected(failure.why());

@@ -4,7 +4,7 @@
 // the root of a subtree.
 //
 // It has the frame of a backup (backup_archive.hpp), with parts of the kind `tree`:
-//   subtree   0 ‖ level u8 ‖ root 32                                  of earlier files, or folded before it was
+//   subtree   0 ‖ level u8 ‖ root 32                                  of earlier files, or pruned before it was
 //                                                                     archived
 //   record    1 ‖ size u32 ‖ value of table log ‖ size u16 ‖ leaves that were accepted, if it has a batch
 //   head      2 ‖ size u16 ‖ row of table tree_heads                  last. `index` and `head` of the manifest are its
@@ -20,7 +20,7 @@ struct archive_summary {
   tree_head head;
 };
 
-/// Records behind `after`. Without `contents` they stand as their barest husks. If nothing new is sealed, no file is
+/// Records behind `after`. Without `contents` they are fully redacted. If nothing new is sealed, no file is
 /// made. version_conflict: the log does not go on from `root`, that of the first `after` records. Else as take_backup.
 result<archive_summary> write_archive(const backup_options& options, log_index after, const digest& root,
                                       bool contents);

@@ -34,21 +34,21 @@ bool runs(const fs::path& data) {
 
 /// A stopped node may hold the entry that names the next beginning without having applied it. Replaying it needs that
 /// beginning as it was surveyed.
-beginning_mark beginning_until(const read_txn& txn, log_index end) {
-  const auto round = read_folding(txn);
+snapshot_mark snapshot_until(const read_txn& txn, log_index end) {
+  const auto round = read_pruning(txn);
   for (auto index = next(read_applied(txn).index); round.waits() && index <= end; index = next(index)) {
     const auto record = read_past(txn, index);
-    if (const auto* said = std::get_if<forgetting>(&record.entry.what); said && said->mark.index == round.cut)
-      return said->what == forgetting::kind::beginning ? said->mark : read_beginning(txn);
+    if (const auto* said = std::get_if<retention_command>(&record.entry.what); said && said->mark.index == round.cut)
+      return said->what == retention_command::kind::base_snapshot ? said->mark : read_snapshot_mark(txn);
   }
-  return read_beginning(txn);
+  return read_snapshot_mark(txn);
 }
 
 /// The node had agreed to it before it was asked to wait.
-struct beginning_moved {};
+struct snapshot_advanced {};
 
 log_index let_go_by(const log_record& record) {
-  return record.type == 1 ? remains_of(record.payload).value_or(remains{}).by : log_index{};
+  return record.type == 1 ? trailer_of(record.payload).value_or(redaction_trailer{}).by : log_index{};
 }
 
 /// Records from `behind` on, as many as fit; `behind` moves on, and `needed` to the newest entry that has let go of any
@@ -73,7 +73,7 @@ bytes read_part(const read_txn& txn, event_log::head& behind, log_index end, log
 class backup_run {
 public:
   backup_run(const environment& store, const backup_options& options)
-      : store_{store}, options_{options}, stood_{read_beginning(store.read())} {}
+      : store_{store}, options_{options}, stood_{read_snapshot_mark(store.read())} {}
 
   result<backup_manifest> write() {
     if (auto begun = reach_the_end(); !begun)
@@ -81,7 +81,7 @@ public:
     auto out = backup_writer::create(options_.file, options_.locked_with);
     if (!out)
       return tl::make_unexpected(out.error());
-    return write_beginning(*out)
+    return write_snapshot(*out)
         .and_then([&] { return write_log(*out); })
         .and_then([&] { return options_.with_files ? write_files(*out) : status{}; })
         .and_then([&] {
@@ -94,8 +94,8 @@ public:
 private:
   read_txn read() const {
     auto txn = store_.read();
-    if (read_beginning(txn) != stood_)
-      throw beginning_moved{};
+    if (read_snapshot_mark(txn) != stood_)
+      throw snapshot_advanced{};
     return txn;
   }
 
@@ -105,12 +105,12 @@ private:
     auto now = begin_manifest(txn, options_);
     if (!now)
       return tl::make_unexpected(now.error());
-    if (value(manifest_.index) != 0 && now->beginning != manifest_.beginning)
-      throw beginning_moved{};
+    if (value(manifest_.index) != 0 && now->base_snapshot != manifest_.base_snapshot)
+      throw snapshot_advanced{};
     manifest_ = std::move(*now);
     if (options_.with_files)
       files_ = files_of_backup(txn, manifest_.index);
-    if (manifest_.index < needed_ || read_folding(txn).beginning.index < stood_.index || lacks_contents(txn))
+    if (manifest_.index < needed_ || read_pruning(txn).base_snapshot.index < stood_.index || lacks_contents(txn))
       return fail(ec::overloaded,
                   "this node has not caught up with its cluster; wait, or take the backup on another one");
     return {};
@@ -126,17 +126,17 @@ private:
     return added;
   }
 
-  status write_beginning(backup_writer& out) {
-    beginning_mark found{manifest_.beginning.index};
+  status write_snapshot(backup_writer& out) {
+    snapshot_mark found{manifest_.base_snapshot.index};
     if (value(found.index) == 0)
       return {};
-    piece part;
+    snapshot_chunk part;
     log_index done{};
     do {
-      part = read_piece(read(), found.index, part.next, part_payload_bytes);
-      if (!survey(found, part.rows))
+      part = read_chunk(read(), found.index, part.next, part_payload_bytes);
+      if (!add_to_digest(found, part.rows))
         break;
-      each_piece_row(part.rows, [&](const piece_row& one) {
+      each_chunk_row(part.rows, [&](const chunk_row& one) {
         if (one.where.slot != table::log::ref.slot)
           return false;
         done = decode_key<table::log>(one.what).index;
@@ -146,7 +146,7 @@ private:
       if (auto added = add(out, backup_part_kind::rows, part.rows, done); !added)
         return added;
     } while (!part.next.empty());
-    if (found != manifest_.beginning)
+    if (found != manifest_.base_snapshot)
       throw storage_failure(ec::corrupt, "the rows with which the log begins do not have the digest that it names");
     return reach_the_end();
   }
@@ -181,7 +181,7 @@ private:
   status write_log(backup_writer& out) {
     auto& behind = written_;
     if (const auto first =
-            value(behind.index) == 0 ? event_log::find_linked(read(), manifest_.beginning.index) : std::nullopt)
+            value(behind.index) == 0 ? event_log::find_linked(read(), manifest_.base_snapshot.index) : std::nullopt)
       behind = {first->index, first->record.term, first->hash};
     status good;
     while (good && behind.index < manifest_.index) {
@@ -197,7 +197,7 @@ private:
 
   const environment& store_;
   const backup_options& options_;
-  const beginning_mark stood_;
+  const snapshot_mark stood_;
   backup_manifest manifest_;
   log_index needed_{};
   event_log::head written_;
@@ -233,7 +233,7 @@ result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options
   out.term = last->record.term;
   out.applied = applied.index;
   out.state_hash = applied.state_hash;
-  out.beginning = beginning_until(txn, end);
+  out.base_snapshot = snapshot_until(txn, end);
   return out;
 }
 
@@ -246,11 +246,11 @@ result<backup_manifest> take_backup(const backup_options& options) {
                                  all_tables());
   if (!store)
     return tl::make_unexpected(store.error());
-  (*store)->hold_beginning();
+  (*store)->hold_snapshot();
   for (;;) {
     try {
       return backup_run{**store, options}.write();
-    } catch (const beginning_moved&) {
+    } catch (const snapshot_advanced&) {
       continue;
     } catch (const storage_failure& failure) {
       return fail(failure.code(),

@@ -65,9 +65,9 @@ backup_manifest manifest_of(const ordered_json& from) {
   out.term = term{number(from, "term")};
   read(from, "state_hash", out.state_hash);
   if (from.contains("beginning")) {
-    out.beginning.index = log_index{number(from, "beginning", value(out.applied))};
-    read(from, "beginning_rows", out.beginning.rows);
-    read(from, "beginning_contents", out.beginning.contents);
+    out.base_snapshot.index = log_index{number(from, "beginning", value(out.applied))};
+    read(from, "beginning_rows", out.base_snapshot.rows);
+    read(from, "beginning_contents", out.base_snapshot.contents);
   }
   if (from.contains("lock"))
     out.lock = text(from, "lock");
@@ -123,8 +123,8 @@ std::string to_text(const backup_manifest& what) {
            {"time_ms", value(what.time)},    {"index", value(what.index)},         {"head", what.head.hex()},
            {"term", value(what.term)},       {"applied", value(what.applied)},     {"state_hash", what.state_hash.hex()},
            {"parts", ordered_json::array()}};
-  if (what.beginning != beginning_mark{})
-    out.update({{"beginning", value(what.beginning.index)}, {"beginning_rows", what.beginning.rows.hex()}, {"beginning_contents", what.beginning.contents.hex()}});
+  if (what.base_snapshot != snapshot_mark{})
+    out.update({{"beginning", value(what.base_snapshot.index)}, {"beginning_rows", what.base_snapshot.rows.hex()}, {"beginning_contents", what.base_snapshot.contents.hex()}});
   if (what.files_missing > 0)
     out["files_missing"] = what.files_missing;
   if (what.encrypted_store)

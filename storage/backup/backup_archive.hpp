@@ -1,15 +1,15 @@
 #pragma once
 // BACKUP ARCHIVE: the event log up to one index in one file, and what it takes to know that it is whole.
 //
-// The log and its beginning are all there is to keep: views are computed from them. Records never change, so they can be read from a running node a
+// The log and its snapshot are all there is to keep: views are computed from them. Records never change, so they can be read from a running node a
 // few MiB at a time, and all of them together are the state at one index.
 //
 // Grammar (integers big-endian; hash: BLAKE2b-256, label "backup"):
 //   archive  = version ‖ parts ‖ manifest ‖ size of the manifest u32 ‖ hash of the manifest 32
 //   version  = "signet-backup-1\n": in the clear | "signet-backup-2\n": locked
 //   part     = as many bytes as the manifest says of it, and of the hash that it says
-//   log      = records { size u32 ‖ value }: the values of table log (storage/log/event_log.hpp), from behind the beginning on, over all parts
-//   rows     = of the beginning (storage/snapshot/chunks.hpp), before the log
+//   log      = records { size u32 ‖ value }: the values of table log (storage/log/event_log.hpp), from behind the snapshot on, over all parts
+//   rows     = of the snapshot (storage/snapshot/chunks.hpp), before the log
 //   tree     = only in files of `signet archive`, which hold nothing else: archive.hpp
 //   files    = behind the log: file_upkeep.hpp
 //   keys     = secrets of the node (storage/setup/kept_keys.hpp); only in a locked archive
@@ -52,7 +52,7 @@ struct backup_manifest {
   log_index applied{};          ///< what the node had applied: `index`, or less if it was stopped with entries behind
   digest state_hash;            ///< of its views then
   raft::configuration members;  ///< likewise
-  beginning_mark beginning;     ///< of the log; none in an archive
+  snapshot_mark base_snapshot;     ///< of the log; none in an archive
   bool encrypted_store = false; ///< whether the node's own disk was encrypted
   std::uint64_t files_missing = 0;  ///< that it should hold, and its node did not have
   std::string lock;             ///< of the key of the parts; empty: they are in the clear

@@ -26,27 +26,27 @@ void each_kept_record(const environment& store, log_index end,
 }
 
 /// An entry may have been refused: an unsend, because the recipient acknowledged the message in between.
-bool took_effect(const read_txn& txn, const forgetting& what) {
-  if (what.what == forgetting::kind::person)
+bool took_effect(const read_txn& txn, const retention_command& what) {
+  if (what.what == retention_command::kind::person)
     return is_erased(txn, what.who);
-  if (what.what == forgetting::kind::inbox)
+  if (what.what == retention_command::kind::inbox)
     return inbox_position{what.place} <= inbox_gone(txn, what.who);
   if (has_tombstone(txn, what.message))
     return true;
-  const auto wish = settle_wish(txn, what);
-  if (wish)
-    return !*wish;
-  if (wish.error() != ec::acknowledged)
+  const auto command = resolve_erasure(txn, what);
+  if (command)
+    return !*command;
+  if (command.error() != ec::acknowledged)
     return false;
   const auto record = read_past(txn, log_index{what.place});
   return record.entry.left && std::ranges::count(record.entry.left->messages, what.message, &gone_message::link) > 0;
 }
 
-std::optional<erasure::kind> erasure_kind_of(forgetting::kind what) {
+std::optional<erasure::kind> erasure_kind_of(retention_command::kind what) {
   switch (what) {
-    case forgetting::kind::person: return erasure::kind::person;
-    case forgetting::kind::inbox: return erasure::kind::inbox;
-    case forgetting::kind::message: return erasure::kind::message;
+    case retention_command::kind::person: return erasure::kind::person;
+    case retention_command::kind::inbox: return erasure::kind::inbox;
+    case retention_command::kind::message: return erasure::kind::message;
     default: return std::nullopt;
   }
 }
@@ -76,9 +76,9 @@ erasure erasure_in(const nlohmann::json& from) {
 
 erasure_list export_erasures(const environment& store) {
   const auto applied = read_applied(store.read());
-  const auto backups_ms = std::uint64_t{read_lives(store.read()).rules.backups} * 1'000;
+  const auto backups_ms = std::uint64_t{read_retention(store.read()).rules.backups} * 1'000;
   erasure_list out{find_cluster(store.read()).value_or(cluster_id{}), {}, applied.last_time};
-  if (backups_ms != 0 && has_folded(store.read()))
+  if (backups_ms != 0 && has_pruned(store.read()))
     out.since = wall_ms{value(out.time) - std::min(value(out.time), backups_ms)};
   std::set<permalink> people;
   const auto add = [&](const erasure& each) {
@@ -88,7 +88,7 @@ erasure_list export_erasures(const environment& store) {
   each_kept_record(store, applied.index, [&](const read_txn& txn, const past_record& record) {
     if (const auto* restored = std::get_if<std::vector<erasure>>(&record.entry.what))
       std::ranges::for_each(*restored, add);
-    const auto* said = std::get_if<forgetting>(&record.entry.what);
+    const auto* said = std::get_if<retention_command>(&record.entry.what);
     if (const auto kind = said ? erasure_kind_of(said->what) : std::nullopt; kind && took_effect(txn, *said))
       add({*kind, said->who, said->message, said->place, record.entry.time});
   });

@@ -9,13 +9,13 @@ namespace {
 
 constexpr std::size_t files_part_bytes = 4 << 20, file_row_bytes = 89;
 
-struct packed_piece {
+struct packed_chunk {
   file_name name;
   std::uint32_t first = 0;
   bytes_view blocks;
 };
 
-status each_packed_piece(const backup_reader& from, const std::function<status(const packed_piece&)>& visit) {
+status each_packed_chunk(const backup_reader& from, const std::function<status(const packed_chunk&)>& visit) {
   constexpr std::size_t head_bytes = 4 + file_row_bytes + 4;
   for (std::size_t number = 0; number < from.manifest().parts.size(); ++number) {
     const auto part = from.manifest().parts[number].kind == backup_part_kind::files ? from.read(number) : bytes{};
@@ -26,7 +26,7 @@ status each_packed_piece(const backup_reader& from, const std::function<status(c
       const auto row = fits ? file_row::decode(rest.subspan(4, file_row_bytes)) : std::nullopt;
       if (!row)
         return fail(ec::corrupt, "part " + std::to_string(number + 1) + " of the backup holds no files");
-      const packed_piece piece{row->name, read_u32(&rest[head_bytes - 4]),
+      const packed_chunk piece{row->name, read_u32(&rest[head_bytes - 4]),
                                rest.subspan(head_bytes, read_u32(rest.data()))};
       if (auto taken = visit(piece); !taken)
         return taken;
@@ -88,7 +88,7 @@ result<std::vector<file_row>> restore_files(const backup_reader& from, const env
     return true;
   });
   std::optional<stored_file> file;
-  const auto written = each_packed_piece(from, [&](const packed_piece& piece) -> status {
+  const auto written = each_packed_chunk(from, [&](const packed_chunk& piece) -> status {
     if (!file || file->name() != piece.name) {
       const auto row = find_file(restored.read(), piece.name.id());
       if (!row)

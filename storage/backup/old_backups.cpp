@@ -4,11 +4,11 @@
 
 namespace signet::storage {
 
-result<std::uint32_t> read_backup_life_s(const std::filesystem::path& data,
-                                         std::shared_ptr<const data_key> encrypted_by) {
+result<std::uint32_t> read_backup_ttl_s(const std::filesystem::path& data,
+                                        std::shared_ptr<const data_key> encrypted_by) {
   return environment::open({.directory = data, .read_only = true, .encrypted_by = std::move(encrypted_by)},
                            all_tables())
-      .map([](const auto& store) { return read_lives(store->read()).rules.backups; });
+      .map([](const auto& store) { return read_retention(store->read()).rules.backups; });
 }
 
 result<std::vector<std::string>> delete_backups_before(const std::filesystem::path& directory,

@@ -6,8 +6,8 @@
 namespace signet::storage {
 
 /// As the store in `data` has it; 0: for ever.
-result<std::uint32_t> read_backup_life_s(const std::filesystem::path& data,
-                                         std::shared_ptr<const data_key> encrypted_by);
+result<std::uint32_t> read_backup_ttl_s(const std::filesystem::path& data,
+                                        std::shared_ptr<const data_key> encrypted_by);
 /// Deletes the files signet-*.backup of this cluster in `directory` that were taken before `time`, and names them.
 result<std::vector<std::string>> delete_backups_before(const std::filesystem::path& directory,
                                                        const cluster_id& cluster, wall_ms time);

@@ -142,7 +142,7 @@ result<std::uint64_t> restoration::replay(environment& into) {
   };
   bool begun = false;
   const auto take = [&](log_replay& store, const log_record& record) {
-    if (!std::exchange(begun, true) && !store.begin(manifest.beginning))
+    if (!std::exchange(begun, true) && !store.begin(manifest.base_snapshot))
       refuse(head.index, "is not the beginning that the manifest names");
     check(next(head.index), record);
     store.take(head.index, record);
@@ -151,8 +151,8 @@ result<std::uint64_t> restoration::replay(environment& into) {
     return true;
   };
 
-  log_replay store{into, [&](const husk_doubt& doubt) {
-    if (doubt.what != husk_doubt::kind::still_there)  // that was copied before it went, and goes now
+  log_replay store{into, [&](const redaction_problem& doubt) {
+    if (doubt.what != redaction_problem::kind::still_there)  // that was copied before it went, and goes now
       throw storage_failure(ec::corrupt, "log record " + to_string(doubt.index) + " " + doubt.text());
   }};
   for (std::size_t part = 0; part < manifest.parts.size(); ++part) {
@@ -162,7 +162,7 @@ result<std::uint64_t> restoration::replay(environment& into) {
     const auto content = from_->read(part);
     if (!content)
       return tl::make_unexpected(content.error());
-    if (kind == backup_part_kind::rows ? begun || !store.load(manifest.beginning.index, *content, check)
+    if (kind == backup_part_kind::rows ? begun || !store.load(manifest.base_snapshot.index, *content, check)
                                        : !read_log_part(*content, [&](const log_record& record) { return take(store, record); }))
       return fail(ec::corrupt, "behind log record " + to_string(head.index) + " stands none");
     if (options_.progress)
@@ -175,7 +175,7 @@ result<std::uint64_t> restoration::replay(environment& into) {
     return fail(ec::corrupt, "the log ends at " + to_string(head.index) + ":" + head.hash.hex() + " in term " + to_string(head.term) +
                                ", and the manifest says " + to_string(manifest.index) + ":" + manifest.head.hex() + " in term " +
                                to_string(manifest.term));
-  if (!begun || read_folding(txn).beginning != manifest.beginning)
+  if (!begun || read_pruning(txn).base_snapshot != manifest.base_snapshot)
     return fail(ec::corrupt, "the log names another beginning than the manifest");
   if (!heads.empty())
     return fail(ec::corrupt, "the head " + to_string(heads.front().index) + ":" + heads.front().hash.hex() +

@@ -47,10 +47,10 @@ void replicator::state::tell_vitals(steady_ms now, replicator_turn& out) {
   if (store->joining() || options.reads < 2)
     return;
   const peer::vitals here{value(machine_clock) != 0 ? machine_clock : wall, store->room(), wall,
-                          store->beginning().standing, store->beginning().surveyed};
+                          store->base_snapshot().standing, store->base_snapshot().digested};
   // The leader must know of a disk that is full before the next second.
   if (vitals_told && *vitals_told + tell_vitals_every_ms > now && here.room == told_vitals.room &&
-      here.surveyed == told_vitals.surveyed)
+      here.digested == told_vitals.digested)
     return;
   vitals_told = now;
   told_vitals = here;

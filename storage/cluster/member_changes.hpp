@@ -38,7 +38,7 @@ struct candidate {
   bool joining = false;        ///< it has a blank store…
   peer::store_id store;        ///< …of this name
   raft::server_id speaks_as{};  ///< the id under which it has told its position
-  std::uint64_t arrived_bytes = 0;  ///< of the beginning
+  std::uint64_t arrived_bytes = 0;  ///< of the snapshot
 };
 
 /// A change that the files must allow: see storage/files/census.hpp.

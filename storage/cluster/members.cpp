@@ -28,9 +28,9 @@ member_changes::leader_view replicator::state::leader_view(steady_ms now) {
           [this, now](const raft::configuration& next) { return store->change_members(next, now); },
           [this, now](raft::server_id learner) { return store->catch_up(learner, now); },
           [this](const std::string& node, peer::member_assigned what) {
-            if (store->applied() < store->consensus().members_index())  // the beginning may be about to move
+            if (store->applied() < store->consensus().members_index())  // the snapshot may be about to move
               return;
-            what.beginning = store->beginning().standing;
+            what.base_snapshot = store->base_snapshot().standing;
             for (const auto& member : store->consensus().members())
               if (member.role == raft::member_role::voter)
                 what.voters.push_back(member.address);

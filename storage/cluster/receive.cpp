@@ -31,7 +31,7 @@ void replicator::state::take(const std::string& from, peer::frame& what, steady_
                    [&](peer::vitals& said) {
                      known[from].vitals = said;
                      known[from].vitals_at = now;
-                     memory.note_committed(from, what.from, said.surveyed.index, wall);
+                     memory.note_committed(from, what.from, said.digested.index, wall);
                    },
                    [&](peer::rolled_back& said) { take_reminder(from, said); },
                    [&](peer::proposals& said) { take_proposals(from, said, out); },
@@ -41,8 +41,8 @@ void replicator::state::take(const std::string& from, peer::frame& what, steady_
                    },
                    [&](peer::member_removed& said) { take_removal(from, said, out); },
                    [&](peer::member_assigned& said) { take_assignment(from, said, now, out); },
-                   [&](peer::piece_asked& said) { give_piece(from, said, out); },
-                   [&](peer::piece_given& said) { take_piece(from, said, now, out); },
+                   [&](peer::chunk_requested& said) { give_chunk(from, said, out); },
+                   [&](peer::chunk_sent& said) { take_chunk(from, said, now, out); },
                    [&](auto& said) { out.requests.push_back({from, std::move(said)}); }},
              what.body);
 }

@@ -144,11 +144,11 @@ void replicator::state::tell_proposers(turn_result& done, steady_ms now, replica
   const auto is_level = [this](const auto& each) { return each.ticket == level_ticket; };
   if (level_proposed != 0 && (std::ranges::any_of(done.appended, is_level) || std::ranges::any_of(done.answers, is_level)))
     level_proposed = 0;
-  const auto is_beginning = [this](const auto& each) { return each.ticket == beginning_ticket; };
-  if (std::ranges::any_of(done.answers, is_beginning))  // refused, if the cut still waits
+  const auto is_snapshot = [this](const auto& each) { return each.ticket == snapshot_ticket; };
+  if (std::ranges::any_of(done.answers, is_snapshot))  // refused, if the cut still waits
     settled_cut = {};
-  if (value(settled_cut) == 0 || std::ranges::any_of(done.appended, is_beginning))
-    beginning_ticket.reset();
+  if (value(settled_cut) == 0 || std::ranges::any_of(done.appended, is_snapshot))
+    snapshot_ticket.reset();
   std::map<std::string, peer::proposals_answered> told;
   for (const auto& each : done.appended)
     if (auto found = foreigners.find(static_cast<std::uint64_t>(each.ticket)); found != foreigners.end()) {
@@ -262,9 +262,9 @@ replicator_turn replicator::turn(steady_ms now, wall_ms wall, const early_frames
   if (!s.store->joining()) {
     s.weigh_room(now, out);
     s.dispatch(now, out);
-    if (!s.beginning_ticket)
+    if (!s.snapshot_ticket)
       s.change_members(now, out);
-    s.move_beginning(now, out);
+    s.advance_snapshot(now, out);
     s.raise_level(out);
     s.tell_vitals(now, out);
   }
@@ -370,8 +370,8 @@ cluster_picture replicator::cluster() const {
   out.leader = s.leader_name().value_or("");
   out.members_index = core.members_index();
   out.level = s.store->level();
-  out.begins = s.store->beginning();
-  out.holders = s.who_holds_beginning();
+  out.begins = s.store->base_snapshot();
+  out.holders = s.who_holds_snapshot();
   for (const auto& [node, each] : s.store->orders())
     out.orders.push_back(each.order);
   for (const auto& member : core.members()) {

@@ -99,8 +99,8 @@ struct voters_clocks {
 
 std::string_view name(peer::room x);
 /// A member for which the beginning of the log waits.
-struct beginning_holder {
-  enum class reason : std::uint8_t { away, surveys, other_rows, other_contents };
+struct snapshot_holder {
+  enum class reason : std::uint8_t { away, digests_found, other_rows, other_contents };
   std::string node;
   reason why{};
 };
@@ -113,8 +113,8 @@ struct cluster_picture {
   std::vector<member_picture> members;
   std::uint32_t level = level_first;         ///< of the log: see storage/views/level.hpp
   std::vector<std::string> waiting_to_join;  ///< linked nodes with a blank store
-  beginnings begins;
-  std::vector<beginning_holder> holders;
+  snapshots begins;
+  std::vector<snapshot_holder> holders;
   std::vector<member_order> orders;          ///< that stand in the log and are not done
   std::optional<member_changes::picture> change;  ///< leader only: what is under way
 };

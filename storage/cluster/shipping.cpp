@@ -44,7 +44,7 @@ void replicator::state::begin_shipment(const std::string& node, signet::term at,
   // is about to hear: only what was applied up to its own term must stand in this log.
   if (at > store->consensus().current_term())
     return;
-  if (constexpr int overtaken_max = 50; where.applied < store->beginning().standing.index) {
+  if (constexpr int overtaken_max = 50; where.applied < store->base_snapshot().standing.index) {
     if (++found->second.told_too_little == overtaken_max)
       alarm(out, "node " + node + " stands before the beginning of the log: its disk was put back. Next: signet recover --config FILE --name " + node);
     return;
@@ -82,7 +82,7 @@ void replicator::state::ship(steady_ms now, replicator_turn& out) {
       next = shipments.erase(next);
       continue;
     }
-    if (each.shipper && each.shipper->matched() < store->beginning().standing.index)
+    if (each.shipper && each.shipper->matched() < store->base_snapshot().standing.index)
       each.shipper.reset();
     if (!each.shipper) {
       if (value(each.asked) + ask_position_every_ms <= value(now)) {

@@ -1,11 +1,11 @@
-// A blank node becomes a member. If the log has a beginning it takes that first, from the voters that do not lead, and
+// A blank node becomes a member. If the log has a snapshot it takes that first, from the voters that do not lead, and
 // has no id until it is whole.
 #include "messages/util/hooks.hpp"
 #include "storage/cluster/state.hpp"
 
 namespace signet::storage {
 namespace {
-constexpr std::uint64_t piece_patience_ms = 3'000;
+constexpr std::uint64_t chunk_timeout_ms = 3'000;
 }
 
 void replicator::state::tell_position() {
@@ -21,8 +21,8 @@ void replicator::state::take_assignment(const std::string& from, const peer::mem
   // Told again: the leader has not heard that we know it.
   if (store->joining() ? arriving && what.id < arriving->as.id : what.id != self())
     return;
-  if (store->joining() && value(what.beginning.index) != 0) {
-    if (!arriving || arriving->as.beginning != what.beginning)
+  if (store->joining() && value(what.base_snapshot.index) != 0) {
+    if (!arriving || arriving->as.base_snapshot != what.base_snapshot)
       arriving = arriving_node{what, from};
     arriving->as = what;
     arriving->leader = from;
@@ -37,7 +37,7 @@ void replicator::state::take_assignment(const std::string& from, const peer::mem
 std::vector<std::string> replicator::state::sources() const {
   std::vector<std::string> out;
   for (const auto& [node, each] : known.all())
-    if (each.vitals && each.vitals->beginning == arriving->as.beginning &&
+    if (each.vitals && each.vitals->base_snapshot == arriving->as.base_snapshot &&
         std::ranges::count(arriving->as.voters, node) > 0)
       out.push_back(node);
   std::stable_partition(out.begin(), out.end(), [this](const std::string& node) { return node != arriving->leader; });
@@ -54,7 +54,7 @@ void replicator::state::arrive(steady_ms now, replicator_turn& out) {
   if (from.empty())
     return;
   if (!at.rows)
-    at.rows.emplace(environment_options_of(options.store), at.as.beginning);
+    at.rows.emplace(environment_options_of(options.store), at.as.base_snapshot);
   if (at.rows->progress().done) {
     const auto taken = store->assign(at.as.id, at.rows->store(), now, wall);
     if (!taken && taken.error().code == ec::locked)
@@ -65,18 +65,19 @@ void replicator::state::arrive(steady_ms now, replicator_turn& out) {
     return tell_position();
   }
   if (const auto size = at.rows->store()->measure();
-      store->room() >= peer::room::scarce || size.map_bytes - size.map_used_bytes < 16 * piece_bytes)
+      store->room() >= peer::room::scarce || size.map_bytes - size.map_used_bytes < 16 * snapshot_chunk_bytes)
     return alarm(out, "the disk or the map of this node has no room for the beginning of the log. Next: make room, or "
                       "raise storage.map_bytes and restart it");
   at.source += std::exchange(at.answered, false) ? 0 : 1;
-  at.due = now + piece_patience_ms;
-  send(out, from[at.source % from.size()], {}, peer::piece_asked{at.as.beginning.index, at.rows->progress().place});
+  at.due = now + chunk_timeout_ms;
+  send(out, from[at.source % from.size()], {},
+       peer::chunk_requested{at.as.base_snapshot.index, at.rows->progress().place});
 }
 
-void replicator::state::take_piece(const std::string& from, peer::piece_given& what, steady_ms now,
+void replicator::state::take_chunk(const std::string& from, peer::chunk_sent& what, steady_ms now,
                                    replicator_turn& out) {
   if (!arriving || !arriving->rows || arriving->rows->progress().done ||
-      what.asked != peer::piece_asked{arriving->as.beginning.index, arriving->rows->progress().place})
+      what.asked != peer::chunk_requested{arriving->as.base_snapshot.index, arriving->rows->progress().place})
     return;
   auto& at = *arriving;
   at.givers.insert(from);
@@ -91,14 +92,15 @@ void replicator::state::take_piece(const std::string& from, peer::piece_given& w
   alarm(out, "the beginning that came from node " + givers +
                  " is not what a majority holds; it is taken again from another. Next: signet verify there");
   at.rows.reset();
-  arrival::forget(options.store.directory);
+  snapshot_install::forget(options.store.directory);
 }
 
-void replicator::state::give_piece(const std::string& to, const peer::piece_asked& what, replicator_turn& out) {
-  if (!known.member(to) || value(what.beginning) == 0 || what.beginning != store->beginning().standing.index)
+void replicator::state::give_chunk(const std::string& to, const peer::chunk_requested& what, replicator_turn& out) {
+  if (!known.member(to) || value(what.base_snapshot) == 0 ||
+      what.base_snapshot != store->base_snapshot().standing.index)
     return;
-  auto read = read_piece(store->store().read(), what.beginning, what.from, 4 * options.store.chore_bytes);
-  send(out, to, {}, peer::piece_given{what, std::move(read.rows), std::move(read.next)});
+  auto read = read_chunk(store->store().read(), what.base_snapshot, what.from, 4 * options.store.maintenance_bytes);
+  send(out, to, {}, peer::chunk_sent{what, std::move(read.rows), std::move(read.next)});
 }
 
 } // namespace signet::storage

@@ -52,7 +52,7 @@ struct replicator::state {
     raft::server_id to{};
     log_index target{};
     steady_ms asked{};  ///< for its position
-    int told_too_little = 0;  ///< how often that lay before the beginning
+    int told_too_little = 0;  ///< how often that lay before the snapshot
     std::optional<peer::log_shipper> shipper;
   };
   std::map<std::string, shipment> shipments;
@@ -132,22 +132,22 @@ struct replicator::state {
   void weigh_room(steady_ms now, replicator_turn& out);
   void note_room(const std::string& node, peer::room room, replicator_turn& out);
 
-  // -- the beginning moves (beginning.cpp) -----------------------------------------------------------------------------
-  std::optional<proposal_ticket> beginning_ticket;  ///< until the store has appended or refused it
+  // -- the snapshot moves (snapshot_agreement.cpp) --------------------------------------------------------------------
+  std::optional<proposal_ticket> snapshot_ticket;  ///< until the store has appended or refused it
   log_index settled_cut{};                          ///< about which this leadership has proposed something…
   signet::term settled_in{};
   steady_ms next_cut{};                             ///< …and when it may propose another cut
   std::uint64_t cuts_in_vain = 0;
   /// Null: it has not told of the cut that waits.
-  const beginning_mark* surveyed_by(const std::string& node) const;
-  std::vector<beginning_holder> who_holds_beginning() const;
-  void move_beginning(steady_ms now, replicator_turn& out);
+  const snapshot_mark* digested_by(const std::string& node) const;
+  std::vector<snapshot_holder> who_holds_snapshot() const;
+  void advance_snapshot(steady_ms now, replicator_turn& out);
 
   // -- a blank node takes it (arriving.cpp) ----------------------------------------------------------------------------
   struct arriving_node {
     peer::member_assigned as;
     std::string leader;
-    std::optional<arrival> rows{};
+    std::optional<snapshot_install> rows{};
     std::size_t source = 0;  ///< counts on when one fails
     std::set<std::string> givers{};
     steady_ms due{};         ///< for the next question
@@ -155,11 +155,11 @@ struct replicator::state {
   };
   std::optional<arriving_node> arriving;
   void take_assignment(const std::string& from, const peer::member_assigned& what, steady_ms now, replicator_turn& out);
-  /// Empty: no majority of the voters tells this beginning.
+  /// Empty: no majority of the voters tells this snapshot.
   std::vector<std::string> sources() const;
   void arrive(steady_ms now, replicator_turn& out);
-  void take_piece(const std::string& from, peer::piece_given& what, steady_ms now, replicator_turn& out);
-  void give_piece(const std::string& to, const peer::piece_asked& what, replicator_turn& out);
+  void take_chunk(const std::string& from, peer::chunk_sent& what, steady_ms now, replicator_turn& out);
+  void give_chunk(const std::string& to, const peer::chunk_requested& what, replicator_turn& out);
   void tell_position();
 
   // -- healing (healing.cpp) -------------------------------------------------------------------------------------------

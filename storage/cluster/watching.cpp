@@ -132,7 +132,7 @@ void replicator::state::follow_majority() {
   constexpr std::size_t trusted_max = 64;
   while (!trusted.empty() && trusted.front().index <= store->applied()) {
     const auto here = store->find_record(trusted.front().index);
-    if (here ? here->chain != trusted.front().chain : trusted.front().index >= store->beginning().standing.index) {
+    if (here ? here->chain != trusted.front().chain : trusted.front().index >= store->base_snapshot().standing.index) {
       fenced = error{ec::corrupt, "the log that was shipped to this node differs at index " +
                                     to_string(trusted.front().index) + " from what a majority of the voters holds. Next: "
                                     "signet recover --config FILE --name " + options.node};

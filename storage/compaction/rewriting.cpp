@@ -129,7 +129,7 @@ status rewrite_store(const rewriting_options& options) try {
   if (const auto format = find_format((*old)->read()); !format || format->min_reader > format_version)
     return fail(ec::wrong_format, "the store in " + options.data.string() +
                                       " was written by another version of signet; type this with that one");
-  arrival::forget(options.data); // it has the old key
+  snapshot_install::forget(options.data); // it has the old key
   rewriter work{**old,
                 {.directory = options.data,
                  .map_bytes = ample_map_bytes(options.data),

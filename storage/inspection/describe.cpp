@@ -24,8 +24,8 @@ json describe_version(bytes_view published, const entry_content& entry, const de
     out["problem"] = name(version.error().code);
     return out;
   }
-  if (const auto husked = entry.left ? version_of(entry) : std::nullopt)
-    version = *husked;
+  if (const auto redacted_version = entry.left ? version_of(entry) : std::nullopt)
+    version = *redacted_version;
   out["permalink"] = version->permalink().hex();
   out["version"] = version->version();
   out["link"] = version->link().hex();
@@ -295,20 +295,20 @@ void describe_roster_changed(json& out, const roster_change& what, const describ
     for (const auto& [quota, field] : quota_fields)
       out[std::string(quota)] = what.limits.*field;
 }
-void describe_forgetting(json& out, const forgetting& what, const describe_context&) {
-  using kind = forgetting::kind;
+void describe_retention_command(json& out, const retention_command& what, const describe_context&) {
+  using kind = retention_command::kind;
   out["what"] = name(what.what);
   switch (what.what) {
     case kind::rules:
       out["node"] = what.node;
-      for (const auto& [life, field] : life_fields)
+      for (const auto& [life, field] : ttl_fields)
         out[std::string(life) + "_s"] = what.rules.*field;
       return;
     case kind::message: out.update({{"link", what.message.hex()}, {"index", what.place}}); break;
     case kind::inbox: out["position"] = what.place; break;
     case kind::person: return out.update({{"node", what.node}, {"who", what.who.hex()}});
     case kind::cut:
-    case kind::beginning: return out.update({{"index", value(what.mark.index)}, {"rows", what.mark.rows.hex()}, {"contents", what.mark.contents.hex()}});
+    case kind::base_snapshot: return out.update({{"index", value(what.mark.index)}, {"rows", what.mark.rows.hex()}, {"contents", what.mark.contents.hex()}});
     case kind::step: return out.update({{"until_ms", value(what.until)}, {"budget", what.place}});
   }
   out.update({{"who", what.who.hex()}, {"device_key", what.device.hex()}});
@@ -397,7 +397,7 @@ json to_json(const verify_report& report) {
                         {"key", each.key},
                         {"what", each.what}});
   return {{"level", name(report.level)},
-          {"beginning", value(report.beginning)},
+          {"beginning", value(report.base_snapshot)},
           {"exit_code", static_cast<int>(report.level)},
           {"findings", std::move(findings)},
           {"findings_total", report.findings_total},

@@ -94,7 +94,7 @@ void remember_start(int argc, char** argv) {
   how.environment.push_back(nullptr);
 }
 
-void begin_anew_on_damage(const std::filesystem::path& data_directory) {
+void rebuild_on_damage(const std::filesystem::path& data_directory) {
   const auto path = std::filesystem::absolute(data_directory / note_name).string();
   if (how_started().arguments.size() < 2 || path.size() >= note_path.size())
     return;
@@ -112,7 +112,7 @@ void note_damage(const storage_failure& why) {
 
 bool begins_anew() { return prepared && noted; }
 
-void begin_anew() {
+void rebuild_store() {
   if (prepared) {
     halt_other_threads();
     sigset_t faults;
@@ -128,7 +128,7 @@ void begin_anew() {
 
 void leave_process(int code) {
   if (noted)
-    begin_anew();
+    rebuild_store();
   ::_exit(code);
 }
 

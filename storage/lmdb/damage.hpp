@@ -20,7 +20,7 @@ namespace signet::storage {
 void remember_start(int argc, char** argv);
 /// From now on damage to the store in this directory begins the process anew. Before threads are started; after
 /// remember_start().
-void begin_anew_on_damage(const std::filesystem::path& data_directory);
+void rebuild_on_damage(const std::filesystem::path& data_directory);
 
 /// Whether this is damage, and not a disk that is full or refuses to write.
 bool is_damage(ec code);
@@ -32,7 +32,7 @@ bool begins_anew();
 /// runs. Safe in a signal handler.
 [[noreturn]] void leave_process(int code);
 /// Begins this process anew without a note. Returns only if it was not prepared.
-void begin_anew();
+void rebuild_store();
 /// leave_process() from a signal handler, or from inside LMDB: `what` was met. Allocates nothing.
 [[noreturn]] void leave_damaged(const char* what, int code);
 

@@ -248,9 +248,9 @@ static int lock_data_file(MDB_env* env, int how) {
   return ::flock(file, how);
 }
 
-void environment::hold_beginning() const { lock_data_file(current()->env.get(), LOCK_SH); }
+void environment::hold_snapshot() const { lock_data_file(current()->env.get(), LOCK_SH); }
 
-bool environment::is_beginning_held() const {
+bool environment::is_snapshot_held() const {
   const auto now = current();
   return lock_data_file(now->env.get(), LOCK_EX | LOCK_NB) != 0 || lock_data_file(now->env.get(), LOCK_UN) != 0;
 }

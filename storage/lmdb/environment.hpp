@@ -207,8 +207,8 @@ public:
   bool adopt(std::unique_ptr<environment>& other);
 
   /// A reader in another process asks, as long as it has the store open, that the beginning of the log stay where it is.
-  void hold_beginning() const;
-  bool is_beginning_held() const;
+  void hold_snapshot() const;
+  bool is_snapshot_held() const;
 
 private:
   friend class read_txn;

@@ -171,7 +171,7 @@ void row_keys::change_block(MDB_txn* txn, std::uint64_t number,
     give_up(written < 0 ? errno : EIO, "overwrite the keys of rows");
 }
 
-void row_keys::draw_unused_anew(MDB_txn* txn) {
+void row_keys::redraw_unused(MDB_txn* txn) {
   next_ = read_u64(numbers_in({as_bytes(next_name), get_raw(txn, main_, as_bytes(next_name))}).data());
   auto used = next_ % keys_a_block_ * key_bytes;
   for (blocks_end_ = next_ / keys_a_block_; used > 0 || !block(txn, blocks_end_).empty(); ++blocks_end_, used = 0)
@@ -182,7 +182,7 @@ void row_keys::draw_unused_anew(MDB_txn* txn) {
 bytes_view row_keys::wrap(MDB_txn* txn, bytes_view inner) {
   used_ = true;
   if (std::exchange(unsure_, false))
-    draw_unused_anew(txn);
+    redraw_unused(txn);
   add_blocks(txn, next_ + spare_keys);
   const auto slot = big_endian(next_++);
   wrapped_.assign(slot.end() - slot_bytes, slot.end());

@@ -50,7 +50,7 @@ private:
   bytes_view block(MDB_txn* txn, std::uint64_t number) const;
   void add_blocks(MDB_txn* txn, std::uint64_t up_to_slot);
   void change_block(MDB_txn* txn, std::uint64_t number, const std::function<void(std::span<std::uint8_t>)>& change);
-  void draw_unused_anew(MDB_txn* txn);
+  void redraw_unused(MDB_txn* txn);
 
   MDB_dbi main_ = 0, blocks_ = 0, ended_ = 0;
   std::size_t page_bytes_ = 0, keys_a_block_ = 0;

@@ -57,11 +57,11 @@ std::shared_ptr<const verified_batch> proven_batches::take(bytes_view batch) {
 
 result<proofs_checked> check_proofs(bytes_view payload, proven_batches* known) {
   proofs_checked out;
-  if (remains_of(payload)) {
-    const auto husk = load_batch(payload);
-    if (husk && !verify(husk->batch.signer(), label::batch, {husk->batch.tree().root().view(), big_endian(std::uint64_t{husk->batch.size()})}, husk->batch.proof()))
+  if (trailer_of(payload)) {
+    const auto redacted = load_batch(payload);
+    if (redacted && !verify(redacted->batch.signer(), label::batch, {redacted->batch.tree().root().view(), big_endian(std::uint64_t{redacted->batch.size()})}, redacted->batch.proof()))
       return fail(ec::bad_signature, "what is left of the batch is not what its signing key has signed");
-    return proofs_checked{husk ? 1U : 0U};
+    return proofs_checked{redacted ? 1U : 0U};
   }
   std::optional<aligned_bytes> copy;
   const auto parts = parts_of(is_word_aligned(payload) ? payload : copy.emplace(payload).view());

@@ -7,7 +7,7 @@
 // key may speak for an author, and whether an update key of the version before has signed the next one. What cannot be,
 // because it is not in the log: the proof behind the opening of a session. So a leader that lies can open and close
 // sessions, move cursors and write security events; it cannot say anything in an author's name, or publish an identity.
-// Of a husk the signature is checked over its links; what else it says is held by state hashes and `verify` (decision 0023).
+// Of a redacted record the signature is checked over its links; what else it says is held by state hashes and `verify` (decision 0023).
 //
 // Cost: one signature is about 60 µs; a batch costs that and two short hashes a message, an identity version that for each
 // of its keys; every other entry less than 1 µs. So a follower checks 15,000 batches a second on one core, of any size up to

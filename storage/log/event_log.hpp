@@ -1,5 +1,5 @@
 #pragma once
-// The event log: entries 1, 2, 3… (with gaps only where they are folded), each naming the hash of the one before. It is what the product
+// The event log: entries 1, 2, 3… (with gaps only where they are pruned), each naming the hash of the one before. It is what the product
 // remembers: views are computed from it, and two nodes that disagree about a hash have found a fault.
 //
 // Grammar (table "log" of storage/tables/tables.hpp; integers big-endian; the row check of storage/lmdb/ not shown):

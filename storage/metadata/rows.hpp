@@ -6,8 +6,8 @@
 //   hard-state  term u64 ‖ voted for u64
 //   members     index u64 ‖ encoded configuration: the newest one that is applied
 //   restored    index u64: this store was made from a backup that ended there
-//   beginning   beginning_row: see storage/snapshot/earlier_rows.hpp
-//   arriving    loading_row: this store was made from the beginning of another (storage/snapshot/install.hpp)
+//   beginning   snapshot_mark_row: see storage/snapshot/earlier_rows.hpp
+//   arriving    loading_row: this store was made from the snapshot of another (storage/snapshot/install.hpp)
 // Every function works in the transaction of its caller and throws what the disk throws.
 
 #include "storage/peer/frame.hpp"

@@ -130,20 +130,20 @@ void write(wire::PeerFrame::Builder out, const position& from) {
   to.setArrivedBytes(from.arrived_bytes);
 }
 
-void write(wire::PeerMark::Builder to, const beginning_mark& from) {
+void write(wire::PeerMark::Builder to, const snapshot_mark& from) {
   to.setIndex(value(from.index));
   to.setRows(id_or_empty(from.rows));
   to.setContents(id_or_empty(from.contents));
 }
 
-void write(wire::PeerPiece::Builder to, const piece_asked& from) {
-  to.setBeginning(value(from.beginning));
+void write(wire::PeerPiece::Builder to, const chunk_requested& from) {
+  to.setBeginning(value(from.base_snapshot));
   to.setFrom(data_of(from.from));
 }
 
-void write(wire::PeerFrame::Builder out, const piece_asked& from) { write(out.initPieceAsked(), from); }
+void write(wire::PeerFrame::Builder out, const chunk_requested& from) { write(out.initPieceAsked(), from); }
 
-void write(wire::PeerFrame::Builder out, const piece_given& from) {
+void write(wire::PeerFrame::Builder out, const chunk_sent& from) {
   auto to = out.initPiece();
   write(to, from.asked);
   to.setRows(data_of(from.rows));
@@ -154,8 +154,8 @@ void write(wire::PeerFrame::Builder out, const vitals& from) {
   to.setClockMs(value(from.clock));
   to.setRoom(static_cast<wire::PeerRoom>(from.room));
   to.setJudgedMs(value(from.judged));
-  write(to.initBeginning(), from.beginning);
-  write(to.initSurveyed(), from.surveyed);
+  write(to.initBeginning(), from.base_snapshot);
+  write(to.initSurveyed(), from.digested);
 }
 void write(wire::PeerFrame::Builder out, const checkpoint& from) {
   auto to = out.initCheckpoint();
@@ -190,7 +190,7 @@ void write(wire::PeerFrame::Builder out, const member_assigned& from) {
   auto to = out.initMemberAssigned();
   to.setCluster(data_of(from.cluster.view()));
   to.setId(value(from.id));
-  write(to.initBeginning(), from.beginning);
+  write(to.initBeginning(), from.base_snapshot);
   auto voters = to.initVoters(static_cast<capnp::uint>(from.voters.size()));
   for (capnp::uint i = 0; i < voters.size(); ++i)
     voters.set(i, text_of(from.voters[i]));
@@ -229,7 +229,7 @@ std::size_t size_hint(const body& what) {
                  return out;
                },
                [](const proposals_answered& x) { return around + each * x.list.size(); },
-               [](const piece_given& x) { return 8 * around + x.rows.size(); },
+               [](const chunk_sent& x) { return 8 * around + x.rows.size(); },
                [](const admin_request& x) { return around + x.text.size(); },
                [](const admin_answer& x) { return around + x.text.size(); },
                [](const auto&) { return around; }},
@@ -394,11 +394,11 @@ position read(wire::PeerPosition::Reader from, field_reader& fields) {
   fields.insist(!out.joining || out.last == log_index{}, "a joining node has nothing yet");
   return out;
 }
-beginning_mark read(wire::PeerMark::Reader from, field_reader& fields) {
+snapshot_mark read(wire::PeerMark::Reader from, field_reader& fields) {
   return {fields.index(from.getIndex()), fields.id_or_none<digest>(from.getRows()), fields.id_or_none<digest>(from.getContents())};
 }
 
-piece_given read(wire::PeerPiece::Reader from, field_reader& fields) {
+chunk_sent read(wire::PeerPiece::Reader from, field_reader& fields) {
   fields.insist(from.getFrom().size() <= 512 && from.getNext().size() <= 512, "a place is a slot and a key");
   return {{fields.index(from.getBeginning()), to_bytes(view_of(from.getFrom()))}, to_bytes(view_of(from.getRows())), to_bytes(view_of(from.getNext()))};
 }

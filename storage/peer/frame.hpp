@@ -75,7 +75,7 @@ struct position {
   signet::term applied_term{};
   digest applied_chain;  ///< hash of its log record at `applied`
   std::uint32_t reads = 1;  ///< the highest level of a log that it reads
-  std::uint64_t arrived_bytes = 0;  ///< of a beginning, while it joins
+  std::uint64_t arrived_bytes = 0;  ///< of a snapshot, while it joins
   bool operator==(const position&) const = default;
 };
 
@@ -90,7 +90,7 @@ struct vitals {
   wall_ms clock{};  ///< what the clock of its machine shows
   peer::room room = room::fine;
   wall_ms judged{};  ///< the time by which it goes
-  beginning_mark beginning{}, surveyed{};  ///< see storage::beginnings
+  snapshot_mark base_snapshot{}, digested{};  ///< see storage::beginnings
   bool operator==(const vitals&) const = default;
 };
 
@@ -146,26 +146,26 @@ struct proposals_answered {
 // ---- membership and operation ----------------------------------------------------------------------------------------
 
 /// Leader → joining node: you are taken in under this id. Sent after the change is committed, again until the node's
-/// position shows it. It takes the beginning first, if there is one; the log follows from there on.
+/// position shows it. It takes the snapshot first, if there is one; the log follows from there on.
 struct member_assigned {
   cluster_id cluster;
   raft::server_id id{};
   store_id store;  ///< of the receiver, as it told it; another one ignores this
-  beginning_mark beginning{};
-  std::vector<std::string> voters{};  ///< of whom a majority must tell the same beginning
+  snapshot_mark base_snapshot{};
+  std::vector<std::string> voters{};  ///< of whom a majority must tell the same snapshot
   bool operator==(const member_assigned&) const = default;
 };
 
-/// Joining node → any member, and back: storage/snapshot/chunks.hpp. Who has another beginning says nothing.
-struct piece_asked {
-  log_index beginning{};
+/// Joining node → any member, and back: storage/snapshot/chunks.hpp. Who has another snapshot says nothing.
+struct chunk_requested {
+  log_index base_snapshot{};
   bytes from;
-  bool operator==(const piece_asked&) const = default;
+  bool operator==(const chunk_requested&) const = default;
 };
-struct piece_given {
-  piece_asked asked;
+struct chunk_sent {
+  chunk_requested asked;
   bytes rows, next;
-  bool operator==(const piece_given&) const = default;
+  bool operator==(const chunk_sent&) const = default;
 };
 
 /// Leader → a server that is no member any more, which nobody else would tell. frame.to names it.
@@ -199,7 +199,7 @@ struct secret {
 // ---- the frame -------------------------------------------------------------------------------------------------------
 
 using body = std::variant<consensus, position_asked, position, checkpoint, rolled_back, proposals, proposals_answered,
-                          member_assigned, admin_request, admin_answer, secret_asked, secret, member_removed, vitals, piece_asked, piece_given>;
+                          member_assigned, admin_request, admin_answer, secret_asked, secret, member_removed, vitals, chunk_requested, chunk_sent>;
 
 struct frame {
   raft::server_id from{};      ///< the sender's; 0: it has none

@@ -1,7 +1,7 @@
 #pragma once
 // LOG SHIPPER: brings one follower up that is further behind than the core remembers, or that has nothing yet.
 //
-// The problem: the core keeps the newest entries only and would send a snapshot. Every member holds the beginning, and is sent the log itself,
+// The problem: the core keeps the newest entries only and would send a snapshot. Every member holds the snapshot, and is sent the log itself,
 // because it is what the product remembers, and its hash chain shows every entry to be the leader's own.
 // The idea: append_entries made from the stored log, from the follower's applied index on, where its log surely equals the
 // leader's. Several are under way at a time; its results say how far it has got, and go to the core too, which takes over as

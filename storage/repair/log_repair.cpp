@@ -44,7 +44,7 @@ status put_back(environment& store, const std::set<log_index>& which, given_reco
       return fail(ec::not_found, "no record names log record " + to_string(*at));
     const auto named = behind->previous;
     if (!given.contains(*at)) {
-      auto fetched = fetch(*at, read_lives(txn).newest);
+      auto fetched = fetch(*at, read_retention(txn).newest);
       if (!fetched)
         return tl::make_unexpected(fetched.error());
       given.emplace(*at, std::move(*fetched));
@@ -60,7 +60,7 @@ status put_back(environment& store, const std::set<log_index>& which, given_reco
   const auto last = value(event_log::find_head(txn).index);
   const auto check = [&](std::uint64_t first, std::uint64_t end) {
     for (auto at = std::max<std::uint64_t>(first, 1); at <= std::min(end, last); ++at)
-      if (!event_log::find_linked(txn, log_index{at}) && !is_folded(txn, log_index{at}))
+      if (!event_log::find_linked(txn, log_index{at}) && !is_pruned(txn, log_index{at}))
         throw storage_failure(ec::corrupt, "log record " + std::to_string(at) + " is missing");
   };
   for (const auto index : which)

@@ -44,7 +44,7 @@ void replica_store::state::apply_next(write_txn& to) {
     outcome = apply.apply(to, index, e->payload, verified.get());
     founded = founded || (outcome.kind == entry_kind::founded && outcome.code == ec::ok);
     if (outcome.kind == entry_kind::forgetting)
-      follow_beginning(to);
+      follow_snapshot(to);
     if (outcome.kind == entry_kind::member_ordered)
       orders = read_member_orders(to);
     if (outcome.kind == entry_kind::level_raised && outcome.code == ec::ok) {

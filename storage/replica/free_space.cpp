@@ -32,13 +32,13 @@ bool is_routine(bytes_view entry) {
 }
 
 /// Letting go takes room before it gives any: records are written anew, and one of them may be as large as records get.
-std::uint64_t bytes_to_let_go(bytes_view entry) {
+std::uint64_t bytes_to_redact(bytes_view entry) {
   if (entry_kind_number(entry) != static_cast<std::uint16_t>(entry_kind::forgetting))
     return 0;
   const aligned_bytes copy{entry};
   const auto content = read_entry(copy.view());
-  const auto* what = content ? std::get_if<forgetting>(&content->what) : nullptr;
-  return entry_bytes_max + (what && what->what == forgetting::kind::step ? what->place << 10 : 0);
+  const auto* what = content ? std::get_if<retention_command>(&content->what) : nullptr;
+  return entry_bytes_max + (what && what->what == retention_command::kind::step ? what->place << 10 : 0);
 }
 
 std::uint64_t above(std::uint64_t free, std::uint64_t kept) { return free > kept ? free - kept : 0; }
@@ -100,7 +100,7 @@ status replica_store::state::may_propose(bytes_view entry, bool from_reserve, bo
   const auto parts = refused_at == peer::room::full        ? last_parts
                      : from_reserve || majority.of_several ? routine_parts
                                                            : 1;
-  return free_above(parts) == 0 || free_above(last_parts) < bytes_to_let_go(entry) ? fail(ec::disk_full, here())
+  return free_above(parts) == 0 || free_above(last_parts) < bytes_to_redact(entry) ? fail(ec::disk_full, here())
                                                                                    : status{};
 }
 
@@ -111,7 +111,7 @@ void replica_store::state::keep_what_fits(raft::append_entries& range) {
   std::size_t fit = 0;
   for (; fit < range.entries.size(); ++fit) {
     const auto needed = bytes_of_entry + bytes_of_payload_byte * range.entries[fit].payload.size() +
-                        bytes_to_let_go(range.entries[fit].payload);
+                        bytes_to_redact(range.entries[fit].payload);
     if (taken_bytes + needed > free) {
       missing_bytes = taken_bytes == 0 ? needed : 0;
       break;

@@ -6,52 +6,52 @@
 
 namespace signet::storage {
 
-void replica_store::state::follow_beginning(const read_txn& from) {
-  const auto standing = read_beginning(from);
+void replica_store::state::follow_snapshot(const read_txn& from) {
+  const auto standing = read_snapshot_mark(from);
   if (std::exchange(begins.standing, standing) != standing)
-    tidy.emplace(standing.index);
-  const auto round = read_folding(from);
+    cleanup.emplace(standing.index);
+  const auto round = read_pruning(from);
   const auto cut = round.waits() ? round.cut : log_index{};
   if (std::exchange(begins.cut, cut) == cut)
     return;
-  surveying.reset();
+  digesting.reset();
   if (value(cut) != 0)
-    surveying = survey_under_way{{cut}};
+    digesting = digest_in_progress{{cut}};
   if (SIGNET_BUG("DELETE_EARLY"))
-    tidy.emplace(round.cut);
+    cleanup.emplace(round.cut);
 }
 
-void replica_store::state::do_chores(steady_ms now) {
+void replica_store::state::do_maintenance(steady_ms now) {
   constexpr std::uint64_t rest_ms = 5, held_up_ms = 250;
   constexpr std::size_t bytes_of_a_deletion = 256;
-  if (!chores_due)
-    chores_due = now + rest_ms;
-  if (!has_chores() || now < *chores_due)
+  if (!maintenance_due)
+    maintenance_due = now + rest_ms;
+  if (!has_maintenance() || now < *maintenance_due)
     return;
-  bool moved = survey_on();
-  if (tidy && !disk_low(true)) { // a compaction would only copy what is about to go
+  bool moved = continue_digest();
+  if (cleanup && !disk_low(true)) { // a compaction would only copy what is about to go
     moved = true;
-    if (!tidy->step(writing(), options.chore_bytes / bytes_of_a_deletion))
-      tidy.reset();
+    if (!cleanup->step(writing(), options.maintenance_bytes / bytes_of_a_deletion))
+      cleanup.reset();
   } else {
     moved = compact_on() || moved;
   }
-  chores_due = moved ? std::nullopt : std::optional{now + held_up_ms};
+  maintenance_due = moved ? std::nullopt : std::optional{now + held_up_ms};
 }
 
-bool replica_store::state::survey_on() {
-  if (!surveying || (surveying->done && env->is_beginning_held()))
+bool replica_store::state::continue_digest() {
+  if (!digesting || (digesting->done && env->is_snapshot_held()))
     return false;
-  if (surveying->done) {
+  if (digesting->done) {
     SIGNET_FAILPOINT("cut_surveyed");
-    begins.surveyed = std::exchange(surveying, std::nullopt)->so_far;
+    begins.digested = std::exchange(digesting, std::nullopt)->so_far;
     return true;
   }
-  auto read = read_piece(env->read(), begins.cut, surveying->next, options.chore_bytes);
-  if (!survey(surveying->so_far, read.rows))
+  auto read = read_chunk(env->read(), begins.cut, digesting->next, options.maintenance_bytes);
+  if (!add_to_digest(digesting->so_far, read.rows))
     stop(ec::corrupt, "a row does not have the shape of its table; run: signet verify DATA");
-  surveying->done = read.next.empty();
-  surveying->next = std::move(read.next);
+  digesting->done = read.next.empty();
+  digesting->next = std::move(read.next);
   return true;
 }
 
@@ -65,7 +65,7 @@ bool replica_store::state::compact_on() {
       stop(ec::disk_full, "the disk has no room for a second store");
     auto how = environment_options_of(options);
     how.with_row_keys = level > level_first;
-    whole = (rewriting ? *rewriting : rewriting.emplace(*env, how)).step(8 * options.chore_bytes);
+    whole = (rewriting ? *rewriting : rewriting.emplace(*env, how)).step(8 * options.maintenance_bytes);
     compacted = {true, rewriting->rows_done(), rewriting->rows()};
   } catch (const storage_failure& why) {
     if (why.code() == ec::corrupt)

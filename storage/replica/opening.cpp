@@ -43,7 +43,7 @@ result<std::optional<raft::boot>> replica_store::state::read_store() {
   founded = get<table::state>(from, {"cluster"}).has_value();
   level = find_level(from);
   orders = read_member_orders(from);
-  follow_beginning(from);
+  follow_snapshot(from);
   state_hashes.assign(1, {applied.index, applied.state_hash});
   std::optional<raft::snapshot_meta> snapshot;
   if (applied.index != log_index{}) {
@@ -57,7 +57,7 @@ result<std::optional<raft::boot>> replica_store::state::read_store() {
   }
   auto kept = options.start_tail_entries;
   auto first = log_index{value(applied.index) > kept ? value(applied.index) - kept + 1 : 1};
-  first = std::max(first, std::min(next(read_folding(from).front), begins.standing.index));
+  first = std::max(first, std::min(next(read_pruning(from).front), begins.standing.index));
   auto boot = raft::boot::examine(options.consensus, hard_state, std::move(snapshot), first, read_tail(from, first));
   if (!boot)
     return tl::make_unexpected(boot.error());
@@ -91,7 +91,7 @@ status replica_store::state::start(steady_ms now, wall_ms wall) {
   }
   if (!*found)
     return {};
-  arrival::forget(options.directory);
+  snapshot_install::forget(options.directory);
   auto& boot = *found;
   auto required = boot->must_be_durable();
   if (required != hard_state) {

@@ -17,7 +17,7 @@ void replica_store::state::stage(raft::outgoing&& message) {
   // For consensus it is as if the entries had been lost: the results of what is shipped tell it how far the member is.
   if (std::find(shipped_to.begin(), shipped_to.end(), message.to) != shipped_to.end())
     append->fill_count = 0;
-  // Consensus remembers entries that may be gone. Every member holds the beginning: shipping asks where this one stands.
+  // Consensus remembers entries that may be gone. Every member holds the snapshot: shipping asks where this one stands.
   if (append->fill_count > 0 && append->prev_index < begins.standing.index && !SIGNET_BUG("SEND_FOLDED")) {
     append->fill_count = 0;
     raft::install_snapshot wanted;

@@ -109,23 +109,23 @@ struct replica_store::state {
   status step_between_turns(result<raft::update> stepped, steady_ms now);
 
   // -- long work in short slices (chores.cpp) ---------------------------------------------------------------------------
-  beginnings begins;
-  struct survey_under_way {
-    beginning_mark so_far;
+  snapshots begins;
+  struct digest_in_progress {
+    snapshot_mark so_far;
     bytes next{};
     bool done = false;
   };
-  std::optional<survey_under_way> surveying;
-  std::optional<tidying> tidy;
+  std::optional<digest_in_progress> digesting;
+  std::optional<snapshot_cleanup> cleanup;
   std::optional<rewriter> rewriting;
   compaction compacted;
   /// Nothing: a slice has just been done, and the rest behind it begins with the next turn.
-  std::optional<steady_ms> chores_due;
-  bool has_chores() const { return surveying || tidy || compacted.runs; }
-  void follow_beginning(const read_txn& from);
+  std::optional<steady_ms> maintenance_due;
+  bool has_maintenance() const { return digesting || cleanup || compacted.runs; }
+  void follow_snapshot(const read_txn& from);
   /// Before the turn writes anything.
-  void do_chores(steady_ms now);
-  bool survey_on();
+  void do_maintenance(steady_ms now);
+  bool continue_digest();
   bool compact_on();
 
   // -- room (room.cpp) --------------------------------------------------------------------------------------------------

@@ -122,7 +122,7 @@ turn_result replica_store::turn(steady_ms now, wall_ms wall, early_messages earl
     return out;
   }
   s.hand_early = std::move(early);
-  s.do_chores(now);
+  s.do_maintenance(now);
   s.destroy_ended_keys(now);
   s.take_messages(now, out);
   if (s.core->next_timeout() <= now)
@@ -137,10 +137,10 @@ turn_result replica_store::turn(steady_ms now, wall_ms wall, early_messages earl
 steady_ms replica_store::next_timeout() const {
   const auto& s = *state_;
   constexpr steady_ms never{UINT64_MAX};
-  return s.core ? std::min(s.core->next_timeout(), s.has_chores() ? s.chores_due.value_or(steady_ms{}) : never) : never;
+  return s.core ? std::min(s.core->next_timeout(), s.has_maintenance() ? s.maintenance_due.value_or(steady_ms{}) : never) : never;
 }
 bool replica_store::work_queued() const {
-  return !state_->queue.empty() || !state_->inbox.empty() || !state_->carried.answers.empty() || (state_->core && state_->has_chores() && !state_->chores_due);
+  return !state_->queue.empty() || !state_->inbox.empty() || !state_->carried.answers.empty() || (state_->core && state_->has_maintenance() && !state_->maintenance_due);
 }
 proven_batches& replica_store::proven() { return state_->proven; }
 environment& replica_store::store() { return *state_->env; }
@@ -241,7 +241,7 @@ status replica_store::assign(raft::server_id self, std::unique_ptr<environment>&
     put_hard_state(txn, {event_log::find_head(txn).term, {}});  // its id is new, and has never voted
     txn.commit();
   }
-  // A crash before the swap: still joining, and it has all pieces. After it: a member that has applied the beginning.
+  // A crash before the swap: still joining, and it has all pieces. After it: a member that has applied the snapshot.
   if (!s.env->adopt(arrived))
     return fail(ec::locked);
   s.options.consensus.self = self;
@@ -249,7 +249,7 @@ status replica_store::assign(raft::server_id self, std::unique_ptr<environment>&
   return guarded([&] { return s.start(now, wall); });
 }
 
-const beginnings& replica_store::beginning() const { return state_->begins; }
+const snapshots& replica_store::base_snapshot() const { return state_->begins; }
 
 void replica_store::compact() {
   if (!state_->compacted.runs)

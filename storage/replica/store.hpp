@@ -66,7 +66,7 @@ struct replica_options {
   std::uint64_t reserve_bytes = 256ULL << 20;
   unsigned reserve_percent = 5;
   /// What one turn does of surveying, deleting and compacting; a piece for a new node is four times as much.
-  std::size_t chore_bytes = 128U << 10;
+  std::size_t maintenance_bytes = 128U << 10;
   /// Draws the name of a new store.
   random_source* random = &system_random();
   /// How much is free; for tests. Default: the environment's own measure().
@@ -146,10 +146,10 @@ struct room_of_majority {
 };
 
 /// Where the log of this store begins, and where it is to.
-struct beginnings {
-  beginning_mark standing;
+struct snapshots {
+  snapshot_mark standing;
   log_index cut{};          ///< that waits to become the next; 0: none
-  beginning_mark surveyed;  ///< what this node has found at the newest cut that it could agree to
+  snapshot_mark digested;  ///< what this node has found at the newest cut that it could agree to
 };
 
 /// The newest one of this process.
@@ -238,7 +238,7 @@ public:
   /// Likewise, and a store that has taken a whole beginning takes its place. locked: not now.
   status assign(raft::server_id self, std::unique_ptr<environment>& arrived, steady_ms now, wall_ms wall);
 
-  const beginnings& beginning() const;
+  const snapshots& base_snapshot() const;
   /// The turns that follow rewrite the store, and go on in the new file. Nothing happens if they do so already.
   void compact();
   const compaction& compacting() const;

@@ -89,7 +89,7 @@ bool has_tombstone(const read_txn& txn, const link& message) {
   return txn.count(table::tombstones::ref) > 0 && get<table::tombstones>(txn, {digest{message.raw}});
 }
 
-void delete_copies_in(husking& work, const past_record& record, wall_ms until, std::uint32_t read_s) {
+void delete_copies_in(redaction_plan& work, const past_record& record, wall_ms until, std::uint32_t read_s) {
   auto& txn = work.at.txn;
   if (record.entry.kind != entry_kind::bot_committed)
     return;
@@ -112,7 +112,7 @@ void delete_copies_in(husking& work, const past_record& record, wall_ms until, s
   }
 }
 
-void delete_copies_of(husking& work, log_index original, const link& message) {
+void delete_copies_of(redaction_plan& work, log_index original, const link& message) {
   for (const auto& copy : copies_from(work.at.txn, original)) {
     if (copy.link != message)
       continue;
@@ -140,9 +140,9 @@ void apply_copies_found(applying& at, const found_copies& what, entry_result& ou
   const auto searched = read_copies_searched(at.txn);
   if (at.level < level_of_copies || what.searched_up_to >= at.index)
     return;
-  const auto passed_by_rule = read_lives(at.txn).read;
+  const auto passed_by_rule = read_retention(at.txn).read;
   for (const auto& each : what.copies) {
-    if (each.index < searched || value(each.index) == 0 || each.index >= at.index || is_folded(at.txn, each.index))
+    if (each.index < searched || value(each.index) == 0 || each.index >= at.index || is_pruned(at.txn, each.index))
       continue;
     const copy_key key{each.index, each.is_item, each.place, each.link};
     put<table::copies>(at.txn, key, {each.original, each.author, each.expires, each.is_post});

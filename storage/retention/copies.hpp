@@ -21,16 +21,16 @@ namespace signet::storage {
 
 struct applying;
 struct past_record;
-class husking;
+class redaction_plan;
 
 /// Up to which record the log has been searched.
 log_index read_copies_searched(const read_txn& txn);
 
 /// Deletes the copies in this record whose originals are deleted by the time `until`. `read_s`: the rule for read
 /// messages.
-void delete_copies_in(husking& work, const past_record& record, wall_ms until, std::uint32_t read_s);
+void delete_copies_in(redaction_plan& work, const past_record& record, wall_ms until, std::uint32_t read_s);
 /// Deletes the copies of a message that has just got its tombstone; what exceeds the budget goes in the next steps.
-void delete_copies_of(husking& work, log_index original, const link& message);
+void delete_copies_of(redaction_plan& work, log_index original, const link& message);
 /// The record is pruned.
 void forget_copies_in(write_txn& txn, log_index index);
 

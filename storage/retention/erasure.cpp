@@ -28,11 +28,11 @@ bool is_acknowledged(const read_txn& txn, const permalink& recipient, inbox_posi
   return out;
 }
 
-bool is_own_post(const read_txn& txn, const forgetting& what) {
+bool is_own_post(const read_txn& txn, const retention_command& what) {
   return find_posts(txn, log_index{what.place}, what.who).contains(what.message);
 }
 
-tl::expected<std::uint16_t, ec> find_own_message(const read_txn& txn, const forgetting& what) {
+tl::expected<std::uint16_t, ec> find_own_message(const read_txn& txn, const retention_command& what) {
   const log_index index{what.place};
   if (what.place == 0 || index > read_applied(txn).index)
     return tl::make_unexpected(ec::not_found);
@@ -52,7 +52,7 @@ tl::expected<std::uint16_t, ec> find_own_message(const read_txn& txn, const forg
 }
 
 /// The message goes wherever it is or appears later: in this record, as a copy, or sent again after a restore.
-void erase_everywhere(husking& work, log_index index, const link& message) {
+void erase_everywhere(redaction_plan& work, log_index index, const link& message) {
   put<table::tombstones>(work.at.txn, {digest{message.raw}}, {work.at.index});
   if (value(index) == 0 || index >= work.at.index)
     return;
@@ -64,7 +64,7 @@ void erase_everywhere(husking& work, log_index index, const link& message) {
   delete_copies_of(work, index, message);
 }
 
-void erase_message(husking& work, const forgetting& what) {
+void erase_message(redaction_plan& work, const retention_command& what) {
   if (is_own_post(work.at.txn, what))
     erase_everywhere(work, log_index{what.place}, what.message);
   else
@@ -100,7 +100,7 @@ void erase_person(applying& at, const permalink& who) {
   put<table::people>(at.txn, {who}, nobody);
 }
 
-void purge_messages(husking& work, const past_record& record) {
+void purge_messages(redaction_plan& work, const past_record& record) {
   const auto& txn = work.at.txn;
   if (const auto batch = batch_of(record.entry))
     each_header(*batch, [&, all = is_signed_by_erased(txn, *batch)](std::uint16_t leaf, const message_header& header) {
@@ -109,7 +109,7 @@ void purge_messages(husking& work, const past_record& record) {
     });
 }
 
-void purge_turns(husking& work, const past_record& record) {
+void purge_turns(redaction_plan& work, const past_record& record) {
   const auto& txn = work.at.txn;
   const auto& turns = std::get<committed_content>(record.entry.what).turns;
   for (std::uint16_t i = 0; i < turns.size(); ++i)
@@ -124,7 +124,7 @@ void purge_turns(husking& work, const past_record& record) {
 
 } // namespace
 
-void purge_record(husking& work, const past_record& record) {
+void purge_record(redaction_plan& work, const past_record& record) {
   const auto& txn = work.at.txn;
   switch (properties_of(record.entry.kind).personal) {
     case personal_data::none: break;
@@ -145,8 +145,8 @@ void purge_record(husking& work, const past_record& record) {
   }
 }
 
-ec judge_forgetting(const read_txn& txn, const forgetting& what) {
-  using kind = forgetting::kind;
+ec validate_retention_command(const read_txn& txn, const retention_command& what) {
+  using kind = retention_command::kind;
   if (what.what == kind::person)
     return !find_identity(txn, what.who) ? ec::unknown_identity : find_bot(txn, what.who) ? ec::not_authorized : ec::ok;
   if (what.what != kind::message && what.what != kind::inbox)
@@ -161,41 +161,42 @@ ec judge_forgetting(const read_txn& txn, const forgetting& what) {
   return leaf ? ec::ok : leaf.error();
 }
 
-tl::expected<std::optional<forgetting>, ec> settle_wish(const read_txn& txn, forgetting wish) {
-  if (wish.what == forgetting::kind::inbox) {
-    wish.place = std::min(wish.place, value(read_inbox_head(txn, wish.who)));
-    return is_cleared(txn, wish.who, inbox_position{wish.place}) ? std::nullopt : std::optional{wish};
+tl::expected<std::optional<retention_command>, ec> resolve_erasure(const read_txn& txn, retention_command command) {
+  if (command.what == retention_command::kind::inbox) {
+    command.place = std::min(command.place, value(read_inbox_head(txn, command.who)));
+    return is_cleared(txn, command.who, inbox_position{command.place}) ? std::nullopt : std::optional{command};
   }
-  if (wish.place == 0 || wish.place > value(read_applied(txn).index))
+  if (command.place == 0 || command.place > value(read_applied(txn).index))
     return tl::make_unexpected(ec::not_found);
-  const auto posts = find_posts(txn, log_index{wish.place}, wish.who);
-  if (wish.message.is_zero() && !posts.empty() && is_folded(txn, log_index{wish.place})) {
+  const auto posts = find_posts(txn, log_index{command.place}, command.who);
+  if (command.message.is_zero() && !posts.empty() && is_pruned(txn, log_index{command.place})) {
     if (posts.size() > 1)
       return tl::make_unexpected(ec::not_found);
-    wish.message = *posts.begin();
+    command.message = *posts.begin();
   }
-  if (posts.contains(wish.message))
-    return wish;
-  if (is_folded(txn, log_index{wish.place}) || has_tombstone(txn, wish.message))
+  if (posts.contains(command.message))
+    return command;
+  if (is_pruned(txn, log_index{command.place}) || has_tombstone(txn, command.message))
     return std::nullopt;
-  const auto record = read_past(txn, log_index{wish.place});
+  const auto record = read_past(txn, log_index{command.place});
   const auto batch = batch_of(record.entry);
-  if (wish.message.is_zero() && batch && batch->size() == 1)
-    wish.message = batch->link(0);
-  if (posts.contains(wish.message))
-    return wish;
-  return find_own_message(txn, wish).map(
-      [&](std::uint16_t leaf) { return batch->is_gone(leaf) ? std::nullopt : std::optional{wish}; });
+  if (command.message.is_zero() && batch && batch->size() == 1)
+    command.message = batch->link(0);
+  if (posts.contains(command.message))
+    return command;
+  return find_own_message(txn, command).map([&](std::uint16_t leaf) {
+    return batch->is_gone(leaf) ? std::nullopt : std::optional{command};
+  });
 }
 
-void apply_forgetting(applying& at, const forgetting& what, entry_result& out) {
-  using kind = forgetting::kind;
+void apply_retention_command(applying& at, const retention_command& what, entry_result& out) {
+  using kind = retention_command::kind;
   out.identity = what.who;
-  out.code = judge_forgetting(at.txn, what);
+  out.code = validate_retention_command(at.txn, what);
   if (out.code != ec::ok)
     return;
-  auto standing = read_lives(at.txn);
-  husking work{at, what.what == kind::step ? std::min(what.place, step_budget) : step_budget};
+  auto standing = read_retention(at.txn);
+  redaction_plan work{at, what.what == kind::step ? std::min(what.place, step_budget) : step_budget};
   switch (what.what) {
     case kind::rules: standing.rules = what.rules; break;
     case kind::message: erase_message(work, what); break;
@@ -204,7 +205,7 @@ void apply_forgetting(applying& at, const forgetting& what, entry_result& out) {
       break;
     case kind::step: take_step(work, standing, std::min(what.until, at.now)); break;
     case kind::cut:
-    case kind::beginning: out.code = settle_cut(at, what); break;
+    case kind::base_snapshot: out.code = settle_cut(at, what); break;
     case kind::person:
       if (!is_erased(at.txn, what.who)) {
         erase_person(at, what.who);
@@ -219,8 +220,8 @@ void apply_forgetting(applying& at, const forgetting& what, entry_result& out) {
 void apply_erasures_restored(applying& at, const std::vector<erasure>& what, entry_result& out) {
   if (at.level < level_of_copies)
     return;
-  auto standing = read_lives(at.txn);
-  husking work{at, step_budget};
+  auto standing = read_retention(at.txn);
+  redaction_plan work{at, step_budget};
   for (const auto& each : what) {
     if (each.what == erasure::kind::message) {
       erase_everywhere(work, log_index{each.place}, each.message);
@@ -238,7 +239,7 @@ void apply_erasures_restored(applying& at, const std::vector<erasure>& what, ent
 }
 
 void keep_only_what_counts(applying& at, const entry_result& out) {
-  husking work{at};
+  redaction_plan work{at};
   const auto* bot = std::get_if<committed_content>(&at.entry.what);
   for (std::uint16_t leaf = 0; leaf < out.outcomes.size(); ++leaf)
     if (const auto code = out.outcomes[leaf].code;

@@ -7,19 +7,19 @@ namespace signet::storage {
 
 struct applying;
 struct past_record;
-class husking;
+class redaction_plan;
 
 /// What apply would say. message: not_found (also: of somebody else), acknowledged. person: unknown_identity,
 /// not_authorized (a bot). Of the device: what judge_key says, banned.
-ec judge_forgetting(const read_txn& txn, const forgetting& what);
+ec validate_retention_command(const read_txn& txn, const retention_command& what);
 /// What a client wants, made exact: the link of a record's only message, the end of the inbox. Nothing: it is gone
 /// already.
-tl::expected<std::optional<forgetting>, ec> settle_wish(const read_txn& txn, forgetting wish);
+tl::expected<std::optional<retention_command>, ec> resolve_erasure(const read_txn& txn, retention_command command);
 /// Behind every entry: what it holds of the erased goes at once, and so does what was refused in it, but for the
 /// evidence of forks.
 void keep_only_what_counts(applying& at, const entry_result& out);
 
 // -- for steps.cpp
-void purge_record(husking& work, const past_record& record);
+void purge_record(redaction_plan& work, const past_record& record);
 
 } // namespace signet::storage

@@ -8,14 +8,14 @@
 namespace signet::storage {
 namespace {
 
-/// Who replays the log may meet it as a husk before its time.
+/// Who replays the log may find it redacted before the entry that redacts it.
 bool is_spent(const past_record& record, std::size_t parts, log_index now) {
   const auto& left = record.entry.left;
   return parts == 0 ||
          (left && (left->by < now || SIGNET_BUG("FOLD_BY_SIGHT")) && left->leaves.size() + left->items.size() == parts);
 }
 
-bool is_awaited_by_bot(husking& work, const past_record& record, const stored_batch& batch) {
+bool is_awaited_by_bot(redaction_plan& work, const past_record& record, const stored_batch& batch) {
   const auto& txn = work.at.txn;
   bool out = false;
   each_header(batch, [&](std::uint16_t leaf, const message_header& header) {
@@ -28,14 +28,14 @@ bool is_awaited_by_bot(husking& work, const past_record& record, const stored_ba
 }
 
 /// The rule for read messages finds what a bot has handled by its turns, and stirs them.
-bool names_kept_message(husking& work, const committed_content& entry) {
+bool names_kept_message(redaction_plan& work, const committed_content& entry) {
   std::map<log_index, past_record> read;
   return std::ranges::any_of(entry.turns, [&](const bot_turn& turn) {
     const auto came = turn.cause.what == bot_cause::kind::message && turn.what != bot_turn::outcome::failed &&
                               !is_erased(work.at.txn, turn.user)
                           ? read_inbox(work.at.txn, entry.bot, turn.cause.position, 1, 1)
                           : std::vector<inbox_slice>{};
-    if (came.empty() || came.front().is_folded())
+    if (came.empty() || came.front().is_pruned())
       return false;
     if (!read.contains(came.front().index))
       read.emplace(came.front().index, work.read(came.front().index));
@@ -54,22 +54,22 @@ bool has_published(const read_txn& txn, const past_record& record) {
 
 } // namespace
 
-need always_prune(husking&, const lives_row&, const past_record&) { return need::none; }
+need always_prune(redaction_plan&, const retention_row&, const past_record&) { return need::none; }
 
 /// For the audit trail: what operators did, and which node ran a bot from when.
-need never_prune(husking&, const lives_row&, const past_record&) { return need::lasting; }
+need never_prune(redaction_plan&, const retention_row&, const past_record&) { return need::lasting; }
 
-need prune_unless_published(husking& work, const lives_row&, const past_record& record) {
+need prune_unless_published(redaction_plan& work, const retention_row&, const past_record& record) {
   return has_published(work.at.txn, record) ? need::lasting : need::none;
 }
 
 /// Old turns are replayed with old programs.
-need prune_unused_program(husking& work, const lives_row& standing, const past_record& record) {
+need prune_unused_program(redaction_plan& work, const retention_row& standing, const past_record& record) {
   const auto& program = std::get<program_content>(record.entry.what).program;
   return record.index > standing.turns || get<table::programs>(work.at.txn, {program}) ? need::for_now : need::none;
 }
 
-need prune_when_redacted(husking& work, const lives_row& standing, const past_record& record) {
+need prune_when_redacted(redaction_plan& work, const retention_row& standing, const past_record& record) {
   const auto batch = batch_of(record.entry);
   const auto* bot = std::get_if<committed_content>(&record.entry.what);
   if (!is_spent(record, (batch ? batch->size() : 0) + (bot ? count_items(bot->turns) : 0), work.at.index) &&
@@ -83,22 +83,22 @@ need prune_when_redacted(husking& work, const lives_row& standing, const past_re
 }
 
 /// The list of erasures is read from the log, and a restore needs it for as long as there may be an older backup.
-need prune_after_backups(husking& work, const lives_row& standing, const past_record& record) {
+need prune_after_backups(redaction_plan& work, const retention_row& standing, const past_record& record) {
   return work.at.level < level_of_copies || is_over(record.entry.time, standing.rules.backups, work.at.now)
              ? need::none
              : need::for_now;
 }
 
-need prune_retention_entry(husking& work, const lives_row& standing, const past_record& record) {
-  const auto& what = std::get<forgetting>(record.entry.what);
+need prune_retention_entry(redaction_plan& work, const retention_row& standing, const past_record& record) {
+  const auto& what = std::get<retention_command>(record.entry.what);
   if (!what.node.empty())
     return need::lasting;
-  return what.what == forgetting::kind::message || what.what == forgetting::kind::inbox
+  return what.what == retention_command::kind::message || what.what == retention_command::kind::inbox
              ? prune_after_backups(work, standing, record)
              : need::none;
 }
 
-need find_need(husking& work, const lives_row& standing, const past_record& record) {
+need find_need(redaction_plan& work, const retention_row& standing, const past_record& record) {
   if (work.at.txn.last_with_prefix(table::security_events::ref, encode_key(index_key{record.index})))
     return need::lasting;
   switch (record.entry.kind) {

@@ -12,11 +12,11 @@ enum class need : std::uint8_t {
 };
 
 /// By what it holds and by the rows that name it; not by tree heads.
-need find_need(husking& work, const lives_row& standing, const past_record& record);
+need find_need(redaction_plan& work, const retention_row& standing, const past_record& record);
 
 // The functions that the column `prune` of messages/entries/entry_kinds.hpp names.
 #define SIGNET_ROW(kind, Member, Content, level, priority, personal, prune, ...)                                       \
-  need prune(husking& work, const lives_row& standing, const past_record& record);
+  need prune(redaction_plan& work, const retention_row& standing, const past_record& record);
 SIGNET_ENTRY_KINDS(SIGNET_ROW)
 #undef SIGNET_ROW
 

@@ -11,7 +11,7 @@
 namespace signet::storage {
 namespace {
 
-/// The row that holds `number` and those before it, as far as all their runs are folded. One that was the last has
+/// The row that holds `number` and those before it, as far as all their runs are pruned. One that was the last has
 /// waited for this.
 template <class Table>
 void drop_runs(write_txn& txn, const auto& whose, auto number, auto last, const auto& before_erasing) {
@@ -21,8 +21,8 @@ void drop_runs(write_txn& txn, const auto& whose, auto number, auto last, const 
     auto begins = value(run->first);
     for (const auto& each : run->before)
       begins -= each.count;
-    if (at.last != last && is_folded(txn, run->index) &&
-        std::ranges::all_of(run->before, [&](const auto& each) { return is_folded(txn, each.index); })) {
+    if (at.last != last && is_pruned(txn, run->index) &&
+        std::ranges::all_of(run->before, [&](const auto& each) { return is_pruned(txn, each.index); })) {
       before_erasing(begins, at.last);
       erase<Table>(txn, at);
     } else if (!first) {
@@ -39,7 +39,7 @@ void move_edges(write_txn& txn, const lane_id& lane, lane_number first, lane_num
     erase<table::inbox_edges>(txn, {lane.recipient, edge->position});
     erase<table::lane_edges>(txn, before);
   }
-  if (const auto behind = find_place(txn, lane, next(last)); !behind || !behind->is_folded()) {
+  if (const auto behind = find_place(txn, lane, next(last)); !behind || !behind->is_pruned()) {
     put<table::lane_edges>(txn, {lane, last}, {position});
     put<table::inbox_edges>(txn, {lane.recipient, position}, {last_link});
   }
@@ -47,8 +47,8 @@ void move_edges(write_txn& txn, const lane_id& lane, lane_number first, lane_num
 
 } // namespace
 
-std::size_t fold_runs(write_txn& txn, log_index index, const stored_batch& batch, const leaf_list& accepted,
-                      const audiences& many) {
+std::size_t prune_runs(write_txn& txn, log_index index, const stored_batch& batch, const leaf_list& accepted,
+                       const audiences& many) {
   struct run {
     lane_number first{}, last{};
     std::uint16_t last_leaf = 0;
@@ -64,7 +64,7 @@ std::size_t fold_runs(write_txn& txn, log_index index, const stored_batch& batch
     if (value(position) != 0)
       drop_runs<table::inbox>(
           txn, who, position, read_inbox_head(txn, who),
-          [&](std::uint64_t first, inbox_position last) { count_folded(txn, who, inbox_position{first}, last); });
+          [&](std::uint64_t first, inbox_position last) { count_pruned(txn, who, inbox_position{first}, last); });
   };
   for (const auto& [recipient, each] : runs) {
     const lane_id lane{batch.signer(), recipient};
@@ -84,7 +84,7 @@ std::size_t fold_runs(write_txn& txn, log_index index, const stored_batch& batch
   return touched;
 }
 
-link folded_link(const read_txn& txn, const permalink& who, inbox_position position) {
+link pruned_link(const read_txn& txn, const permalink& who, inbox_position position) {
   edge_row unknown;
   unknown.link.raw.fill(0xff);
   return get<table::inbox_edges>(txn, {who, position}).value_or(unknown).link;

@@ -37,7 +37,7 @@ void release_quota(write_txn& txn, log_index index, bytes_view entry, const std:
 } // namespace
 
 past_record read_past(const read_txn& txn, log_index index) {
-  if (is_folded(txn, index))
+  if (is_pruned(txn, index))
     return {index, aligned_bytes{bytes_view{}}};
   const auto rows = txn.rows_so_far();
   const auto record = must_stand(txn, index);
@@ -83,26 +83,26 @@ void each_header(const stored_batch& batch, const std::function<void(std::uint16
     visit(leaf, read_header(batch.body(leaf)).value_or(message_header{}));
 }
 
-past_record husking::read(log_index index) {
+past_record redaction_plan::read(log_index index) {
   auto out = read_past(at.txn, index);
   spend(1 + out.size_bytes / 2'048);
   return out;
 }
 
-husk_parts& husking::parts_of(const past_record& record) {
+redacted_parts& redaction_plan::parts_of(const past_record& record) {
   if (record.size_bytes == 0)
-    return of_folded_;
+    return of_pruned_;
   const auto [found, is_new] = wanted_.try_emplace(record.index);
   spend(is_new ? 16 + record.size_bytes / 512 : 0);
   return found->second;
 }
 
-husk_parts& husking::parts_of(log_index index) {
+redacted_parts& redaction_plan::parts_of(log_index index) {
   const auto found = wanted_.find(index);
   return found != wanted_.end() ? found->second : parts_of(read(index));
 }
 
-void husking::drop_events(const past_record& record, const std::function<bool(const event_row&)>& goes) {
+void redaction_plan::drop_events(const past_record& record, const std::function<bool(const event_row&)>& goes) {
   std::vector<event_key> keys;
   scan<table::security_events>(at.txn, encode_key(event_key{record.index, 0}),
                                [&](const event_key& key, const event_row& event) {
@@ -120,8 +120,8 @@ void husking::drop_events(const past_record& record, const std::function<bool(co
   }
 }
 
-bool husking::has_letter(const permalink& bot, const permalink& user,
-                         const std::function<bool(const dead_letter_row&)>& fits) {
+bool redaction_plan::has_letter(const permalink& bot, const permalink& user,
+                                const std::function<bool(const dead_letter_row&)>& fits) {
   const auto [known, is_new] = letters_.try_emplace(bot);
   if (is_new)
     for (auto& each : read_dead_letters(at.txn, bot, 0, SIZE_MAX))
@@ -130,12 +130,12 @@ bool husking::has_letter(const permalink& bot, const permalink& user,
   return std::any_of(first, last, [&](const auto& each) { return fits(each.second); });
 }
 
-bool husking::waits_for_bot(const permalink& bot, const permalink& user, inbox_position position) {
+bool redaction_plan::waits_for_bot(const permalink& bot, const permalink& user, inbox_position position) {
   return position > read_conversation(at.txn, bot, user).handled ||
          has_letter(bot, user, [&](const dead_letter_row& letter) { return letter.cause.position == position; });
 }
 
-bool husking::waits_for_seal(log_index index) {
+bool redaction_plan::waits_for_seal(log_index index) {
   if (!to_be_sealed_) {
     auto& all = to_be_sealed_.emplace();
     scan<table::bot_seals>(at.txn, {}, [&](const bot_seal_key& key, empty_value) {
@@ -152,25 +152,25 @@ bool husking::waits_for_seal(log_index index) {
   return to_be_sealed_->contains(index);
 }
 
-void husking::finish() {
+void redaction_plan::finish() {
   for (const auto index : loosened_)
-    stir(at.txn, index);
+    mark_for_revisit(at.txn, index);
   for (auto& [index, parts] : wanted_) {
     require_before_deleting(index <= at.index, "an entry redacts no record after itself", index);
-    stir(at.txn, index);
+    mark_for_revisit(at.txn, index);
     auto record = must_stand(at.txn, index);
     const aligned_bytes whole{record.payload};
     const auto by = SIGNET_BUG("REMAINS_DIFFER") ? log_index{at.txn.count(table::log::ref)} : at.index;
-    const auto husk = make_husk(whole.view(), record_hash(index, record), by, parts);
+    const auto redacted = redact_entry(whole.view(), record_hash(index, record), by, parts);
     if (at.level >= level_of_copies)
       release_quota(at.txn, index, whole.view(), parts.leaves);
-    drop_cargo(at.txn, index, parts.leaves);
-    if (husk) {
-      record.payload = *husk;
+    drop_attachments(at.txn, index, parts.leaves);
+    if (redacted) {
+      record.payload = *redacted;
       put<table::log>(at.txn, {index}, record);
     }
-    if (at.on_husk)
-      at.on_husk(index, parts, husk.has_value());
+    if (at.on_redaction)
+      at.on_redaction(index, parts, redacted.has_value());
   }
 }
 

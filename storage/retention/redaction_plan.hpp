@@ -1,9 +1,9 @@
 #pragma once
-// HUSKING: what one entry reads of older records and takes away from them, within a budget. For this room and
+// REDACTION PLAN: what one entry reads of older records and takes away from them, within a budget. For this room and
 // storage/retention.
 //
-// A node that catches up meets records as husks that were whole for the others. So nothing that is decided or counted
-// here may depend on whether contents are still there.
+// A node that catches up meets redacted records that were still complete for the others. So nothing that is decided or
+// counted here may depend on whether contents are still there.
 #include "storage/views/applying.hpp"
 
 #include <map>
@@ -14,10 +14,10 @@ struct past_record {
   log_index index{};
   aligned_bytes raw;
   entry_content entry{};      ///< unreadable, and of time 0, if it is no command
-  std::size_t size_bytes = 0; ///< as it was written; 0: folded
+  std::size_t size_bytes = 0; ///< as it was written; 0: pruned
   bool changes_members = false;
 };
-/// A time that was set right later counts as the time of that correction. A folded record reads as one that is no
+/// A time that was set right later counts as the time of that correction. A pruned record reads as one that is no
 /// command.
 past_record read_past(const read_txn& txn, log_index index);
 
@@ -30,15 +30,15 @@ bool was_taken(const read_txn& txn, const cursor_moved& moved, log_index at);
 /// visit(leaf, header); the header is all zero where the body is none.
 void each_header(const stored_batch& batch, const std::function<void(std::uint16_t, const message_header&)>& visit);
 
-class husking {
+class redaction_plan {
 public:
-  explicit husking(applying& entry, std::uint64_t budget = 0) : at{entry}, budget_{budget} {}
+  explicit redaction_plan(applying& entry, std::uint64_t budget = 0) : at{entry}, budget_{budget} {}
   bool may_go_on() const { return spent_ < budget_; }
   void spend(std::uint64_t cost) { spent_ += cost; }
   past_record read(log_index index);
   /// Add what is to go.
-  husk_parts& parts_of(const past_record& record);
-  husk_parts& parts_of(log_index index);
+  redacted_parts& parts_of(const past_record& record);
+  redacted_parts& parts_of(log_index index);
   /// Of the security events that this record has written.
   void drop_events(const past_record& record, const std::function<bool(const event_row&)>& goes);
 
@@ -54,8 +54,8 @@ public:
 
 private:
   std::uint64_t budget_, spent_ = 0;
-  std::map<log_index, husk_parts> wanted_;
-  husk_parts of_folded_;                                                   // nobody looks at it
+  std::map<log_index, redacted_parts> wanted_;
+  redacted_parts of_pruned_;                                               // nobody looks at it
   std::vector<log_index> loosened_;                                        // their events went
   std::map<permalink, std::multimap<permalink, dead_letter_row>> letters_; // by bot and user
   std::optional<std::set<log_index>> to_be_sealed_;

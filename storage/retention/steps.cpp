@@ -29,7 +29,7 @@ std::optional<due_key> first_due(const read_txn& txn, wall_ms until) {
 
 class step {
 public:
-  step(husking& work, lives_row& standing, wall_ms until)
+  step(redaction_plan& work, retention_row& standing, wall_ms until)
       : work_{work}, txn_{work.at.txn}, standing_{standing}, until_{until} {}
 
   void pass_read(const past_record& record) {
@@ -94,7 +94,7 @@ public:
         look_again(record, due_kind::turns, standing_.rules.turns);
       } else {
         work_.parts_of(record).items.insert(i);
-        let_go_of_earlier(entry->bot, entry->turns[i], record.index);
+        redact_earlier_rows(entry->bot, entry->turns[i], record.index);
       }
     if (!entry)
       return;
@@ -149,7 +149,7 @@ public:
         return done < goal && work_.may_go_on();
       });
       for (const auto& [index, leaf] : shared)
-        if (let_go_of(txn_, index, leaf))
+        if (release_holder(txn_, index, leaf))
           work_.parts_of(index).leaves.insert(leaf);
       put<table::cleared>(txn_, {who}, {done});
       if (done == goal)
@@ -161,7 +161,7 @@ public:
     for (std::optional<due_key> due; work_.may_go_on() && (due = first_due(txn_, until_));) {
       erase<table::dues>(txn_, *due);
       const auto record = work_.read(due->index);
-      if (is_folded(txn_, due->index))
+      if (is_pruned(txn_, due->index))
         continue;
       const auto life_s = due->what == due_kind::turns ? standing_.rules.turns : standing_.rules.read;
       if (due->what == due_kind::expiry)
@@ -233,7 +233,7 @@ private:
   void pass_handled(const past_record& record) {
     const auto* entry = std::get_if<committed_content>(&record.entry.what);
     if (entry)
-      stir(txn_, record.index);
+      mark_for_revisit(txn_, record.index);
     for (std::size_t i = 0; entry && i < entry->turns.size(); ++i) {
       const auto& turn = entry->turns[i];
       if (turn.cause.what != bot_cause::kind::message || turn.what == bot_turn::outcome::failed ||
@@ -243,13 +243,13 @@ private:
         look_again(record, due_kind::handled, standing_.rules.read);
       else
         for (const auto& came : read_inbox(txn_, entry->bot, turn.cause.position, 1, 1))
-          if (!came.is_folded())
+          if (!came.is_pruned())
             work_.parts_of(came.index).leaves.insert(static_cast<std::uint16_t>(came.leaves.front()));
     }
   }
 
-  /// What a turn had put into rows that have changed since the beginning.
-  void let_go_of_earlier(const permalink& bot, const bot_turn& turn, log_index index) {
+  /// What a turn had put into rows that have changed since the snapshot.
+  void redact_earlier_rows(const permalink& bot, const bot_turn& turn, log_index index) {
     auto& earlier = work_.at.earlier;
     for (const auto& timer : turn.timers)
       earlier.let_go(
@@ -291,21 +291,21 @@ private:
                      {});
   }
 
-  husking& work_;
+  redaction_plan& work_;
   write_txn& txn_;
-  lives_row& standing_;
+  retention_row& standing_;
   const wall_ms until_;
 };
 
 struct rule_walk {
-  std::uint32_t lives::*life;
-  log_index lives_row::*passed;
+  std::uint32_t retention_ttls::*life;
+  log_index retention_row::*passed;
   void (step::*pass)(const past_record&);
 };
-constexpr std::array<rule_walk, 4> rule_walks{{{&lives::read, &lives_row::read, &step::pass_read},
-                                               {&lives::unread, &lives_row::unread, &step::pass_unread},
-                                               {&lives::events, &lives_row::events, &step::pass_events},
-                                               {&lives::turns, &lives_row::turns, &step::pass_turns}}};
+constexpr std::array<rule_walk, 4> rule_walks{{{&retention_ttls::read, &retention_row::read, &step::pass_read},
+                                               {&retention_ttls::unread, &retention_row::unread, &step::pass_unread},
+                                               {&retention_ttls::events, &retention_row::events, &step::pass_events},
+                                               {&retention_ttls::turns, &retention_row::turns, &step::pass_turns}}};
 
 } // namespace
 
@@ -333,7 +333,7 @@ inbox_position read_by_all(const read_txn& txn, const permalink& who, table_ref 
 }
 
 bool is_step_due(const read_txn& txn, wall_ms until) {
-  const auto standing = read_lives(txn);
+  const auto standing = read_retention(txn);
   if (standing.people.done < standing.people.wanted || txn.count(table::clearing::ref) > 0 || first_due(txn, until))
     return true;
   if (first_old_cursor(txn, standing.rules.read, until) || is_sweep_due(txn, standing.rules, until))
@@ -343,7 +343,7 @@ bool is_step_due(const read_txn& txn, wall_ms until) {
   });
 }
 
-void take_step(husking& work, lives_row& standing, wall_ms until) {
+void take_step(redaction_plan& work, retention_row& standing, wall_ms until) {
   step one{work, standing, until};
   std::vector<std::function<void()>> jobs{[&] { one.purge_people(); }, [&] { one.take_dues(); },
                                           [&] { one.take_old_cursors(); }};

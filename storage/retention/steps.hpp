@@ -12,7 +12,7 @@
 
 namespace signet::storage {
 
-class husking;
+class redaction_plan;
 
 /// About 4,000 records read, or 240 records or 2 MiB written. Apply goes by it. The small one is for a disk that is
 /// nearly full.
@@ -20,7 +20,7 @@ inline constexpr std::uint64_t step_budget = 4'096, small_step_budget = 64;
 
 /// Whether a step with this time has work.
 bool is_step_due(const read_txn& txn, wall_ms until);
-void take_step(husking& work, lives_row& standing, wall_ms until);
+void take_step(redaction_plan& work, retention_row& standing, wall_ms until);
 
 /// Up to where all devices have acknowledged an inbox. Nobody waits for a device that is younger than the message.
 inbox_position read_by_all(const read_txn& txn, const permalink& who, table_ref cursors = table::cursors::ref);

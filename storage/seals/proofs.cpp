@@ -29,8 +29,8 @@ std::optional<std::uint32_t> find_leaf(const read_txn& txn, const permalink& who
 tl::expected<seal, proof_problem> find_seal(const read_txn& txn, stored_tree& tree, const permalink& who, const seal_request& request) {
   if (request.index > read_applied(txn).index)
     return tl::make_unexpected(proof_problem::behind);
-  if (value(request.index) == 0 ? has_folded(txn) : is_folded(txn, request.index))  // receipts name 0 for what is folded
-    return tl::make_unexpected(proof_problem::folded);
+  if (value(request.index) == 0 ? has_pruned(txn) : is_pruned(txn, request.index))  // receipts name 0 for what is pruned
+    return tl::make_unexpected(proof_problem::pruned);
   const auto leaf = value(request.index) > 0 ? find_leaf(txn, who, request) : std::nullopt;
   if (!leaf)
     return tl::make_unexpected(proof_problem::not_found);
@@ -46,7 +46,7 @@ tl::expected<consistency_proof, proof_problem> find_consistency_proof(const read
   if (newest->size < request.old_size)
     return tl::make_unexpected(proof_problem::behind);
   if (!has_root(txn, request.old_size))
-    return tl::make_unexpected(proof_problem::folded);
+    return tl::make_unexpected(proof_problem::pruned);
   consistency_proof out{request.old_size, {}, *newest, find_claim(txn, newest->key)};
   if (request.old_size > 0)
     out.path = tree.consistency_path(txn, request.old_size, newest->size);

@@ -145,7 +145,7 @@ std::optional<seal> make_seal(const read_txn& txn, stored_tree& tree, log_index 
 
 std::optional<message_place> find_accepted(const read_txn& txn, const link& message, log_index& from, std::size_t entries_max) {
   for (; entries_max > 0 && value(from) > 0; --entries_max, from = previous_kept(txn, from)) {
-    const auto record = is_folded(txn, from) ? std::nullopt : get<table::log>(txn, {from});
+    const auto record = is_pruned(txn, from) ? std::nullopt : get<table::log>(txn, {from});
     const auto loaded = record && record->type == 1 ? load_batch(record->payload) : std::nullopt;
     for (std::uint32_t leaf = 0; loaded && leaf < loaded->batch.size(); ++leaf)
       if (loaded->batch.link(leaf) == message && names_leaf(find_sealed_batch(txn, from)->accepted, leaf))

@@ -105,7 +105,7 @@ bytes encode(const leaf_list& accepted) {
 }
 
 std::optional<sealed_batch> find_sealed_batch(const read_txn& txn, log_index index) {
-  if (is_folded(txn, index))
+  if (is_pruned(txn, index))
     return std::nullopt;
   const auto record = get<table::log>(txn, {index});
   if (!record)
@@ -139,13 +139,13 @@ digest stored_tree::subtree(const read_txn& txn, unsigned level, std::uint64_t n
   if (const auto stored = level >= stored_level ? get<table::log_nodes>(txn, {static_cast<std::uint16_t>(level), number}) : std::nullopt)
     return stored->hash;
   const auto first = number << level;
-  if (!txn.at_or_after(table::folded::ref, encode_key(index_key{log_index{first / block_leaves * block_leaves + 1}}))) {
+  if (!txn.at_or_after(table::pruned::ref, encode_key(index_key{log_index{first / block_leaves * block_leaves + 1}}))) {
     if (level <= stored_level)
       return root_over(leaves(txn, first, std::size_t{1} << level));
-  } else if (const auto folded = find_folded(txn, log_index{first + 1}); folded && folded->root.level >= level) {
-    if (folded->root.level > level)
+  } else if (const auto pruned = find_pruned(txn, log_index{first + 1}); pruned && pruned->root.level >= level) {
+    if (pruned->root.level > level)
       throw_hole(first + 1);
-    return folded->root.hash;
+    return pruned->root.hash;
   } else if (level == 0) {
     return leaf_from_bytes(txn, log_index{first + 1});
   }

@@ -21,7 +21,7 @@ struct sealed_batch {
   leaf_list accepted;
   std::uint32_t size = 0;  ///< messages in the batch
 };
-/// Of an entry that is applied. Nothing: it holds no batch, or none that can be read, or is folded.
+/// Of an entry that is applied. Nothing: it holds no batch, or none that can be read, or is pruned.
 std::optional<sealed_batch> find_sealed_batch(const read_txn& txn, log_index index);
 bytes encode(const leaf_list& accepted);
 
@@ -31,7 +31,7 @@ digest leaf_from_bytes(const read_txn& txn, log_index index);
 /// Whether this entry placed the message n of that lane: its lane's run says so.
 bool is_placed(const read_txn& txn, log_index index, const lane_id& lane, lane_number n, std::uint32_t leaf);
 
-/// Remembers leaves that it has read: those of applied entries never change. Sizes and indexes must be applied, and not folded. For one thread;
+/// Remembers leaves that it has read: those of applied entries never change. Sizes and indexes must be applied, and not pruned. For one thread;
 /// throws storage_failure (corrupt) where the log has a hole.
 class stored_tree {
 public:

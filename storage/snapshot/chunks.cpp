@@ -9,38 +9,38 @@ namespace {
 
 /// Stretches only grow: if the one that holds it now is younger than the cut, those that it was made of are among the
 /// earlier rows.
-bool was_folded(const read_txn& txn, log_index index, log_index cut) {
-  const auto now = find_folded(txn, index);
+bool was_pruned(const read_txn& txn, log_index index, log_index cut) {
+  const auto now = find_pruned(txn, index);
   if (!now)
     return false;
   for (unsigned level = now->root.level + 1U; level-- > 0;) {
     const log_index last{((value(index) - 1) | ((std::uint64_t{1} << level) - 1)) + 1};
-    const auto key = earlier_key(table::folded::ref, encode_key(index_key{last}));
+    const auto key = earlier_key(table::pruned::ref, encode_key(index_key{last}));
     const auto then = version_at({key, txn.get(table::earlier::ref, key).value_or(bytes_view{})}, cut);
     if (then ? then->how == row_version::form::whole &&
-                   folded_stretch{last, decode_value<table::folded>({key, then->value})}.first() <= index
+                   pruned_range{last, decode_value<table::pruned>({key, then->value})}.first() <= index
              : last == now->last)
       return true;
   }
   return false;
 }
 
-class piece_reader {
+class chunk_reader {
 public:
-  piece_reader(const read_txn& txn, log_index cut, std::size_t size_bytes) : txn_{txn}, cut_{cut}, left_{size_bytes} {}
+  chunk_reader(const read_txn& txn, log_index cut, std::size_t size_bytes) : txn_{txn}, cut_{cut}, left_{size_bytes} {}
 
   void read_log(bytes_view from) {
     const auto first = log_key::decode(from).value_or(log_key{log_index{1}}).index;
-    const bool as_now = !read_folding(txn_).sweeps && read_folding(txn_).cut == cut_;
+    const bool as_now = !read_pruning(txn_).sweeps && read_pruning(txn_).cut == cut_;
     row_cursor records{txn_, table::log::ref};
     for (auto found = records.seek(encode_key(log_key{first})); found && !stops_at(table::log::ref, found->key);) {
       const auto index = decode_key<table::log>(*found).index;
       if (index > cut_)
         return;
-      const bool folded = as_now ? is_folded(txn_, index) : was_folded(txn_, index, cut_);
-      if (!folded)
+      const bool pruned = as_now ? is_pruned(txn_, index) : was_pruned(txn_, index, cut_);
+      if (!pruned)
         add({table::log::ref, *found, {}});
-      found = folded && as_now ? records.seek(encode_key(log_key{next_kept(txn_, index)})) : records.next();
+      found = pruned && as_now ? records.seek(encode_key(log_key{next_kept(txn_, index)})) : records.next();
     }
   }
 
@@ -66,7 +66,7 @@ public:
     }
   }
 
-  piece out;
+  snapshot_chunk out;
 
 private:
   bool stops_at(table_ref where, bytes_view key) {
@@ -77,7 +77,7 @@ private:
     return !out.next.empty();
   }
 
-  void add(const piece_row& one) {
+  void add(const chunk_row& one) {
     if (came_after(one.where, one.what, cut_))
       return;
     out.rows.push_back(one.where.slot);
@@ -97,9 +97,9 @@ private:
 
 } // namespace
 
-piece read_piece(const read_txn& txn, log_index cut, bytes_view from, std::size_t size_bytes) {
+snapshot_chunk read_chunk(const read_txn& txn, log_index cut, bytes_view from, std::size_t size_bytes) {
   const auto rows = txn.rows_so_far();
-  piece_reader work{txn, cut, size_bytes};
+  chunk_reader work{txn, cut, size_bytes};
   for (const auto where : all_tables()) {
     if (!work.out.next.empty() || (!from.empty() && where.slot < from.front()))
       continue;
@@ -113,7 +113,7 @@ piece read_piece(const read_txn& txn, log_index cut, bytes_view from, std::size_
   return std::move(work.out);
 }
 
-bool each_piece_row(bytes_view rows, const std::function<bool(const piece_row&)>& visit) {
+bool each_chunk_row(bytes_view rows, const std::function<bool(const chunk_row&)>& visit) {
   constexpr std::size_t key_bytes_max = 510;
   for (reader in{rows}; !in.done();) {
     const auto slot = in.u8();

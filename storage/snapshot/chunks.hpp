@@ -1,7 +1,7 @@
 #pragma once
-// PIECES: all that a store held at a cut, a little in each transaction: the records that were not folded, then the
-// views, by slot and key. Any member gives the same rows at any time, but for contents that have gone since. New nodes,
-// backups and `signet verify` begin with them.
+// SNAPSHOT CHUNKS: all that a store held at a cut, a little in each transaction: the records that were not pruned, then
+// the views, by slot and key. Any member gives the same rows at any time, but for contents that have gone since. New
+// nodes, backups and `signet verify` begin with them.
 //
 //   row = slot u8 ‖ size u16 ‖ key ‖ bare u8 ‖ hash of the whole value 32, if bare ‖ size u32 ‖ value
 
@@ -12,23 +12,24 @@
 namespace signet::storage {
 
 /// Some rows, and where the next ones begin.
-struct piece {
+struct snapshot_chunk {
   bytes rows;
   bytes next; ///< slot ‖ key; empty: that was all
 };
-inline constexpr std::size_t piece_bytes = 512U << 10;
+inline constexpr std::size_t snapshot_chunk_bytes = 512U << 10;
 
-/// `cut`: the beginning of this store, or the cut that waits. `from`: empty at first. It reads about `size_bytes`, and
+/// `cut`: the snapshot of this store, or the cut that waits. `from`: empty at first. It reads about `size_bytes`, and
 /// may find no row in them.
-piece read_piece(const read_txn& txn, log_index cut, bytes_view from, std::size_t size_bytes = piece_bytes);
+snapshot_chunk read_chunk(const read_txn& txn, log_index cut, bytes_view from,
+                          std::size_t size_bytes = snapshot_chunk_bytes);
 
 /// One row of a piece.
-struct piece_row {
+struct chunk_row {
   table_ref where;
   row what;
   std::optional<digest> whole_hash; ///< of a bare one
 };
 /// False: the bytes are no rows, or `visit` has said so.
-bool each_piece_row(bytes_view rows, const std::function<bool(const piece_row&)>& visit);
+bool each_chunk_row(bytes_view rows, const std::function<bool(const chunk_row&)>& visit);
 
 } // namespace signet::storage

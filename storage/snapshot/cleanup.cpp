@@ -9,10 +9,10 @@ namespace signet::storage {
 namespace {
 
 /// Returns how many of `rows` are left.
-std::size_t delete_folded(write_txn& txn, log_index beginning, std::size_t rows) {
-  for (std::optional<row> found; rows > 0 && (found = txn.at_or_after(table::doomed::ref, {}));) {
-    const auto key = decode_key<table::doomed>(*found);
-    if (key.index > beginning)
+std::size_t delete_pruned(write_txn& txn, log_index base_snapshot, std::size_t rows) {
+  for (std::optional<row> found; rows > 0 && (found = txn.at_or_after(table::pending_deletions::ref, {}));) {
+    const auto key = decode_key<table::pending_deletions>(*found);
+    if (key.index > base_snapshot)
       break;
     const auto stretches = to_bytes(found->value);
     bytes rest;
@@ -22,7 +22,7 @@ std::size_t delete_folded(write_txn& txn, log_index beginning, std::size_t rows)
       for (; first <= last && rows > 0; ++first, --rows) {
         const log_index index{first};
         require_before_deleting(index < key.index, "a record is older than the entry that prunes it", index);
-        require_before_deleting(is_folded(txn, index), "the Merkle tree keeps the hash of a pruned record", index);
+        require_before_deleting(is_pruned(txn, index), "the Merkle tree keeps the hash of a pruned record", index);
         erase<table::log>(txn, {index});
       }
       if (first <= last) {
@@ -31,9 +31,9 @@ std::size_t delete_folded(write_txn& txn, log_index beginning, std::size_t rows)
       }
     }
     if (rest.empty())
-      erase<table::doomed>(txn, key);
+      erase<table::pending_deletions>(txn, key);
     else
-      put<table::doomed>(txn, key, {rest});
+      put<table::pending_deletions>(txn, key, {rest});
     SIGNET_FAILPOINT("folded_deleted");
   }
   return rows;
@@ -41,14 +41,14 @@ std::size_t delete_folded(write_txn& txn, log_index beginning, std::size_t rows)
 
 } // namespace
 
-bool tidying::step(write_txn& txn, std::size_t rows) {
-  rows = delete_folded(txn, beginning_, rows);
+bool snapshot_cleanup::step(write_txn& txn, std::size_t rows) {
+  rows = delete_pruned(txn, snapshot_, rows);
   bool more = rows == 0;
   std::vector<bytes> stale;
   txn.scan(table::earlier::ref, bytes{from_}, [&](const row& found) {
     from_ = to_bytes(found.key);
     more = rows-- == 0;
-    if (!more && !version_at(found, beginning_))
+    if (!more && !version_at(found, snapshot_))
       stale.push_back(from_);
     return !more;
   });

@@ -14,20 +14,21 @@ std::optional<bytes> lasting_record(const row& found, log_index cut) {
   auto record = log_record::decode(found.value);
   if (!key || !record)
     return std::nullopt;
-  bytes husk, out;
+  bytes redacted, out;
   if (record->type == 1)
-    record->payload = husk = barest_husk(record->payload, record_hash(key->index, *record), cut);
+    record->payload = redacted = fully_redacted(record->payload, record_hash(key->index, *record), cut);
   record->encode(out);
   return out;
 }
 
 } // namespace
 
-bool survey(beginning_mark& so_far, bytes_view rows) {
-  return each_piece_row(rows, [&](const piece_row& one) {
+bool add_to_digest(snapshot_mark& so_far, bytes_view rows) {
+  return each_chunk_row(rows, [&](const chunk_row& one) {
     const auto add = [&](bytes_view content) {
       const auto name = earlier_key(one.where, one.what.key);
-      so_far.rows = hash(label::beginning, {so_far.rows.view(), big_endian(std::uint64_t{name.size()}), name, content});
+      so_far.rows =
+          hash(label::base_snapshot, {so_far.rows.view(), big_endian(std::uint64_t{name.size()}), name, content});
       return true;
     };
     if (one.where.slot == table::log::ref.slot) {
@@ -40,14 +41,14 @@ bool survey(beginning_mark& so_far, bytes_view rows) {
     if (!bare || (one.whole_hash && as_text(*bare) != as_text(one.what.value)))
       return false;
     so_far.contents =
-        hash(label::beginning,
-             {so_far.contents.view(), one.whole_hash.value_or(hash(label::beginning, one.what.value)).view(), *bare});
+        hash(label::base_snapshot, {so_far.contents.view(),
+                                    one.whole_hash.value_or(hash(label::base_snapshot, one.what.value)).view(), *bare});
     return add({});
   });
 }
 
-bool load_rows(write_txn& txn, beginning_mark& so_far, bytes_view rows, const record_visitor& visit) {
-  return survey(so_far, rows) && each_piece_row(rows, [&](const piece_row& one) {
+bool load_rows(write_txn& txn, snapshot_mark& so_far, bytes_view rows, const record_visitor& visit) {
+  return add_to_digest(so_far, rows) && each_chunk_row(rows, [&](const chunk_row& one) {
            txn.put(one.where, one.what.key, one.what.value);
            if (one.whole_hash)
              put_lacking(txn, one.where, one.what, so_far.index, *one.whole_hash);

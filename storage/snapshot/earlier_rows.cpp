@@ -50,7 +50,7 @@ bool make_bare(table_ref where, row_version& what) {
   auto bare = what.how == form::whole ? without_contents(where, what.value) : std::nullopt;
   if (!bare || *bare == what.value)
     return false;
-  what = {what.cut, form::bare, hash(label::beginning, what.value), std::move(*bare)};
+  what = {what.cut, form::bare, hash(label::base_snapshot, what.value), std::move(*bare)};
   return true;
 }
 
@@ -61,12 +61,12 @@ bool is_carried_on(table_ref where) {
 
 } // namespace
 
-beginning_mark read_beginning(const read_txn& txn) {
-  return read_named<table::meta, beginning_row>(txn, "beginning").mark;
+snapshot_mark read_snapshot_mark(const read_txn& txn) {
+  return read_named<table::meta, snapshot_mark_row>(txn, "beginning").mark;
 }
 
-void put_beginning(write_txn& txn, const beginning_mark& mark) {
-  put_named<table::meta>(txn, "beginning", beginning_row{mark});
+void put_snapshot_mark(write_txn& txn, const snapshot_mark& mark) {
+  put_named<table::meta>(txn, "beginning", snapshot_mark_row{mark});
 }
 
 bytes earlier_key(table_ref where, bytes_view key) {
@@ -107,7 +107,7 @@ bool lacks_contents(const read_txn& txn) {
 }
 
 void earlier_rows::begin(const read_txn& txn) {
-  cut_ = has_folded(txn) ? read_folding(txn).cut : log_index{};
+  cut_ = has_pruned(txn) ? read_pruning(txn).cut : log_index{};
   changes_.clear();
   to_go_.clear();
 }
@@ -143,8 +143,9 @@ void earlier_rows::keep(write_txn& txn, bytes_view key, change what) const {
     all.front().how = form::bare;
   if (all.empty() || all.back().cut < cut_) {
     if (!all.empty())
-      std::erase_if(all,
-                    [beginning = read_beginning(txn).index](const row_version& each) { return each.cut < beginning; });
+      std::erase_if(all, [base_snapshot = read_snapshot_mark(txn).index](const row_version& each) {
+        return each.cut < base_snapshot;
+      });
     all.resize(all.empty() || SIGNET_BUG("EARLIER_LOST") ? 0 : 1);
     if (const auto where = all_tables()[key.front()]; !is_carried_on(where))
       make_bare(where, what.was);

@@ -1,5 +1,5 @@
 #pragma once
-// EARLIER ROWS: how a store that goes on being written still shows its rows as they were at its beginning, and at the
+// EARLIER ROWS: how a store that goes on being written still shows its rows as they were at its snapshot, and at the
 // cut that is to become the next one.
 //
 // The first entry that changes a row after a cut leaves the old value in table `earlier`. Rows that tell by which entry
@@ -8,9 +8,9 @@
 //   key      slot of the table u8 ‖ key of the row
 //   value    one or two of: cut u64 ‖ form u8 ‖ hash of the whole value 32, if it is bare ‖ size u32 ‖ value
 //
-// Contents must not outlive their rows here. So an old value stands bare, as a husk would have written it. Only what
-// apply may carry from row to row (timers, failed attempts, dead letters) stands whole, until its turn or its person
-// goes.
+// Contents must not outlive their rows here. So an old value stands bare, as a redacted record would have written it.
+// Only what apply may carry from row to row (timers, failed attempts, dead letters) stands whole, until its turn or its
+// person goes.
 
 #include "storage/tables/tables.hpp"
 
@@ -19,9 +19,9 @@
 
 namespace signet::storage {
 
-/// Of this store. A store that has just taken a beginning has not applied the entry that names it yet.
-beginning_mark read_beginning(const read_txn& txn);
-void put_beginning(write_txn& txn, const beginning_mark& mark);
+/// Of this store. A store that has just taken a snapshot has not applied the entry that names it yet.
+snapshot_mark read_snapshot_mark(const read_txn& txn);
+void put_snapshot_mark(write_txn& txn, const snapshot_mark& mark);
 
 /// A row after the entry `cut`, and after older cuts for which there is no other.
 struct row_version {

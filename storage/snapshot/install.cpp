@@ -22,7 +22,7 @@ std::unique_ptr<environment> open_arriving(const environment_options& options) {
 
 } // namespace
 
-arrival::arrival(environment_options blank, const beginning_mark& wanted) {
+snapshot_install::snapshot_install(environment_options blank, const snapshot_mark& wanted) {
   const auto data = std::exchange(blank.directory, blank.directory / arriving_name);
   try {
     store_ = open_arriving(blank);
@@ -42,9 +42,9 @@ arrival::arrival(environment_options blank, const beginning_mark& wanted) {
   progress_ = {wanted, {wanted.index}, 0, false, {}};
 }
 
-void arrival::forget(const std::filesystem::path& data) { remove_store_directory(data / arriving_name); }
+void snapshot_install::forget(const std::filesystem::path& data) { remove_store_directory(data / arriving_name); }
 
-bool arrival::take(const piece& what) {
+bool snapshot_install::take(const snapshot_chunk& what) {
   auto txn = store_->write();
   progress_.done = what.next.empty();
   if ((!progress_.done && as_text(what.next) <= as_text(progress_.place)) ||
@@ -55,7 +55,7 @@ bool arrival::take(const piece& what) {
   if (progress_.done && progress_.so_far != progress_.wanted && !SIGNET_BUG("ROWS_UNCHECKED"))
     return false;
   if (progress_.done)
-    put_beginning(txn, progress_.wanted);
+    put_snapshot_mark(txn, progress_.wanted);
   put_named<table::meta>(txn, arriving_name, progress_);
   txn.commit();
   SIGNET_FAILPOINT(progress_.done ? "arrival_compared" : "arrival_copied");

@@ -7,7 +7,7 @@ namespace signet::storage {
 SIGNET_KEY(carrier_key)
 SIGNET_VALUE(file_row, row.name.size_bytes <= size_when_private(file_bytes_max))
 SIGNET_VALUE(carrier_row)
-SIGNET_VALUE(cargo_row)
+SIGNET_VALUE(attachment_row)
 SIGNET_VALUE(object_row)
 
 } // namespace signet::storage

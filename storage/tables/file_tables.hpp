@@ -37,12 +37,12 @@ struct carrier_row {
 };
 
 /// file 32 ‖ object 32 ‖ version u32
-struct cargo_row {
+struct attachment_row {
   digest file, object;
   std::uint32_t version = 0;
-  bool operator==(const cargo_row&) const = default;
+  bool operator==(const attachment_row&) const = default;
   void encode(bytes& out) const;
-  static std::optional<cargo_row> decode(bytes_view raw);
+  static std::optional<attachment_row> decode(bytes_view raw);
 };
 
 /// version u32 ‖ link 32 ‖ previous 32 ‖ author 32
@@ -79,10 +79,10 @@ struct carriers {
 };
 
 /// Index ‖ leaf → where that message stands in `carriers`.
-struct cargo {
+struct attachments {
   static constexpr stored_table ref{68, "cargo", table_scope::replicated, table_data::metadata};
   using key = event_key;
-  using value = cargo_row;
+  using value = attachment_row;
 };
 
 } // namespace table

@@ -4,7 +4,7 @@
 
 namespace signet::storage {
 
-SIGNET_VALUE(lives_row)
+SIGNET_VALUE(retention_row)
 SIGNET_KEY(due_key, row.what <= due_kind::copies)
 SIGNET_VALUE(index_row)
 

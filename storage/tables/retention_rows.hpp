@@ -15,13 +15,13 @@ struct purge {
 enum class due_kind : std::uint8_t { expiry, turns, handled, copies };
 
 /// The rules, and up to which record the walk of each has come.
-struct lives_row {
-  lives rules;
+struct retention_row {
+  retention_ttls rules;
   log_index read{}, unread{}, events{}, turns{};
   purge people;
   log_index newest{}; ///< entry of the kind Forgetting: older records may have changed with it
   void encode(bytes& out) const;
-  static std::optional<lives_row> decode(bytes_view raw);
+  static std::optional<retention_row> decode(bytes_view raw);
 };
 
 /// A record to be looked at then.

@@ -37,7 +37,7 @@ struct log_record {
   static std::optional<log_record> decode(bytes_view raw);
 };
 /// The link of the chain: hash, label "log-record", over index u64 ‖ term u64 ‖ type u8 ‖ previous 32 ‖ payload. Of a
-/// husk: as it was.
+/// redacted record: as it was.
 digest record_hash(log_index index, const log_record& record);
 
 /// version u32 ‖ min_reader u32
@@ -118,20 +118,20 @@ struct lane_run_key {
 
 /// A run that had a row of its own until the next one came, and whose leaves follow each other: a row costs ten times
 /// as much.
-struct folded_run {
+struct pruned_run {
   log_index index{};
   std::uint16_t leaf = 0, count = 0;
   std::uint32_t size_bytes = 0; ///< 0 in a lane
-  bool operator==(const folded_run&) const = default;
+  bool operator==(const pruned_run&) const = default;
 };
 
-/// index u64 ‖ first n u64 ‖ link of the last message 32 ‖ leaf list ‖ folded runs to the end
+/// index u64 ‖ first n u64 ‖ link of the last message 32 ‖ leaf list ‖ pruned runs to the end
 struct lane_run {
   log_index index{};
   lane_number first{};
   signet::link last_link;
   leaf_list leaves;                 ///< leaf i is the message first + i
-  std::vector<folded_run> before{}; ///< right before `first`, oldest first
+  std::vector<pruned_run> before{}; ///< right before `first`, oldest first
   bool operator==(const lane_run&) const = default;
   void encode(bytes& out) const;
   static std::optional<lane_run> decode(bytes_view raw);
@@ -146,13 +146,13 @@ struct inbox_run_key {
   static std::optional<inbox_run_key> decode(bytes_view raw);
 };
 
-/// index u64 ‖ first position u64 ‖ size u32 ‖ leaf list ‖ folded runs to the end
+/// index u64 ‖ first position u64 ‖ size u32 ‖ leaf list ‖ pruned runs to the end
 struct inbox_run {
   log_index index{};
   inbox_position first{};
   std::uint32_t size_bytes = 0;     ///< of the bodies of this run together
   leaf_list leaves;                 ///< leaf i stands at first + i
-  std::vector<folded_run> before{}; ///< right before `first`, oldest first
+  std::vector<pruned_run> before{}; ///< right before `first`, oldest first
   bool operator==(const inbox_run&) const = default;
   void encode(bytes& out) const;
   static std::optional<inbox_run> decode(bytes_view raw);

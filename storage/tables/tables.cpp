@@ -120,12 +120,12 @@ struct own_field<std::vector<peer::store_id>> {
 };
 
 template <>
-struct own_field<std::vector<folded_run>> {
-  static void write(bytes& out, const std::vector<folded_run>& what) {
+struct own_field<std::vector<pruned_run>> {
+  static void write(bytes& out, const std::vector<pruned_run>& what) {
     for (const auto& each : what)
       codec::write(out, each, false);
   }
-  static void read(reader& in, std::vector<folded_run>& what) {
+  static void read(reader& in, std::vector<pruned_run>& what) {
     while (in.good() && !in.done()) {
       codec::read(in, what.emplace_back(), false);
       in.insist(what.back().count > 0);
@@ -135,7 +135,7 @@ struct own_field<std::vector<folded_run>> {
 
 SIGNET_VALUE(log_record)
 digest record_hash(log_index index, const log_record& record) {
-  if (const auto left = record.type == 1 ? remains_of(record.payload) : std::nullopt)
+  if (const auto left = record.type == 1 ? trailer_of(record.payload) : std::nullopt)
     return left->hash;
   bytes head;
   head.reserve(8 + 8 + 1 + 32);

@@ -40,7 +40,7 @@ struct meta {
   using value = raw_value;
 };
 /// Local. The event log: group ‖ index → record. Written by the replica's turn, in the transaction that makes the entry
-/// durable; a conflicting uncommitted tail is erased there too. Below the applied index apply makes husks, and folded records go.
+/// durable; a conflicting uncommitted tail is erased there too. Below the applied index apply makes redacted records, and pruned records go.
 struct log {
   static constexpr stored_table ref{1, "log", table_scope::local, table_data::user_content};
   using key = log_key;
@@ -48,8 +48,8 @@ struct log {
 };
 /// "applied" (applied_row): written with every entry, last. "cluster" (16 bytes): written once, by Founded. "level" (u32; none:
 /// 1): written by LevelRaised. "clock" (index u64 ‖ time u64): the newest ClockSet that has set the time back.
-/// "order NODE": see views/member_orders.hpp. "roster" (roster_rules_row): written by RosterChanged. "lives" (lives_row) and
-/// "folding" (folding_row): by Forgetting.
+/// "order NODE": see views/member_orders.hpp. "roster" (roster_rules_row): written by RosterChanged. "lives" (retention_row) and
+/// "folding" (pruning_row): by Forgetting.
 struct state {
   static constexpr stored_table ref{2, "state", table_scope::replicated, table_data::metadata};
   using key = name_key;
@@ -329,7 +329,7 @@ struct dues {
   using key = due_key;
   using value = empty_value;
 };
-/// Inboxes that are gone up to a position, while their messages are not all husks yet.
+/// Inboxes that are gone up to a position, while their messages are not all redacted records yet.
 struct clearing {
   static constexpr stored_table ref{45, "clearing", table_scope::replicated, table_data::metadata};
   using key = id_key<permalink>;
@@ -361,8 +361,8 @@ using every = table_list<
   program_parts, bot_releases, conversations, bot_states, bot_queue, bot_timers, bot_timer_names, letter_retries,
   bot_charters, resting_letters, presence_watches, presence_changes, partly_accepted, log_nodes, tree_heads,
   sealing_keys, bot_seals, watchers, people, invitations, node_keys, vouchers, erased, dues, clearing, cleared,
-  aged_cursors, memory_sources, folded, stirred, old_cursors, lane_edges, inbox_edges, earlier, doomed, actors, mail,
-  mailboxes, actor_rows, rows_about, bot_settings, holders, readers, reader_changes, files, objects, carriers, cargo,
+  aged_cursors, memory_sources, pruned, revisits, old_cursors, lane_edges, inbox_edges, earlier, pending_deletions, actors, mail,
+  mailboxes, actor_rows, rows_about, bot_settings, holders, readers, reader_changes, files, objects, carriers, attachments,
   copies, originals, tombstones, released, invocations, begun_turns>;
 
 } // namespace table

@@ -1,13 +1,13 @@
 #pragma once
-// AUDIT: a log that is replayed must lack exactly what its entries have let go. A husk cannot be hashed, so the chain
-// does not show this.
+// AUDIT: a log that is replayed must lack exactly what its entries have let go. A redacted record cannot be hashed, so
+// the chain does not show this.
 
 #include "messages/entries/redaction.hpp"
 #include "storage/apply/apply.hpp"
 
 namespace signet::storage {
 
-struct husk_doubt {
+struct redaction_problem {
   enum class kind : std::uint8_t { still_there, unasked, ahead, bare_row, unsealed };
   kind what{};
   log_index index{}, by{};
@@ -17,26 +17,26 @@ struct husk_doubt {
 
 /// Keeps what waits for its entry in rows of the store that is made, since that may be all messages of a year. finish()
 /// leaves none.
-class husk_audit {
+class redaction_audit {
 public:
-  using listener = std::function<void(const husk_doubt&)>;
-  husk_audit(applier& apply, listener tell);
-  husk_audit(const husk_audit&) = delete;
+  using listener = std::function<void(const redaction_problem&)>;
+  redaction_audit(applier& apply, listener tell);
+  redaction_audit(const redaction_audit&) = delete;
 
-  /// A record of a beginning: what it has lost since then must be let go by the entries that follow.
-  void expect(write_txn& txn, log_index index, bytes_view entry, log_index beginning);
+  /// A record of a snapshot: what it has lost since then must be let go by the entries that follow.
+  void expect(write_txn& txn, log_index index, bytes_view entry, log_index base_snapshot);
   void applied(write_txn& txn, bytes_view entry, const entry_result& outcome);
   void finish(write_txn& txn);
 
 private:
   struct wanted {
     log_index index;
-    husk_parts parts;
+    redacted_parts parts;
     bool was_there;
   };
   listener tell_;
   std::vector<wanted> wanted_; // by the entry at work
-  bool met_husk_ = false;
+  bool met_redacted_ = false;
 };
 
 } // namespace signet::storage

@@ -11,14 +11,14 @@ constexpr std::size_t bytes_per_commit = 32 << 20;
 
 } // namespace
 
-log_replay::log_replay(environment& into, husk_audit::listener on_doubt)
+log_replay::log_replay(environment& into, redaction_audit::listener on_doubt)
     : into_{into}, txn_{std::make_unique<write_txn>(into.write())}, audit_{apply_, std::move(on_doubt)} {}
 
-bool log_replay::load(log_index beginning, bytes_view rows, const record_visitor& visit) {
-  loaded_.index = beginning;
+bool log_replay::load(log_index base_snapshot, bytes_view rows, const record_visitor& visit) {
+  loaded_.index = base_snapshot;
   const bool good = load_rows(*txn_, loaded_, rows, [&](log_index index, const log_record& record) {
     if (record.type == 1)
-      audit_.expect(*txn_, index, record.payload, beginning);
+      audit_.expect(*txn_, index, record.payload, base_snapshot);
     if (visit)
       visit(index, record);
   });
@@ -26,8 +26,8 @@ bool log_replay::load(log_index beginning, bytes_view rows, const record_visitor
   return good;
 }
 
-bool log_replay::begin(const beginning_mark& mark) {
-  put_beginning(*txn_, mark);
+bool log_replay::begin(const snapshot_mark& mark) {
+  put_snapshot_mark(*txn_, mark);
   return loaded_ == mark;
 }
 

@@ -15,13 +15,13 @@ namespace signet::storage {
 /// this thread may be open. Throws what the disk and apply throw.
 class log_replay {
 public:
-  log_replay(environment& into, husk_audit::listener on_doubt);
+  log_replay(environment& into, redaction_audit::listener on_doubt);
 
-  /// Before any record, if the log has a beginning: its pieces in order. False: these are no rows.
-  bool load(log_index beginning, bytes_view rows, const record_visitor& visit = nullptr);
-  /// Behind the last of them. False: they were not those of this beginning.
-  bool begin(const beginning_mark& mark);
-  /// The record behind the one before; the first is that behind the beginning. Its place in the chain is not looked at.
+  /// Before any record, if the log has a snapshot: its pieces in order. False: these are no rows.
+  bool load(log_index base_snapshot, bytes_view rows, const record_visitor& visit = nullptr);
+  /// Behind the last of them. False: they were not those of this snapshot.
+  bool begin(const snapshot_mark& mark);
+  /// The record behind the one before; the first is that behind the snapshot. Its place in the chain is not looked at.
   void take(log_index index, const log_record& record);
   /// Of the views after the record taken last.
   digest state_hash() const { return read_applied(*txn_).state_hash; }
@@ -32,10 +32,10 @@ private:
   void written(std::size_t size_bytes);
 
   environment& into_;
-  beginning_mark loaded_;
+  snapshot_mark loaded_;
   std::unique_ptr<write_txn> txn_;
   applier apply_;
-  husk_audit audit_;
+  redaction_audit audit_;
   std::uint64_t entries_ = 0;
   std::size_t bytes_written_ = 0;
 };

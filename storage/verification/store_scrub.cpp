@@ -4,7 +4,7 @@
 
 namespace signet::storage {
 
-patrol::slice patrol::next(std::uint64_t bytes_max) {
+store_scrub::slice store_scrub::next(std::uint64_t bytes_max) {
   const auto tables = all_tables();
   const auto txn = store_.read();
   slice out;

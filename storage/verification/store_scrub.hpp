@@ -1,5 +1,5 @@
 #pragma once
-// PATROL: reads all of a store, a slice at a time, so that damage is found while other nodes still hold what it has
+// SCRUB: reads all of a store, a slice at a time, so that damage is found while other nodes still hold what it has
 // hit. Without it a record that nobody asks for may be bad for years, and on two nodes by then.
 //
 // Every row's check is looked at, that keys ascend, and that a table has as many rows as it says, if it is short enough
@@ -9,9 +9,9 @@
 
 namespace signet::storage {
 
-class patrol {
+class store_scrub {
 public:
-  explicit patrol(const environment& store) : store_{store} {}
+  explicit store_scrub(const environment& store) : store_{store} {}
   struct slice {
     std::uint64_t rows = 0, bytes = 0;
     bool pass_done = false; ///< the next one begins from the start

@@ -117,8 +117,8 @@ public:
              " is applied: records are missing at its end");
     if (auto replayed = replay_and_compare(txn, applied.index); !replayed)
       return tl::make_unexpected(replayed.error());
-    if (folded_head_ && report_.level == verify_level::clean)
-      return fail(ec::not_found, "the store is sound, but the head at " + to_string(*folded_head_) + " was not compared: that record is folded. Next: "
+    if (pruned_head_ && report_.level == verify_level::clean)
+      return fail(ec::not_found, "the store is sound, but the head at " + to_string(*pruned_head_) + " was not compared: that record is folded. Next: "
                                  "name a newer one, or the last tree head of a day, or check it against an archive");
     return report_;
   }
@@ -185,7 +185,7 @@ private:
       if (name == "format")
         format = format_row::decode(found.value);
       if (name == "beginning")
-        beginning_ = beginning_row::decode(found.value).value_or(beginning_row{}).mark;
+        snapshot_ = snapshot_mark_row::decode(found.value).value_or(snapshot_mark_row{}).mark;
       if (name == "hard-state" && found.value.size() == 16)
         stored_term_ = term{read_u64(found.value.data())};
     });
@@ -194,8 +194,8 @@ private:
         note(verify_level::needs_resync, "local", table::members_seen::ref.name, to_hex(found.key),
              "the row does not have the shape of its table");
     });
-    report_.beginning = beginning_.index;
-    for (const auto where : {table::earlier::ref, table::doomed::ref})
+    report_.base_snapshot = snapshot_.index;
+    for (const auto where : {table::earlier::ref, table::pending_deletions::ref})
       each_row(txn, where, verify_level::needs_resync, [](const row&) {});
     if (format && (format->min_reader > format_version || format->version < format_oldest))
       return fail(ec::wrong_format, "the store has format " + std::to_string(format->version) + ", this program reads " +
@@ -269,8 +269,8 @@ private:
       }
       const auto at = to_string(key->index);
       const auto unread = damaged_rows_ - std::exchange(damaged, damaged_rows_);
-      const bool folded = key->index > next(last) && key->index <= beginning_.index && (unread > 0 || next_kept(txn, last) >= key->index);
-      if (folded || (key->index > last && value(key->index) - value(last) - 1 == unread && unread > 0))
+      const bool pruned = key->index > next(last) && key->index <= snapshot_.index && (unread > 0 || next_kept(txn, last) >= key->index);
+      if (pruned || (key->index > last && value(key->index) - value(last) - 1 == unread && unread > 0))
         ;  // what lies between is gone or has been noted, and what this one names cannot be known
       else if (key->index != next(last))
         note(verify_level::tampering, "chain", "log", to_string(next(last)),
@@ -304,8 +304,8 @@ private:
 
   void check_heads(const read_txn& txn) {
     for (const auto& head : options_.heads)
-      if (log_sound_ && head.index < beginning_.index && !event_log::find(txn, head.index))
-        folded_head_ = head.index;
+      if (log_sound_ && head.index < snapshot_.index && !event_log::find(txn, head.index))
+        pruned_head_ = head.index;
       else if (std::find(heads_seen_.begin(), heads_seen_.end(), head.index) == heads_seen_.end())
         note(verify_level::tampering, "head", "log", to_string(head.index),
              head.index > report_.head ? "the log ends before this known head"
@@ -313,37 +313,37 @@ private:
   }
 
   /// False: noted.
-  bool load_beginning(const read_txn& from, log_replay& entries) try {
-    piece read;
+  bool load_snapshot(const read_txn& from, log_replay& entries) try {
+    snapshot_chunk read;
     bool good = true;
     do {
-      read = read_piece(from, beginning_.index, read.next);
-      good = entries.load(beginning_.index, read.rows);
+      read = read_chunk(from, snapshot_.index, read.next);
+      good = entries.load(snapshot_.index, read.rows);
       tick("beginning", 0, 0);
     } while (good && !read.next.empty());
-    if (good && entries.begin(beginning_))
+    if (good && entries.begin(snapshot_))
       return true;
-    note(verify_level::tampering, "beginning", "log", to_string(beginning_.index), "the rows with which the log begins do not have the digest that it names");
+    note(verify_level::tampering, "beginning", "log", to_string(snapshot_.index), "the rows with which the log begins do not have the digest that it names");
     return false;
   } catch (const storage_failure& failure) {
     if (failure.code() != ec::corrupt)
       throw;
-    note(verify_level::needs_resync, "beginning", "log", to_string(beginning_.index), failure.what());
+    note(verify_level::needs_resync, "beginning", "log", to_string(snapshot_.index), failure.what());
     return false;
   }
 
-  /// The beginning is what the log says, and what is kept and what is folded are together the tree that was signed.
-  void check_beginning(const read_txn& replayed) {
-    if (const auto named = read_folding(replayed).beginning; named.index < beginning_.index)
-      note(verify_level::needs_resync, "beginning", "log", to_string(beginning_.index), "no entry names this beginning; a member of a cluster must catch up first");
-    else if (named != beginning_)
-      note(verify_level::tampering, "beginning", "log", to_string(beginning_.index), "the log names another beginning");
+  /// The snapshot is what the log says, and what is kept and what is pruned are together the tree that was signed.
+  void check_snapshot(const read_txn& replayed) {
+    if (const auto named = read_pruning(replayed).base_snapshot; named.index < snapshot_.index)
+      note(verify_level::needs_resync, "beginning", "log", to_string(snapshot_.index), "no entry names this beginning; a member of a cluster must catch up first");
+    else if (named != snapshot_)
+      note(verify_level::tampering, "beginning", "log", to_string(snapshot_.index), "the log names another beginning");
     const auto newest = find_tree_head(replayed).value_or(tree_head{});
     log_tree::accumulator<event_log_tree> tree;
     for (std::uint64_t steps = 0; tree.size() < value(report_.applied); replayed.forget_rows()) {
       const log_index index{tree.size() + 1};
-      const auto folded = find_folded(replayed, index);
-      tree.add(folded ? folded->root.hash : leaf_from_bytes(replayed, index), folded ? folded->root.level : 0);
+      const auto pruned = find_pruned(replayed, index);
+      tree.add(pruned ? pruned->root.hash : leaf_from_bytes(replayed, index), pruned ? pruned->root.level : 0);
       if (tree.size() == newest.size || std::ranges::count(options_.checkpoints, tree.size(), &tree_head::size) > 0)
         roots_[tree.size()] = tree.root();
       tick("tree", ++steps, 0);
@@ -355,13 +355,13 @@ private:
   /// Fills `into` by applying the log up to `end`. False: an entry stopped it (noted).
   bool replay(const read_txn& from, environment& into, log_index end) {
     out_.progress({"replay", 0, value(end)});
-    log_replay entries{into, [&](const husk_doubt& doubt) {
-      if (const bool ahead = doubt.what == husk_doubt::kind::ahead; !ahead || doubt.by > report_.head)
-        note(ahead || doubt.what == husk_doubt::kind::bare_row ? verify_level::needs_resync : verify_level::tampering, "husk", "log", to_string(doubt.index), "the record " + doubt.text());
+    log_replay entries{into, [&](const redaction_problem& doubt) {
+      if (const bool ahead = doubt.what == redaction_problem::kind::ahead; !ahead || doubt.by > report_.head)
+        note(ahead || doubt.what == redaction_problem::kind::bare_row ? verify_level::needs_resync : verify_level::tampering, "husk", "log", to_string(doubt.index), "the record " + doubt.text());
     }};
-    if (value(beginning_.index) != 0 && !load_beginning(from, entries))
+    if (value(snapshot_.index) != 0 && !load_snapshot(from, entries))
       return false;
-    for (auto index = next(beginning_.index); index <= end; index = next(index)) {
+    for (auto index = next(snapshot_.index); index <= end; index = next(index)) {
       auto record = get<table::log>(from, {index});
       if (!record)
         return false;
@@ -393,7 +393,7 @@ private:
     if (replayed == nullptr)
       return note(verify_level::needs_resync, "checkpoint", "log", std::to_string(kept.size), "the log cannot be compared with it");
     if (!has_root(replayed->read(), kept.size))
-      folded_head_ = log_index{kept.size};
+      pruned_head_ = log_index{kept.size};
     else if ((roots_.empty() ? stored_tree{}.root(replayed->read(), kept.size) : roots_[kept.size]) != kept.root)
       refuse("the log is another one than when this checkpoint was signed");
   }
@@ -417,8 +417,8 @@ private:
         return fail(ec::io, std::string{"the temporary store in "} + scratch_.string() + ": " + failure.what());
       }
     }
-    if (fresh && value(beginning_.index) != 0)
-      check_beginning(fresh->read());
+    if (fresh && value(snapshot_.index) != 0)
+      check_snapshot(fresh->read());
     for (const auto& kept : options_.checkpoints)
       check_checkpoint(kept, applied, fresh.get());
     if (!fresh) {
@@ -492,9 +492,9 @@ private:
   verify_report report_;
   clock::time_point last_tick_{};
   std::optional<term> stored_term_;
-  beginning_mark beginning_;
-  std::map<std::uint64_t, digest> roots_;  ///< by size, from the leaves: the stored nodes of a beginning were not computed here
-  std::optional<log_index> folded_head_;
+  snapshot_mark snapshot_;
+  std::map<std::uint64_t, digest> roots_;  ///< by size, from the leaves: the stored nodes of a snapshot were not computed here
+  std::optional<log_index> pruned_head_;
   std::vector<log_index> heads_seen_;
   std::uint64_t damaged_rows_ = 0;    ///< of the table that each_row() reads
   std::uint64_t damaged_at_end_ = 0;  ///< of the log, behind its last sound record
@@ -570,7 +570,7 @@ private:
                 {"head", value(done->head)},
                 {"head_hash", done->head_hash.hex()},
                 {"head_term", value(done->head_term)},
-                {"beginning", value(done->beginning)},
+                {"beginning", value(done->base_snapshot)},
                 {"applied", value(done->applied)},
                 {"state_hash", done->state_hash.hex()},
                 {"cluster", done->cluster}});
@@ -624,7 +624,7 @@ private:
       report_.head = log_index{what.value("head", std::uint64_t{0})};
       report_.head_hash = digest::parse(what.value("head_hash", "")).value_or(digest{});
       report_.head_term = term{what.value("head_term", std::uint64_t{0})};
-      report_.beginning = log_index{what.value("beginning", std::uint64_t{0})};
+      report_.base_snapshot = log_index{what.value("beginning", std::uint64_t{0})};
       report_.applied = log_index{what.value("applied", std::uint64_t{0})};
       report_.state_hash = digest::parse(what.value("state_hash", "")).value_or(digest{});
       report_.cluster = what.value("cluster", "");

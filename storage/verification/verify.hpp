@@ -1,6 +1,6 @@
 #pragma once
 // VERIFY: is this data directory what its log says? Everything is computed again: the hash chain, every signature, and the
-// views, which a fresh temporary store gets by applying the log from its beginning; then every row is compared.
+// views, which a fresh temporary store gets by applying the log from its snapshot; then every row is compared.
 //
 // It runs in a child process: LMDB trusts its file, so a damaged one can kill whoever reads it. Then the report says so.
 // Call it while the process has one thread. The store is only read; a store that a node has open is refused.
@@ -38,7 +38,7 @@ struct verify_finding {
   /// signature  a batch or an identity version in the log is not signed by its keys
   /// view       a row is missing, additional, or another than the log gives
   /// beginning  the rows with which the log begins are not those that it names
-  /// husk       a record lacks contents that no entry has let go, or holds some that one has
+  /// redacted record       a record lacks contents that no entry has let go, or holds some that one has
   /// state_hash the rolling hash is another than the log gives
   /// local      a row of this node alone (format, term and vote) is missing or makes no sense
   /// file       the bytes of a file are missing or damaged
@@ -61,7 +61,7 @@ struct verify_report {
   log_index head{};                           ///< of the last log record
   digest head_hash;
   term head_term{};                           ///< of two logs of a cluster the one with the higher holds more, then the longer one
-  log_index beginning{};                      ///< from where the views were computed again; 0: from nothing
+  log_index base_snapshot{};                      ///< from where the views were computed again; 0: from nothing
   log_index applied{};
   digest state_hash;                          ///< as computed again, at `applied`
   std::string cluster;                        ///< hex; empty: not founded
@@ -94,7 +94,7 @@ struct verify_options {
   std::function<void(const verify_progress&)> progress;
 };
 
-/// Damage is not an error but a finding. Errors: not_found (no store there; a head that is folded), locked (a node has it open), wrong_format
+/// Damage is not an error but a finding. Errors: not_found (no store there; a head that is pruned), locked (a node has it open), wrong_format
 /// (written by a newer version), io (no room for the temporary store, no child process).
 result<verify_report> verify(const std::filesystem::path& data, const verify_options& options = {});
 

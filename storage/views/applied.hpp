@@ -8,7 +8,7 @@
 
 namespace signet {
 class verified_batch;
-struct husk_parts;
+struct redacted_parts;
 } // namespace signet
 
 namespace signet::storage {
@@ -19,7 +19,7 @@ inline constexpr std::size_t sessions_per_identity_max = 64;
 inline constexpr std::size_t nonces_dropped_per_entry = 4;
 
 /// Is told which parts of a record an entry redacts, and whether any of them was still there.
-using husk_listener = std::function<void(log_index, const husk_parts&, bool was_there)>;
+using redaction_listener = std::function<void(log_index, const redacted_parts&, bool was_there)>;
 
 /// Applied index, state hash and last entry time; all zero in an empty store.
 struct applied_state {

@@ -75,7 +75,7 @@ std::optional<publication> judge_publication(applying& at, bytes_view published,
     if (!before)
       throw storage_failure(ec::corrupt, "identity " + version->permalink().hex() +
                                              " lacks its newest version; run: signet verify DATA");
-    before->restore_link(newest->link); // it may have come as a husk
+    before->restore_link(newest->link); // it may have come as a redacted record
     auto may = check_succession(*before, *version);
     if (may && knows_equals)
       may = check_equals(&*before, *version);

@@ -20,7 +20,7 @@ struct applying {
   const verified_batch* verified; ///< see applier::apply
   const entry_content& entry;
   std::uint32_t level; ///< before it
-  const husk_listener& on_husk;
+  const redaction_listener& on_redaction;
   earlier_rows& earlier;
   std::uint32_t event_ordinal = 0;
   /// Whose sessions this entry changes, and whether there were any. Of nobody, while no bot wants to know.

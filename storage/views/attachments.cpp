@@ -73,12 +73,13 @@ std::optional<carrier_key> find_version_for(const read_txn& txn, const permalink
   return out;
 }
 
-void cargo_plan::clear() {
+void attachment_plan::clear() {
   taken_.clear();
   newest_.clear();
 }
 
-std::optional<outcome_code> cargo_plan::judge(const read_txn& txn, const message_header& message, bool of_bot) const {
+std::optional<outcome_code> attachment_plan::judge(const read_txn& txn, const message_header& message,
+                                                   bool of_bot) const {
   if (!message.file.is_zero() && !of_bot && !find_file_for(txn, message.file, message.author))
     return outcome_code::file_missing;
   const auto& version = message.version;
@@ -100,22 +101,22 @@ std::optional<outcome_code> cargo_plan::judge(const read_txn& txn, const message
              : std::optional{outcome_code::object_fork};
 }
 
-std::uint64_t cargo_plan::take(const read_txn& txn, std::uint32_t leaf, const message_header& message) {
+std::uint64_t attachment_plan::take(const read_txn& txn, std::uint32_t leaf, const message_header& message) {
   const auto file = message.file.is_zero() ? std::nullopt : find_file_for(txn, message.file, message.author);
   const auto& version = message.version;
   if (version.number != 0)
     newest_[{version.object.raw}] = {version.number, version.own, version.previous, message.author};
   if (file || version.number != 0)
-    taken_.emplace_back(leaf, cargo_row{file ? message.file : digest{}, {version.object.raw}, version.number},
+    taken_.emplace_back(leaf, attachment_row{file ? message.file : digest{}, {version.object.raw}, version.number},
                         carrier_row{message.author, message.recipient});
   return file ? file->name.size_bytes : 0;
 }
 
-void cargo_plan::write(write_txn& txn, log_index index) const {
+void attachment_plan::write(write_txn& txn, log_index index) const {
   for (const auto& [object, row] : newest_)
     put<table::objects>(txn, {object}, row);
   for (const auto& [leaf, what, between] : taken_) {
-    put<table::cargo>(txn, {index, leaf}, what);
+    put<table::attachments>(txn, {index, leaf}, what);
     if (what.version != 0)
       put<table::carriers>(txn, {what.object, what.version, {index, leaf}}, between);
     if (auto file = find_file(txn, what.file)) {
@@ -127,19 +128,19 @@ void cargo_plan::write(write_txn& txn, log_index index) const {
 }
 
 std::uint64_t carried_file_bytes(const read_txn& txn, log_index index, std::uint16_t leaf) {
-  return find_file(txn, get<table::cargo>(txn, {index, leaf}).value_or(cargo_row{}).file)
+  return find_file(txn, get<table::attachments>(txn, {index, leaf}).value_or(attachment_row{}).file)
       .value_or(file_row{})
       .name.size_bytes;
 }
 
-void drop_cargo(write_txn& txn, log_index index, const std::set<std::uint16_t>& leaves) {
-  if (txn.count(table::cargo::ref) == 0)
+void drop_attachments(write_txn& txn, log_index index, const std::set<std::uint16_t>& leaves) {
+  if (txn.count(table::attachments::ref) == 0)
     return;
   for (const auto leaf : leaves) {
-    const auto what = get<table::cargo>(txn, {index, leaf});
+    const auto what = get<table::attachments>(txn, {index, leaf});
     if (!what)
       continue;
-    erase<table::cargo>(txn, {index, leaf});
+    erase<table::attachments>(txn, {index, leaf});
     if (erase<table::carriers>(txn, {what->object, what->version, {index, leaf}}) &&
         highest_carried(txn, what->object) == 0)
       erase<table::objects>(txn, {what->object});

@@ -1,12 +1,12 @@
 #pragma once
-// CARGO: the files that messages name, and the versions of objects that they carry (docs/protocol.md, 18 and 19).
+// ATTACHMENTS: the files that messages name, and the versions of objects that they carry (docs/protocol.md, 18 and 19).
 
 #include "storage/views/read.hpp"
 
 namespace signet::storage {
 
 /// What one batch carries. All of it is judged before any of it is written.
-class cargo_plan {
+class attachment_plan {
 public:
   void clear();
   /// file_missing, object_fork, malformed. A bot's message is taken without its file: that may go at any moment, and
@@ -17,14 +17,14 @@ public:
   void write(write_txn& txn, log_index index) const;
 
 private:
-  std::vector<std::tuple<std::uint32_t, cargo_row, carrier_row>> taken_;
+  std::vector<std::tuple<std::uint32_t, attachment_row, carrier_row>> taken_;
   std::map<digest, object_row> newest_;
 };
 
 /// The size of the file that this message names; 0: none.
 std::uint64_t carried_file_bytes(const read_txn& txn, log_index index, std::uint16_t leaf);
 /// The contents of these messages have gone.
-void drop_cargo(write_txn& txn, log_index index, const std::set<std::uint16_t>& leaves);
+void drop_attachments(write_txn& txn, log_index index, const std::set<std::uint16_t>& leaves);
 
 /// A message from or to `who` that carries this. Of `what` the message does not count.
 std::optional<event_key> find_carrier(const read_txn& txn, const carrier_key& what, const permalink& who);

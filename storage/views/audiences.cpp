@@ -36,7 +36,7 @@ bool is_held_by_many(const read_txn& txn, log_index index, std::uint32_t leaf) {
   return get<table::holders>(txn, {index, static_cast<std::uint16_t>(leaf)}).has_value();
 }
 
-bool let_go_of(write_txn& txn, log_index index, std::uint16_t leaf) {
+bool release_holder(write_txn& txn, log_index index, std::uint16_t leaf) {
   const auto held = get<table::holders>(txn, {index, leaf}).value_or(holders_row{}).inboxes;
   if (held > 1)
     put<table::holders>(txn, {index, leaf}, {held - 1});

@@ -19,6 +19,6 @@ std::map<permalink, std::set<std::uint16_t>> share_out(write_txn& txn, log_index
                                                        const leaf_list& accepted);
 bool is_held_by_many(const read_txn& txn, log_index index, std::uint32_t leaf);
 /// Once for each inbox, of any message. Whether nobody holds it any more.
-bool let_go_of(write_txn& txn, log_index index, std::uint16_t leaf);
+bool release_holder(write_txn& txn, log_index index, std::uint16_t leaf);
 
 } // namespace signet::storage

@@ -21,7 +21,7 @@ standing_message batch_plan::find_standing(applying& at, const stored_batch& bat
     return {batch.link(plan.leaves.at(value(n) - value(plan.first))), at.index};
   const lane_id lane{batch.signer(), plan.recipient};
   if (const auto place = find_place(at.txn, lane, n)) {
-    if (place->is_folded())
+    if (place->is_pruned())
       return {{}, {}, true};
     if (!place->link.is_zero())
       return {place->link, place->index};
@@ -42,7 +42,7 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
   earlier_.reset();
   forks_.clear();
   ends_.clear();
-  cargo_.clear();
+  attachments_.clear();
   out.outcomes.assign(batch.size(), outcome{});
   const auto cluster = find_cluster(at.txn);
   const auto signer = find_key(at.txn, batch.signer());
@@ -99,11 +99,11 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
     const auto n = message.header.n;
     const bool is_next = counts_ && !plan.barred && !plan.judge.stopped() && n == next(plan.judge.tail_n());
     const auto why_not =
-        is_next ? cargo_.judge(at.txn, message.header, out.kind == entry_kind::bot_committed) : plan.barred;
+        is_next ? attachments_.judge(at.txn, message.header, out.kind == entry_kind::bot_committed) : plan.barred;
     verdict =
         plan.judge.judge({n, message.header.previous, message.link}, at.index, why_not, [&](lane_number earlier_n) {
           const auto stands = find_standing(at, batch, plan, earlier_n);
-          if (!stands.folded || at.level < level_of_copies || SIGNET_BUG("PRUNED_UNPROVEN"))
+          if (!stands.pruned || at.level < level_of_copies || SIGNET_BUG("PRUNED_UNPROVEN"))
             return stands;
           if (!proven)
             proven.emplace(
@@ -117,7 +117,7 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
       if (value(plan.first) == 0)
         plan.first = n;
       plan.leaves.add(static_cast<std::uint16_t>(leaf));
-      const auto file_bytes = counts_ ? cargo_.take(at.txn, leaf, message.header) : 0;
+      const auto file_bytes = counts_ ? attachments_.take(at.txn, leaf, message.header) : 0;
       plan.size_bytes = static_cast<std::uint32_t>(
           std::min<std::uint64_t>(file_bytes + plan.size_bytes + batch.size_of(leaf), UINT32_MAX));
       if (value(message.header.expires) != 0 && at.level > level_first)
@@ -140,7 +140,7 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
 /// Only what is accepted. `author`: whose signing key it is.
 void batch_plan::write_messages(applying& at, const stored_batch& batch, std::size_t batch_bytes,
                                 const permalink& author) {
-  cargo_.write(at.txn, at.index);
+  attachments_.write(at.txn, at.index);
   for (const auto end : ends_)
     put<table::dues>(at.txn, {end, at.index, due_kind::expiry}, {});
   traffic sent{0, at.entry.left ? at.entry.left->batch_bytes : batch_bytes};

@@ -65,7 +65,7 @@ private:
   standing_message find_standing(applying& at, const stored_batch& batch, const lane_plan& plan, lane_number n);
 
   lane_plans plans_;
-  cargo_plan cargo_;
+  attachment_plan attachments_;
   std::vector<fork_found> forks_;
   std::set<wall_ms> ends_; ///< that authors have given to what is accepted
   /// The batch of an earlier entry, kept while one entry is judged: re-sent messages mostly stand together.

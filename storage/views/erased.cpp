@@ -4,7 +4,7 @@
 
 namespace signet::storage {
 
-lives_row read_lives(const read_txn& txn) { return read_named<table::state, lives_row>(txn, "lives"); }
+retention_row read_retention(const read_txn& txn) { return read_named<table::state, retention_row>(txn, "lives"); }
 
 bool is_erased(const read_txn& txn, const permalink& who) {
   return txn.count(table::erased::ref) > 0 && get<table::erased>(txn, {who});

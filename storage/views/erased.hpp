@@ -5,7 +5,7 @@
 
 namespace signet::storage {
 
-lives_row read_lives(const read_txn& txn);
+retention_row read_retention(const read_txn& txn);
 bool is_erased(const read_txn& txn, const permalink& who);
 /// Up to here nothing of this inbox is served, whatever its records still hold.
 inbox_position inbox_gone(const read_txn& txn, const permalink& who);

@@ -16,7 +16,7 @@ namespace signet::storage {
 struct standing_message {
   link own;
   log_index index{};
-  bool folded = false;  ///< nothing is known of it but that its number was used
+  bool pruned = false;  ///< nothing is known of it but that its number was used
   bool operator==(const standing_message&) const = default;
 };
 
@@ -41,7 +41,7 @@ public:
     const auto expected = next(n_);
     if (message.n <= n_) {
       const standing_message stands = earlier(message.n);
-      if (stands.folded || stands.own == message.own)
+      if (stands.pruned || stands.own == message.own)
         return {outcome_code::duplicate, stands.index, {}};
       stopped_ = true;
       return {barred.value_or(outcome_code::fork), {}, barred ? lane_number{} : expected};

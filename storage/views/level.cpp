@@ -47,7 +47,7 @@ status check_readable(bytes_view entry, std::uint32_t level) {
 }
 
 status check_writable(bytes_view entry, std::uint32_t level) {
-  if (remains_of(entry))
+  if (trailer_of(entry))
     return fail(ec::malformed, "a husk is no new entry");
   if (auto good = check_readable(entry); !good)
     return good;

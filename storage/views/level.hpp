@@ -12,7 +12,7 @@
 //   1       the first release (df0bb4f)
 //   2       c218285                        levels; vitals between members; clock_set; member_ordered; roster_changed
 //                                          and quotas; node_vouched;
-//                                          forgetting and husks; folded runs; a state hash without contents; a
+//                                          retention and redaction; pruned runs; a state hash without contents; a
 //                                          beginning that moves;
 //                                          mail, rows and last words in turns; settings of bots; reader records; equal
 //                                          devices; files; objects

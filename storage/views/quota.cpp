@@ -143,7 +143,7 @@ void count_deleted(write_txn& txn, const permalink& reader, log_index index,
   stop_counting(txn, reader, person, {});
 }
 
-void count_folded(write_txn& txn, const permalink& reader, inbox_position first, inbox_position last) {
+void count_pruned(write_txn& txn, const permalink& reader, inbox_position first, inbox_position last) {
   const auto person = read_person(txn, reader);
   if (person.waiting_bytes == 0 || last <= person.read)
     return;

@@ -48,6 +48,6 @@ void count_read(write_txn& txn, const permalink& reader, inbox_position position
 void count_deleted(write_txn& txn, const permalink& reader, log_index index,
                    const std::map<std::uint16_t, std::uint64_t>& sizes);
 /// The runs of these positions lose their row: read or not, they wait no more.
-void count_folded(write_txn& txn, const permalink& reader, inbox_position first, inbox_position last);
+void count_pruned(write_txn& txn, const permalink& reader, inbox_position first, inbox_position last);
 
 } // namespace signet::storage

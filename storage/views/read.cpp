@@ -96,7 +96,7 @@ std::optional<standing_message> find_message(const read_txn& txn, const lane_id&
   const auto place = find_place(txn, lane, n);
   if (!place)
     return std::nullopt;
-  if (place->is_folded())
+  if (place->is_pruned())
     return standing_message{{}, {}, true};
   if (!place->link.is_zero())
     return standing_message{place->link, place->index};
@@ -124,7 +124,7 @@ std::vector<inbox_slice> read_inbox(const read_txn& txn, const permalink& who, i
   std::size_t messages = 0, size_bytes = 0;
   auto expected = std::max(from, inbox_position{1});
   scan_inbox(txn, who, expected, [&](const inbox_run& run) {
-    if (const auto end = is_folded(txn, run.index) ? next(last_of(run)) : run.first; end > expected && has_folded(txn)) {
+    if (const auto end = is_pruned(txn, run.index) ? next(last_of(run)) : run.first; end > expected && has_pruned(txn)) {
       const auto count = std::min<std::uint64_t>(value(end) - value(expected), std::max<std::size_t>(messages_max - messages, 1));
       out.push_back({std::exchange(expected, end), {}, std::vector<std::uint32_t>(count)});
       if (messages += count; messages >= messages_max || end > run.first)

@@ -60,7 +60,7 @@ struct inbox_slice {
   log_index index{};
   std::vector<std::uint32_t> leaves;  ///< leaf i stands at first + i
   /// Then only the number of leaves means anything.
-  bool is_folded() const { return value(index) == 0; }
+  bool is_pruned() const { return value(index) == 0; }
 };
 /// From position `from` (1 or more) on, dense, oldest first: at least one message if there is one, then as long as there
 /// are at most `messages_max` messages and about `size_bytes_max` bytes of bodies (a slice counts in proportion).

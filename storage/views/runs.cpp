@@ -7,12 +7,12 @@ namespace signet::storage {
 namespace {
 
 template <class Table>
-void put_run(write_txn& txn, const auto& whose, typename Table::value run, bool folds) {
-  constexpr std::size_t folded_max = 15;
+void put_run(write_txn& txn, const auto& whose, typename Table::value run, bool prunes) {
+  constexpr std::size_t pruned_max = 15;
   using number = decltype(run.first);
   const typename Table::key tail{whose, number{value(run.first) - 1}};
-  if (auto last = folds ? get<Table>(txn, tail) : std::nullopt;
-      last && last->before.size() < folded_max && last->leaves.begin() + 1 == last->leaves.end()) {
+  if (auto last = prunes ? get<Table>(txn, tail) : std::nullopt;
+      last && last->before.size() < pruned_max && last->leaves.begin() + 1 == last->leaves.end()) {
     run.before = std::move(last->before);
     run.before.push_back({last->index, last->leaves.begin()->first, last->leaves.begin()->count});
     if constexpr (requires { run.size_bytes; })
@@ -30,11 +30,11 @@ std::optional<inbox_run> run_at(const read_txn& txn, const permalink& who, std::
 
 } // namespace
 
-void add_run(write_txn& txn, const lane_id& lane, lane_run run, bool folds) {
-  put_run<table::lanes>(txn, lane, std::move(run), folds);
+void add_run(write_txn& txn, const lane_id& lane, lane_run run, bool prunes) {
+  put_run<table::lanes>(txn, lane, std::move(run), prunes);
 }
-void add_run(write_txn& txn, const permalink& recipient, inbox_run run, bool folds) {
-  put_run<table::inbox>(txn, recipient, std::move(run), folds);
+void add_run(write_txn& txn, const permalink& recipient, inbox_run run, bool prunes) {
+  put_run<table::inbox>(txn, recipient, std::move(run), prunes);
 }
 
 std::optional<lane_place> find_place(const read_txn& txn, const lane_id& lane, lane_number n) {
@@ -45,15 +45,15 @@ std::optional<lane_place> find_place(const read_txn& txn, const lane_id& lane, l
   const auto last = decode_key<table::lanes>(*found).last;
   auto first = value(run.first);
   if (n >= run.first && value(last) - first + 1 == run.leaves.size())
-    return is_folded(txn, run.index)
+    return is_pruned(txn, run.index)
                ? lane_place{}
                : lane_place{run.index, run.leaves.at(value(n) - first), n == last ? run.last_link : link{}};
   for (auto each = run.before.rbegin(); n < run.first && each != run.before.rend(); ++each)
     if (first -= each->count; value(n) >= first)
-      return is_folded(txn, each->index)
+      return is_pruned(txn, each->index)
                  ? lane_place{}
                  : lane_place{each->index, static_cast<std::uint32_t>(each->leaf + value(n) - first)};
-  if (value(n) < first && has_folded(txn))
+  if (value(n) < first && has_pruned(txn))
     return lane_place{};
   throw storage_failure(ec::corrupt, "lane " + lane.signer.hex() + " to " + lane.recipient.hex() +
                                          " lacks n = " + to_string(n) + "; run: signet verify DATA");

@@ -6,20 +6,20 @@
 
 namespace signet::storage {
 
-void add_run(write_txn& txn, const lane_id& lane, lane_run run, bool folds);
-void add_run(write_txn& txn, const permalink& recipient, inbox_run run, bool folds);
+void add_run(write_txn& txn, const lane_id& lane, lane_run run, bool prunes);
+void add_run(write_txn& txn, const permalink& recipient, inbox_run run, bool prunes);
 
 struct lane_place {
   log_index index{};
   std::uint32_t leaf = 0;
   signet::link link{}; ///< zero: only the log has it
-  bool is_folded() const { return value(index) == 0; }
+  bool is_pruned() const { return value(index) == 0; }
 };
 /// Nothing: n is 0, or beyond the tail.
 std::optional<lane_place> find_place(const read_txn& txn, const lane_id& lane, lane_number n);
 
 inline inbox_position last_of(const inbox_run& run) { return inbox_position{value(run.first) + run.leaves.size() - 1}; }
-/// One by one, from that which holds `from` on, until `visit` returns false. It must not write. Folded ones may be
+/// One by one, from that which holds `from` on, until `visit` returns false. It must not write. Pruned ones may be
 /// missing.
 void scan_inbox(const read_txn& txn, const permalink& who, inbox_position from,
                 const std::function<bool(const inbox_run&)>& visit);

@@ -29,8 +29,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (records)
     insist(std::ranges::equal(again, input));
 
-  beginning_mark found{log_index{100}};
-  (void)storage::survey(found, input);
+  snapshot_mark found{log_index{100}};
+  (void)storage::add_to_digest(found, input);
   storage::archive_reading plain;
   (void)storage::read_archive({}, 1, [&](std::size_t) { return to_bytes(input); }, plain);
 

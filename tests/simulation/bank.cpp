@@ -68,8 +68,8 @@ void bank::act(const read_txn& txn) {
     operate(bot_ordered_entry(
         {identity().id(), bot_order_given::kind::release, value(releases[how_.below(releases.size())].index), {}}));
   } else if (auto& last = clerks_.back(); last.is_known && !last.is_sending && !std::exchange(last.is_erased, true)) {
-    operate(forgetting_entry(
-        {.what = forgetting::kind::person, .node = "n0", .who = cast::get().of_bank(clerks_.size()).id()}));
+    operate(retention_entry(
+        {.what = retention_command::kind::person, .node = "n0", .who = cast::get().of_bank(clerks_.size()).id()}));
   }
 }
 

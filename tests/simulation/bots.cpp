@@ -11,7 +11,7 @@ using namespace storage;
 
 namespace {
 
-constexpr micros believe_anew_every = 50 * ms;
+constexpr micros believe_again_every = 50 * ms;
 
 bot_rules quick_rules() {
   using std::chrono::milliseconds;
@@ -64,7 +64,7 @@ void bot_seat::tell_who_leads() {
 }
 
 void bot_seat::tick() {
-  world_.on_node(node_, world_.now() + believe_anew_every, [me = weak_from_this()] {
+  world_.on_node(node_, world_.now() + believe_again_every, [me = weak_from_this()] {
     if (auto self = me.lock())
       self->tick();
   });

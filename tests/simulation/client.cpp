@@ -95,7 +95,7 @@ void client::cheat() {
                   [=, this, &other](std::size_t node, const entry_result& result) {
                     if (result.code != ec::ok || result.outcomes.size() != 1)
                       throw finding("a batch was refused: " + std::string{name(result.code)});
-                    if (result.outcomes[0].good() && value(result.outcomes[0].index) == 0) {  // folded: nobody knows which one it was
+                    if (result.outcomes[0].good() && value(result.outcomes[0].index) == 0) {  // pruned: nobody knows which one it was
                       cheated_out_ = true;
                       *won = -2;
                     } else if (result.outcomes[0].good()) {

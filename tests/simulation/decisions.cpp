@@ -307,9 +307,9 @@ std::string_view name(happening what) {
     case happening::order_inherited: return "order_inherited";
     case happening::session_expired: return "session_expired";
     case happening::token_expired: return "token_expired";
-    case happening::husk_left: return "husk_left";
-    case happening::beginning_moved: return "beginning_moved";
-    case happening::beginning_taken: return "beginning_taken";
+    case happening::trailer_bytes: return "husk_left";
+    case happening::snapshot_advanced: return "beginning_moved";
+    case happening::snapshot_installed: return "beginning_taken";
     case happening::compacted: return "compacted";
   }
   return "?";

@@ -67,9 +67,9 @@ enum class happening : std::uint8_t {
   token_expired,          ///< the same of a token
   transfer_made,          ///< the bank has paid its fee and booked its debit
   letter_retried,
-  husk_left,              ///< a record of which contents have gone
-  beginning_moved,        ///< on one node
-  beginning_taken,        ///< by a blank node
+  trailer_bytes,              ///< a record of which contents have gone
+  snapshot_advanced,        ///< on one node
+  snapshot_installed,        ///< by a blank node
   compacted,
 };
 inline constexpr std::size_t happenings_count = static_cast<std::size_t>(happening::compacted) + 1;

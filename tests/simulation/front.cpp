@@ -144,7 +144,7 @@ void front::act(connection& c, out::publish_identity& what) {
 }
 
 void front::act(connection& c, out::erase& what) {
-  propose(forgetting_entry(what.wish), true, true,
+  propose(retention_entry(what.wish), true, true,
           [number = c.number, slot = what.slot](front& me, const entry_outcome& said) {
             const auto& [problem, applied, no_room] = said;
             me.post(number, in::erasure_answered{slot, problem != ec::ok ? problem : applied.code});

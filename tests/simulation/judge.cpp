@@ -19,9 +19,9 @@ bytes without_time(bytes_view entry) {
   return copy;
 }
 
-/// Of a husk its hash tells.
+/// Of a redacted record its hash tells.
 bool was_proposed_as(log_index index, log_record record, bytes_view proposed) {
-  const auto left = remains_of(record.payload);
+  const auto left = trailer_of(record.payload);
   if (!left)
     return as_text(without_time(record.payload)) == as_text(proposed);
   auto whole = to_bytes(proposed);
@@ -212,7 +212,7 @@ void model::compare(const read_txn& with) const {
       if (value(slice.first) != at + 1)
         throw finding("inbox of " + name_of(who) + " has a gap at " + std::to_string(at + 1));
       for (auto leaf : slice.leaves) {
-        if (at >= expected.size() || (slice.is_folded() ? !is_folded(with, expected[at].index) : expected[at] != placed{slice.index, leaf}))
+        if (at >= expected.size() || (slice.is_pruned() ? !is_pruned(with, expected[at].index) : expected[at] != placed{slice.index, leaf}))
           throw finding("inbox of " + name_of(who) + ", position " + std::to_string(at + 1) +
                         ", is not what the log gives");
         ++at;
@@ -267,7 +267,7 @@ log_record judge::remembered(const digest& hash) const {
 }
 
 std::optional<log_record> judge::record_at(const read_txn& from, log_index index) const {
-  return is_folded(from, index) ? remembered(committed_.at(value(index) - 1).hash) : event_log::find(from, index);
+  return is_pruned(from, index) ? remembered(committed_.at(value(index) - 1).hash) : event_log::find(from, index);
 }
 
 /// Brings the record of a node's log up to what stands in its store, and looks at every record that is new there.
@@ -277,7 +277,7 @@ void judge::follow_log(const shown& what, node_record& mine, const read_txn& fro
   auto index = value(head.index);
   // Every record names the hash of the one before it: the chain is walked by what it says of itself.
   for (auto hash = head.hash; index > 0 && !(index <= mine.log.size() && mine.log[index - 1].hash == hash); --index) {
-    auto record = is_folded(from, log_index{index}) ? remembered(hash) : event_log::find(from, log_index{index});
+    auto record = is_pruned(from, log_index{index}) ? remembered(hash) : event_log::find(from, log_index{index});
     if (!record)
       find(what, "log record " + std::to_string(index) + " is missing");
     if (record_hash(log_index{index}, *record) != hash)
@@ -360,7 +360,7 @@ void judge::lost_disk(std::size_t node) { nodes_[node] = {}; }
 void judge::acknowledged_message(const read_txn& seen_by, const lane_id& lane, std::uint64_t n, const signet::link& own,
                                  log_index index, log_index floor) {
   auto stands = find_message(seen_by, lane, lane_number{n});
-  if (stands && stands->folded)
+  if (stands && stands->pruned)
     return messages_.push_back({lane, n, own, index});
   if (!stands || stands->own != own || stands->index != index)
     throw finding("message " + std::to_string(n) + " was acknowledged at " + to_string(index) +
@@ -398,10 +398,10 @@ void judge::check_views(const environment& store) {
     views_.take(i, *record);
   }
   views_.compare(from);
-  if (!testing::holds_its_beginning(from))
+  if (!testing::holds_its_snapshot(from))
     throw finding("a store does not show the rows that its beginning names");
-  scan<table::log>(from, {}, [&, front = read_folding(from).front](const log_key& key, const log_record& record) {
-    const auto loaded = record.type == 1 && is_folded(from, key.index) ? load_batch(record.payload) : std::nullopt;
+  scan<table::log>(from, {}, [&, front = read_pruning(from).front](const log_key& key, const log_record& record) {
+    const auto loaded = record.type == 1 && is_pruned(from, key.index) ? load_batch(record.payload) : std::nullopt;
     for (std::uint32_t leaf = 0; loaded && leaf < loaded->batch.size(); ++leaf)
       if (!loaded->batch.is_gone(leaf))
         throw finding("record " + to_string(key.index) + " is folded with a message that nobody has let go");
@@ -428,7 +428,7 @@ void judge::check_acknowledged(const environment& store) {
     const auto& record = *found;
     if (record.type != static_cast<std::uint8_t>(raft::entry_type::command))
       continue;
-    if (remains_of(record.payload))
+    if (trailer_of(record.payload))
       for (const auto& each : expected_times_)
         times[each.first] += was_proposed_as(index, record, each.first);
     else if (auto known = expected_times_.find(without_time(record.payload)); known != expected_times_.end())

@@ -164,7 +164,7 @@ private:
   };
   /// As it was first seen, on whichever node.
   storage::log_record remembered(const digest& hash) const;
-  /// From the store, unless it is folded there.
+  /// From the store, unless it is pruned there.
   std::optional<storage::log_record> record_at(const storage::read_txn& from, log_index index) const;
   void follow_log(const shown& what, node_record& mine, const storage::read_txn& from);
   void check_votes(const shown& what, node_record& mine);

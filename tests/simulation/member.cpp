@@ -35,7 +35,7 @@ replica_options options_of(const member_options& from) {
   out.consensus.trailing_entries = from.frame.trailing_entries;
   out.start_tail_entries = from.frame.start_tail_entries;
   out.snapshot_every_entries = from.frame.snapshot_every_entries;
-  out.chore_bytes = 4'096;
+  out.maintenance_bytes = 4'096;
   out.measure = from.measure;
   return out;
 }

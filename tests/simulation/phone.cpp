@@ -261,13 +261,13 @@ void phone::check(const environment& store) const {
   const auto from = store.read();
   for (const auto& [lane, message] : accepted_) {
     const auto stands = find_message(from, lane, message.first);
-    if (!stands || (!stands->folded && stands->own != message.second))
+    if (!stands || (!stands->pruned && stands->own != message.second))
       throw finding("message " + to_string(message.first) + " got its PUBACK and does not stand");
   }
   std::size_t place = 0;
   for (const auto& slice :
        storage::read_inbox(from, cast::get().who(number_).id(), inbox_position{1}, 1U << 20, 1U << 30)) {
-    if (slice.is_folded()) {
+    if (slice.is_pruned()) {
       place += slice.leaves.size();
       continue;
     }

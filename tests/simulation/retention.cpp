@@ -28,35 +28,35 @@ static bytes next_sealing(const environment& store) {
 
 /// What operator, reaper and people do. Before level 2 it is refused.
 void world::let_go() {
-  using kind = forgetting::kind;
+  using kind = retention_command::kind;
   const auto leader = find_leader();
   if (!leader || nodes_[*leader].paused_until > now_)
     return;
   chance dice{frame_.seed, 15, now_};
   const auto& who = cast::get().who(dice.below(cast::get().size()));
-  std::vector<forgetting> wanted{
+  std::vector<retention_command> wanted{
       {.what = kind::step, .place = dice.percent(50) ? small_step_budget : step_budget, .until = true_time()}};
-  if (const auto txn = store(*leader).read(); read_lives(txn).rules == lives{}) {
-    wanted.push_back({.what = kind::rules, .node = node_name(*leader), .rules = {1, 2, 1, 1, 0, folds() ? 1U : 0U}});
+  if (const auto txn = store(*leader).read(); read_retention(txn).rules == retention_ttls{}) {
+    wanted.push_back({.what = kind::rules, .node = node_name(*leader), .rules = {1, 2, 1, 1, 0, prunes() ? 1U : 0U}});
   } else {
     const auto place = dice.below(value(read_applied(txn).index));
-    if (const auto wish = settle_wish(txn, {.what = dice.percent(20) ? kind::inbox : kind::message,
-                                            .who = who.id(),
-                                            .device = who.device(),
-                                            .place = place});
-        wish && *wish)
-      wanted.push_back(**wish);
+    if (const auto command = resolve_erasure(txn, {.what = dice.percent(20) ? kind::inbox : kind::message,
+                                                   .who = who.id(),
+                                                   .device = who.device(),
+                                                   .place = place});
+        command && *command)
+      wanted.push_back(**command);
   }
-  if (const auto sealing = folds() ? next_sealing(store(*leader)) : bytes{}; !sealing.empty())
+  if (const auto sealing = prunes() ? next_sealing(store(*leader)) : bytes{}; !sealing.empty())
     ask(*leader, {sealing, true, true}, [](std::size_t, const result<entry_result>&) {});
-  if (auto& x = nodes_[dice.below(nodes())]; folds() && x.software && dice.percent(4))
+  if (auto& x = nodes_[dice.below(nodes())]; prunes() && x.software && dice.percent(4))
     x.software->compact();
   for (const auto& each : wanted)
-    ask(*leader, {forgetting_entry(each), true, true}, [](std::size_t, const result<entry_result>&) {});
+    ask(*leader, {retention_entry(each), true, true}, [](std::size_t, const result<entry_result>&) {});
 }
 
 /// When all have applied the same.
-void world::check_remains() {
+void world::check_trailer() {
   std::vector<bytes> payloads;
   for (const auto& x : nodes_) {
     if (!x.software)
@@ -73,7 +73,7 @@ void world::check_remains() {
         payloads.push_back(to_bytes(record.raw.view()));
       if (as_text(payloads[value(index) - 1]) != as_text(record.raw.view()))
         throw finding("two nodes leave different remains of record " + to_string(index));
-      count(happening::husk_left, first && record.entry.left);
+      count(happening::trailer_bytes, first && record.entry.left);
       risen = risen || record.entry.kind == entry_kind::level_raised;
       const auto batch = first ? batch_of(record.entry) : std::nullopt;
       for (std::uint32_t leaf = 0; batch && leaf < batch->size(); ++leaf) {

@@ -317,9 +317,9 @@ void erased_person(const std::filesystem::path& scratch, const trace_sink& trace
   const auto leader = *on.find_leader(), away = (leader + 1) % 5, put_back = (leader + 2) % 5;
   on.keep_disk(put_back);
   on.crash_node(away);
-  done(forgetting_entry({.what = forgetting::kind::person, .node = "n0", .who = he.id()}));
+  done(retention_entry({.what = retention_command::kind::person, .node = "n0", .who = he.id()}));
   for (int step = 0; step < 20; ++step) {
-    done(forgetting_entry({.what = forgetting::kind::step, .place = storage::small_step_budget}));
+    done(retention_entry({.what = retention_command::kind::step, .place = storage::small_step_budget}));
     if (step == 2)
       on.crash_node(leader);
   }
@@ -342,10 +342,10 @@ void erased_person(const std::filesystem::path& scratch, const trace_sink& trace
   }
 }
 
-/// Three nodes under load whose beginning has moved.
-class folding_stage : public stage {
+/// Three nodes under load whose snapshot has moved.
+class pruning_stage : public stage {
 public:
-  folding_stage(const std::filesystem::path& scratch, const trace_sink& trace) : stage{folding(), scratch, trace} {
+  pruning_stage(const std::filesystem::path& scratch, const trace_sink& trace) : stage{pruning(), scratch, trace} {
     for (std::size_t i = 0; i < 3; ++i)
       on.add_client(i);
     on.let_go_until(60'000 * ms);
@@ -354,13 +354,13 @@ public:
     one = (leader + 1) % 3;
     other = (leader + 2) % 3;
   }
-  log_index beginning(std::size_t node) const { return storage::read_beginning(on.store(node).read()).index; }
+  log_index base_snapshot(std::size_t node) const { return storage::read_snapshot_mark(on.store(node).read()).index; }
   void wait(micros time) { on.run_until(on.now() + time); }
   /// Beyond all that is committed now, on every node.
   void moves() {
     until("the beginning moves", [&, from = on.judge().committed()] {
       wait(20 * ms);
-      return std::ranges::all_of(std::array{0U, 1U, 2U}, [&](std::size_t node) { return on.up(node) && beginning(node) > from; });
+      return std::ranges::all_of(std::array{0U, 1U, 2U}, [&](std::size_t node) { return on.up(node) && base_snapshot(node) > from; });
     });
   }
   void lose_disk(std::size_t node) {
@@ -380,7 +380,7 @@ public:
   std::size_t leader = 0, one = 0, other = 0;
 
 private:
-  static schedule folding() {
+  static schedule pruning() {
     auto out = calm(3, 64);
     out.frame.seed = 14;
     return out;
@@ -388,24 +388,24 @@ private:
 };
 
 void absent_member(const std::filesystem::path& scratch, const trace_sink& trace) {
-  folding_stage play{scratch, trace};
+  pruning_stage play{scratch, trace};
   const auto reached = play.of(play.one).applied;
   play.on.crash_node(play.one);
   // An address that stands at the cut, and is gone when the member comes by.
   play.on.insist({security_events_entry(std::array{security_event{{"login_failed", {}, {}, {}, "192.0.2.1"}, 1}}), true, true}, play.leader, [](auto&&...) {});
   play.wait(4'000 * ms);
   const auto holders = play.on.software(play.leader).cluster().holders;
-  if (play.beginning(play.leader) > reached || holders.size() != 1 || holders.front().node != node_name(play.one))
+  if (play.base_snapshot(play.leader) > reached || holders.size() != 1 || holders.front().node != node_name(play.one))
     throw finding("the beginning does not wait for the member that is away, by name");
   play.on.start_node(play.one);
-  play.until("it moves on", [&, stood = play.beginning(play.leader)] { return play.beginning(play.one) > stood; });
+  play.until("it moves on", [&, stood = play.base_snapshot(play.leader)] { return play.base_snapshot(play.one) > stood; });
   play.on.judge().check_views(play.on.store(play.one));
   play.moves();
   play.on.heal_and_settle();
 }
 
 void disk_from_before_the_beginning(const std::filesystem::path& scratch, const trace_sink& trace) {
-  folding_stage play{scratch, trace};
+  pruning_stage play{scratch, trace};
   play.on.keep_disk(play.one);
   play.wait(4'000 * ms);
   play.moves();
@@ -418,13 +418,13 @@ void disk_from_before_the_beginning(const std::filesystem::path& scratch, const 
 
 /// The new node dies in the middle and goes on; then the leader does.
 void broken_arrival(const std::filesystem::path& scratch, const trace_sink& trace) {
-  folding_stage play{scratch, trace};
-  int pieces = 0, first_pieces = 0;
+  pruning_stage play{scratch, trace};
+  int pieces = 0, first_chunks = 0;
   play.wait(3'000 * ms);
   play.change_frames([&](std::size_t, peer::body& what) {
-    if (const auto* asked = std::get_if<peer::piece_asked>(&what)) {
+    if (const auto* asked = std::get_if<peer::chunk_requested>(&what)) {
       ++pieces;
-      first_pieces += asked->from.empty();
+      first_chunks += asked->from.empty();
     }
   });
   play.lose_disk(play.one);
@@ -434,17 +434,17 @@ void broken_arrival(const std::filesystem::path& scratch, const trace_sink& trac
     play.on.start_node(victim);
   }
   play.moves();
-  if (first_pieces != 1)
-    throw finding("the new node has begun " + std::to_string(first_pieces) + " times");
+  if (first_chunks != 1)
+    throw finding("the new node has begun " + std::to_string(first_chunks) + " times");
   play.on.heal_and_settle();
 }
 
 void wrong_row(const std::filesystem::path& scratch, const trace_sink& trace) {
-  folding_stage play{scratch, trace};
+  pruning_stage play{scratch, trace};
   int changed = 0;
   play.change_frames([&](std::size_t from, peer::body& what) {
-    if (auto* given = std::get_if<peer::piece_given>(&what); given && from == play.other)
-      storage::each_piece_row(given->rows, [&](const storage::piece_row& one) {
+    if (auto* given = std::get_if<peer::chunk_sent>(&what); given && from == play.other)
+      storage::each_chunk_row(given->rows, [&](const storage::chunk_row& one) {
         if (one.where.slot != storage::table::links::ref.slot)
           return true;
         given->rows[static_cast<std::size_t>(one.what.value.data() - given->rows.data())] ^= 1;
@@ -453,16 +453,16 @@ void wrong_row(const std::filesystem::path& scratch, const trace_sink& trace) {
   });
   play.lose_disk(play.one);
   play.until("it is a member", [&] { return !play.on.software(play.one).joining(); });
-  if (changed == 0 || !testing::holds_its_beginning(play.on.store(play.one).read()))
+  if (changed == 0 || !testing::holds_its_snapshot(play.on.store(play.one).read()))
     throw finding("a new node has taken a wrong row, or none was sent");
   play.on.heal_and_settle();
 }
 
-void beginning_of_one(const std::filesystem::path& scratch, const trace_sink& trace) {
-  folding_stage play{scratch, trace};
+void snapshot_of_one(const std::filesystem::path& scratch, const trace_sink& trace) {
+  pruning_stage play{scratch, trace};
   play.change_frames([&](std::size_t from, peer::body& what) {
     if (auto* told = std::get_if<peer::vitals>(&what); told && from == play.other)
-      told->beginning.rows.raw[0] ^= 1;
+      told->base_snapshot.rows.raw[0] ^= 1;
   });
   play.lose_disk(play.one);
   play.wait(4'000 * ms);
@@ -474,7 +474,7 @@ void beginning_of_one(const std::filesystem::path& scratch, const trace_sink& tr
 
 /// So a disk that was put back would answer a leader who has never met it.
 void asked_for_what_is_gone(const std::filesystem::path& scratch, const trace_sink& trace) {
-  folding_stage play{scratch, trace};
+  pruning_stage play{scratch, trace};
   play.wait(1'000 * ms);
   play.lose_disk(play.one);
   int refusals = 0;
@@ -488,7 +488,7 @@ void asked_for_what_is_gone(const std::filesystem::path& scratch, const trace_si
 }
 
 void resent_behind_the_beginning(const std::filesystem::path& scratch, const trace_sink& trace) {
-  folding_stage play{scratch, trace};
+  pruning_stage play{scratch, trace};
   play.wait(4'000 * ms);
   std::optional<entry_result> answer;
   play.on.insist({batch_entry(cast::get().batch(0, cast::bot, 1, 1).serialised), false, true}, 0, [&](std::size_t, const entry_result& said) { answer = said; });
@@ -512,7 +512,7 @@ const std::vector<scenario>& all_scenarios() {
     {"disk_from_before_the_beginning", "such a node is fenced, and comes back with the beginning", disk_from_before_the_beginning},
     {"broken_arrival", "a new node goes on where it was, also under another leader", broken_arrival},
     {"wrong_row", "one row is wrong on the way: the new node takes all from another", wrong_row},
-    {"beginning_of_one", "a beginning counts when a majority tells it", beginning_of_one},
+    {"beginning_of_one", "a beginning counts when a majority tells it", snapshot_of_one},
     {"asked_for_what_is_gone", "the leader lives on, and ships from the beginning", asked_for_what_is_gone},
     {"resent_behind_the_beginning", "a pruned number alone proves no duplicate", resent_behind_the_beginning},
     {"lying_member", "what one member says of the log is believed by nobody", lying_member},

@@ -77,8 +77,8 @@ world::world(schedule what, std::filesystem::path scratch, trace_sink trace)
   failpoints::set_handler([this](std::string_view name) {
     if (running_ != nullptr && name == "snapshot_taken")
       count(happening::log_forgotten);
-    count(happening::beginning_moved, running_ != nullptr && name == "beginning_moved");
-    count(happening::beginning_taken, name == "arrival_compared");
+    count(happening::snapshot_advanced, running_ != nullptr && name == "beginning_moved");
+    count(happening::snapshot_installed, name == "arrival_compared");
     count(happening::compacted, name == "rewriting_after_swap");
   });
   grown_ = frame_.founders > 1;
@@ -287,7 +287,7 @@ bool world::all_well(std::string* why_not) {
     if (seen.applied != best.applied || value(seen.applied) != value(judge_.committed()))
       return no(node_name(x.number) + " has applied " + to_string(seen.applied) + ", the leader " + to_string(best.applied));
   }
-  if (read_folding(store(*leader).read()).waits() && std::none_of(nodes_.begin(), nodes_.end(), [](const node& x) { return x.stays_down; }))
+  if (read_pruning(store(*leader).read()).waits() && std::none_of(nodes_.begin(), nodes_.end(), [](const node& x) { return x.stays_down; }))
     return no("the beginning does not move");
   if (!read_users_waiting(nodes_[*leader].software->store().read(), cast::get().who(cast::bot).id(), {}, 1).empty())
     return no("the bot has not answered everybody");
@@ -379,7 +379,7 @@ void world::heal_and_settle() {
   }
   counts_.committed = value(judge_.committed());
   counts_.leaderships = judge_.leaderships();
-  check_remains();
+  check_trailer();
   if (frame_.seed % 64 == 0 || lets_go())
     verify_stores();
 }

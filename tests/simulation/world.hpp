@@ -110,8 +110,8 @@ public:
   bool quiet() const { return quiet_; }
   /// Whether contents have lives of seconds in this run, and people erase.
   bool lets_go() const { return frame_.seed % 7 == 0; }
-  /// Whether records are sealed and folded, too, and stores compacted.
-  bool folds() const { return frame_.seed % 14 == 0; }
+  /// Whether records are sealed and pruned, too, and stores compacted.
+  bool prunes() const { return frame_.seed % 14 == 0; }
   std::uint64_t seed() const { return frame_.seed; }
   void count(happening what, std::uint64_t times = 1) { counts_.happenings[static_cast<std::size_t>(what)] += times; }
   bool equivocates(std::size_t client) const { return equivocators_.contains(client); }
@@ -249,7 +249,7 @@ private:
   bool all_well(std::string* why_not);
   bool clock_of_log_is_right() const;
   void let_go();
-  void check_remains();
+  void check_trailer();
   void verify_stores();
 
   frame_of_run frame_;

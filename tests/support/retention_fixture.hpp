@@ -12,13 +12,13 @@ namespace signet::testing {
 
 using namespace storage;
 
-struct forgetting_world : view_world {
-  using kind = forgetting::kind;
+struct retention_fixture : view_world {
+  using kind = retention_command::kind;
   person alice{(found(), join())}, bob{join()};
-  forgetting_world() { apply(level_raised_entry(2)); }
+  retention_fixture() { apply(level_raised_entry(2)); }
 
-  std::string_view want(const forgetting& what) { return name(apply(forgetting_entry(what)).code); }
-  void rule(lives rules) { BOOST_TEST(want({.what = kind::rules, .node = "a", .rules = rules}) == "ok"); }
+  std::string_view want(const retention_command& what) { return name(apply(retention_entry(what)).code); }
+  void rule(retention_ttls rules) { BOOST_TEST(want({.what = kind::rules, .node = "a", .rules = rules}) == "ok"); }
   log_index send(std::size_t count = 1) { return apply(batch_entry(batch(alice, bob.id(), count).serialised)).index; }
   void acknowledge(const public_key& device, std::uint64_t position) {
     apply(cursors_entry(std::array{cursor_moved{bob.id(), device, inbox_position{position}}}));
@@ -37,12 +37,12 @@ struct forgetting_world : view_world {
       want({.what = kind::step, .place = budget, .until = until});
     return steps;
   }
-  /// Bob's: m is there, - is gone, . is folded.
+  /// Bob's: m is there, - is gone, . is pruned.
   std::string inbox() {
     std::string out;
     for (const auto& slice : read_inbox(txn(), bob.id(), inbox_position{1}, SIZE_MAX, SIZE_MAX))
       for (const auto leaf : slice.leaves)
-        out += slice.is_folded() ? '.' : load_batch(txn(), slice.index).batch.is_gone(leaf) ? '-' : 'm';
+        out += slice.is_pruned() ? '.' : load_batch(txn(), slice.index).batch.is_gone(leaf) ? '-' : 'm';
     return out;
   }
   void replace(log_index at, bytes_view payload) {

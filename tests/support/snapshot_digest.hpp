@@ -7,20 +7,20 @@
 
 namespace signet::testing {
 
-inline beginning_mark surveyed(const storage::read_txn& txn, log_index cut,
-                               std::size_t piece_bytes = storage::piece_bytes) {
-  beginning_mark out{cut};
-  storage::piece read;
+inline snapshot_mark digested(const storage::read_txn& txn, log_index cut,
+                              std::size_t snapshot_chunk_bytes = storage::snapshot_chunk_bytes) {
+  snapshot_mark out{cut};
+  storage::snapshot_chunk read;
   do
-    read = storage::read_piece(txn, cut, read.next, piece_bytes);
-  while (storage::survey(out, read.rows) && !read.next.empty());
+    read = storage::read_chunk(txn, cut, read.next, snapshot_chunk_bytes);
+  while (storage::add_to_digest(out, read.rows) && !read.next.empty());
   return out;
 }
 
 /// Whether the store still shows what its beginning names.
-inline bool holds_its_beginning(const storage::read_txn& txn) {
-  const auto mark = storage::read_beginning(txn);
-  return value(mark.index) == 0 || surveyed(txn, mark.index) == mark;
+inline bool holds_its_snapshot(const storage::read_txn& txn) {
+  const auto mark = storage::read_snapshot_mark(txn);
+  return value(mark.index) == 0 || digested(txn, mark.index) == mark;
 }
 
 } // namespace signet::testing

@@ -41,8 +41,8 @@ std::unique_ptr<crash_store> make_store(std::string_view name);
 std::unique_ptr<crash_store> make_log_store();
 std::unique_ptr<crash_store> make_key_store();
 std::unique_ptr<crash_store> make_replica_case();
-std::unique_ptr<crash_store> make_forgetting_case();
-std::unique_ptr<crash_store> make_folding_case();
+std::unique_ptr<crash_store> make_retention_case();
+std::unique_ptr<crash_store> make_pruning_case();
 std::unique_ptr<crash_store> make_follower_case();
 std::unique_ptr<crash_store> make_file_case();
 

@@ -17,7 +17,7 @@ namespace signet::crash {
 
 /// What stands there after a restart.
 struct restarted {
-  std::vector<digest> hashes;  ///< of the log's records, by index; [0] is none; zero: folded
+  std::vector<digest> hashes;  ///< of the log's records, by index; [0] is none; zero: pruned
   std::uint64_t applied = 0;
   std::uint64_t term = 0, voted = 0;
 };

@@ -1,7 +1,7 @@
 // The replica's turn over the real apply, as a cluster of one: people publish themselves, write to one another, open
 // sessions, move cursors; some batches have gaps or come twice; a bot answers, remembers, sets timers, fails and gives up.
 // As the store "forgetting", contents also expire and are erased, and no key of a row that went may outlive a restart.
-// As "folding", records are folded and deleted as well, the store is compacted while it works, and a blank one takes its beginning.
+// As "folding", records are pruned and deleted as well, the store is compacted while it works, and a blank one takes its beginning.
 //
 // It says E (promises.hpp). A restart must show every such record, an unbroken chain, and views that are those of the log up
 // to the applied index: all replicated rows are computed again from the log and compared one by one.
@@ -85,8 +85,8 @@ public:
   void seal_and_agree() {
     const auto log = read_sealing(store_->store().read(), sealer_.key.public_half());
     propose(log.key_stands ? tree_head_entry(sealer_.head(store_->store())) : sealer_.name(log.cluster));
-    if (const auto& at = store_->beginning(); value(at.cut) != 0 && at.surveyed.index == at.cut)
-      propose(forgetting_entry({.what = forgetting::kind::beginning, .mark = at.surveyed}));
+    if (const auto& at = store_->base_snapshot(); value(at.cut) != 0 && at.digested.index == at.cut)
+      propose(retention_entry({.what = retention_command::kind::base_snapshot, .mark = at.digested}));
   }
 
 private:
@@ -132,20 +132,20 @@ private:
   }
 
   void let_go() {
-    using kind = forgetting::kind;
+    using kind = retention_command::kind;
     if (store_->level() == level_first)
       return propose(level_raised_entry(2));
     const auto txn = store_->store().read();
     const auto& who = people_[pick(3)];
-    if (read_lives(txn).rules == lives{})
-      propose(forgetting_entry({.what = kind::rules, .node = "one", .rules = {1, 1, 1, 1, 0, 1}}));
+    if (read_retention(txn).rules == retention_ttls{})
+      propose(retention_entry({.what = kind::rules, .node = "one", .rules = {1, 1, 1, 1, 0, 1}}));
     if (value(store_->applied()) > 180 && !is_erased(txn, people_[0].id()))
-      propose(forgetting_entry({.what = kind::person, .node = "one", .who = people_[0].id()}));
-    const auto wish = settle_wish(txn, {.what = pick(6) == 0 ? kind::inbox : kind::message, .who = who.id(), .device = who.device.public_half(),
+      propose(retention_entry({.what = kind::person, .node = "one", .who = people_[0].id()}));
+    const auto wish = resolve_erasure(txn, {.what = pick(6) == 0 ? kind::inbox : kind::message, .who = who.id(), .device = who.device.public_half(),
                                         .place = value(store_->applied()) - pick(4)});
     if (wish && *wish)
-      propose(forgetting_entry(**wish));
-    propose(forgetting_entry({.what = kind::step, .place = pick(2) == 0 ? small_step_budget : step_budget, .until = store_.wall()}));
+      propose(retention_entry(**wish));
+    propose(retention_entry({.what = kind::step, .place = pick(2) == 0 ? small_step_budget : step_budget, .until = store_.wall()}));
   }
 
   /// Messages to several people; now and then one that does not follow.
@@ -275,7 +275,7 @@ private:
 };
 
 /// Makes a blank store, or goes on with what stands, until it is a member. Returns whether it was one already.
-bool take_beginning(const fs::path& directory, const environment& from) {
+bool install_snapshot(const fs::path& directory, const environment& from) {
   auto options = options_of(directory);
   options.directory = directory / "new";
   options.consensus.self = {};
@@ -283,19 +283,19 @@ bool take_beginning(const fs::path& directory, const environment& from) {
   const auto store = must(replica_store::open(options, {}, {}), "the new store does not open");
   const bool was_member = !store->joining();
   if (!was_member) {
-    const auto mark = read_beginning(from.read());
-    arrival rows{environment_options_of(options), mark};
+    const auto mark = read_snapshot_mark(from.read());
+    snapshot_install rows{environment_options_of(options), mark};
     while (!rows.progress().done)
-      if (!rows.take(read_piece(from.read(), mark.index, rows.progress().place, 16U << 10)))
+      if (!rows.take(read_chunk(from.read(), mark.index, rows.progress().place, 16U << 10)))
         throw broken_promise("what has come before the cut and after it is not the beginning");
     must(store->assign(raft::server_id{1'001}, rows.store(), {}, {}).map([] { return true; }), "it becomes no member");
   }
-  if (value(store->applied()) == 0 || !testing::holds_its_beginning(store->store().read()))
+  if (value(store->applied()) == 0 || !testing::holds_its_snapshot(store->store().read()))
     throw broken_promise("the new store is a member without its beginning");
   return was_member;
 }
 
-class folding_case final : public crash_store {
+class pruning_case final : public crash_store {
 public:
   void run(const fs::path& directory, std::uint64_t seed, unsigned steps, const acknowledge& say) override {
     open_replica store{directory};
@@ -308,7 +308,7 @@ public:
       if (step % 15 == 0)
         store->compact();
       if (step == 40) {
-        take_beginning(directory, store->store());
+        install_snapshot(directory, store->store());
         say(is_member);
       }
     }
@@ -317,7 +317,7 @@ public:
   std::string check(const fs::path& directory, std::span<const std::string> said) override {
     {
       open_replica store{directory};
-      if (const bool told = std::ranges::count(said, is_member) > 0; (told || fs::exists(directory / "new")) && !take_beginning(directory, store->store()) && told)
+      if (const bool told = std::ranges::count(said, is_member) > 0; (told || fs::exists(directory / "new")) && !install_snapshot(directory, store->store()) && told)
         throw broken_promise("the new store has forgotten that it is a member");
       const auto txn = store->store().read();
       restarted found{std::vector<digest>(value(store->applied()) + 1), value(store->applied())};
@@ -327,14 +327,14 @@ public:
       });
       hold_to(said, found);
     }
-    verify_options how;  // it finds records that are missing and not folded
+    verify_options how;  // it finds records that are missing and not pruned
     how.scratch = directory.parent_path();
     if (const auto report = must(verify_here(options_of(directory).directory, how), "verify"); !report.findings.empty())
       throw broken_promise(report.findings.front().what);
     return show(directory);
   }
 
-  std::string show(const fs::path& directory) override { return open_replica{directory}->beginning().standing.rows.hex(); }
+  std::string show(const fs::path& directory) override { return open_replica{directory}->base_snapshot().standing.rows.hex(); }
 
 private:
   static inline const std::string is_member = "A 0 the new store is a member";
@@ -342,8 +342,8 @@ private:
 
 } // namespace
 
-std::unique_ptr<crash_store> make_folding_case() { return std::make_unique<folding_case>(); }
+std::unique_ptr<crash_store> make_pruning_case() { return std::make_unique<pruning_case>(); }
 std::unique_ptr<crash_store> make_replica_case() { return std::make_unique<replica_case>(false); }
-std::unique_ptr<crash_store> make_forgetting_case() { return std::make_unique<replica_case>(true); }
+std::unique_ptr<crash_store> make_retention_case() { return std::make_unique<replica_case>(true); }
 
 } // namespace signet::crash

@@ -39,10 +39,10 @@ struct fetching_node {
       const auto frame = file_frame::decode(raw).value();
       const auto& tree = trees.at(frame.id);
       if (frame.what == file_word::who)
-        keeper.hear(peer, {file_word::have, frame.id, tree.name().blocks()});
+        service.hear(peer, {file_word::have, frame.id, tree.name().blocks()});
       if (frame.what == file_word::get && to == peer) {
         const auto blocks = must(tree.read(frame.number, read_u32(frame.rest.data())));
-        keeper.hear(peer, {file_word::blocks, frame.id, frame.number, blocks});
+        service.hear(peer, {file_word::blocks, frame.id, frame.number, blocks});
       }
     }
   }
@@ -52,12 +52,12 @@ struct fetching_node {
   std::map<digest, file_tree> trees;
   std::deque<std::pair<std::string, bytes>> said;
   storage::file_store files{world.directory(), nullptr};
-  file_keeper keeper{files,
-                     {.node = "c"},
-                     {*world.env,
-                      clock,
-                      [this](bytes_view frame, const std::string& to) { said.emplace_back(to, to_bytes(frame)); },
-                      {}}};
+  file_service service{files,
+                       {.node = "c"},
+                       {*world.env,
+                        clock,
+                        [this](bytes_view frame, const std::string& to) { said.emplace_back(to, to_bytes(frame)); },
+                        {}}};
 };
 
 } // namespace
@@ -65,11 +65,11 @@ struct fetching_node {
 BOOST_AUTO_TEST_CASE(a_source_that_dies_costs_one_timeout_for_all_files_together) {
   fetching_node node{20};
   for (const auto& [id, tree] : node.trees)
-    node.keeper.hear("a", {file_word::have, id, tree.name().blocks()});
+    node.service.hear("a", {file_word::have, id, tree.name().blocks()});
   node.answer_as("b");
 
   node.clock.ms += 2'000;
-  node.keeper.tick();
+  node.service.tick();
   node.answer_as("b");
 
   for (const auto& [id, tree] : node.trees)

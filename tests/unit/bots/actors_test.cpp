@@ -144,7 +144,7 @@ BOOST_FIXTURE_TEST_CASE(erasing_a_person_repeats_no_turn_of_another, juggling) {
   while (run_one(hosts.begin()->first)) {
   }
   const auto runs = ran;
-  must_apply(forgetting_entry({.what = forgetting::kind::person, .node = "a", .who = people[0].id()}));
+  must_apply(retention_entry({.what = retention_command::kind::person, .node = "a", .who = people[0].id()}));
   advance(5'000);
   BOOST_TEST((texts(1) == lines{"2"} && ran == runs));
 }
@@ -153,7 +153,7 @@ BOOST_FIXTURE_TEST_CASE(retention_deletes_the_journal_of_a_dead_letter, juggling
   says(0, {"call b add 0"});
   order(todo::pause, 0, id_of_actor("box/b"));
   says(0, {"tell a call b add 1"});
-  must_apply(forgetting_entry({.what = forgetting::kind::rules, .node = "a", .rules = {.unread = 1}}));
+  must_apply(retention_entry({.what = retention_command::kind::rules, .node = "a", .rules = {.unread = 1}}));
   const auto working = program;
   program = [&](const bots::turn_request& request) {
     return request.journal.empty() ? working(request) : fails("bug");
@@ -162,7 +162,7 @@ BOOST_FIXTURE_TEST_CASE(retention_deletes_the_journal_of_a_dead_letter, juggling
   advance(5'000);
   BOOST_TEST((dead_letters().size() == 1 && world.env->read().count(storage::table::actor_rows::ref) == 1));
   world.now = wall_ms{value(world.now) + 5'000};
-  must_apply(forgetting_entry({.what = forgetting::kind::step, .place = 4'096, .until = world.now}));
+  must_apply(retention_entry({.what = retention_command::kind::step, .place = 4'096, .until = world.now}));
   BOOST_TEST(world.env->read().count(storage::table::actor_rows::ref) == 0U);
   order(todo::retry, 1);
   settle();
@@ -231,7 +231,7 @@ BOOST_FIXTURE_TEST_CASE(a_request_is_repeated_with_its_key_after_a_crash, juggli
 
 BOOST_FIXTURE_TEST_CASE(erasing_a_person_blocks_no_actor_that_waits_for_their_call, juggling) {
   says(0, {"tell b fail bug", "tell a put k private", "call a call b add 5"});
-  must_apply(forgetting_entry({.what = forgetting::kind::person, .node = "a", .who = people[0].id()}));
+  must_apply(retention_entry({.what = retention_command::kind::person, .node = "a", .who = people[0].id()}));
   order(todo::drop, 1);
   says(1, {"call a list 9", "call b add 0"});
   BOOST_TEST(texts(1) == (lines{".", "0"}));

@@ -141,7 +141,7 @@ BOOST_AUTO_TEST_CASE(a_patrol_reads_every_row_and_names_the_one_that_is_damaged)
       txn.put(tables[static_cast<std::size_t>(n) % 3], as_bytes(key_of(n)), as_bytes(value_of(n)));
     txn.put(tables.back(), as_bytes("victim"), as_bytes("easy to find"));
     txn.commit();
-    patrol whole{**env};
+    store_scrub whole{**env};
     for (int pass = 0; pass < 2; ++pass) {
       std::uint64_t seen = 0;
       for (bool over = false; !over;) {
@@ -160,7 +160,7 @@ BOOST_AUTO_TEST_CASE(a_patrol_reads_every_row_and_names_the_one_that_is_damaged)
   file.close();
   auto env = environment::open(how, tables);
   BOOST_REQUIRE(env.has_value());
-  patrol spoilt{**env};
+  store_scrub spoilt{**env};
   BOOST_CHECK_EXCEPTION(while (!spoilt.next().pass_done){}, storage_failure, [](const storage_failure& why) {
     return is_damage(why.code()) &&
            std::string_view{why.what()}.find(to_hex(as_bytes("victim"))) != std::string_view::npos;
@@ -168,11 +168,11 @@ BOOST_AUTO_TEST_CASE(a_patrol_reads_every_row_and_names_the_one_that_is_damaged)
 }
 
 /// As this program again, with a word that makes it end at once.
-void prepare_to_begin_anew(const fs::path& data) {
+void prepare_rebuild(const fs::path& data) {
   std::string self = "damage_test", word = "--list_content=DOT", quiet = "--log_sink=/dev/null";
   char* arguments[] = {self.data(), word.data(), quiet.data(), nullptr};
   remember_start(3, arguments);
-  begin_anew_on_damage(data);
+  rebuild_on_damage(data);
   ::close(STDERR_FILENO);
   ::close(STDOUT_FILENO);
 }
@@ -182,7 +182,7 @@ BOOST_AUTO_TEST_CASE(a_process_begins_anew_while_it_is_starting_threads) {
   for (int round = 0; round < 30; ++round) {
     const auto pid = ::fork();
     if (pid == 0) {
-      prepare_to_begin_anew(scratch.path());
+      prepare_rebuild(scratch.path());
       std::atomic<int> started{0};
       std::thread{[&] {
         for (;;)
@@ -204,7 +204,7 @@ BOOST_AUTO_TEST_CASE(a_process_that_meets_damage_begins_anew_and_one_that_meets_
     scratch_directory scratch;
     const auto pid = ::fork();
     if (pid == 0) {
-      prepare_to_begin_anew(scratch.path());
+      prepare_rebuild(scratch.path());
       note_damage({code, "table x, key 00"});
       leave_process(71);
     }

@@ -1,4 +1,4 @@
-// Which records are folded, what is still proved and served then, and what `signet verify` makes of a beginning.
+// Which records are pruned, what is still proved and served then, and what `signet verify` makes of a beginning.
 #include "storage/retention/pruned_runs.hpp"
 #include "storage/seals/proofs.hpp"
 #include "storage/snapshot/cleanup.hpp"
@@ -15,9 +15,9 @@ namespace {
 
 constexpr std::uint32_t day_s = 86'400;
 
-struct folding_world : forgetting_world {
+struct pruning_fixture : retention_fixture {
   test_sealer sealer{random};
-  folding_world() { apply(sealer.name(cluster)); }
+  pruning_fixture() { apply(sealer.name(cluster)); }
 
   tree_head seal_all() {
     pass();
@@ -32,10 +32,10 @@ struct folding_world : forgetting_world {
   void age(std::uint64_t seconds, std::uint64_t budget = step_budget) {
     seal_all();
     wait(seconds, budget);
-    BOOST_TEST(holds_its_beginning(txn()));
-    if (const auto round = read_folding(txn()); round.waits()) {
-      BOOST_TEST(want({.what = kind::beginning, .mark = surveyed(txn(), round.cut, 500)}) == "ok");
-      for (tidying work{round.cut}; work.step(txn(), 3);)
+    BOOST_TEST(holds_its_snapshot(txn()));
+    if (const auto round = read_pruning(txn()); round.waits()) {
+      BOOST_TEST(want({.what = kind::base_snapshot, .mark = digested(txn(), round.cut, 500)}) == "ok");
+      for (snapshot_cleanup work{round.cut}; work.step(txn(), 3);)
         commit();
     }
   }
@@ -93,7 +93,7 @@ struct folding_world : forgetting_world {
 
 } // namespace
 
-BOOST_FIXTURE_TEST_SUITE(folding, folding_world)
+BOOST_FIXTURE_TEST_SUITE(pruning, pruning_fixture)
 
 BOOST_AUTO_TEST_CASE(without_a_rule_logins_and_acknowledgements_go_after_90_days_and_messages_stay) {
   const auto login = log_in(), message = send(2);
@@ -174,7 +174,8 @@ BOOST_AUTO_TEST_CASE(a_message_to_many_is_unread_while_one_has_not_read_it) {
 
 BOOST_AUTO_TEST_CASE(rules_say_otherwise) {
   const auto login = log_in();
-  for (const auto rules : {lives{.records = 0}, lives{.events = said_for_ever}, lives{.events = 500 * day_s}}) {
+  for (const auto rules :
+       {retention_ttls{.records = 0}, retention_ttls{.events = said_for_ever}, retention_ttls{.events = 500 * day_s}}) {
     rule(rules);
     age(150 * day_s);
     BOOST_TEST(stands(login));
@@ -228,7 +229,7 @@ BOOST_AUTO_TEST_CASE(whatever_goes_in_whichever_order_readers_can_follow_the_lan
     std::size_t edges = 0;
     for (std::size_t i = 0; i < sent.size(); ++i)
       if (expected[i] == '.' && expected[i + 1] != '.' && ++edges > 0)
-        BOOST_TEST((folded_link(txn(), bob.id(), inbox_position{i + 1}) == sent[i].second.links[0]));
+        BOOST_TEST((pruned_link(txn(), bob.id(), inbox_position{i + 1}) == sent[i].second.links[0]));
     BOOST_TEST(txn().count(table::inbox_edges::ref) == edges);
   }
   alice.tails.clear();
@@ -279,33 +280,33 @@ BOOST_AUTO_TEST_CASE(the_beginning_keeps_no_contents_that_were_let_go) {
 }
 
 BOOST_AUTO_TEST_CASE(verify_finds_what_was_changed_before_the_beginning) {
-  using deed = std::function<void(folding_world&, log_index)>;
-  const auto husk_by = [](std::uint64_t later) -> deed {
-    return [later](folding_world& in, log_index at) {
+  using deed = std::function<void(pruning_fixture&, log_index)>;
+  const auto redacted_by = [](std::uint64_t later) -> deed {
+    return [later](pruning_fixture& in, log_index at) {
       const auto record = event_log::find_linked(in.txn(), at).value();
-      husk_parts parts{{0}};
-      in.replace(at, make_husk(aligned_bytes{record.record.payload}.view(), record.hash,
-                               log_index{value(read_beginning(in.txn()).index) + later}, parts)
+      redacted_parts parts{{0}};
+      in.replace(at, redact_entry(aligned_bytes{record.record.payload}.view(), record.hash,
+                                  log_index{value(read_snapshot_mark(in.txn()).index) + later}, parts)
                          .value());
     };
   };
-  const deed ban = [](folding_world& in, log_index) { erase<table::people>(in.txn(), {in.alice.id()}); };
+  const deed ban = [](pruning_fixture& in, log_index) { erase<table::people>(in.txn(), {in.alice.id()}); };
   const std::vector<std::pair<deed, std::string>> all{
       {ban, "digest"},
-      {[](folding_world& in, log_index) {
+      {[](pruning_fixture& in, log_index) {
          put<table::bot_states>(in.txn(), {in.bob.id(), in.alice.id()}, {{false, bytes(9)}});
        },
        "digest"},
-      {[](folding_world& in, log_index at) { erase<table::log>(in.txn(), {at}); }, "missing"},
-      {husk_by(0), "digest"},
-      {husk_by(1), "no entry has let go"},
-      {[&](folding_world& in, log_index at) {
+      {[](pruning_fixture& in, log_index at) { erase<table::log>(in.txn(), {at}); }, "missing"},
+      {redacted_by(0), "digest"},
+      {redacted_by(1), "no entry has let go"},
+      {[&](pruning_fixture& in, log_index at) {
          ban(in, at);
-         put_beginning(in.txn(), surveyed(in.txn(), read_beginning(in.txn()).index));
+         put_snapshot_mark(in.txn(), digested(in.txn(), read_snapshot_mark(in.txn()).index));
        },
        "another beginning"}};
   for (const auto& [change, found] : all) {
-    folding_world in;
+    pruning_fixture in;
     in.deploy();
     in.remember(1, "one");
     const auto message = in.send();
@@ -322,13 +323,13 @@ BOOST_AUTO_TEST_CASE(no_changed_byte_of_a_piece_goes_unnoticed) {
   remember(1, "one");
   log_in();
   age(100 * day_s);
-  const auto mark = read_beginning(txn());
-  auto rows = read_piece(txn(), mark.index, {}).rows;
+  const auto mark = read_snapshot_mark(txn());
+  auto rows = read_chunk(txn(), mark.index, {}).rows;
   std::size_t unnoticed = 0;
   for (auto& byte : rows) {
     const auto was = std::exchange(byte, static_cast<std::uint8_t>(byte ^ (1U << random.below(8))));
-    beginning_mark found{mark.index};
-    unnoticed += survey(found, rows) && found == mark;
+    snapshot_mark found{mark.index};
+    unnoticed += add_to_digest(found, rows) && found == mark;
     byte = was;
   }
   BOOST_TEST(unnoticed == 0U);
@@ -342,7 +343,7 @@ BOOST_AUTO_TEST_CASE(from_level_3_a_pruned_number_is_a_duplicate_only_with_proof
   want({.what = kind::inbox, .who = bob.id(), .device = bob.device(), .place = 3});
   for (int round = 0; round < 3; ++round)
     age(2);
-  BOOST_REQUIRE(is_folded(txn(), at));
+  BOOST_REQUIRE(is_pruned(txn(), at));
   for (const auto& each : apply(batch_entry(three.serialised)).outcomes)
     BOOST_TEST(name(each.code) == "duplicate");
   alice.tails.clear();

@@ -16,9 +16,9 @@
 using namespace signet;
 using namespace signet::storage;
 
-using testing::forgetting_world;
+using testing::retention_fixture;
 
-BOOST_FIXTURE_TEST_SUITE(letting_go, forgetting_world)
+BOOST_FIXTURE_TEST_SUITE(letting_go, retention_fixture)
 
 BOOST_AUTO_TEST_CASE(raising_the_level_releases_the_quota_of_messages_that_were_deleted_before) {
   const auto waiting = [&] { return read_person(txn(), bob.id()).waiting_bytes; };
@@ -109,9 +109,9 @@ BOOST_AUTO_TEST_CASE(a_person_goes_in_bounded_steps_and_leaves_no_key) {
 BOOST_AUTO_TEST_CASE(verify_finds_contents_that_somebody_took_away) {
   const auto at = send(2);
   erase_as(alice, at, 0);
-  husk_parts more{{1}};
+  redacted_parts more{{1}};
   const auto record = read_past(txn(), at);
-  replace(at, *make_husk(record.raw.view(), record.entry.left->hash, index(), more));
+  replace(at, *redact_entry(record.raw.view(), record.entry.left->hash, index(), more));
   BOOST_TEST(verified() == "the record lacks contents that no entry has let go");
 }
 
@@ -125,15 +125,15 @@ BOOST_AUTO_TEST_CASE(verify_finds_contents_that_somebody_put_back) {
 BOOST_AUTO_TEST_CASE(husks_do_not_depend_on_the_order_and_damaged_ones_are_read_without_harm) {
   for (int round = 0; round < 200; ++round) {
     const auto whole = read_past(txn(), send(6));
-    const auto husk_of = [](bytes_view from, husk_parts parts) {
-      return make_husk(from, {}, log_index{9}, parts).value_or(to_bytes(from));
+    const auto redacted_form_of = [](bytes_view from, redacted_parts parts) {
+      return redact_entry(from, {}, log_index{9}, parts).value_or(to_bytes(from));
     };
     const auto one = static_cast<std::uint16_t>(random.below(6)), other = static_cast<std::uint16_t>(random.below(6));
-    const auto husk = husk_of(whole.raw.view(), {{one, other}});
-    BOOST_REQUIRE(husk == husk_of(husk_of(whole.raw.view(), {{other}}), {{one}}));
-    BOOST_REQUIRE(batch_of(*read_entry(husk))->tree().root() == batch_of(whole.entry)->tree().root());
+    const auto redacted = redacted_form_of(whole.raw.view(), {{one, other}});
+    BOOST_REQUIRE(redacted == redacted_form_of(redacted_form_of(whole.raw.view(), {{other}}), {{one}}));
+    BOOST_REQUIRE(batch_of(*read_entry(redacted))->tree().root() == batch_of(whole.entry)->tree().root());
     for (int hit = 0; hit < 50; ++hit) {
-      auto damaged = husk;
+      auto damaged = redacted;
       damaged[damaged.size() - 1 - random.below(140)] = static_cast<std::uint8_t>(random.below(256));
       if (const auto read = read_entry(damaged); read && batch_of(*read))
         BOOST_REQUIRE(batch_of(*read)->size() == 6);

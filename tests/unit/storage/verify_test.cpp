@@ -125,7 +125,7 @@ struct sample {
   }
   /// Rows of what lets contents go.
   void let_go(testing::person& alice, const testing::person& bob, testing::person& bot) {
-    using kind = forgetting::kind;
+    using kind = retention_command::kind;
     world.apply(level_raised_entry(2));
     auto guest = world.join();
     world.apply(reader_named_entry(signed_by(alice.sign, world.cluster, {alice.id(), alice.device(), 1, {}, 1, {}})));
@@ -147,13 +147,13 @@ struct sample {
     turn.messages = 1;
     turn.audiences = {{0, {guest.id()}}};
     world.apply(bot_committed_entry(bot.id(), find_bot(world.txn(), bot.id())->epoch, {&turn, 1}, world.batch(bot, to_many).serialised));
-    world.apply(forgetting_entry({.what = kind::rules, .node = "a", .rules = {.read = 1}}));
-    world.apply(forgetting_entry({.what = kind::person, .node = "a", .who = world.join().id()}));
+    world.apply(retention_entry({.what = kind::rules, .node = "a", .rules = {.read = 1}}));
+    world.apply(retention_entry({.what = kind::person, .node = "a", .who = world.join().id()}));
     world.now = wall_ms{value(world.now) + 1'000};
     for (int i = 0; i < 2; ++i)
-      world.apply(forgetting_entry({.what = kind::step, .place = 4'096, .until = world.now}));
+      world.apply(retention_entry({.what = kind::step, .place = 4'096, .until = world.now}));
     fold();
-    world.apply(forgetting_entry({.what = kind::inbox, .who = alice.id(), .device = alice.device(), .place = 4}));
+    world.apply(retention_entry({.what = kind::inbox, .who = alice.id(), .device = alice.device(), .place = 4}));
     world.apply(batch_entry(world.batch(alice, bob.id(), 4).serialised));
     // Rows of feature level 3.
     world.apply(level_raised_entry(3));
@@ -171,20 +171,20 @@ struct sample {
     world.apply(bot_committed_entry(bot.id(), find_bot(world.txn(), bot.id())->epoch, turns, {}));
   }
 
-  /// Rows of records that are folded, and still lie in the log.
+  /// Rows of records that are pruned, and still lie in the log.
   void fold() {
     const testing::test_sealer sealer{world.random};
     auto guest = world.join();
     const auto said = world.batch(guest, guest.id());
     const auto at = world.apply(batch_entry(said.serialised)).index;
     world.apply(cursors_entry(std::array{cursor_moved{guest.id(), guest.device(), inbox_position{1}}}));
-    world.apply(forgetting_entry({.what = forgetting::kind::message, .who = guest.id(), .device = guest.device(), .message = said.links[0], .place = value(at)}));
-    world.apply(forgetting_entry({.what = forgetting::kind::rules, .node = "a", .rules = {.records = 1}}));
+    world.apply(retention_entry({.what = retention_command::kind::message, .who = guest.id(), .device = guest.device(), .message = said.links[0], .place = value(at)}));
+    world.apply(retention_entry({.what = retention_command::kind::rules, .node = "a", .rules = {.records = 1}}));
     world.apply(sealer.name(world.cluster));
     world.commit();
     world.apply(tree_head_entry(sealer.head(*world.env)));
     world.now = wall_ms{value(world.now) + 2'000};
-    world.apply(forgetting_entry({.what = forgetting::kind::step, .place = 4'096, .until = world.now}));
+    world.apply(retention_entry({.what = retention_command::kind::step, .place = 4'096, .until = world.now}));
   }
 
   /// Answers one message, remembers something, sets a timer; gives up two, and tries one of them again.
@@ -447,10 +447,10 @@ BOOST_AUTO_TEST_CASE(records_removed_reordered_or_edited_under_a_chain_made_to_f
           std::swap(records[at], records[at + 1]);
           break;
         default: {
-          // Any record of a batch, somewhere in what its author has signed. Of a husk that is gone.
+          // Any record of a batch, somewhere in what its author has signed. Of a redacted record that is gone.
           std::vector<std::size_t> batches;
           for (std::size_t i = 0; i < records.size(); ++i)
-            if (records[i].type == 1 && load_batch(records[i].payload) && !remains_of(records[i].payload))
+            if (records[i].type == 1 && load_batch(records[i].payload) && !trailer_of(records[i].payload))
               batches.push_back(i);
           const auto chosen = batches[random.below(batches.size())];
           auto& payload = records[chosen].payload;
@@ -488,7 +488,7 @@ BOOST_AUTO_TEST_CASE(a_history_rewritten_with_all_that_follows_is_found_by_a_hea
         else
           apply.pass(txn, log_index{i});
     });
-    const auto alone = copy.check();  // unless a husk names an entry that was cut off
+    const auto alone = copy.check();  // unless a redacted record names an entry that was cut off
     BOOST_CHECK_MESSAGE(std::ranges::all_of(alone.findings, [](const auto& each) { return each.kind == "husk"; }), told(alone));
     const auto known = keep + random.below(origin.records() - keep) + 1;
     const auto report = copy.check({{log_index{known}, origin.record_hashes[known - 1]}});
