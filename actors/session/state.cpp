@@ -32,8 +32,9 @@ std::string_view topic_of(topic_role role) {
 
 std::string offered_requests() {
   std::string out;
-  for (const auto& topic : request_topics)
-    out.append(out.empty() ? "" : ",").append(topic.name.substr(topic_prefix.size()));
+  for (std::size_t at = 0; at < topics.size(); ++at)
+    if (is_request_topic(static_cast<topic_role>(at)))
+      out.append(out.empty() ? "" : ",").append(topics[at].substr(topic_prefix.size()));
   return out;
 }
 
