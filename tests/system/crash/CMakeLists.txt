@@ -6,6 +6,7 @@ target_include_directories(crash_recorder PRIVATE "${PROJECT_SOURCE_DIR}")
 add_library(crash_stores STATIC crash_store.cpp promises.cpp log_store.cpp key_store.cpp replica_parts.cpp replica_case.cpp
   follower_case.cpp file_case.cpp)
 target_link_libraries(crash_stores PUBLIC signet_storage PRIVATE Lmdb::Lmdb signet_flags)
+signet_compile_by_room(crash_stores)
 add_executable(crash_workload workload.cpp)
 target_link_libraries(crash_workload PRIVATE crash_stores signet_flags)
 add_executable(crash_explorer explorer.cpp trace.cpp disk_model.cpp)
