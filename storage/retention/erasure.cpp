@@ -75,6 +75,20 @@ bool is_cleared(const read_txn& txn, const permalink& who, inbox_position up_to)
   return up_to <= inbox_gone(txn, who);
 }
 
+/// The replicated tables with user content from which erase_person, or the steps that it starts, delete a person's
+/// rows.
+template <class Table>
+constexpr bool is_reached_by_erasure = is_listed<Table>(
+    table_list<table::identity_versions, table::security_events, table::dead_letters, table::conversations,
+               table::bot_states, table::bot_timers, table::mail, table::actor_rows>{});
+
+template <class... Tables>
+constexpr bool erasure_reaches_all(table_list<Tables...>) {
+  return ((!Tables::ref.replicated || !Tables::ref.perishable || is_reached_by_erasure<Tables>)&&...);
+}
+static_assert(erasure_reaches_all(table::every{}),
+              "a table holds user content: delete a person's rows in erase_person, and list the table above");
+
 void erase_person(applying& at, const permalink& who) {
   require_before_deleting(!find_bot(at.txn, who), "a bot is never erased as a person", at.index);
   require_before_deleting(!is_erased(at.txn, who), "a person is erased only once", at.index);

@@ -17,8 +17,8 @@ enum class table_data : std::uint8_t {
   /// Ids, numbers, keys and decisions of operators.
   metadata,
   /// Something that a person or a bot has written. Deleting a row destroys its key, and the values are left out of the
-  /// state hash. A
-  /// replicated table also needs a `redact_row` in storage/snapshot/row_redaction.cpp, or it does not compile.
+  /// state hash. A replicated table does not compile until storage/snapshot/row_redaction.cpp and
+  /// storage/retention/erasure.cpp handle it.
   user_content,
 };
 
@@ -34,5 +34,10 @@ template <class... Tables>
 struct table_list {
   static constexpr std::size_t size = sizeof...(Tables);
 };
+
+template <class Table, class... Tables>
+constexpr bool is_listed(table_list<Tables...>) {
+  return ((Table::ref.slot == Tables::ref.slot) || ...);
+}
 
 } // namespace signet::storage
