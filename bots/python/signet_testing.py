@@ -31,6 +31,13 @@ TURNS_AT_ONCE_MAX = 100_000
 KIB = 1024
 NEVER = float("inf")
 
+# Errors of dead letters that no retry can resolve.
+_LATE_ANSWER = "the actor has completed this call after the caller's deadline; drop this letter"
+_NO_CALLER = "no handler waits for the end of this call; drop this letter"
+_JOURNAL_DELETED = "the journal of this handler was deleted by erasure or retention; drop this letter"
+_MAIL_ERASED = "the content of this mail was erased with its person, so no handler can run; drop this letter"
+_REJECTIONS = (_LATE_ANSWER, _NO_CALLER, _JOURNAL_DELETED, _MAIL_ERASED)
+
 
 def _id_of(name: str) -> str:
     return hashlib.sha256(name.encode()).hexdigest()
@@ -297,7 +304,7 @@ class World:
 
     def retry(self, letter: int) -> None:
         found = self._letter(letter)
-        if found.shown["error"].endswith("drop this letter"):  # a retry cannot resolve it
+        if found.shown["error"] in _REJECTIONS:
             return
         found.outside = [each for each in found.outside if not each["name"].startswith("signet:rejected-safe/")]
         if not any(each.letter is found for each in found.where.waiting):
@@ -464,30 +471,13 @@ class World:
         if is_late and (task.mail["kind"] == "refusal" or task.follows_retry):
             self._end_task(where, task)
         elif is_late:
-            self._add_letter(
-                where,
-                task,
-                None,
-                {"error": "the actor has completed this call after the caller's deadline; drop this letter"},
-            )
+            self._add_letter(where, task, None, {"error": _LATE_ANSWER})
         elif resumed and resumed.steps == []:
-            self._add_letter(
-                where, task, None, {"error": "no handler waits for the end of this call; drop this letter"}
-            )
+            self._add_letter(where, task, None, {"error": _NO_CALLER})
         elif resumed and resumed.steps is None:
-            self._reject(
-                where,
-                task,
-                resumed,
-                "the journal of this handler was deleted by erasure or retention; drop this letter",
-            )
+            self._reject(where, task, resumed, _JOURNAL_DELETED)
         elif task.mail and not task.mail["type"] and task.mail["kind"] != "refusal":
-            self._reject(
-                where,
-                task,
-                resumed,
-                "the content of this mail was erased with its person, so no handler can run; drop this letter",
-            )
+            self._reject(where, task, resumed, _MAIL_ERASED)
         else:
             self._attempt(where, task, resumed)
 

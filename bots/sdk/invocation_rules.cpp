@@ -1,9 +1,11 @@
 #include "invocation_rules.hpp"
 
 #include "actor_rules.hpp"
+#include "messages/entries/invocation.hpp"
 #include "signet/turn_json.hpp"
 
 #include <algorithm>
+#include <array>
 
 namespace signet::bots {
 namespace {
@@ -50,6 +52,12 @@ turn_start judge_start(const turn_cause& cause, const turn_situation& now) {
     return {start::is_rejected, deleted_message_error};
   return {message != nullptr && now.last_step != nullptr && now.last_step->awaits == message->type ? start::resumes
                                                                                                    : start::runs};
+}
+
+bool is_rejection(std::string_view error) {
+  constexpr std::array rejections{erased_mail_error, deleted_message_error, deleted_journal_error, late_answer_error,
+                                  answer_for_erased_error};
+  return std::ranges::count(rejections, error) > 0;
 }
 
 void waive_deadline(turn_request& request, bool is_retry) {

@@ -35,7 +35,7 @@ struct turn_start {
 };
 turn_start judge_start(const turn_cause& cause, const turn_situation& now);
 /// Whether the error of a dead letter is one of these rules, and not of a handler.
-inline bool is_rejection(std::string_view error) { return error.ends_with("drop this letter"); }
+bool is_rejection(std::string_view error);
 
 /// A callee that has begun is not stopped by the deadline. Call it when the request is otherwise complete.
 void waive_deadline(turn_request& request, bool is_retry);

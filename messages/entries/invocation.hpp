@@ -32,6 +32,11 @@ inline constexpr std::string_view deadline_timer = "signet:deadline of the call 
 /// do.
 inline constexpr std::string_view legacy_deadline_timer = "signet:call";
 
+/// The error of a dead letter that apply writes. It is part of the replicated state.
+inline constexpr std::string_view answer_for_erased_error =
+    "a call has succeeded after its caller was erased, so the rest of the calling handler did not run; check the "
+    "result, then drop this letter";
+
 /// Keys of programs are TABLE/KEY.
 inline bool is_key_of_node(std::string_view key) { return key.find('/') == std::string_view::npos; }
 /// Every row of the journal begins so. `id`: the number of the first turn of the invocation.

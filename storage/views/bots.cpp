@@ -21,9 +21,6 @@ namespace {
 
 using kind = bot_cause::kind;
 
-constexpr std::string_view answer_for_erased_error =
-  "a call has succeeded after its caller was erased, so the rest of the calling handler did not run; check the result, then drop this letter";
-
 /// The first messages of this user that the bot has not dealt with.
 std::optional<std::pair<bot_queue_key, bot_queue_row>> first_queued(const read_txn& txn, const permalink& bot,
                                                                     const permalink& user, inbox_position after) {

@@ -86,6 +86,15 @@ class ReleaseRules(Scenario):
         self.letter('has made the outside call "pay"')
         self.assertEqual(len(self.requests("ok")), 1)
 
+    def test_the_error_text_of_a_handler_does_not_prevent_a_retry(self):
+        self.says(["only", "1", ["fail", "please drop this letter"]], ["send", "done"])
+        self.gets("sorry: ple")
+        letter = self.letter("please")
+        self.env.deploy("2")
+        self.env.retry(letter)
+        self.gets("done")
+        self.has_no_letters()
+
     def test_a_retry_ignores_a_deadline_that_has_passed(self):
         self.says(["try", self.a, [["only", "1", ["fail", "bug"]], ["note", "done"]], {"within_ms": 2_500}])
         letter = self.letter("bug")
