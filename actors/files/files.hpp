@@ -35,7 +35,7 @@ public:
   census_board census;
   /// Tickets for HTTP hold at this process only.
   const data_key ticket_key = data_key::generate(system_random());
-  /// See lender.hpp.
+  /// See bot_access.hpp.
   const std::filesystem::path lent_in{};
 
 private:

@@ -1,4 +1,4 @@
-#include "shelf.hpp"
+#include "fake_file_store.hpp"
 
 #include <fstream>
 #include <nlohmann/json.hpp>

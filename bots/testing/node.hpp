@@ -12,7 +12,7 @@
 
 #include "fate.hpp"
 #include "invocation_rules.hpp"
-#include "shelf.hpp"
+#include "fake_file_store.hpp"
 #include "signet/testing.hpp"
 
 #include <deque>

@@ -67,7 +67,7 @@ struct bot_audience {
   bool operator==(const bot_audience&) const = default;
 };
 
-/// Each mail and each row of an entry is an item that can go by itself (husk.hpp); they are counted on behind the
+/// Each mail and each row of an entry is an item that can go by itself (redaction.hpp); they are counted on behind the
 /// turns. Calls visit(item, turn, mail or row), and gives the number of all items.
 std::size_t each_actor_part(auto& turns, const auto& visit) {
   auto item = turns.size();

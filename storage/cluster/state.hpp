@@ -125,7 +125,7 @@ struct replicator::state {
   void raise_level(replicator_turn& out);
   void tell_vitals(steady_ms now, replicator_turn& out);
 
-  // -- room (room.cpp) -------------------------------------------------------------------------------------------------
+  // -- free space (free_space.cpp) -------------------------------------------------------------------------------------
   std::map<std::string, peer::room> short_of_room;  ///< what this leader has said of it
   std::optional<steady_ms> handed_over;             ///< for want of room
   peer::room room_of(const std::string& node) const;
@@ -143,7 +143,7 @@ struct replicator::state {
   std::vector<snapshot_holder> who_holds_snapshot() const;
   void advance_snapshot(steady_ms now, replicator_turn& out);
 
-  // -- a blank node takes it (arriving.cpp) ----------------------------------------------------------------------------
+  // -- a blank node takes it (snapshot_transfer.cpp) -------------------------------------------------------------------
   struct arriving_node {
     peer::member_assigned as;
     std::string leader;

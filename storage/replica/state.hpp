@@ -108,7 +108,7 @@ struct replica_store::state {
   /// Its results are part of the next turn's.
   status step_between_turns(result<raft::update> stepped, steady_ms now);
 
-  // -- long work in short slices (chores.cpp) ---------------------------------------------------------------------------
+  // -- long work in short slices (maintenance.cpp) ----------------------------------------------------------------------
   snapshots begins;
   struct digest_in_progress {
     snapshot_mark so_far;
@@ -128,7 +128,7 @@ struct replica_store::state {
   bool continue_digest();
   bool compact_on();
 
-  // -- room (room.cpp) --------------------------------------------------------------------------------------------------
+  // -- free space (free_space.cpp) --------------------------------------------------------------------------------------
   /// Measured once a turn at most.
   const space& measured();
   /// What is free above one of so many parts of the reserve, on the disk and in the map.
