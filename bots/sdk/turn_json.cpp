@@ -283,10 +283,23 @@ struct id_finder : nlohmann::json_sax<json> {
 
 } // namespace
 
+/// An ordered object copies all its members whenever it grows, and one is built for every request and result.
+static json object_with_capacity(std::size_t members) {
+  auto out = json::object();
+  out.get_ref<json::object_t&>().reserve(members);
+  return out;
+}
+
 std::string to_line(const turn_request& request) {
-  json out{{"id", request.id}, {"bot", request.bot.hex()}, {"user", request.user.hex()}, {"number", request.number},
-           {"attempt", request.attempt}, {"now_ms", value(request.now)}, {"seed", to_hex(request.seed)},
-           {"state", state_to_json(request.state)}};
+  auto out = object_with_capacity(16);
+  out["id"] = request.id;
+  out["bot"] = request.bot.hex();
+  out["user"] = request.user.hex();
+  out["number"] = request.number;
+  out["attempt"] = request.attempt;
+  out["now_ms"] = value(request.now);
+  out["seed"] = to_hex(request.seed);
+  out["state"] = state_to_json(request.state);
   if (!request.outside.empty())
     out["outside"] = outside_to_json(request.outside);
   out[name_of(request.cause)] = std::visit([](const auto& cause) { return cause_to_json(cause); }, request.cause);
@@ -317,7 +330,8 @@ turn_request read_request(std::string_view line) {
 }
 
 std::string to_line(const turn_result& result, const turn_request& of) {
-  json out{{"id", result.id}};
+  auto out = object_with_capacity(8);
+  out["id"] = result.id;
   if (result.error)
     out["error"] = tidy(printable(*result.error), error_bytes_max, ' ');
   if (!result.trace.empty())
