@@ -13,7 +13,7 @@ from jetstream import JetStream
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "chaos"))
 os.environ["SIGNET_BINARY"] = os.environ["SIGNET"]
-from cluster import Cluster  # noqa: E402  (needs the paths above)
+from chaos_cluster import Cluster  # noqa: E402  (needs the paths above)
 
 RUNS, SECONDS, SIZE, BATCH = compare.RUNS, compare.SECONDS, compare.SIZE, compare.BATCH
 WARMUP = 1

@@ -16,7 +16,7 @@ import clients
 import faults
 import sandbox
 from chronicle import Chronicle
-from cluster import Cluster
+from chaos_cluster import Cluster
 
 HERE = pathlib.Path(__file__).resolve().parent
 SOURCE = HERE.parents[1]

@@ -4,7 +4,7 @@ import functools
 import re
 import time
 
-from cluster import Node
+from chaos_cluster import Node
 
 from .model import TOKEN, Finding
 from .people import CommandLine, json_lines

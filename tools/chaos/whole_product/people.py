@@ -11,7 +11,7 @@ import threading
 import typing
 
 import sandbox
-from cluster import Node, binary
+from chaos_cluster import Node, binary
 
 from .model import TOKEN, Finding
 

@@ -8,7 +8,7 @@ import subprocess
 import time
 import typing
 
-from cluster import CODES, Cluster, Node, binary
+from chaos_cluster import CODES, Cluster, Node, binary
 
 from .model import ROOM, TOKEN, Finding, Message, Model
 from .people import App, CommandLine, Json, Person, json_lines
