@@ -4,15 +4,17 @@ import os
 import pathlib
 import resource
 import shutil
-import signal
-import socket
 import statistics
 import subprocess
 import sys
 import tempfile
-import time
 
-SIGNET = os.environ["SIGNET"]
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests/system/support"))
+from commands import temporary_directory  # noqa: E402  (needs the path above)
+from node import Node  # noqa: E402
+from processes import Server, free_ports, wait_for  # noqa: E402
+
+SIGNET = os.environ["SIGNET_BINARY"] = shutil.which(os.environ["SIGNET"]) or os.environ["SIGNET"]
 COMMIT_PROBE = os.environ.get("COMMIT_PROBE", "")
 RUNS = int(os.environ.get("RUNS", 3))
 SECONDS = float(os.environ.get("SECONDS_EACH", 5))
@@ -43,85 +45,45 @@ log_dest none
 {more}"""
 
 
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
-
-
-def wait_for(port, process, seconds=20):
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
-        if process.poll() is not None:
-            sys.exit(f"compare: {process.args[0]} ended with {process.returncode} before it listened")
-        with socket.socket() as probe:
-            if probe.connect_ex(("127.0.0.1", port)) == 0:
-                return
-        time.sleep(0.05)
-    sys.exit(f"compare: {process.args[0]} does not listen")
-
-
-class Server:
-    """A process that listens on a port of its own, with a directory of its own. Ended by its id."""
-
-    def __init__(self, root, name):
-        self.directory = pathlib.Path(root) / name
-        self.directory.mkdir(mode=0o700)
-        self.port = free_port()
-        self.process = None
-
-    def start(self, command, environment=None):
-        self.process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                                        env={**os.environ, **(environment or {})})
-        wait_for(self.port, self.process)
+class Mosquitto(Server):
+    def __init__(self, more=""):
+        import pwd
+        self.directory = temporary_directory("mosquitto-")
+        super().__init__(self.directory / "mosquitto.log")
+        (self.port,) = free_ports(1)
+        self.url = f"mqtt://127.0.0.1:{self.port}"
+        config = self.directory / "mosquitto.conf"
+        config.write_text(MOSQUITTO_CONF.format(port=self.port, directory=self.directory, more=more,
+                                                user=pwd.getpwuid(os.geteuid()).pw_name))
+        self.spawn(["mosquitto", "-c", str(config)])
+        self.wait_until_listening(self.port)
 
     def __enter__(self):
         return self
 
     def __exit__(self, *_):
-        if self.process and self.process.poll() is None:
-            self.process.send_signal(signal.SIGTERM)
-            try:
-                self.process.wait(20)
-            except subprocess.TimeoutExpired:
-                self.process.kill()
-                self.process.wait()
+        self.shut_down(20)
         shutil.rmtree(self.directory, ignore_errors=True)
 
 
-class Mosquitto(Server):
-    target = "mqtt"
-
-    def __init__(self, root, name, more=""):
-        super().__init__(root, name)
-        import pwd
-        config = self.directory / "mosquitto.conf"
-        config.write_text(MOSQUITTO_CONF.format(port=self.port, directory=self.directory, more=more,
-                                                user=pwd.getpwuid(os.geteuid()).pw_name))
-        self.start(["mosquitto", "-c", str(config)])
-
-
-class Signet(Server):
-    target = "signet"
-
-    def __init__(self, root, name, program=SIGNET):
-        super().__init__(root, name)
+class Signet(Node):
+    def __init__(self, program=SIGNET):
         # The only limits that are raised: quotas, and how fast strangers may bring new identities, so that a run begins soon.
-        self.start([program, "dev", "--home", str(self.directory / "home"), "--data", str(self.directory / "data"),
-                    "--mqtt", str(self.port), "--ws", "0", "--no-echo"],
-                   {"SIGNET_LIMITS_IDENTITIES_LOOPBACK": "100000", "SIGNET_LIMITS_VERIFICATIONS_LOOPBACK": "100000"})
-        lift_quotas(self.directory / "data")
+        super().__init__({"limits.identities_loopback": 100_000, "limits.verifications_loopback": 100_000})
+        self.program = os.path.abspath(shutil.which(program) or program)
 
+    def environment(self):
+        """Keeps the caller's SIGNET_ variables, so that a setting can be measured."""
+        return {**os.environ, **super().environment()}
 
-def lift_quotas(data):
-    """A release without quotas refuses this, and needs none of it."""
-    while not (data / "admin.sock").exists():
-        time.sleep(0.05)
-    subprocess.run([SIGNET, "member", "quota", "--data", data, "--messages-per-day", "unlimited", "--bytes-per-day", "unlimited"], capture_output=True)
+    def start(self):
+        super().start()
+        wait_for("the admin socket", (self.data / "admin.sock").exists)
+        self.lift_quotas(check=False)  # a release without quotas refuses this, and does not need it
 
 
 def bench(server, *arguments):
-    command = [SIGNET, "bench", "--target", server.target, "--node", f"mqtt://127.0.0.1:{server.port}",
+    command = [SIGNET, "bench", "--target", "mqtt" if isinstance(server, Mosquitto) else "signet", "--node", server.url,
                "--pid", str(server.process.pid), "--size", str(SIZE), "--json", *map(str, arguments)]
     done = subprocess.run(command, capture_output=True, text=True, timeout=600)
     try:
@@ -220,16 +182,15 @@ def main():
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     # On the disk that a node would use, not in /tmp, which may be memory.
     root = tempfile.mkdtemp(prefix="signet-compare-", dir=os.environ.get("COMPARE_DIR", "/var/tmp"))
+    tempfile.tempdir = root
     say = lambda text: print(text, file=sys.stderr, flush=True)
     before, cpu_before = steal(), sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
-    serial = iter(range(10_000))
     makers = {
-        "mosquitto": lambda: Mosquitto(root, f"mosquitto-{next(serial)}"),
-        "mosquitto, wide window": lambda: Mosquitto(root, f"mosquitto-{next(serial)}"),
-        "mosquitto, save on change": lambda: Mosquitto(root, f"mosquitto-{next(serial)}",
-                                                      "autosave_interval 1\nautosave_on_changes true\n"),
-        "signet": lambda: Signet(root, f"signet-{next(serial)}"),
-        "signet, signed in advance": lambda: Signet(root, f"signet-{next(serial)}"),
+        "mosquitto": Mosquitto,
+        "mosquitto, wide window": Mosquitto,
+        "mosquitto, save on change": lambda: Mosquitto("autosave_interval 1\nautosave_on_changes true\n"),
+        "signet": Signet,
+        "signet, signed in advance": Signet,
     }
     results, probes = {}, []
     try:

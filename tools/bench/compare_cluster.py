@@ -1,19 +1,15 @@
 """The second half of tools/bench/compare, which says what it does: three Signet nodes, one Signet node, and a JetStream
 stream of three replicas, the same work for each, on this machine. Standard library only."""
 import os
-import pathlib
 import shutil
 import statistics
 import sys
 import tempfile
 import time
 
-import compare
+import compare  # adds tests/system/support to the path
+from cluster import LIMITS_FOR_LOAD, Cluster
 from jetstream import JetStream
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "chaos"))
-os.environ["SIGNET_BINARY"] = os.environ["SIGNET"]
-from chaos_cluster import Cluster  # noqa: E402  (needs the paths above)
 
 RUNS, SECONDS, SIZE, BATCH = compare.RUNS, compare.SECONDS, compare.SIZE, compare.BATCH
 WARMUP = 1
@@ -28,33 +24,22 @@ WINDOWS = {
 SIDES = tuple(WINDOWS)
 
 
-class Signet:
+class Signet(Cluster):
     """Nodes on loopback; clients attach to the leader."""
 
     def __init__(self, count):
-        self.cluster = Cluster(count, {"storage": {"map_bytes": 16 << 30}}, echo=False)
-        leader = self.cluster.leader(30)
-        if leader is None:
-            self.cluster.close()
-            raise SystemExit("compare: no Signet node leads")
-        self.port, self.target, self.process = leader.mqtt[1], "signet", leader.process
-        compare.wait_for(self.port, leader.process)
-        compare.lift_quotas(leader.data)
+        settings = {"node": {"echo_bot": False}, "limits": LIMITS_FOR_LOAD, "storage": {"map_bytes": 16 << 30}}
+        super().__init__("abc"[:count], settings, linked=count > 1)
 
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        for node in self.cluster.running():
-            node.stop()
-        self.cluster.close()
-
-    def pids(self):
-        return [node.process.pid for node in self.cluster.running()]
+    def start(self, tries=3):
+        super().start(tries)
+        self.entry = self.leader()
+        self.entry.wait_until_listening(self.entry.mqtt)
+        self.entry.lift_quotas(check=False)
 
     def run(self, pairs, size, window, seconds, batch=BATCH):
         assert size == SIZE
-        return compare.bench(self, "--pairs", pairs, "--batch", batch, "--window", window, "--seconds", seconds,
+        return compare.bench(self.entry, "--pairs", pairs, "--batch", batch, "--window", window, "--seconds", seconds,
                              "--warmup", WARMUP)
 
 
@@ -62,20 +47,16 @@ def make(side, root, serial):
     return JetStream(root, f"jetstream-{next(serial)}") if "JetStream" in side else Signet(3 if "three" in side else 1)
 
 
-def cpu_seconds(pids):
+def cpu_seconds(servers):
     """What these processes have used so far."""
-    total = 0
-    for pid in pids:
-        fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-        total += int(fields[11]) + int(fields[12])
-    return total / os.sysconf("SC_CLK_TCK")
+    return sum(each.cpu_seconds() for each in servers.running())
 
 
 def one(servers, side, pairs, window, seconds, **more):
-    before = cpu_seconds(servers.pids())
+    before = cpu_seconds(servers)
     out = compare.checked(f"{side}, {pairs} pairs", servers.run(pairs, SIZE, window, seconds, **more))
     # All of the run, logins and warm-up too, for all that it carried.
-    out["servers_us"] = 1e6 * (cpu_seconds(servers.pids()) - before) / max(1, out["received"])
+    out["servers_us"] = 1e6 * (cpu_seconds(servers) - before) / max(1, out["received"])
     return out
 
 
@@ -92,21 +73,17 @@ def best_windows(side, root, serial):
 
 def catch_up(leader_restarted):
     """An empty node takes over a log of entries with one message each."""
-    with Cluster(3, {"storage": {"map_bytes": 16 << 30}}, echo=False) as cluster:
-        if cluster.leader(30) is None:
-            raise SystemExit("compare: no Signet node leads")
-        empty = next(node for node in cluster.nodes if node is not cluster.leader(10))
+    with Signet(3) as cluster:
+        empty = cluster.followers()[0]
         empty.stop()
         held = empty.log()[-1]["index"]
-        side = type("Side", (), {"target": "signet"})()
-        leader = cluster.leader(10)
-        side.port, side.process = leader.mqtt[1], leader.process
+        side = cluster.leader(10)
         compare.checked("filling the log", compare.bench(side, "--pairs", 16, "--batch", 1, "--window", 32, "--presign",
                                                          "--messages", CATCH_UP_ENTRIES // 16, "--patience", 60))
         if leader_restarted:
             for node in cluster.running():
                 node.stop()
-            for node in cluster.nodes:
+            for node in cluster.members:
                 if node is not empty:
                     node.start()
         leader = cluster.leader(30)
@@ -123,7 +100,7 @@ def catch_up(leader_restarted):
         end = time.monotonic()
         since, there = first or (begun, held)
         return {"entries": goal - held, "seconds": end - begun, "per_s": (goal - there) / max(0.001, end - since),
-                "us_empty": 1e6 * cpu_seconds([empty.process.pid]) / (goal - held)}
+                "us_empty": 1e6 * empty.cpu_seconds() / (goal - held)}
 
 
 def main():

@@ -10,10 +10,10 @@ import os
 import re
 import select
 import shutil
-import signal
 import socket
-import subprocess
 import time
+
+from processes import Server, free_ports
 
 STREAM = "compare"
 CONF = """server_name: {name}
@@ -23,12 +23,6 @@ cluster {{ name: compare, listen: "127.0.0.1:{cluster_port}", routes: [{routes}]
 """
 LINE = b"\r\n"
 MARK = re.compile(rb"#(\d{15})")
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 class Connection:
@@ -149,9 +143,9 @@ class JetStream:
     def __init__(self, root, name, servers=3):
         self.directory = os.path.join(root, name)
         os.mkdir(self.directory, 0o700)
-        ports = [free_port() for _ in range(2 * servers)]
+        ports = free_ports(2 * servers)
         self.ports, cluster_ports = ports[:servers], ports[servers:]
-        self.processes, self.runs = [], 0
+        self.servers, self.runs = [], 0
         try:
             for i in range(servers):
                 conf = os.path.join(self.directory, f"{i}.conf")
@@ -159,8 +153,8 @@ class JetStream:
                     file.write(CONF.format(name=f"s{i}", port=self.ports[i], cluster_port=cluster_ports[i],
                                            directory=os.path.join(self.directory, f"s{i}"),
                                            routes=", ".join(f'"nats-route://127.0.0.1:{p}"' for p in cluster_ports)))
-                self.processes.append(subprocess.Popen(["nats-server", "-c", conf], stdout=subprocess.DEVNULL,
-                                                       stderr=subprocess.DEVNULL))
+                self.servers.append(Server(os.path.join(self.directory, f"{i}.log")))
+                self.servers[-1].spawn(["nats-server", "-c", conf])
             self.make_stream(servers)
         except BaseException:
             self.close()
@@ -187,8 +181,8 @@ class JetStream:
             time.sleep(0.2)
         raise RuntimeError(f"nats-server makes no stream: {said}")
 
-    def pids(self):
-        return [process.pid for process in self.processes]
+    def running(self):
+        return self.servers
 
     def __enter__(self):
         return self
@@ -197,14 +191,8 @@ class JetStream:
         self.close()
 
     def close(self):
-        for process in self.processes:
-            process.send_signal(signal.SIGTERM)
-        for process in self.processes:
-            try:
-                process.wait(20)
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
+        for server in self.servers:
+            server.shut_down(20)
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def run(self, pairs, size, window, seconds, warmup=1.0):

@@ -61,8 +61,7 @@ class Campaign:
         self.chronicle = None
         self.begun = time.monotonic()
         try:
-            if self.cluster.leader(30) is None:
-                raise RuntimeError("the cluster has no leader after 30 s")
+            self.cluster.leader(30)
             self.bot = self.cluster.bot()
             id = bytes.fromhex(self.cluster.id)
             self.canary = clients.Canary(lambda: self.cluster.nodes, id, self.cluster.history_folder)
@@ -169,7 +168,7 @@ class Campaign:
     def finish(self):
         self.load.end("author", 120)
         self.canary.finish()
-        reference = self.cluster.leader(30) or self.cluster.nodes[0]
+        reference = self.cluster.find_leader(30) or self.cluster.nodes[0]
         deadline = time.monotonic() + 180
         while not self.load.all_delivered(self.whole_log(reference), self.bot):
             if time.monotonic() > deadline:

@@ -9,20 +9,13 @@ import sys
 import time
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[1] / "tests/system/client"))
+sys.path[:0] = [str(HERE.parents[1] / "tests/system/client"), str(HERE.parents[1] / "tests/system/support")]
 import load
+from processes import wait_for
 from signet_client import capnp, envelope, mqtt
 from signet_client.client import RECEIPTS, SESSION, Client, LoginRefused
 
 LOST = (mqtt.Closed, mqtt.Timeout, LoginRefused, OSError, envelope.Refused, capnp.Malformed)
-
-
-def wait_for(what, condition, timeout):
-    deadline = time.monotonic() + timeout
-    while not condition():
-        if time.monotonic() > deadline:
-            raise RuntimeError(f"waited too long for {what}")
-        time.sleep(0.05)
 
 
 def introduce(person, node, timeout=60):

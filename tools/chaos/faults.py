@@ -38,7 +38,7 @@ def majority(cluster):
 
 def leader_and_followers(run):
     """The leader first. Without one: any order."""
-    leader = run.cluster.leader(5)
+    leader = run.cluster.find_leader(5)
     if leader is None:
         return list(run.cluster.nodes)
     return [leader] + [node for node in run.cluster.nodes if node is not leader]
@@ -376,7 +376,7 @@ def clock_step(run, draw):
     moved, deadline = 0, time.monotonic() + 8
     while abs(moved - hours * 3600) > 60 and time.monotonic() < deadline:
         time.sleep(0.3)                # libfaketime reads the file once a second
-        clock = (node.ask() or {}).get("clock")
+        clock = node.status().get("clock")
         if clock:
             moved = clock["machine_ms"] / 1000 - time.time()
             if abs(clock["time_ms"] / 1000 - time.time()) > 60:
@@ -470,7 +470,7 @@ def compact(run, draw):
 @fault("five", "recover")
 def two_lost_disks(run, draw):
     """Two stores are gone, every other time that of the leader among them. They are recovered in any order, together or not."""
-    first = (draw.random() < 0.5 and run.cluster.leader()) or draw.choice(run.cluster.nodes)
+    first = (draw.random() < 0.5 and run.cluster.find_leader(10)) or draw.choice(run.cluster.nodes)
     lost = [first, draw.choice([node for node in run.cluster.nodes if node is not first])]
     for node in lost:
         killed(run, node)
@@ -506,7 +506,7 @@ def must_be_sound(node, seconds):
     passes, wanted, said = -1, 2, {}
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
-        said = node.ask() or {}
+        said = node.status()
         seen = said.get("looked_through", -1)
         if seen < passes or passes < 0 <= seen:     # it has begun anew, or is asked for the first time
             wanted = seen + 2
@@ -521,7 +521,7 @@ def must_be_sound(node, seconds):
 def flipped_bits(run, draw):
     """Bits flip in the data file of one node that runs. It heals by itself: nobody types anything."""
     node = draw.choice(run.cluster.nodes)
-    before = ((node.ask() or {}).get("healed") or [None])[-1]
+    before = (node.status().get("healed") or [None])[-1]
     run.cluster.silent = {node.name}      # it may begin with an empty store at any moment
     count = draw.choice((1, 1, 2, 5, 20, 70))
     flip_bits(draw, node.data / "data.mdb", count)

@@ -25,7 +25,7 @@ class Links:
                 self.proxies[one.name] = subprocess.Popen(
                     [*one.host.enter_command(), sys.executable, HERE / "proxy.py", str(self.seed + len(self.proxies))],
                     stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, preexec_fn=sandbox.die_with_parent)
-            host, port = two.link.rsplit(":", 1)
+            host, port = two.link_address.rsplit(":", 1)
             self.ports[one.name, two.name] = self.tell(one.name, do="listen", pair=f"{one.name}>{two.name}",
                                                        at=["127.0.0.1", 0], to=[host, int(port)])["port"]
 

@@ -36,7 +36,7 @@ class FakeRun:
         self.led_by = self.nodes[leader]
         self.in_force = set()       # (from, to) by name
 
-    def leader(self, timeout):
+    def find_leader(self, timeout):
         return self.led_by
 
     def cut(self, source, target):
@@ -120,7 +120,7 @@ class Proxy(unittest.TestCase):
         self.a, self.b = FakeNode(0), FakeNode(1)
         for node in (self.a, self.b):
             node.host = sandbox.Host(0)
-            node.link = "127.0.0.1:%d" % self.server.getsockname()[1]
+            node.link_address = "127.0.0.1:%d" % self.server.getsockname()[1]
         self.links.add(self.a, [self.b])
 
     def echo(self):

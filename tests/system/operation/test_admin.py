@@ -10,14 +10,9 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from node import Node
+from processes import free_ports
 from signet_client import envelope
 from signet_client.client import Client
-
-
-def free_port():
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        return free.getsockname()[1]
 
 
 def get(port, path, method="GET"):
@@ -59,12 +54,12 @@ class Admin(unittest.TestCase):
         node = self.start()
         self.assertEqual(listening_ports(node.process.pid), set(node.ports.values()))
         self.assertEqual(node.stop(), 0)
-        port = free_port()
+        (port,) = free_ports(1)
         node = self.start(**{"admin.listen": f"127.0.0.1:{port}"})
         self.assertEqual(listening_ports(node.process.pid), {port, *node.ports.values()})
 
     def test_health_readiness_and_metrics_are_answered_and_nothing_else(self):
-        port = free_port()
+        (port,) = free_ports(1)
         node = self.start(**{"admin.listen": f"127.0.0.1:{port}"})
         self.assertEqual(get(port, "/healthz")[:2], (200, "alive\n"))
         self.assertEqual(get(port, "/readyz")[:2], (200, "ready\n"))
@@ -95,7 +90,7 @@ class Admin(unittest.TestCase):
                 said.append(manager.recv(100))
 
     def test_garbage_and_slow_requests_cost_one_connection(self):
-        port = free_port()
+        (port,) = free_ports(1)
         self.start(**{"admin.listen": f"127.0.0.1:{port}"})
         held = [socket.create_connection(("127.0.0.1", port)) for _ in range(60)]
         for each in held[:20]:
@@ -108,7 +103,7 @@ class Admin(unittest.TestCase):
         self.assertEqual(get(port, "/healthz")[0], 200)
 
     def test_counters_follow_what_happens_and_no_identity_is_in_the_metrics(self):
-        port = free_port()
+        (port,) = free_ports(1)
         node = self.start(**{"admin.listen": f"127.0.0.1:{port}"})
         alice, bob = envelope.Identity(), envelope.Identity()
         canary = "canary-client-id-4711"

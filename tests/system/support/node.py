@@ -7,21 +7,15 @@ import os
 import pathlib
 import select
 import shutil
-import signal
 import subprocess
 import sys
-import tempfile
 import time
+
+from commands import Workspace, binary, temporary_directory
+from processes import Server
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(SOURCE / "tests/system/client"))
-
-
-def binary():
-    path = os.environ.get("SIGNET_BINARY")
-    if not path or not os.access(path, os.X_OK):
-        sys.exit("SIGNET_BINARY must name the signet program under test")
-    return os.path.abspath(path)
 
 
 def make_certificate(directory, days=90):
@@ -38,22 +32,39 @@ def javascript(program, *arguments):
     return subprocess.check_output([SOURCE / "clients/javascript/tests/run", "program", program, *map(str, arguments)], text=True, timeout=90).strip()
 
 
-class Node:
+class NodeProcess(Server, Workspace):
+    """What a development node and a node of a cluster have in common. A subclass sets `data` and `address`."""
+
+    program = None  # the process runs this release instead of SIGNET_BINARY; commands do not
+
+    @property
+    def url(self):
+        return "mqtt://%s:%d" % self.address
+
+    def log(self, first=1):
+        """The entries of `signet log --json`, also while the node runs."""
+        done = self.signet("log", self.data, "--json", "--from", first, timeout=600)
+        return [json.loads(line) for line in done.stdout.splitlines()]
+
+    def lift_quotas(self, check=True):
+        self.signet("member", "quota", "--data", self.data, "--messages-per-day", "unlimited", "--bytes-per-day", "unlimited",
+                    check=check)
+
+
+class Node(NodeProcess):
     """with Node() as node: node.address is (host, port) for MQTT, node.ws the URL for WebSocket.
 
     settings: {"sessions.idle_s": 20} and so on, given in the environment. echo: with the echo bot.
     """
 
     def __init__(self, settings=None, echo=False, keep=False):
-        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="signet-test-"))
+        self.directory = temporary_directory()
+        super().__init__(self.directory / "node.log")
         self.data = self.directory / "data"
-        self.home = self.directory / "home"
         self.settings = settings or {}
         self.echo = echo
         self.keep = keep
-        self.process = None
         self.ports = {"mqtt": 0, "ws": 0}
-        self.logfile = self.directory / "node.log"
 
     def __enter__(self):
         try:
@@ -64,29 +75,25 @@ class Node:
         return self
 
     def __exit__(self, kind, value, trace):
-        if self.process and self.process.poll() is None:
-            self.kill()
+        self.shut_down()
         if kind is not None and self.logfile.exists():
             sys.stderr.write("--- last lines of the node's log\n" + self.logfile.read_text()[-4000:])
         if not self.keep:
             shutil.rmtree(self.directory, ignore_errors=True)
 
     def environment(self):
-        env = {k: v for k, v in os.environ.items() if not k.startswith("SIGNET_")}
-        env.update(SIGNET_HOME=str(self.home), HOME=str(self.directory))
+        env = super().environment()
         for key, value in self.settings.items():
             env["SIGNET_" + key.upper().replace(".", "_")] = str(value)
         return env
 
     def command(self):
-        return [binary(), "dev", "--data", str(self.data), "--mqtt", str(self.ports["mqtt"]), "--ws",
+        return [self.program or binary(), "dev", "--data", str(self.data), "--mqtt", str(self.ports["mqtt"]), "--ws",
                 str(self.ports["ws"]), "--home", str(self.home), "--json"] + ([] if self.echo else ["--no-echo"])
 
     def start(self, timeout=60):
         """Starts it and waits until it says that it is ready. The ports of the first start are kept."""
-        with open(self.logfile, "ab") as log:
-            self.process = subprocess.Popen(self.command(), stdout=subprocess.PIPE, stderr=log, env=self.environment(),
-                                            cwd=self.directory, stdin=subprocess.DEVNULL)
+        self.spawn(self.command(), subprocess.PIPE, env=self.environment(), cwd=self.directory)
         deadline = time.monotonic() + timeout
         line = b""
         while not line.endswith(b"\n"):
@@ -110,55 +117,14 @@ class Node:
         return ("127.0.0.1", self.ports["mqtt"])
 
     @property
-    def url(self):
-        return f"mqtt://127.0.0.1:{self.ports['mqtt']}"
-
-    @property
     def ws(self):
         return f"ws://127.0.0.1:{self.ports['ws']}/mqtt"
 
     def bot(self, name="echo"):
         return bytes.fromhex(self.ready["bots"][name])
 
-    def end(self, number, timeout=30):
-        """Sends the signal to this process and waits. Returns its exit code."""
-        os.kill(self.process.pid, number)
-        code = self.process.wait(timeout)
-        self.process.stdout.close()
-        return code
-
-    def kill(self):
-        return self.end(signal.SIGKILL)
-
-    def stop(self):
-        return self.end(signal.SIGTERM)
-
-    def memory(self):
-        """Bytes of the process's own memory; pages of the data file, which the kernel takes back, do not count. 0 for a node with
-        AddressSanitizer, which keeps what is freed."""
-        if "ASAN_OPTIONS" in os.environ:
-            return 0
-        status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
-        return 1024 * int(next(line.split()[1] for line in status.splitlines() if line.startswith("RssAnon:")))
-
-    def signet(self, *arguments, input=None, check=True, timeout=60, text=True):
-        """Runs a signet command as a user of this node would. Returns the finished process."""
-        done = subprocess.run([binary(), *map(str, arguments)], env=self.environment(), cwd=self.directory, input=input,
-                              capture_output=True, timeout=timeout, text=text)
-        if check and done.returncode != 0:
-            raise RuntimeError(f"signet {' '.join(map(str, arguments))}: {done.returncode}\n{done.stdout}{done.stderr}")
-        return done
-
     def status(self):
         return json.loads(self.signet("status", "--data", self.data, "--json").stdout)
-
-    def words(self):
-        """What it has written to its terminal."""
-        return self.logfile.read_text()
-
-    def log(self):
-        """The entries of `signet log --json`, also while the node runs."""
-        return [json.loads(line) for line in self.signet("log", self.data, "--json").stdout.splitlines()]
 
     def events(self, kind=None):
         """Security events in the log, in order."""
@@ -169,7 +135,4 @@ class Node:
 
     def verify(self):
         """`signet verify` on the stopped node: its last line."""
-        done = self.signet("verify", self.data, check=False)
-        if done.returncode != 0:
-            raise RuntimeError(f"verify: {done.returncode}\n{done.stdout}{done.stderr}")
-        return done.stdout.splitlines()[-1]
+        return self.signet("verify", self.data).stdout.splitlines()[-1]

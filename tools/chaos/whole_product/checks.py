@@ -78,7 +78,7 @@ def check_stores(world: World) -> None:
                 and not (node.data / "files" / message.file_id).exists()
             ):
                 raise Finding("file-not-copied", f"node {node.name} lacks the file of {message}")
-        if missing := (node.ask() or {}).get("files", {}).get("missing"):
+        if missing := node.status().get("files", {}).get("missing"):
             raise Finding("files-missing", f"node {node.name} reports {missing} missing files")
 
 

@@ -26,10 +26,6 @@ def json_lines(text: str) -> list[Json]:
     return [json.loads(line) for line in text.splitlines() if line.startswith("{")]
 
 
-def url_of(node: Node) -> str:
-    return f"mqtt://{node.mqtt[0]}:{node.mqtt[1]}"
-
-
 class Person:
     """`send` and `unsend` report what the client has reported; None and False mean a failure or an unknown outcome."""
 
@@ -71,7 +67,7 @@ class CommandLine(Person):
 
     def run(self, *words: object, node: Node | None = None) -> subprocess.CompletedProcess[str]:
         command = [binary(), *map(str, words), "--home", str(self.home), "--json"]
-        env = {"SIGNET_NODE": url_of(node or self.world.any_node())}
+        env = {"SIGNET_NODE": (node or self.world.any_node()).url}
         done = subprocess.run(command, env=env, capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=300)
         if done.returncode != 0:
             self.last_error = done.stderr.strip()
@@ -147,7 +143,7 @@ class App(Person):
 
     def attach(self) -> bool:
         options = {
-            "url": [url_of(node) for node in self.world.cluster.nodes],
+            "url": [node.url for node in self.world.cluster.nodes],
             "nodeKey": self.world.node_keys(),
             "store": str(self.world.cluster.directory / f"{self.name}.store"),
         }

@@ -152,7 +152,7 @@ class World:
         node.link_key = json_lines(node.signet("recover", "--config", node.conf, "--name", node.name, "--json").stdout)[
             -1
         ]["link_key"]
-        self.cluster.write_configuration()
+        self.cluster.write()
         node.start()
 
     def tend_nodes(self) -> None:
@@ -172,7 +172,7 @@ class World:
             self.tend_nodes()
             nodes = self.cluster.nodes
             committed = max(node.replica().get("committed_index", 0) for node in nodes)
-            for node, said in ((node, node.ask() or {}) for node in nodes):
+            for node, said in ((node, node.status()) for node in nodes):
                 voters = [each["node"] for each in said.get("replica", {}).get("members", []) if each["voter"]]
                 if (
                     not said.get("ready")
