@@ -15,7 +15,7 @@ import time
 import clients
 import faults
 import sandbox
-from chronicle import Chronicle
+from log_recorder import Chronicle
 from chaos_cluster import Cluster
 
 HERE = pathlib.Path(__file__).resolve().parent

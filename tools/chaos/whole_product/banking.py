@@ -9,7 +9,7 @@ import threading
 import time
 
 from .people import Json, Person
-from .world import World
+from .environment import World
 
 
 class Bank:

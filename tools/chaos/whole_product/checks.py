@@ -8,7 +8,7 @@ from chaos_cluster import Node
 
 from .model import TOKEN, Finding
 from .people import CommandLine, json_lines
-from .world import World
+from .environment import World
 
 
 def check_delivery(world: World, readers: list[str]) -> None:

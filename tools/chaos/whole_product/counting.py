@@ -4,7 +4,7 @@ import random
 
 from .model import Finding
 from .people import Person
-from .world import World
+from .environment import World
 
 
 def request(key: str | None, token: str) -> tuple[str, dict[str, str]]:

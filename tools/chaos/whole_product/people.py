@@ -16,7 +16,7 @@ from chaos_cluster import Node, binary
 from .model import TOKEN, Finding
 
 if typing.TYPE_CHECKING:
-    from .world import World
+    from .environment import World
 
 Json = dict[str, typing.Any]
 ANSWER_S = 4

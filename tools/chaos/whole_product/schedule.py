@@ -10,7 +10,7 @@ import types
 
 from . import checks
 from .model import Finding
-from .world import World
+from .environment import World
 
 # Faults that are known and not fixed yet: the code of a finding, and its cause. A run reports them and does not fail.
 EXPECTED_FAILURES: dict[str, str] = {}

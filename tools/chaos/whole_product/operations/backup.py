@@ -3,7 +3,7 @@ import random
 import shutil
 
 from ..model import Finding
-from ..world import World
+from ..environment import World
 
 
 def run(world: World, draw: random.Random) -> None:

@@ -1,7 +1,7 @@
 """Compacts the store of a running or a stopped node."""
 import random
 
-from ..world import World
+from ..environment import World
 
 
 def run(world: World, draw: random.Random) -> None:

@@ -6,7 +6,7 @@ import faults
 
 from ..checks import verify
 from ..model import Finding
-from ..world import World
+from ..environment import World
 from .recover_node import is_possible
 
 __all__ = ["is_possible", "run"]

@@ -2,7 +2,7 @@
 import random
 
 from ..model import ROOM
-from ..world import World
+from ..environment import World
 
 
 def run(world: World, draw: random.Random) -> None:

@@ -1,7 +1,7 @@
 """The operator erases the guest, and another guest joins."""
 import random
 
-from ..world import World
+from ..environment import World
 
 
 def run(world: World, draw: random.Random) -> None:

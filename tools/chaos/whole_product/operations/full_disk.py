@@ -5,7 +5,7 @@ import time
 import faults
 import sandbox
 
-from ..world import World
+from ..environment import World
 
 
 def is_possible(world: World) -> bool:

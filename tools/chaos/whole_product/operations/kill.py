@@ -2,7 +2,7 @@
 import random
 import time
 
-from ..world import World
+from ..environment import World
 
 
 def run(world: World, draw: random.Random) -> None:

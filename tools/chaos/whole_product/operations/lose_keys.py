@@ -2,7 +2,7 @@
 import random
 import shutil
 
-from ..world import World
+from ..environment import World
 from .recover_node import is_possible
 
 __all__ = ["is_possible", "run"]

@@ -1,7 +1,7 @@
 """Prunes old log records until every node has a newer snapshot."""
 import random
 
-from ..world import World
+from ..environment import World
 
 
 def run(world: World, draw: random.Random) -> None:

@@ -2,7 +2,7 @@
 import random
 import shutil
 
-from ..world import World
+from ..environment import World
 
 
 def is_possible(world: World) -> bool:

@@ -3,7 +3,7 @@ import json
 import random
 
 from ..banking import bank_of
-from ..world import World
+from ..environment import World
 
 
 def run(world: World, draw: random.Random) -> None:

@@ -6,7 +6,7 @@ import faults
 import sandbox
 
 from ..model import Finding
-from ..world import World
+from ..environment import World
 
 
 def is_possible(world: World) -> bool:

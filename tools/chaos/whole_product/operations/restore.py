@@ -4,7 +4,7 @@ import random
 import shutil
 
 from ..model import Finding
-from ..world import World
+from ..environment import World
 from . import backup, retention
 
 

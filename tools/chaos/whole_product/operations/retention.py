@@ -3,7 +3,7 @@ import random
 import time
 
 from ..checks import check_quota
-from ..world import World
+from ..environment import World
 
 
 def set_read_rule(world: World, is_on: bool) -> None:

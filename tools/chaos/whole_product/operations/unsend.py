@@ -3,7 +3,7 @@ import math
 import random
 
 from ..model import ROOM, Finding
-from ..world import World
+from ..environment import World
 
 
 def run(world: World, draw: random.Random) -> None:

@@ -2,7 +2,7 @@
 import os
 import random
 
-from ..world import World
+from ..environment import World
 from . import backup, compact, prune
 
 

@@ -2,7 +2,7 @@
 import random
 
 from ..counting import check_total, count_one
-from ..world import World
+from ..environment import World
 
 KEYS = ("north", "south")
 

@@ -4,7 +4,7 @@ import random
 
 from ..banking import bank_of
 from ..model import Finding
-from ..world import World
+from ..environment import World
 
 
 def prepare(world: World) -> None:

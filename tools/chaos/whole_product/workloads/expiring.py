@@ -1,7 +1,7 @@
 """Texts and files with a lifetime."""
 import random
 
-from ..world import World
+from ..environment import World
 
 
 def step(world: World, draw: random.Random) -> bool:

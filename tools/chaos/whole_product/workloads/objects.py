@@ -2,7 +2,7 @@
 import random
 
 from ..model import Finding
-from ..world import World
+from ..environment import World
 
 
 def step(world: World, draw: random.Random) -> bool:

@@ -1,7 +1,7 @@
 """Texts that are encrypted end to end."""
 import random
 
-from ..world import World
+from ..environment import World
 
 
 def step(world: World, draw: random.Random) -> bool:

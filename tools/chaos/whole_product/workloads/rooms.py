@@ -3,7 +3,7 @@ import json
 import random
 
 from ..model import ROOM, TOKEN, Finding
-from ..world import World
+from ..environment import World
 
 
 def step(world: World, draw: random.Random) -> bool:
