@@ -15,7 +15,7 @@ import time
 import clients
 import faults
 import sandbox
-from log_recorder import Chronicle
+from log_recorder import LogRecorder
 from chaos_cluster import Cluster
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -58,7 +58,7 @@ class Campaign:
         self.progress = progress
         self.done = 0            # faults so far
         self.lingering = 0
-        self.chronicle = None
+        self.recorder = None
         self.begun = time.monotonic()
         try:
             self.cluster.leader(30)
@@ -77,12 +77,12 @@ class Campaign:
         clients.wait_for("the feature level", lambda: node.replica().get("level", 0) >= 2, 30)
         node.signet("retention", "set", "--read", span, "--turns", span, "--data", node.data)
         if records:
-            self.chronicle = Chronicle(self.cluster)
-            self.chronicle.read(node)
+            self.recorder = LogRecorder(self.cluster)
+            self.recorder.read(node)
             node.signet("retention", "set", "--records", records, "--data", node.data)
 
     def whole_log(self, node):
-        return self.chronicle.log(node) if self.chronicle else node.log()
+        return self.recorder.log(node) if self.recorder else node.log()
 
     # --- one cycle
 
@@ -198,7 +198,7 @@ class Campaign:
                                 capture_output=True, text=True)
         lines = judged.stdout.splitlines() + judged.stderr.splitlines()
         good = judged.returncode == 0
-        if self.chronicle:
+        if self.recorder:
             folded, moves = (final.read_text().count(each) for each in ('"folded": true', '"what": "beginning"'))
             lines.append(f"{folded} records were folded; the beginning moved {moves} times")
             good = good and moves > 0
@@ -221,8 +221,8 @@ class Campaign:
                     shutil.copy(node.directory / name, pathlib.Path(folder) / f"{node.name}.{name}")
 
     def close(self, failed):
-        if self.chronicle:
-            self.chronicle.over.set()
+        if self.recorder:
+            self.recorder.stopped.set()
         if hasattr(self, "load"):
             self.load.kill()
         self.cluster.close(failed)

@@ -1,4 +1,4 @@
-"""The whole log of a cluster that folds it: read from the nodes all the time, before they let it go."""
+"""Records the whole log of a cluster that prunes it, by reading the nodes continuously before they delete records."""
 import contextlib
 import json
 import subprocess
@@ -8,17 +8,17 @@ from typing import Any
 Entry = dict[str, Any]
 
 
-class Chronicle:
+class LogRecorder:
     def __init__(self, cluster: Any) -> None:
         self.cluster = cluster
         self.applied = 0
         self.seen: dict[str, Entry] = {}  # by hash
         self.lock = threading.Lock()
-        self.over = threading.Event()
+        self.stopped = threading.Event()
         threading.Thread(target=self.follow, daemon=True).start()
 
     def follow(self) -> None:
-        while not self.over.wait(0.5):
+        while not self.stopped.wait(0.5):
             for node in self.cluster.nodes:
                 with contextlib.suppress(
                     AttributeError, OSError, ValueError, subprocess.SubprocessError
@@ -28,8 +28,8 @@ class Chronicle:
 
     def read(self, node: Any) -> None:
         with self.lock:
-            said = node.signet("log", node.data, "--json", "--from", self.applied + 1, check=False, timeout=10)
-            for entry in map(json.loads, said.stdout.splitlines()):
+            done = node.signet("log", node.data, "--json", "--from", self.applied + 1, check=False, timeout=10)
+            for entry in map(json.loads, done.stdout.splitlines()):
                 if "hash" not in entry:
                     continue
                 if not entry["applied"]:  # nobody knows yet what is accepted of it
@@ -38,10 +38,10 @@ class Chronicle:
                 self.applied = entry["index"]
 
     def log(self, node: Any) -> list[Entry]:
-        """What the node holds, and between its records those that they name. A gap stays a gap."""
+        """The node's records, with pruned ones filled in by following the hash chain. Unrecorded ones stay missing."""
         self.read(node)
         entries = {each["index"]: each for each in node.log()}
         for index in range(max(entries) - 1, 0, -1):
-            if index not in entries and (named := self.seen.get(entries.get(index + 1, {}).get("previous", ""))):
-                entries[index] = {**named, "folded": True}
+            if index not in entries and (predecessor := self.seen.get(entries.get(index + 1, {}).get("previous", ""))):
+                entries[index] = {**predecessor, "folded": True}
         return [entries[index] for index in sorted(entries)]

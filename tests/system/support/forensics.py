@@ -6,7 +6,7 @@ import struct
 CRYPTO = ctypes.CDLL("libcrypto.so.3")
 CRYPTO.EVP_CIPHER_CTX_new.restype = CRYPTO.EVP_aes_128_ctr.restype = ctypes.c_void_p
 CONTEXT, CIPHER = ctypes.c_void_p(CRYPTO.EVP_CIPHER_CTX_new()), ctypes.c_void_p(CRYPTO.EVP_aes_128_ctr())
-PAGE, HEAD, LEAF, KEYS_A_BLOCK = 4096, 16, 2, 255
+PAGE, PAGE_HEADER, LEAF, KEYS_PER_BLOCK = 4096, 16, 2, 255
 
 
 def decrypt(key, data):
@@ -21,19 +21,19 @@ def rows(raw):
     for page in range(2 * PAGE, len(raw) - PAGE + 1, PAGE):
         number, _, flags, lower = struct.unpack_from("<QHHH", raw, page)
         if number == page // PAGE and flags & LEAF:
-            for offset in struct.unpack_from(f"<{(lower - HEAD) // 2}H", raw, page + HEAD):
+            for offset in struct.unpack_from(f"<{(lower - PAGE_HEADER) // 2}H", raw, page + PAGE_HEADER):
                 size, big, key_size = struct.unpack_from("<IHH", raw, page + offset)
                 at = page + offset + 8 + key_size
                 yield raw[at - key_size : at], struct.unpack_from("<Q", raw, at)[
                     0
-                ] * PAGE + HEAD if big & 1 else at, size
+                ] * PAGE + PAGE_HEADER if big & 1 else at, size
 
 
 def blocks(raw):
     return {
         (int.from_bytes(key), raw[at : at + size])
         for key, at, size in set(rows(raw))
-        if len(key) == 8 and size == 16 * KEYS_A_BLOCK
+        if len(key) == 8 and size == 16 * KEYS_PER_BLOCK
     }
 
 
@@ -43,12 +43,12 @@ def opened(raw, with_keys_of):
     for number, block in blocks(with_keys_of):
         keys.setdefault(number, []).append(block)
     for at, size in {(at, size) for _, at, size in rows(raw) if size > 5}:
-        number, place = divmod(int.from_bytes(raw[at : at + 5]), KEYS_A_BLOCK)
+        number, slot = divmod(int.from_bytes(raw[at : at + 5]), KEYS_PER_BLOCK)
         for block in keys.get(number, ()):
-            yield unpacked(decrypt(block[16 * place : 16 * place + 16].ljust(16), raw[at + 5 : at + size]))
+            yield unpack(decrypt(block[16 * slot : 16 * slot + 16].ljust(16), raw[at + 5 : at + size]))
 
 
-def unpacked(row):
+def unpack(row):
     """storage/lmdb/packing.hpp; what a wrong key gives is nonsense either way."""
     if not len(row) - 10 < int.from_bytes(row[-10:-8]) <= 8192:
         return row

@@ -2,7 +2,7 @@
 import { createInterface } from 'node:readline'
 import { Signet, fileAt } from '../../../clients/javascript/src/node.js'
 
-const say = (what) => console.log(JSON.stringify(what))
+const emit = (event) => console.log(JSON.stringify(event))
 const me = await Signet.open({ ...JSON.parse(process.argv[2]), timeoutMs: 0 })
 
 async function contentsOf(file) {
@@ -14,10 +14,10 @@ async function contentsOf(file) {
   }
 }
 
-me.on('error', ({ code, message }) => say({ event: 'error', code, message }))
+me.on('error', ({ code, message }) => emit({ event: 'error', code, message }))
 me.on('clear', () => {}) // expected for bots
 me.on('message', async ({ text, toMany, file, type }) =>
-  say({ event: 'message', text, type, toMany, ...(file && (await contentsOf(file))) })
+  emit({ event: 'message', text, type, toMany, ...(file && (await contentsOf(file))) })
 )
 
 const commands = {
@@ -36,8 +36,8 @@ const commands = {
   async latest({ object, index }) {
     return { text: (await me.latest(object, { index }))?.text ?? '' }
   },
-  async erase(place) {
-    await me.erase(place)
+  async erase(location) {
+    await me.erase(location)
   },
   async connected() {
     await me.lookup(me.permalink)
@@ -46,10 +46,10 @@ const commands = {
 }
 
 for await (const line of createInterface({ input: process.stdin })) {
-  const { id, command, ...how } = JSON.parse(line)
-  commands[command](how).then(
-    (answer) => say({ id, ...answer }),
-    (error) => say({ id, error: error.code ?? String(error) })
+  const { id, command, ...parameters } = JSON.parse(line)
+  commands[command](parameters).then(
+    (answer) => emit({ id, ...answer }),
+    (error) => emit({ id, error: error.code ?? String(error) })
   )
 }
 await me.close()

@@ -19,7 +19,7 @@ teller, account = bot.actor_kind("teller", attempts=2, pause=False), bot.actor_k
 
 
 @bot.on("Transfer")
-def order(c: signet_bot.Context) -> None:
+def request_transfer(c: signet_bot.Context) -> None:
     c.tell("teller", c.object()["id"] % TELLERS, c.object(), type="Transfer", **MAIL)
 
 
@@ -39,29 +39,29 @@ async def audit(c: signet_bot.Context) -> None:
 
 @teller.on("Transfer")
 async def transfer(c: signet_bot.Context) -> None:
-    wish = {**c.object(), "path": SEQUENCE if HAS_JOURNALS else 0}
+    request = {**c.object(), "path": SEQUENCE if HAS_JOURNALS else 0}
     if SEQUENCE == 2:
-        await c.call("account", wish["from"], "check", **MAIL)
+        await c.call("account", request["from"], "check", **MAIL)
     try:
         await c.call(
             "account",
-            wish["from"],
-            wish,
+            request["from"],
+            request,
             type="Debit",
-            within_ms=wish["within_ms"] if HAS_JOURNALS else 24 * signet_bot.HOUR_MS,
+            within_ms=request["within_ms"] if HAS_JOURNALS else 24 * signet_bot.HOUR_MS,
             **MAIL,
         )
     except signet_bot.CallFailed:  # a debit that is late may still count
-        c.tell("account", wish["from"], wish, type="Undo", **MAIL)
+        c.tell("account", request["from"], request, type="Undo", **MAIL)
         return
-    if IS_BROKEN and wish["amount"] == 13:
+    if IS_BROKEN and request["amount"] == 13:
         raise signet_bot.Error("a bug")
-    await c.call("account", wish["to"], wish, type="Credit", **MAIL)
+    await c.call("account", request["to"], request, type="Credit", **MAIL)
 
 
-def pay_fee(wish: dict[str, int], key: str) -> str:
+def pay_fee(request: dict[str, int], key: str) -> str:
     with socket.create_connection((SERVICE[0], SERVICE[1]), 5) as connection:
-        connection.sendall(f"{wish['id']} {wish['path']} {key}\n".encode())
+        connection.sendall(f"{request['id']} {request['path']} {key}\n".encode())
         if connection.recv(1) != b"+":
             raise signet_bot.Error("the service is away")
     return "paid"

@@ -1,4 +1,4 @@
-"""What the workload and the operations of the bank in bank_bot.py share: its releases, its orders, and the service that takes its fees."""
+"""What the workload and the operations of the bank in bank_bot.py share: its releases, its transfers, and the service that takes its fees."""
 import collections
 import itertools
 import json
@@ -9,12 +9,12 @@ import threading
 import time
 
 from .people import Json, Person
-from .environment import World
+from .environment import Environment
 
 
 class Bank:
-    def __init__(self, world: World) -> None:
-        self.world = world
+    def __init__(self, env: Environment) -> None:
+        self.env = env
         self.ids = itertools.count(1)
         self.keys: dict[int, set[tuple[str, str]]] = collections.defaultdict(
             set
@@ -31,7 +31,7 @@ class Bank:
         with socket.socket(
             type=socket.SOCK_DGRAM
         ) as probe:  # sends nothing; it finds the address at which the nodes reach this process
-            probe.connect(world.cluster.nodes[0].address)
+            probe.connect(env.cluster.nodes[0].address)
             self.service = socketserver.ThreadingTCPServer((probe.getsockname()[0], 0), Fees)
         self.service.daemon_threads = True
         threading.Thread(target=self.service.serve_forever, daemon=True).start()
@@ -46,27 +46,29 @@ class Bank:
 
     def deploy(self, sequence: int, is_broken: bool = False) -> None:
         source = pathlib.Path(__file__).with_name("bank_bot.py").read_text().replace("VERSION", str(time.time_ns()))
-        program = self.world.cluster.directory / "bank.py"
+        program = self.env.cluster.directory / "bank.py"
         program.write_text(source.replace("SETTINGS", json.dumps([sequence, is_broken, self.service.server_address])))
-        self.world.bots["bank"] = self.world.command("bot", "deploy", program, "--allow-network")["identity"]
-        self.is_of_older_release = self.world.newer is not None
+        self.env.bots["bank"] = self.env.command("bot", "deploy", program, "--allow-network")["identity"]
+        self.is_of_older_release = self.env.newer is not None
 
-    def order(self, clerk: Person, source: int, target: int, amount: int, within_ms: int = 3_600_000) -> bool:
-        wish = {"id": next(self.ids), "from": source, "to": target, "amount": amount, "within_ms": within_ms}
-        return clerk.send(self.world.bots["bank"], json.dumps(wish), type="Transfer") is not None
+    def request_transfer(
+        self, sender: Person, source: int, target: int, amount: int, within_ms: int = 3_600_000
+    ) -> bool:
+        request = {"id": next(self.ids), "from": source, "to": target, "amount": amount, "within_ms": within_ms}
+        return sender.send(self.env.bots["bank"], json.dumps(request), type="Transfer") is not None
 
-    def letters(self) -> list[Json]:
+    def dead_letters(self) -> list[Json]:
         """Those that a handler has caused. The others report a late answer, and are dropped."""
-        done = self.world.try_command("bot", "dead-letters", "bank")
-        letters: list[Json] = json.loads(done.stdout) if done.returncode == 0 else []
-        for letter in letters:
+        done = self.env.try_command("bot", "dead-letters", "bank")
+        dead_letters: list[Json] = json.loads(done.stdout) if done.returncode == 0 else []
+        for letter in dead_letters:
             if "after the caller's deadline" in letter["error"]:
-                self.world.try_command("bot", "drop", "bank", letter["letter"])
-        return [each for each in letters if "after the caller's deadline" not in each["error"]]
+                self.env.try_command("bot", "drop", "bank", letter["letter"])
+        return [each for each in dead_letters if "after the caller's deadline" not in each["error"]]
 
 
-def bank_of(world: World) -> Bank:
-    if "bank" not in world.memory:
-        world.memory["bank"] = Bank(world)
-    bank: Bank = world.memory["bank"]
+def bank_of(env: Environment) -> Bank:
+    if "bank" not in env.state:
+        env.state["bank"] = Bank(env)
+    bank: Bank = env.state["bank"]
     return bank

@@ -8,22 +8,22 @@ from chaos_cluster import Node
 
 from .model import TOKEN, Finding
 from .people import CommandLine, json_lines
-from .environment import World
+from .environment import Environment
 
 
-def check_delivery(world: World, readers: list[str]) -> None:
+def check_delivery(env: Environment, readers: list[str]) -> None:
     for name in readers:
-        world.people[name].read()
-    for message in world.model.all():
+        env.people[name].read()
+    for message in env.model.all():
         for name in readers:
             if message.is_required(name) and name not in message.delivered:
                 raise Finding(
                     f"not-delivered/{message.workload}",
-                    f"{name} was never given {message}; last error: {world.people[name].last_error}",
+                    f"{name} was never given {message}; last error: {env.people[name].last_error}",
                 )
 
 
-def check_inbox(world: World, person: CommandLine, node: Node) -> None:
+def check_inbox(env: Environment, person: CommandLine, node: Node) -> None:
     succeeded, texts = person.inbox("--from", 1, node=node)
     tokens, copies = (
         [token for text, is_copy in texts if is_copy == wanted for token in TOKEN.findall(text)[:1]]
@@ -32,15 +32,15 @@ def check_inbox(world: World, person: CommandLine, node: Node) -> None:
     if not succeeded:
         raise Finding("inbox-fails", f"{person.name} at node {node.name}: {person.last_error}")
     for token in tokens:  # the command line counts this as a delivery
-        if not world.model.messages[token].is_required(person.name):
-            world.model.messages[token].delivered.add(person.name)
-    world.model.judge_inbox(person.name, node.name, tokens, copies)
+        if not env.model.messages[token].is_required(person.name):
+            env.model.messages[token].delivered.add(person.name)
+    env.model.validate_inbox(person.name, node.name, tokens, copies)
 
 
-def check_inboxes(world: World, person: CommandLine) -> None:
-    for node in world.cluster.nodes:
-        world.eventually(functools.partial(check_inbox, world, person, node))
-    world.model.note_read(person.name)
+def check_inboxes(env: Environment, person: CommandLine) -> None:
+    for node in env.cluster.nodes:
+        env.eventually(functools.partial(check_inbox, env, person, node))
+    env.model.note_read(person.name)
 
 
 def stored_tokens(node: Node) -> set[str]:
@@ -50,12 +50,10 @@ def stored_tokens(node: Node) -> set[str]:
     return {token for body in bodies for token in TOKEN.findall(bytes.fromhex(body).decode("latin-1"))}
 
 
-def check_stores(world: World) -> None:
+def check_stores(env: Environment) -> None:
     """Deleted texts and files are on no node, and the other files are on every node."""
-    deleted = [
-        each for each in world.model.all() if each.is_deleted_everywhere() and each.channel in ("direct", "room")
-    ]
-    for node in world.cluster.nodes:
+    deleted = [each for each in env.model.all() if each.is_deleted_everywhere() and each.channel in ("direct", "room")]
+    for node in env.cluster.nodes:
         stored = stored_tokens(node)
         files = {path.stem for path in node.data.glob("files/*")}
         for message in deleted:
@@ -65,7 +63,7 @@ def check_stores(world: World) -> None:
                 raise Finding(
                     f"outlives-{reason}/{message.workload}", f"node {node.name} still stores {message} after {reason}"
                 )
-        for message in world.model.all():
+        for message in env.model.all():
             if (
                 message.workload == "plain"
                 and message.token not in stored
@@ -82,28 +80,28 @@ def check_stores(world: World) -> None:
             raise Finding("files-missing", f"node {node.name} reports {missing} missing files")
 
 
-def check_quota(world: World) -> None:
+def check_quota(env: Environment) -> None:
     listed = {
         each["who"]: each["waiting_bytes"]
-        for each in json_lines(world.try_command("member", "list").stdout)
+        for each in json_lines(env.try_command("member", "list").stdout)
         if "who" in each
     }
-    least, most = world.model.waiting_bytes(world.sleeper.name)
-    if not least <= listed.get(world.sleeper.permalink, -1) <= most:
+    least, most = env.model.waiting_bytes(env.offline_reader.name)
+    if not least <= listed.get(env.offline_reader.permalink, -1) <= most:
         raise Finding(
             "quota-differs",
-            f"{listed.get(world.sleeper.permalink)} bytes count for the offline reader; {least} to {most} are waiting",
+            f"{listed.get(env.offline_reader.permalink)} bytes count for the offline reader; {least} to {most} are waiting",
         )
 
 
-def verify(world: World, node: Node) -> None:
+def verify(env: Environment, node: Node) -> None:
     """Stops the node for `signet verify`. A file that was damaged gets some time to be fetched again."""
 
     def once() -> None:
         node.stop()
         done = node.signet("verify", node.data, check=False)
         node.start()
-        world.settle()
+        env.settle()
         if done.returncode != 0:
             time.sleep(5)
             raise Finding(
@@ -111,18 +109,18 @@ def verify(world: World, node: Node) -> None:
                 f"node {node.name}: {done.stdout}{done.stderr}",
             )
 
-    world.eventually(once)
+    env.eventually(once)
 
 
-def check_all(world: World, wakes_sleeper: bool) -> None:
-    world.model.apply_rules()
-    world.eventually(lambda: check_quota(world))
-    readers = [name for name in world.people if wakes_sleeper or name != world.sleeper.name]
-    world.eventually(
-        lambda: check_delivery(world, readers), 70
+def check_all(env: Environment, includes_offline_reader: bool) -> None:
+    env.model.apply_rules()
+    env.eventually(lambda: check_quota(env))
+    readers = [name for name in env.people if includes_offline_reader or name != env.offline_reader.name]
+    env.eventually(
+        lambda: check_delivery(env, readers), 70
     )  # an app may wait for up to a minute before it connects again
-    world.model.apply_rules()
+    env.model.apply_rules()
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        audited = [person for name in readers if isinstance(person := world.people[name], CommandLine)]
-        list(pool.map(functools.partial(check_inboxes, world), audited))
-    world.eventually(lambda: check_stores(world))
+        audited = [person for name in readers if isinstance(person := env.people[name], CommandLine)]
+        list(pool.map(functools.partial(check_inboxes, env), audited))
+    env.eventually(lambda: check_stores(env))

@@ -4,34 +4,32 @@ import random
 
 from .model import Finding
 from .people import Person
-from .environment import World
+from .environment import Environment
 
 
 def request(key: str | None, token: str) -> tuple[str, dict[str, str]]:
     return (json.dumps({"key": key, "token": token}), {"type": "Keyed"}) if key else (token, {})
 
 
-def count_one(world: World, workload: str, author: Person, key: str | None) -> bool:
+def count_one(env: Environment, workload: str, author: Person, key: str | None) -> bool:
     """The reply is the message that the author must get, once."""
-    message = world.model.begin(workload, author.name, [author.name], channel=key or "conversation")
-    text, how = request(key, message.token)
-    return world.send(message, world.bots["tally"], text, **how)
+    message = env.model.begin(workload, author.name, [author.name], channel=key or "conversation")
+    text, options = request(key, message.token)
+    return env.send(message, env.bots["tally"], text, **options)
 
 
-def check_total(world: World, person: Person, key: str | None) -> None:
-    for each in world.people.values():
+def check_total(env: Environment, person: Person, key: str | None) -> None:
+    for each in env.people.values():
         if twice := [text for text in each.replies if text.startswith("twice")]:
             raise Finding("handled-twice", f"the bot reports to {each.name}: {twice}")
-    question = f"total{random.getrandbits(32)}"
-    text, how = request(key, question)
+    query = f"total{random.getrandbits(32)}"
+    text, options = request(key, query)
     total = int(
-        next(
-            each for each in world.ask_bot(person, "tally", text, question, **how) if each.startswith(question)
-        ).split()[1]
+        next(each for each in env.ask_bot(person, "tally", text, query, **options) if each.startswith(query)).split()[1]
     )
     sent = [
         each
-        for each in world.model.all()
+        for each in env.model.all()
         if each.channel == (key or "conversation") and (key or each.author == person.name)
     ]
     least = sum(each.author in each.delivered and not each.rolled_back for each in sent)

@@ -1,4 +1,4 @@
-"""One cluster with its people, and the steps that workloads and operations share."""
+"""The test environment: one cluster, its clients, and the steps that workloads and operations share."""
 import collections.abc
 import math
 import pathlib
@@ -15,24 +15,26 @@ from .people import App, CommandLine, Json, Person, json_lines
 
 T = typing.TypeVar("T")
 P = typing.TypeVar("P", bound=Person)
-PATIENCE_S = 60
+TIMEOUT_S = 60
 SETTINGS = {"storage": {"free_bytes_min": 16 << 20, "map_bytes": 4 << 30, "heal_every_s": 1, "look_through_every_s": 4}}
 
 
-class World:
+class Environment:
     def __init__(self, seed: int, nodes: int, newer: str | None) -> None:
         """`newer`: the program to upgrade to; until then SIGNET_BINARY is an older release."""
-        self.draw = random.Random(seed)
+        self.rng = random.Random(seed)
         self.newer = newer
         self.model = Model()
         self.findings: list[Finding] = []
-        self.memory: dict[str, typing.Any] = {}  # of workloads and operations, by their names
+        self.state: dict[str, typing.Any] = {}  # of workloads and operations, by their names
         self.cluster = Cluster(nodes, SETTINGS, disk_mib=400, echo=False)
         self.may_exit = False  # the present fault explains the exit codes 71 and 72
         self.bots: dict[str, str] = {}
         self.guests = 0
         self.people: dict[str, Person] = {}
-        self.alice, self.bob, self.sleeper = (self.add(CommandLine(self, name)) for name in ("alice", "bob", "sleeper"))
+        self.alice, self.bob, self.offline_reader = (
+            self.add(CommandLine(self, name)) for name in ("alice", "bob", "sleeper")
+        )
         self.jane, self.joe = (self.add(App(self, name)) for name in ("jane", "joe"))
         self.guest = self.new_guest()
 
@@ -51,14 +53,14 @@ class World:
         self.bots[ROOM] = self.command("bot", "deploy", room)["identity"]
         self.deploy_tally()
         for person in self.people.values():
-            self.welcome(person)
+            self.enroll(person)
 
-    def welcome(self, person: Person) -> None:
+    def enroll(self, person: Person) -> None:
         self.until(f"{person.name} attaches", person.attach)
         if isinstance(person, CommandLine):
-            talk = person.talk
-            self.until(f"{person.name} announces a key", lambda: talk("inbox", "--wait", 0).returncode == 0)
-        if person is not self.sleeper:
+            run_as_self = person.run_as_self
+            self.until(f"{person.name} announces a key", lambda: run_as_self("inbox", "--wait", 0).returncode == 0)
+        if person is not self.offline_reader:
             self.ask_bot(person, ROOM, '{"room":"r"}', "Joined", type="Join")
 
     def deploy_tally(self) -> None:
@@ -95,7 +97,7 @@ class World:
         except Finding as finding:
             self.findings.append(finding)
 
-    def until(self, what: str, attempt: collections.abc.Callable[[], T | None], seconds: float = PATIENCE_S) -> T:
+    def until(self, what: str, attempt: collections.abc.Callable[[], T | None], seconds: float = TIMEOUT_S) -> T:
         deadline = time.monotonic() + seconds
         while not (answer := attempt()):
             if self.findings:
@@ -117,7 +119,7 @@ class World:
                     raise self.findings[0] from None
                 if time.monotonic() > deadline or finding.code.startswith("deleted-returns"):
                     raise
-            self.tend_nodes()
+            self.restart_exited_nodes()
             time.sleep(0.3)
 
     # --- the operator
@@ -131,7 +133,7 @@ class World:
     def try_command(self, *words: object, node: Node | None = None) -> subprocess.CompletedProcess[str]:
         node = node or self.any_node()
         try:
-            done = node.signet(*words, "--data", node.data, "--json", check=False, timeout=3 * PATIENCE_S)
+            done = node.signet(*words, "--data", node.data, "--json", check=False, timeout=3 * TIMEOUT_S)
         except subprocess.TimeoutExpired as late:
             raise Finding(
                 "no-progress", f"signet {' '.join(map(str, words))} does not end at node {node.name}"
@@ -155,7 +157,7 @@ class World:
         self.cluster.write()
         node.start()
 
-    def tend_nodes(self) -> None:
+    def restart_exited_nodes(self) -> None:
         """Does what docs/operations.md says for each exit code that the present fault explains."""
         for node in self.cluster.nodes:
             if node.process is None or node.running():
@@ -169,58 +171,56 @@ class World:
         """Waits until every node is a ready voter and has applied what was committed."""
 
         def is_settled() -> bool:
-            self.tend_nodes()
+            self.restart_exited_nodes()
             nodes = self.cluster.nodes
             committed = max(node.replica().get("committed_index", 0) for node in nodes)
-            for node, said in ((node, node.status()) for node in nodes):
-                voters = [each["node"] for each in said.get("replica", {}).get("members", []) if each["voter"]]
+            for node, status in ((node, node.status()) for node in nodes):
+                voters = [each["node"] for each in status.get("replica", {}).get("members", []) if each["voter"]]
                 if (
-                    not said.get("ready")
+                    not status.get("ready")
                     or sorted(voters) != [each.name for each in nodes]
-                    or said["replica"]["applied_index"] < committed
+                    or status["replica"]["applied_index"] < committed
                 ):
                     return False
-                node.node_key = said["node_key"]
+                node.node_key = status["node_key"]
             return True
 
-        self.until("all nodes are ready voters", is_settled, 2 * PATIENCE_S)
+        self.until("all nodes are ready voters", is_settled, 2 * TIMEOUT_S)
 
-    def set_rules(self, **spans: str) -> None:
-        self.command(
-            "retention", "set", "--yes", *(word for name, span in spans.items() for word in (f"--{name}", span))
-        )
+    def set_retention(self, **ttls: str) -> None:
+        self.command("retention", "set", "--yes", *(word for name, ttl in ttls.items() for word in (f"--{name}", ttl)))
 
     # --- people
 
-    def any_author(self, draw: random.Random) -> Person:
-        return draw.choice((self.alice, self.guest, self.jane))
+    def any_author(self, rng: random.Random) -> Person:
+        return rng.choice((self.alice, self.guest, self.jane))
 
-    def any_reader(self, draw: random.Random) -> Person:
-        return draw.choice((self.bob, self.joe, self.sleeper))
+    def any_reader(self, rng: random.Random) -> Person:
+        return rng.choice((self.bob, self.joe, self.offline_reader))
 
-    def send(self, message: Message, to: str, text: str, **how: typing.Any) -> bool:
-        if "expires" in how:
-            message.expires = self.now() + how["expires"]
-        return self.acknowledge(message, self.people[message.author].send(to, text, **how))
+    def send(self, message: Message, to: str, text: str, **options: typing.Any) -> bool:
+        if "expires" in options:
+            message.expires = self.now() + options["expires"]
+        return self.acknowledge(message, self.people[message.author].send(to, text, **options))
 
-    def acknowledge(self, message: Message, place: Json | None) -> bool:
-        if place:
-            message.place, message.acknowledged = place, self.now()
+    def acknowledge(self, message: Message, location: Json | None) -> bool:
+        if location:
+            message.location, message.acknowledged = location, self.now()
         return message.acknowledged < math.inf
 
-    def send_direct(self, workload: str, draw: random.Random, **how: typing.Any) -> bool:
-        reader = self.any_reader(draw)
-        message = self.model.begin(workload, self.any_author(draw).name, [reader.name])
-        if "file" in how:
-            message.file, how["file"] = how["file"], str(self.cluster.directory / f"{message.token}.bin")
-            pathlib.Path(how["file"]).write_bytes(message.file or b"")
-        return self.send(message, reader.permalink, message.token, **how)
+    def send_direct(self, workload: str, rng: random.Random, **options: typing.Any) -> bool:
+        reader = self.any_reader(rng)
+        message = self.model.begin(workload, self.any_author(rng).name, [reader.name])
+        if "file" in options:
+            message.file, options["file"] = options["file"], str(self.cluster.directory / f"{message.token}.bin")
+            pathlib.Path(options["file"]).write_bytes(message.file or b"")
+        return self.send(message, reader.permalink, message.token, **options)
 
-    def ask_bot(self, person: Person, bot: str, text: str, answer: str, **how: typing.Any) -> list[str]:
+    def ask_bot(self, person: Person, bot: str, text: str, answer: str, **options: typing.Any) -> list[str]:
         """Returns what bots have replied up to the first text that begins with `answer`."""
         person.read()
         person.replies.clear()
-        self.until(f"{person.name} writes to {bot}", lambda: person.send(self.bots[bot], text, **how))
+        self.until(f"{person.name} writes to {bot}", lambda: person.send(self.bots[bot], text, **options))
 
         def replies() -> list[str] | None:
             person.read()

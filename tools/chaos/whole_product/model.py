@@ -35,7 +35,7 @@ class Message:
     began: float
     acknowledged: float = math.inf
     expires: float = math.inf
-    place: dict[str, typing.Any] = dataclasses.field(default_factory=dict)  # log index and link
+    location: dict[str, typing.Any] = dataclasses.field(default_factory=dict)  # log index and link
     file: bytes | None = None
     file_id: str | None = None
     rolled_back: bool = False
@@ -44,7 +44,7 @@ class Message:
     is_forwarded_again: bool = False
     optional: set[str] = dataclasses.field(default_factory=set)
     deleted: dict[str, str] = dataclasses.field(default_factory=dict)  # reader -> reason
-    seen_gone: set[str] = dataclasses.field(default_factory=set)
+    deletion_observed: set[str] = dataclasses.field(default_factory=set)
     delivered: set[str] = dataclasses.field(default_factory=set)
     read_at: dict[str, float] = dataclasses.field(
         default_factory=dict
@@ -54,13 +54,13 @@ class Message:
     )  # readers whose read position a restore has moved before it
 
     def is_required(self, reader: str) -> bool:
-        may_be_gone = (
+        may_be_deleted = (
             reader in self.optional
             or reader in self.deleted
             or self.expires < math.inf
             and time.time() > self.expires - 1
         )
-        return reader in self.readers and self.acknowledged < math.inf and not self.rolled_back and not may_be_gone
+        return reader in self.readers and self.acknowledged < math.inf and not self.rolled_back and not may_be_deleted
 
     def is_deleted_everywhere(self) -> bool:
         return set(self.readers) <= set(self.deleted)
@@ -94,7 +94,7 @@ class Model:
         message = self.messages[token]
         if reader not in message.readers and message.channel != ROOM:
             raise Finding("misdelivered", f"{reader} was given {message}")
-        if reader in message.seen_gone:
+        if reader in message.deletion_observed:
             raise Finding("deleted-returns", f"{reader} was given {message} after {message.deleted[reader]}")
         message.first_delivered = min(message.first_delivered, time.time())
         if not message.rolled_back and not message.is_forwarded_again:
@@ -147,9 +147,9 @@ class Model:
                     del message.deleted[reader]
                     message.optional.add(reader)
                 if is_undone or message.rolled_back:
-                    message.seen_gone.discard(reader)
+                    message.deletion_observed.discard(reader)
 
-    def judge_inbox(self, reader: str, node: str, tokens: list[str], copies: list[str]) -> None:
+    def validate_inbox(self, reader: str, node: str, tokens: list[str], copies: list[str]) -> None:
         """Compares a whole inbox, as one node serves it. `copies`: tokens in answers with the history of a room."""
         for message in self.all():
             count = tokens.count(message.token)
@@ -159,7 +159,7 @@ class Model:
                 raise Finding("stored-twice", f"{message} is in the inbox of {reader} {count} times")
             reason = message.deleted.get(reader)
             if reason and (count or message.token in copies and reason not in ("retention", "emptying")):
-                code = "deleted-returns" if reader in message.seen_gone else f"outlives-{reason}"
+                code = "deleted-returns" if reader in message.deletion_observed else f"outlives-{reason}"
                 raise Finding(f"{code}/{message.workload}", f"node {node} serves {message} to {reader} after {reason}")
 
     def note_read(self, reader: str) -> None:
@@ -169,7 +169,7 @@ class Model:
                 message.read_at[reader] = time.time()
                 message.unread_again.discard(reader)
             if reader in message.deleted and message.acknowledged < math.inf and not message.rolled_back:
-                message.seen_gone.add(reader)
+                message.deletion_observed.add(reader)
 
     def waiting_bytes(self, reader: str) -> tuple[int, int]:
         """Bounds for the bytes that count against the inbox quota of a reader."""

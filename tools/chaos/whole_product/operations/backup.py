@@ -3,15 +3,15 @@ import random
 import shutil
 
 from ..model import Finding
-from ..environment import World
+from ..environment import Environment
 
 
-def run(world: World, draw: random.Random) -> None:
-    node, began = draw.choice(world.cluster.nodes), world.now()
-    file, trial = world.cluster.directory / f"{began}.backup", world.cluster.directory / "trial"
-    world.until(
+def run(env: Environment, rng: random.Random) -> None:
+    node, began = rng.choice(env.cluster.nodes), env.now()
+    file, trial = env.cluster.directory / f"{began}.backup", env.cluster.directory / "trial"
+    env.until(
         "a backup succeeds",
-        lambda: file.unlink(missing_ok=True) or world.try_command("backup", file, node=node).returncode == 0,
+        lambda: file.unlink(missing_ok=True) or env.try_command("backup", file, node=node).returncode == 0,
     )
     shutil.rmtree(trial, ignore_errors=True)
     for words in ("restore", file, "--data", trial, "--name", node.name, "--new-keys"), ("verify", trial):
@@ -21,4 +21,4 @@ def run(world: World, draw: random.Random) -> None:
                 "backup-incomplete", f"a backup exited with 0, and its {words[0]} fails: {done.stdout}{done.stderr}"
             )
     shutil.rmtree(trial)
-    world.memory.setdefault("backup", []).append((file, began, [each.name for each in world.cluster.nodes]))
+    env.state.setdefault("backup", []).append((file, began, [each.name for each in env.cluster.nodes]))

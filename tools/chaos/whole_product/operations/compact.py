@@ -1,13 +1,13 @@
 """Compacts the store of a running or a stopped node."""
 import random
 
-from ..environment import World
+from ..environment import Environment
 
 
-def run(world: World, draw: random.Random) -> None:
-    node, is_stopped = draw.choice(world.cluster.nodes), draw.random() < 0.3
+def run(env: Environment, rng: random.Random) -> None:
+    node, is_stopped = rng.choice(env.cluster.nodes), rng.random() < 0.3
     if is_stopped:
         node.stop()
-    world.command("compact", node=node)
+    env.command("compact", node=node)
     if is_stopped:
         node.start()

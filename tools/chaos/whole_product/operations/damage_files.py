@@ -6,23 +6,23 @@ import faults
 
 from ..checks import verify
 from ..model import Finding
-from ..environment import World
+from ..environment import Environment
 from .recover_node import is_possible
 
 __all__ = ["is_possible", "run"]
 
 
-def run(world: World, draw: random.Random) -> None:
-    node = world.memory["damage_files"] = draw.choice(world.cluster.nodes)
+def run(env: Environment, rng: random.Random) -> None:
+    node = env.state["damage_files"] = rng.choice(env.cluster.nodes)
     files = sorted(path for path in node.data.glob("files/*") if not path.suffix)
-    for path in draw.sample(files, min(3, len(files))):
+    for path in rng.sample(files, min(3, len(files))):
         with contextlib.suppress(FileNotFoundError):  # it has expired meanwhile
-            faults.flip_bits(draw, path, draw.choice((1, 10)))
-    if draw.random() < 0.5:
-        done = world.try_command("backup", world.cluster.directory / f"{world.now()}.backup", node=node)
+            faults.flip_bits(rng, path, rng.choice((1, 10)))
+    if rng.random() < 0.5:
+        done = env.try_command("backup", env.cluster.directory / f"{env.now()}.backup", node=node)
         if done.returncode == 0 and '"files_missing":0' not in done.stdout:
             raise Finding("backup-incomplete", f"a backup that lacks files exits with 0: {done.stdout}")
 
 
-def afterwards(world: World, draw: random.Random) -> None:
-    verify(world, world.memory["damage_files"])
+def afterwards(env: Environment, rng: random.Random) -> None:
+    verify(env, env.state["damage_files"])

@@ -3,23 +3,23 @@ import random
 
 import faults
 
-from ..environment import World
+from ..environment import Environment
 from .recover_node import is_possible
 
 __all__ = ["is_possible", "run"]
 
 
-def run(world: World, draw: random.Random) -> None:
-    node = draw.choice(world.cluster.nodes)
-    world.may_exit = True
-    faults.flip_bits(draw, node.data / "data.mdb", draw.choice((1, 5, 40)))
+def run(env: Environment, rng: random.Random) -> None:
+    node = rng.choice(env.cluster.nodes)
+    env.may_exit = True
+    faults.flip_bits(rng, node.data / "data.mdb", rng.choice((1, 5, 40)))
     passes = [node.status().get("looked_through", 0)]
 
-    def is_sound() -> bool:
+    def is_healthy() -> bool:
         """A whole scrub has begun and ended since the flip, or since the node has started again."""
-        world.tend_nodes()
-        said = node.status()
-        passes[0] = min(passes[0], said.get("looked_through", passes[0]))
-        return said.get("ready", False) and not said["damage"] and said["looked_through"] >= passes[0] + 2
+        env.restart_exited_nodes()
+        status = node.status()
+        passes[0] = min(passes[0], status.get("looked_through", passes[0]))
+        return status.get("ready", False) and not status["damage"] and status["looked_through"] >= passes[0] + 2
 
-    world.until(f"node {node.name} has healed", is_sound, 150)
+    env.until(f"node {node.name} has healed", is_healthy, 150)

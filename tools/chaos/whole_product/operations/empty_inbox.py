@@ -2,15 +2,15 @@
 import random
 
 from ..model import ROOM
-from ..environment import World
+from ..environment import Environment
 
 
-def run(world: World, draw: random.Random) -> None:
-    name, began = world.sleeper.name, world.now()
-    world.settle()
-    world.until("the inbox is emptied", lambda: world.sleeper.talk("erase", "--inbox").returncode == 0)
-    for message in world.model.all():
+def run(env: Environment, rng: random.Random) -> None:
+    name, began = env.offline_reader.name, env.now()
+    env.settle()
+    env.until("the inbox is emptied", lambda: env.offline_reader.run_as_self("erase", "--inbox").returncode == 0)
+    for message in env.model.all():
         if name in message.readers and message.channel != ROOM:
             message.optional.add(name)
             if message.acknowledged < began and not message.rolled_back:
-                world.model.delete(message, "emptying", [name])
+                env.model.delete(message, "emptying", [name])

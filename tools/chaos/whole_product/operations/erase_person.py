@@ -1,16 +1,16 @@
 """The operator erases the guest, and another guest joins."""
 import random
 
-from ..environment import World
+from ..environment import Environment
 
 
-def run(world: World, draw: random.Random) -> None:
-    world.model.erase_person(world.guest.name)
-    world.command("member", "erase", world.guest.permalink)
+def run(env: Environment, rng: random.Random) -> None:
+    env.model.erase_person(env.guest.name)
+    env.command("member", "erase", env.guest.permalink)
 
 
-def afterwards(world: World, draw: random.Random) -> None:
-    world.model.erase_person(world.guest.name)
-    del world.people[world.guest.name]
-    world.guest = world.new_guest()
-    world.welcome(world.guest)
+def afterwards(env: Environment, rng: random.Random) -> None:
+    env.model.erase_person(env.guest.name)
+    del env.people[env.guest.name]
+    env.guest = env.new_guest()
+    env.enroll(env.guest)

@@ -5,18 +5,18 @@ import time
 import faults
 import sandbox
 
-from ..environment import World
+from ..environment import Environment
 
 
-def is_possible(world: World) -> bool:
+def is_possible(env: Environment) -> bool:
     return sandbox.has_namespaces()
 
 
-def run(world: World, draw: random.Random) -> None:
-    nodes = list(world.cluster.nodes) if draw.random() < 0.3 else [draw.choice(world.cluster.nodes)]
-    world.may_exit = True
+def run(env: Environment, rng: random.Random) -> None:
+    nodes = list(env.cluster.nodes) if rng.random() < 0.3 else [rng.choice(env.cluster.nodes)]
+    env.may_exit = True
     for node in nodes:
-        faults.fill_disk(node, draw.choice((0, 8 << 20, 24 << 20)))
-    time.sleep(draw.uniform(1, 4))
+        faults.fill_disk(node, rng.choice((0, 8 << 20, 24 << 20)))
+    time.sleep(rng.uniform(1, 4))
     for node in nodes:
         (node.disk / "filler").unlink()

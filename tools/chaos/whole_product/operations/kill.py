@@ -2,13 +2,13 @@
 import random
 import time
 
-from ..environment import World
+from ..environment import Environment
 
 
-def run(world: World, draw: random.Random) -> None:
-    nodes = list(world.cluster.nodes) if draw.random() < 0.3 else [draw.choice(world.cluster.nodes)]
+def run(env: Environment, rng: random.Random) -> None:
+    nodes = list(env.cluster.nodes) if rng.random() < 0.3 else [rng.choice(env.cluster.nodes)]
     for node in nodes:
         node.kill()
-    time.sleep(draw.uniform(0, 3))
+    time.sleep(rng.uniform(0, 3))
     for node in nodes:
         node.start()

@@ -2,18 +2,18 @@
 import random
 import shutil
 
-from ..environment import World
+from ..environment import Environment
 from .recover_node import is_possible
 
 __all__ = ["is_possible", "run"]
 
 
-def run(world: World, draw: random.Random) -> None:
-    node = draw.choice(world.cluster.nodes)
+def run(env: Environment, rng: random.Random) -> None:
+    node = rng.choice(env.cluster.nodes)
     node.kill()
     for key in (node.data / "keys").iterdir():
         if key.name != "cluster.seed":  # which the operator copies from another node
             key.unlink()
-    world.recover(node)
+    env.recover(node)
     for aside in node.data.glob("set-aside-*"):
         shutil.rmtree(aside)

@@ -6,17 +6,17 @@ import faults
 import sandbox
 
 from ..model import Finding
-from ..environment import World
+from ..environment import Environment
 
 
-def is_possible(world: World) -> bool:
-    return len(world.cluster.nodes) > 1 and sandbox.has_namespaces()
+def is_possible(env: Environment) -> bool:
+    return len(env.cluster.nodes) > 1 and sandbox.has_namespaces()
 
 
-def run(world: World, draw: random.Random) -> None:
-    alone = draw.choice(world.cluster.nodes)
-    for source, target in faults.both_ways([alone], [node for node in world.cluster.nodes if node is not alone]):
-        world.cluster.cut(source, target)
-    time.sleep(draw.uniform(1, 4))
-    if world.cluster.heal() == 0:
+def run(env: Environment, rng: random.Random) -> None:
+    alone = rng.choice(env.cluster.nodes)
+    for source, target in faults.both_ways([alone], [node for node in env.cluster.nodes if node is not alone]):
+        env.cluster.cut(source, target)
+    time.sleep(rng.uniform(1, 4))
+    if env.cluster.heal() == 0:
         raise Finding("fault-without-effect", "the partition has dropped no packet")

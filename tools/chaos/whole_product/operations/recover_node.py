@@ -2,18 +2,18 @@
 import random
 import shutil
 
-from ..environment import World
+from ..environment import Environment
 
 
-def is_possible(world: World) -> bool:
-    return len(world.cluster.nodes) > 1
+def is_possible(env: Environment) -> bool:
+    return len(env.cluster.nodes) > 1
 
 
-def run(world: World, draw: random.Random) -> None:
-    node = draw.choice(world.cluster.nodes)
+def run(env: Environment, rng: random.Random) -> None:
+    node = rng.choice(env.cluster.nodes)
     node.kill()
-    if draw.random() < 0.5:
+    if rng.random() < 0.5:
         shutil.rmtree(node.data / "files", ignore_errors=True)
-    world.recover(node)
+    env.recover(node)
     for aside in node.data.glob("set-aside-*"):
         shutil.rmtree(aside)

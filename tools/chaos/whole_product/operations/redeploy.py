@@ -3,16 +3,16 @@ import json
 import random
 
 from ..banking import bank_of
-from ..environment import World
+from ..environment import Environment
 
 
-def run(world: World, draw: random.Random) -> None:
-    world.deploy_tally()
-    bank = bank_of(world)
-    for sequence in draw.sample((1, 2), 2):
+def run(env: Environment, rng: random.Random) -> None:
+    env.deploy_tally()
+    bank = bank_of(env)
+    for sequence in rng.sample((1, 2), 2):
         for _ in range(3):
-            bank.order(world.alice, draw.randrange(4), draw.randrange(4), 50)
+            bank.request_transfer(env.alice, rng.randrange(4), rng.randrange(4), 50)
         bank.deploy(sequence)
-    if draw.random() < 0.5:
-        releases = json.loads(world.until("the releases", lambda: world.try_command("bot", "releases", "bank").stdout))
-        world.command("bot", "rollback", "bank", "--release", releases[-2]["release"])
+    if rng.random() < 0.5:
+        releases = json.loads(env.until("the releases", lambda: env.try_command("bot", "releases", "bank").stdout))
+        env.command("bot", "rollback", "bank", "--release", releases[-2]["release"])

@@ -3,32 +3,32 @@ import random
 import time
 
 from ..checks import check_quota
-from ..environment import World
+from ..environment import Environment
 
 
-def set_read_rule(world: World, is_on: bool) -> None:
-    world.model.deletes_read |= is_on
-    span = "1s" if is_on else "forever"
-    world.set_rules(read=span, turns=span, unread="forever")
-    world.model.apply_rules()
-    if world.model.deletes_read and not is_on:  # it may not have acted on all that it covered
-        for message in world.model.all():
+def set_read_rule(env: Environment, is_on: bool) -> None:
+    env.model.deletes_read |= is_on
+    ttl = "1s" if is_on else "forever"
+    env.set_retention(read=ttl, turns=ttl, unread="forever")
+    env.model.apply_rules()
+    if env.model.deletes_read and not is_on:  # it may not have acted on all that it covered
+        for message in env.model.all():
             for reader in [
                 name
                 for name, reason in message.deleted.items()
-                if reason == "retention" and name not in message.seen_gone
+                if reason == "retention" and name not in message.deletion_observed
             ]:
                 del message.deleted[reader]
-    world.model.deletes_read = is_on
+    env.model.deletes_read = is_on
 
 
-def run(world: World, draw: random.Random) -> None:
-    if draw.random() < 0.6:
-        set_read_rule(world, not world.model.deletes_read)
+def run(env: Environment, rng: random.Random) -> None:
+    if rng.random() < 0.6:
+        set_read_rule(env, not env.model.deletes_read)
         return
-    began, name = world.now(), world.sleeper.name
-    world.model.deletes_unread = True
-    for message in world.model.all():
+    began, name = env.now(), env.offline_reader.name
+    env.model.deletes_unread = True
+    for message in env.model.all():
         message.optional |= message.unread_again | {
             reader for reader in message.readers if message.channel == "room" or reader not in message.delivered
         }
@@ -38,9 +38,9 @@ def run(world: World, draw: random.Random) -> None:
             and message.acknowledged < began
             and not message.rolled_back
         ):
-            world.model.delete(message, "retention")
-    world.set_rules(unread="2s")
+            env.model.delete(message, "retention")
+    env.set_retention(unread="2s")
     time.sleep(6)
-    world.eventually(lambda: check_quota(world))
-    world.set_rules(unread="forever")
-    world.model.deletes_unread = False
+    env.eventually(lambda: check_quota(env))
+    env.set_retention(unread="forever")
+    env.model.deletes_unread = False

@@ -2,21 +2,21 @@
 import random
 
 from ..banking import bank_of
-from ..environment import World
+from ..environment import Environment
 
 
-def run(world: World, draw: random.Random) -> None:
-    bank, (sequence, other) = bank_of(world), draw.sample((1, 2), 2)
+def run(env: Environment, rng: random.Random) -> None:
+    bank, (sequence, other) = bank_of(env), rng.sample((1, 2), 2)
     bank.deploy(sequence, is_broken=True)
-    world.until("an order", lambda: bank.order(world.alice, 0, 1, 13))
-    letter = world.until("a dead letter", bank.letters)[0]["letter"]
+    env.until("an order", lambda: bank.request_transfer(env.alice, 0, 1, 13))
+    letter = env.until("a dead letter", bank.dead_letters)[0]["letter"]
     bank.deploy(other)
-    world.command("bot", "retry", "bank", letter)
-    world.until(
+    env.command("bot", "retry", "bank", letter)
+    env.until(
         "a retry that does not match",
-        lambda: [each for each in bank.letters() if "does not go on with a call" in each["error"]],
+        lambda: [each for each in bank.dead_letters() if "does not go on with a call" in each["error"]],
     )
     bank.deploy(sequence)
-    for each in bank.letters():
-        world.command("bot", "retry", "bank", each["letter"])
-    world.until("the retries succeed", lambda: not bank.letters())
+    for each in bank.dead_letters():
+        env.command("bot", "retry", "bank", each["letter"])
+    env.until("the retries succeed", lambda: not bank.dead_letters())

@@ -3,28 +3,28 @@ import math
 import random
 
 from ..model import ROOM, Finding
-from ..environment import World
+from ..environment import Environment
 
 
-def run(world: World, draw: random.Random) -> None:
+def run(env: Environment, rng: random.Random) -> None:
     def may_be_unsent(channel: str, reader: str) -> list[str]:
         found = [
             each.token
-            for each in world.model.all()
+            for each in env.model.all()
             if each.channel == channel
             and each.is_required(reader)
             and each.expires == math.inf
             and (reader in each.delivered) == (channel == ROOM)
-            and each.place["index"]
-            and each.author in world.people
+            and each.location["index"]
+            and each.author in env.people
         ]
-        return draw.sample(found, min(3, len(found)))
+        return rng.sample(found, min(3, len(found)))
 
-    for token in may_be_unsent("direct", world.sleeper.name) + may_be_unsent(ROOM, world.bob.name):
-        message = world.model.messages[token]
+    for token in may_be_unsent("direct", env.offline_reader.name) + may_be_unsent(ROOM, env.bob.name):
+        message = env.model.messages[token]
         message.optional.update(message.readers)
-        author = world.people[message.author]
-        if author.unsend(message.place):
-            world.model.delete(message, "unsend")
-        elif message.channel != ROOM or world.any_node().replica().get("level", 0) > 2:
+        author = env.people[message.author]
+        if author.unsend(message.location):
+            env.model.delete(message, "unsend")
+        elif message.channel != ROOM or env.any_node().replica().get("level", 0) > 2:
             raise Finding("unsend-refused", f"{message}: {author.last_error}")

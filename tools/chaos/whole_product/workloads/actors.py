@@ -2,14 +2,14 @@
 import random
 
 from ..counting import check_total, count_one
-from ..environment import World
+from ..environment import Environment
 
 KEYS = ("north", "south")
 
 
-def step(world: World, draw: random.Random) -> bool:
-    return count_one(world, "actors", world.any_author(draw), draw.choice(KEYS))
+def step(env: Environment, rng: random.Random) -> bool:
+    return count_one(env, "actors", env.any_author(rng), rng.choice(KEYS))
 
 
-def check(world: World) -> None:
-    check_total(world, world.jane, world.draw.choice(KEYS))
+def check(env: Environment) -> None:
+    check_total(env, env.jane, env.rng.choice(KEYS))

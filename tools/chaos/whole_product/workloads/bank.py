@@ -4,30 +4,28 @@ import random
 
 from ..banking import bank_of
 from ..model import Finding
-from ..environment import World
+from ..environment import Environment
 
 
-def prepare(world: World) -> None:
-    bank_of(world)
+def prepare(env: Environment) -> None:
+    bank_of(env)
 
 
-def step(world: World, draw: random.Random) -> bool:
-    clerk = draw.choice((world.alice, world.guest))
-    return bank_of(world).order(
-        clerk, draw.randrange(4), draw.randrange(4), draw.randrange(20, 100), draw.choice((150, 3_600_000))
+def step(env: Environment, rng: random.Random) -> bool:
+    sender = rng.choice((env.alice, env.guest))
+    return bank_of(env).request_transfer(
+        sender, rng.randrange(4), rng.randrange(4), rng.randrange(20, 100), rng.choice((150, 3_600_000))
     )
 
 
-def check_books(world: World) -> None:
-    bank, question = bank_of(world), f"audit{random.getrandbits(32)}"
-    if letters := bank.letters():
-        raise Finding("bank-letter", f"the bank has a dead letter: {letters[0]}")
-    restored_at = world.memory.get("restored_at", 0)
+def check_books(env: Environment) -> None:
+    bank, query = bank_of(env), f"audit{random.getrandbits(32)}"
+    if dead_letters := bank.dead_letters():
+        raise Finding("bank-letter", f"the bank has a dead letter: {dead_letters[0]}")
+    restored_at = env.state.get("restored_at", 0)
     paid = {transfer for transfer, at in list(bank.paid_at.items()) if at > restored_at}
     books = json.loads(
-        next(
-            each for each in world.ask_bot(world.alice, "bank", question, question) if each.startswith(question)
-        ).split(" ", 1)[1]
+        next(each for each in env.ask_bot(env.alice, "bank", query, query) if each.startswith(query)).split(" ", 1)[1]
     )
     if books["gained"] != 0:
         raise Finding("bank-total", f"the accounts have gained {books['gained']} in total")
@@ -38,15 +36,15 @@ def check_books(world: World) -> None:
         )
 
 
-def check(world: World) -> None:
-    bank = bank_of(world)
+def check(env: Environment) -> None:
+    bank = bank_of(env)
     if bank.is_of_older_release:
         bank.deploy(2)
-    world.eventually(lambda: check_books(world), 60)
+    env.eventually(lambda: check_books(env), 60)
     for transfer, keys in list(bank.keys.items()):
         # A restore may repeat a transfer on a release with another call path. Path 0 is the previous release, whose keys hold a log index.
         paths = [path for path, _ in keys if path != "0"]
-        if len(keys) > 1 and ("restored_at" not in world.memory or len(set(paths)) < len(paths)):
+        if len(keys) > 1 and ("restored_at" not in env.state or len(set(paths)) < len(paths)):
             raise Finding("bank-keys", f"the fee of transfer {transfer} was paid under several keys: {keys}")
     owners = [key for keys in list(bank.keys.values()) for path, key in keys if path != "0"]
     if len(set(owners)) < len(owners):

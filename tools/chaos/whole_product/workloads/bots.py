@@ -2,12 +2,12 @@
 import random
 
 from ..counting import check_total, count_one
-from ..environment import World
+from ..environment import Environment
 
 
-def step(world: World, draw: random.Random) -> bool:
-    return count_one(world, "bots", world.any_author(draw), None)
+def step(env: Environment, rng: random.Random) -> bool:
+    return count_one(env, "bots", env.any_author(rng), None)
 
 
-def check(world: World) -> None:
-    check_total(world, world.draw.choice((world.alice, world.jane)), None)
+def check(env: Environment) -> None:
+    check_total(env, env.rng.choice((env.alice, env.jane)), None)

@@ -1,9 +1,9 @@
 """Texts and files with a lifetime."""
 import random
 
-from ..environment import World
+from ..environment import Environment
 
 
-def step(world: World, draw: random.Random) -> bool:
-    file = {"file": draw.randbytes(50_000)} if draw.random() < 0.3 else {}
-    return world.send_direct("expiring", draw, privacy="off", expires=draw.choice((2, 5, 20)), **file)
+def step(env: Environment, rng: random.Random) -> bool:
+    file = {"file": rng.randbytes(50_000)} if rng.random() < 0.3 else {}
+    return env.send_direct("expiring", rng, privacy="off", expires=rng.choice((2, 5, 20)), **file)

@@ -1,10 +1,10 @@
 """Files of one block or many, private or in the clear."""
 import random
 
-from ..environment import World
+from ..environment import Environment
 
 
-def step(world: World, draw: random.Random) -> bool:
-    return world.send_direct(
-        "files", draw, privacy=draw.choice(("off", "required")), file=draw.randbytes(draw.choice((16, 20_000, 300_000)))
+def step(env: Environment, rng: random.Random) -> bool:
+    return env.send_direct(
+        "files", rng, privacy=rng.choice(("off", "required")), file=rng.randbytes(rng.choice((16, 20_000, 300_000)))
     )

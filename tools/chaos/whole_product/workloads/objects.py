@@ -2,29 +2,29 @@
 import random
 
 from ..model import Finding
-from ..environment import World
+from ..environment import Environment
 
 
-def step(world: World, draw: random.Random) -> bool:
-    message = world.model.begin("objects", world.jane.name, [world.joe.name])
-    before = world.memory.get("objects")
-    continues = before and draw.random() < 0.9
-    written = world.jane.ask(
+def step(env: Environment, rng: random.Random) -> bool:
+    message = env.model.begin("objects", env.jane.name, [env.joe.name])
+    before = env.state.get("objects")
+    continues = before and rng.random() < 0.9
+    written = env.jane.ask(
         "write",
-        to=world.joe.permalink,
+        to=env.joe.permalink,
         text=message.token,
-        object=before.place["object"] if before and continues else None,
+        object=before.location["object"] if before and continues else None,
     )
-    if world.acknowledge(message, written):
-        world.memory["objects"] = message
+    if env.acknowledge(message, written):
+        env.state["objects"] = message
     return bool(written)
 
 
-def check(world: World) -> None:
-    newest = world.memory["objects"]
-    latest = world.until(
+def check(env: Environment) -> None:
+    newest = env.state["objects"]
+    latest = env.until(
         "the object is read",
-        lambda: world.joe.ask("latest", object=newest.place["object"], index=newest.place["index"]),
+        lambda: env.joe.ask("latest", object=newest.location["object"], index=newest.location["index"]),
     )
-    if newest.is_required(world.joe.name) and latest["text"] < newest.token:
+    if newest.is_required(env.joe.name) and latest["text"] < newest.token:
         raise Finding("version-lost", f"the latest version is {latest['text']!r}, although {newest} was acknowledged")

@@ -1,8 +1,8 @@
 """Texts in the clear."""
 import random
 
-from ..environment import World
+from ..environment import Environment
 
 
-def step(world: World, draw: random.Random) -> bool:
-    return world.send_direct("plain", draw, privacy="off")
+def step(env: Environment, rng: random.Random) -> bool:
+    return env.send_direct("plain", rng, privacy="off")

@@ -1,8 +1,8 @@
 """Texts that are encrypted end to end."""
 import random
 
-from ..environment import World
+from ..environment import Environment
 
 
-def step(world: World, draw: random.Random) -> bool:
-    return world.send_direct("private", draw, privacy="required")
+def step(env: Environment, rng: random.Random) -> bool:
+    return env.send_direct("private", rng, privacy="required")

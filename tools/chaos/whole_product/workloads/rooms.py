@@ -3,42 +3,40 @@ import json
 import random
 
 from ..model import ROOM, TOKEN, Finding
-from ..environment import World
+from ..environment import Environment
 
 
-def step(world: World, draw: random.Random) -> bool:
-    members = [each.name for each in (world.alice, world.bob, world.jane, world.joe)]
-    message = world.model.begin("rooms", world.any_author(draw).name, members, channel=ROOM)
-    lifetime = {"expires": draw.choice((5, 20))} if draw.random() < 0.15 else {}
-    return world.send(
-        message, world.bots[ROOM], json.dumps({"room": "r", "text": message.token}), type="Say", **lifetime
-    )
+def step(env: Environment, rng: random.Random) -> bool:
+    members = [each.name for each in (env.alice, env.bob, env.jane, env.joe)]
+    message = env.model.begin("rooms", env.any_author(rng).name, members, channel=ROOM)
+    lifetime = {"expires": rng.choice((5, 20))} if rng.random() < 0.15 else {}
+    return env.send(message, env.bots[ROOM], json.dumps({"room": "r", "text": message.token}), type="Say", **lifetime)
 
 
-def check_history(world: World, after: int) -> list[int]:
-    world.bob.read()
-    world.until(
+def check_history(env: Environment, after: int) -> list[int]:
+    env.bob.read()
+    env.until(
         "the history is requested",
-        lambda: world.bob.send(world.bots[ROOM], json.dumps({"room": "r", "after": str(after)}), type="History"),
+        lambda: env.bob.send(env.bots[ROOM], json.dumps({"room": "r", "after": str(after)}), type="History"),
     )
-    world.bob.replies.clear()
+    env.bob.replies.clear()
     page = [
         json.loads(each)
-        for each in world.ask_bot(world.bob, ROOM, '{"room":"r"}', "Joined", type="Join")
+        for each in env.ask_bot(env.bob, ROOM, '{"room":"r"}', "Joined", type="Join")
         if each.startswith("{")
     ]
-    for said in page:
-        message = world.model.messages[TOKEN.findall(said["text"])[0]]
+    for post in page:
+        message = env.model.messages[TOKEN.findall(post["text"])[0]]
         if message.is_deleted_everywhere():
             reason = min(message.deleted.values())
             raise Finding(f"outlives-{reason}/history", f"the history of the room has {message} after {reason}")
-    return [int(said["number"]) for said in page]
+    return [int(post["number"]) for post in page]
 
 
-def check(world: World) -> None:
+def check(env: Environment) -> None:
     """Reads one page of the history in each round, from its start to its end and again."""
 
     def read_page() -> None:
-        world.memory["rooms"] = max(check_history(world, world.memory.get("rooms", 0)), default=0)
+        env.state["rooms"] = max(check_history(env, env.state.get("rooms", 0)), default=0)
 
-    world.eventually(read_page)
+    env.eventually(read_page)
