@@ -6,6 +6,6 @@ target_link_libraries(signet_storage PUBLIC signet_messages nlohmann_json::nlohm
 
 # What happens before a node runs.
 add_library(signet_setup STATIC ${setup})
-target_link_libraries(signet_setup PUBLIC signet_storage spdlog::spdlog tomlplusplus::tomlplusplus PRIVATE Unistring::Unistring signet_flags)
+target_link_libraries(signet_setup PUBLIC signet_storage spdlog::spdlog tomlplusplus::tomlplusplus PRIVATE signet_flags)
 
 signet_compile_by_room(signet_storage signet_setup)

@@ -3,7 +3,7 @@
 #include "storage/setup/settings.hpp"
 
 #include "messages/envelope/keys.hpp"
-#include "storage/setup/saved_text.hpp"
+#include "messages/envelope/saved_text.hpp"
 #include "storage/setup/settings_advice.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // What others say of files: a card, a name, a range, blocks.
 #include "actors/bridge/websocket.hpp"
 #include "actors/files/download.hpp"
-#include "tools/cli/file_card.hpp"
+#include "clients/cpp/attachment_metadata.hpp"
 
 #include <cstdlib>
 

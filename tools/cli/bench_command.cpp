@@ -3,7 +3,7 @@
 #include "messages/envelope/batch.hpp"
 #include "tools/cli/bench_load.hpp"
 #include "tools/cli/commands.hpp"
-#include "tools/cli/transport.hpp"
+#include "clients/cpp/transport.hpp"
 
 #include <cstdio>
 #include <iostream>

@@ -1,9 +1,9 @@
 // signet bot config: settings and secrets of a bot, and where its requests may go.
 #include "json_fields.hpp"
-#include "storage/setup/saved_text.hpp"
+#include "messages/envelope/saved_text.hpp"
 #include "tools/cli/bot_asking.hpp"
 #include "tools/cli/bot_commands.hpp"
-#include "tools/cli/home.hpp"
+#include "clients/cpp/home.hpp"
 
 #include <iostream>
 

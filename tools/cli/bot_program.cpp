@@ -4,9 +4,9 @@
 #include "json_fields.hpp"
 #include "messages/entries/entries.hpp"
 #include "signet/turn_json.hpp"
-#include "storage/setup/saved_text.hpp"
+#include "messages/envelope/saved_text.hpp"
 #include "tools/cli/commands.hpp"
-#include "tools/cli/home.hpp"
+#include "clients/cpp/home.hpp"
 
 #include <cerrno>
 #include <chrono>

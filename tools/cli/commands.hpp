@@ -3,7 +3,7 @@
 // code in `code`.
 
 #include "tools/cli/output.hpp"
-#include "tools/cli/transport.hpp"
+#include "clients/cpp/transport.hpp"
 
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>

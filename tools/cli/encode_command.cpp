@@ -3,7 +3,7 @@
 // It sees no receipts, so an earlier batch may never have arrived. Each batch therefore begins with the earlier
 // messages that the node is not known to have; a node that has them answers `duplicate`.
 
-#include "tools/cli/lane_signing.hpp"
+#include "clients/cpp/lane_signing.hpp"
 #include "tools/cli/message_input.hpp"
 
 #include <iostream>

@@ -4,7 +4,7 @@
 #include "messages/envelope/canonical.hpp"
 #include "messages/schema/session.capnp.h"
 #include "tools/cli/messages.hpp"
-#include "tools/cli/unsent.hpp"
+#include "clients/cpp/unsent.hpp"
 
 #include <iostream>
 #include <nlohmann/json.hpp>

@@ -4,8 +4,8 @@
 #include "messages/seams.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/invitation_link.hpp"
-#include "tools/cli/publishing.hpp"
-#include "tools/cli/reading_keys.hpp"
+#include "clients/cpp/publishing.hpp"
+#include "clients/cpp/encryption_keys.hpp"
 
 #include <iostream>
 #include <nlohmann/json.hpp>

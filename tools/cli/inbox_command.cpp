@@ -6,11 +6,11 @@
 #include "messages/schema/identity.capnp.h"
 #include "messages/schema/message.capnp.h"
 #include "messages/schema/session.capnp.h"
-#include "tools/cli/file_transfer.hpp"
+#include "clients/cpp/file_transfer.hpp"
 #include "tools/cli/messages.hpp"
 #include "tools/cli/printing.hpp"
-#include "tools/cli/reading.hpp"
-#include "tools/cli/reading_keys.hpp"
+#include "clients/cpp/read_history.hpp"
+#include "clients/cpp/encryption_keys.hpp"
 
 #include <array>
 #include <capnp/message.h>

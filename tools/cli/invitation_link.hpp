@@ -1,7 +1,7 @@
 #pragma once
 // An invitation as a link: the address of a node, and behind it what a newcomer needs to trust it and to be let in.
 //   URL#invitation=WORD&cluster=HEX&node=HEX
-#include "tools/cli/home.hpp"
+#include "clients/cpp/home.hpp"
 
 namespace signet::cli {
 

@@ -2,7 +2,7 @@
 // What signet send, encode, inbox and decode share.
 
 #include "messages/outcome.hpp"
-#include "tools/cli/client.hpp"
+#include "clients/cpp/client.hpp"
 #include "tools/cli/output.hpp"
 
 #include <nlohmann/json_fwd.hpp>

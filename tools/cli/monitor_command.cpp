@@ -3,7 +3,7 @@
 #include "actors/admin/admin_server.hpp"
 #include "messages/util/json_input.hpp"
 #include "tools/cli/ask_node.hpp"
-#include "tools/cli/client.hpp"
+#include "clients/cpp/client.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/show_status.hpp"
 

@@ -2,7 +2,7 @@
 
 #include "messages/entries/forgetting.hpp"
 #include "tools/cli/readable_body.hpp"
-#include "tools/cli/reading_keys.hpp"
+#include "clients/cpp/encryption_keys.hpp"
 
 #include <iostream>
 

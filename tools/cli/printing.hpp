@@ -3,8 +3,8 @@
 
 #include "messages/envelope/box.hpp"
 #include "messages/envelope/delivery.hpp"
-#include "tools/cli/file_card.hpp"
-#include "tools/cli/home.hpp"
+#include "clients/cpp/attachment_metadata.hpp"
+#include "clients/cpp/home.hpp"
 #include "tools/cli/output.hpp"
 
 namespace signet::cli {

@@ -7,7 +7,7 @@
 #include "tools/cli/backup_output.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/heads.hpp"
-#include "tools/cli/home.hpp"
+#include "clients/cpp/home.hpp"
 #include "tools/cli/unlocking.hpp"
 
 #include <algorithm>

@@ -4,7 +4,7 @@
 #include "messages/util/spans.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
-#include "tools/cli/home.hpp"
+#include "clients/cpp/home.hpp"
 
 #include <iostream>
 #include <nlohmann/json.hpp>

@@ -3,7 +3,7 @@
 #include "storage/seals/seal_json.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/views/read.hpp"
-#include "tools/cli/client.hpp"
+#include "clients/cpp/client.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/heads.hpp"
 #include "tools/cli/unlocking.hpp"

@@ -1,11 +1,11 @@
 // signet send: from texts and files to accepted messages.
 
-#include "tools/cli/file_transfer.hpp"
-#include "tools/cli/lane_delivery.hpp"
+#include "clients/cpp/file_transfer.hpp"
+#include "clients/cpp/lane_delivery.hpp"
 #include "tools/cli/message_input.hpp"
 #include "tools/cli/messages.hpp"
-#include "tools/cli/readers.hpp"
-#include "tools/cli/reading_keys.hpp"
+#include "clients/cpp/recipient_keys.hpp"
+#include "clients/cpp/encryption_keys.hpp"
 
 #include <iostream>
 #include <nlohmann/json.hpp>

@@ -2,7 +2,7 @@
 
 #include "messages/util/descriptor.hpp"
 #include "storage/setup/encryption.hpp"
-#include "storage/setup/saved_text.hpp"
+#include "messages/envelope/saved_text.hpp"
 #include "storage/tables/tables.hpp"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-#include "tools/cli/home.hpp"
+#include "clients/cpp/home.hpp"
 
 #include "tests/support/scratch_directory.hpp"
 

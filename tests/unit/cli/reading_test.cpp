@@ -1,4 +1,4 @@
-#include "tools/cli/reading.hpp"
+#include "clients/cpp/read_history.hpp"
 
 #include "tests/support/scratch_directory.hpp"
 

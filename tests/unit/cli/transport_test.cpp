@@ -1,6 +1,6 @@
 // The client's byte stream against a bridge: all four schemes, trust, deadlines, and addresses that make no sense.
 
-#include "tools/cli/transport.hpp"
+#include "clients/cpp/transport.hpp"
 
 #include "tests/support/bridge_world.hpp"
 #include "tests/support/scratch_directory.hpp"

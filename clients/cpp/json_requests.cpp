@@ -1,6 +1,6 @@
 // The requests of a client that speak JSON.
 #include "messages/util/json_input.hpp"
-#include "tools/cli/client.hpp"
+#include "clients/cpp/client.hpp"
 
 #include <thread>
 

@@ -1,4 +1,4 @@
-#include "tools/cli/file_transfer.hpp"
+#include "clients/cpp/file_transfer.hpp"
 
 #include "messages/envelope/pace.hpp"
 #include "messages/util/sync_directory.hpp"

@@ -1,11 +1,11 @@
-#include "tools/cli/client.hpp"
+#include "clients/cpp/client.hpp"
 
 #include "messages/envelope/canonical.hpp"
 #include "messages/envelope/invitation.hpp"
 #include "messages/envelope/login.hpp"
 #include "messages/envelope/voucher.hpp"
 #include "messages/schema/identity.capnp.h"
-#include "tools/cli/publishing.hpp"
+#include "clients/cpp/publishing.hpp"
 
 #include <capnp/message.h>
 #include <capnp/serialize.h>

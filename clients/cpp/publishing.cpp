@@ -1,4 +1,4 @@
-#include "tools/cli/publishing.hpp"
+#include "clients/cpp/publishing.hpp"
 
 namespace signet::cli {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/cli/lane_delivery.hpp"
+#include "clients/cpp/lane_delivery.hpp"
 
 #include <iostream>
 #include <nlohmann/json.hpp>

@@ -1,7 +1,7 @@
 #pragma once
 // Publishing an identity of ours: done when the node shows what was asked for, not when it says "ok".
 
-#include "tools/cli/client.hpp"
+#include "clients/cpp/client.hpp"
 
 namespace signet::cli {
 

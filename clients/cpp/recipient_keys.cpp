@@ -1,4 +1,4 @@
-#include "tools/cli/readers.hpp"
+#include "clients/cpp/recipient_keys.hpp"
 
 #include <iostream>
 

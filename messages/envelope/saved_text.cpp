@@ -1,4 +1,4 @@
-#include "storage/setup/saved_text.hpp"
+#include "messages/envelope/saved_text.hpp"
 
 #include <algorithm>
 

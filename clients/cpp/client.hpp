@@ -2,9 +2,9 @@
 // A client of a node: MQTT 5 with enhanced authentication, one thread, deadlines. What commands are made of.
 
 #include "messages/mqtt/codec.hpp"
-#include "tools/cli/home.hpp"
+#include "clients/cpp/home.hpp"
 #include "tools/cli/output.hpp"
-#include "tools/cli/transport.hpp"
+#include "clients/cpp/transport.hpp"
 
 #include <deque>
 #include <functional>

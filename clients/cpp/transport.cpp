@@ -1,4 +1,4 @@
-#include "tools/cli/transport.hpp"
+#include "clients/cpp/transport.hpp"
 
 #include <boost/asio/connect.hpp>
 #include <boost/asio/io_context.hpp>

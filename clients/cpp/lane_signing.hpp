@@ -3,7 +3,7 @@
 
 #include "messages/envelope/batch.hpp"
 #include "tools/cli/messages.hpp"
-#include "tools/cli/reading_keys.hpp"
+#include "clients/cpp/encryption_keys.hpp"
 
 namespace signet::cli {
 

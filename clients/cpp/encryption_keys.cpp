@@ -1,6 +1,6 @@
-#include "tools/cli/reading_keys.hpp"
+#include "clients/cpp/encryption_keys.hpp"
 
-#include "tools/cli/readers.hpp"
+#include "clients/cpp/recipient_keys.hpp"
 
 #include <iostream>
 

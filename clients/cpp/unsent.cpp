@@ -1,4 +1,4 @@
-#include "tools/cli/unsent.hpp"
+#include "clients/cpp/unsent.hpp"
 #include "messages/util/json_input.hpp"
 
 #include <fstream>

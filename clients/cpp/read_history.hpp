@@ -3,7 +3,7 @@
 // before it in its lane, and counts once, whatever positions a node gives it.
 
 #include "messages/envelope/delivery.hpp"
-#include "tools/cli/home.hpp"
+#include "clients/cpp/home.hpp"
 
 #include <deque>
 #include <map>

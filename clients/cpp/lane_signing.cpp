@@ -1,7 +1,7 @@
-#include "tools/cli/lane_signing.hpp"
+#include "clients/cpp/lane_signing.hpp"
 
 #include "messages/util/spans.hpp"
-#include "tools/cli/unsent.hpp"
+#include "clients/cpp/unsent.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -7,8 +7,8 @@
 //   DIRECTORY/.HASH.part                a download
 
 #include "messages/util/file_io.hpp"
-#include "tools/cli/client.hpp"
-#include "tools/cli/file_card.hpp"
+#include "clients/cpp/client.hpp"
+#include "clients/cpp/attachment_metadata.hpp"
 
 namespace signet::cli {
 

@@ -6,7 +6,7 @@
 //   HOME/identities/NAME/reads-with             see reads_with; without it, an earlier release has made the identity
 
 #include "messages/envelope/box.hpp"
-#include "tools/cli/client.hpp"
+#include "clients/cpp/client.hpp"
 
 namespace signet::cli {
 

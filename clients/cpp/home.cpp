@@ -1,9 +1,9 @@
 // One file, because it alone knows the files of a home, and how they are locked and replaced.
 
-#include "tools/cli/home.hpp"
+#include "clients/cpp/home.hpp"
 
 #include "messages/util/json_input.hpp"
-#include "storage/setup/saved_text.hpp"
+#include "messages/envelope/saved_text.hpp"
 
 #include <algorithm>
 #include <cstdlib>

@@ -1,4 +1,4 @@
-#include "tools/cli/file_card.hpp"
+#include "clients/cpp/attachment_metadata.hpp"
 
 #include "messages/util/json_fields.hpp"
 #include "messages/util/json_input.hpp"

@@ -5,7 +5,7 @@
 //                                             seen of each device
 
 #include "messages/envelope/reader.hpp"
-#include "tools/cli/client.hpp"
+#include "clients/cpp/client.hpp"
 
 namespace signet::cli {
 

@@ -4,7 +4,7 @@
 // A home sends its newest messages again if a restore has lost them. The cluster recognises an erased one by its link,
 // so it must never get another number, which would change that link.
 
-#include "tools/cli/home.hpp"
+#include "clients/cpp/home.hpp"
 
 namespace signet::cli {
 

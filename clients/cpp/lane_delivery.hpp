@@ -4,7 +4,7 @@
 // with it.
 
 #include "messages/envelope/receipt.hpp"
-#include "tools/cli/lane_signing.hpp"
+#include "clients/cpp/lane_signing.hpp"
 
 namespace signet::cli {
 
