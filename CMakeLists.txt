@@ -53,10 +53,11 @@ find_package(Seccomp REQUIRED)
 find_package(CURL 7.85 REQUIRED)
 find_package(Unistring REQUIRED)
 
-# The rooms, in the order in which they may include each other: messages <- storage <- actors <- tools/cli; bots know
-# messages alone.
+# The rooms, in the order in which they may include each other: messages <- storage <- actors <- tools/cli; bots and the
+# client library know messages alone.
 add_subdirectory(messages)
 add_subdirectory(bots)
+add_subdirectory(clients/cpp)
 add_subdirectory(storage)
 add_subdirectory(actors)
 add_subdirectory(tools/cli)

@@ -5,7 +5,7 @@
 
 #include <sodium.h>
 
-namespace signet::cli {
+namespace signet::client_core {
 namespace {
 
 std::array<std::uint8_t, 12> nonce_of_chunk(std::uint32_t chunk) {
@@ -16,7 +16,7 @@ std::array<std::uint8_t, 12> nonce_of_chunk(std::uint32_t chunk) {
 
 } // namespace
 
-bytes file_card::lock(std::uint32_t chunk, bytes plain) const {
+bytes attachment_metadata::lock(std::uint32_t chunk, bytes plain) const {
   if (key.is_zero())
     return plain;
   bytes out(plain.size() + chunk_bytes - private_chunk_bytes);
@@ -25,7 +25,7 @@ bytes file_card::lock(std::uint32_t chunk, bytes plain) const {
   return out;
 }
 
-result<bytes> file_card::unlock(std::uint32_t chunk, bytes_view locked) const {
+result<bytes> attachment_metadata::unlock(std::uint32_t chunk, bytes_view locked) const {
   auto out = to_bytes(locked);
   unsigned long long size = out.size();
   if (!key.is_zero() &&
@@ -36,19 +36,21 @@ result<bytes> file_card::unlock(std::uint32_t chunk, bytes_view locked) const {
   return out;
 }
 
-std::string to_json_text(const file_card& card) {
-  json_fields::json out{
-      {"name", card.name}, {"size", card.size_bytes}, {"owner", card.owner.hex()}, {"root", card.root.hex()}};
-  if (!card.key.is_zero())
-    out["key"] = card.key.hex();
-  if (!card.text.empty())
-    out["text"] = card.text;
+std::string to_json_text(const attachment_metadata& metadata) {
+  json_fields::json out{{"name", metadata.name},
+                        {"size", metadata.size_bytes},
+                        {"owner", metadata.owner.hex()},
+                        {"root", metadata.root.hex()}};
+  if (!metadata.key.is_zero())
+    out["key"] = metadata.key.hex();
+  if (!metadata.text.empty())
+    out["text"] = metadata.text;
   return out.dump(-1, ' ', false, json_fields::json::error_handler_t::replace);
 }
 
-std::optional<file_card> read_file_card(bytes_view body) try {
+std::optional<attachment_metadata> parse_attachment_metadata(bytes_view body) try {
   const auto fields = parse_json<json_fields::json>(as_text(body));
-  file_card out;
+  attachment_metadata out;
   json_fields::read(fields, "owner", out.owner);
   json_fields::read(fields, "root", out.root);
   if (fields.contains("key"))
@@ -104,4 +106,4 @@ std::string media_type_of(std::string_view name) {
   return std::string{found == known.end() ? "application/octet-stream" : found->second};
 }
 
-} // namespace signet::cli
+} // namespace signet::client_core

@@ -3,9 +3,9 @@
 
 #include "messages/envelope/file_tree.hpp"
 
-namespace signet::cli {
+namespace signet::client_core {
 
-struct file_card {
+struct attachment_metadata {
   permalink owner;
   digest root;
   std::uint64_t size_bytes = 0; ///< before encryption
@@ -18,8 +18,8 @@ struct file_card {
   result<bytes> unlock(std::uint32_t chunk, bytes_view locked) const;
 };
 
-std::string to_json_text(const file_card& card);
-std::optional<file_card> read_file_card(bytes_view body);
+std::string to_json_text(const attachment_metadata& metadata);
+std::optional<attachment_metadata> parse_attachment_metadata(bytes_view body);
 
 /// One name in a directory, whatever somebody has called it: no path, not hidden, no option, nothing that turns text
 /// around.
@@ -27,4 +27,4 @@ std::string safe_file_name(std::string_view said);
 /// By the end of its name.
 std::string media_type_of(std::string_view name);
 
-} // namespace signet::cli
+} // namespace signet::client_core

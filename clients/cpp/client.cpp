@@ -10,7 +10,7 @@
 #include <capnp/message.h>
 #include <capnp/serialize.h>
 
-namespace signet::cli {
+namespace signet::client_core {
 namespace {
 constexpr std::uint16_t keep_alive_s = 60;
 const std::string identity_topic = "signet/v1/identity";
@@ -47,6 +47,15 @@ std::vector<public_key> vouched_by(const pinned_node& node, const mqtt::properti
 
 } // namespace
 
+bool is_transient(ec code) {
+  constexpr std::array transient{ec::io, ec::unknown_outcome, ec::session_expired, ec::not_leader, ec::not_authorized, ec::overloaded};
+  return std::ranges::count(transient, code) > 0;
+}
+
+bool is_login_denied(const error& problem) {
+  return problem.code == ec::not_authorized && problem.context.starts_with(mqtt::name(mqtt::reason_code::not_authorized));
+}
+
 client::client(client_options options)
   : options_{std::move(options)}, decoder_{mqtt::role::server, limits_of(options_), mqtt::protocol_version::v5} {}
 
@@ -62,10 +71,12 @@ status client::keep_alive() {
   if (std::chrono::steady_clock::now() - last_sent_ < std::chrono::seconds(keep_alive_s / 2))
     return {};
   has_pinged_ = true;
+  if (pinged_at_ <= last_received_)
+    pinged_at_ = std::chrono::steady_clock::now();
   return send(mqtt::pingreq{});
 }
 
-result<std::optional<mqtt::packet>> client::receive(deadline until) {
+result<std::optional<mqtt::packet>> client::receive(deadline until, bool waits) {
   for (;;) {
     auto out = decoder_.next();
     if (auto* packet = std::get_if<mqtt::packet>(&out)) {
@@ -86,13 +97,17 @@ result<std::optional<mqtt::packet>> client::receive(deadline until) {
     const auto now = std::chrono::steady_clock::now();
     if (decoder_.buffered() > 0)  // what counts is that a packet grows
       until = std::max(until, moving_until_);
-    if (now >= until)
+    if (waits && now >= until)
       return std::optional<mqtt::packet>{};
     if (auto alive = keep_alive(); !alive)
       return tl::make_unexpected(alive.error());
-    auto got = transport_->read(std::min(until, now + std::chrono::seconds(keep_alive_s / 4)));
+    auto got = transport_->read(waits ? std::min(until, now + std::chrono::seconds(keep_alive_s / 4)) : now);
     if (!got)
       return tl::make_unexpected(got.error());
+    if (!got->empty())
+      last_received_ = std::chrono::steady_clock::now();
+    else if (!waits)
+      return std::optional<mqtt::packet>{};
     if (decoder_.buffered() > 0 && !got->empty())
       moving_until_ = in(options_.patience);
     decoder_.append(*got);
@@ -118,8 +133,8 @@ status client::keep(mqtt::packet what) {
   auto* message = std::get_if<mqtt::publish>(&what);
   if (!message)
     return {};
-  if (desks_.contains(message->topic)) {
-    keep_desk_answer(message->payload);
+  if (json_topics_.contains(message->topic)) {
+    keep_json_answer(message->payload);
     return {};
   }
   unread_bytes_ += message->payload.size();
@@ -234,9 +249,9 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     return said ? refused(*said) : fail(ec::malformed, "an AUTH where a CONNACK belongs");
   me.packet_bytes_max_ = said->props.find_number(mqtt::property_id::maximum_packet_size).value_or(batch_bytes_max);
   me.session_present_ = said->session_present;
-  for (const std::string desk : {"readers", "file"})
-    if (said->props.find_user("offers").value_or("").find(desk) != std::string_view::npos)
-      me.desks_.insert("signet/v1/" + desk);
+  for (const std::string topic : {"readers", "file"})
+    if (said->props.find_user("offers").value_or("").find(topic) != std::string_view::npos)
+      me.json_topics_.insert("signet/v1/" + topic);
   if (auto pinned = known ? status{} : where.pin(options.url, me.node_); !pinned)
     return tl::make_unexpected(pinned.error());
   for (const auto& other : vouched_by(me.node_, said->props))
@@ -273,17 +288,6 @@ result<std::unique_ptr<client>> client::connect(const home& where, const own_ide
   return out;
 }
 
-result<std::unique_ptr<client>> client::connect_as(const std::string& as, const tls_trust& trust, const common_flags& common) {
-  const auto where = home::find(common.home);
-  const auto who = where.load(as);
-  if (!who)
-    return tl::make_unexpected(who.error());
-  client_options how;
-  how.url = common.node;
-  how.trust = trust;
-  return connect(where, *who, how);
-}
-
 result<pinned_node> client::probe(const home& where, const own_identity& who, const client_options& options) {
   auto key = where.load_key(who, key_purpose::sign);
   if (!key)
@@ -294,9 +298,15 @@ result<pinned_node> client::probe(const home& where, const own_identity& who, co
   return (*out)->node_;
 }
 
+mqtt::packet_id client::next_packet_id() {
+  if (++last_id_ == 0)
+    ++last_id_;
+  return last_id_;
+}
+
 status client::subscribe(const std::vector<std::string>& topics) {
   mqtt::subscribe request;
-  request.id = ++last_id_;
+  request.id = next_packet_id();
   for (const auto& topic : topics) {
     request.filters.push_back({topic, mqtt::qos::at_least_once});
     topics_.insert(topic);
@@ -320,9 +330,7 @@ result<client::acknowledged> client::publish(const std::string& topic, bytes pay
   request.quality = mqtt::qos::at_least_once;
   request.topic = topic;
   request.payload = std::move(payload);
-  if (++last_id_ == 0)
-    ++last_id_;
-  request.id = last_id_;
+  request.id = next_packet_id();
   if (auto sent = send(request); !sent)
     return tl::make_unexpected(sent.error());
   auto answer = await([&](const mqtt::packet& got) {
@@ -335,14 +343,39 @@ result<client::acknowledged> client::publish(const std::string& topic, bytes pay
   return acknowledged{said.code, std::string(said.props.find_text(mqtt::property_id::reason_string).value_or(""))};
 }
 
-result<std::optional<mqtt::publish>> client::next(deadline until) {
+std::optional<mqtt::publish> client::take_queued(std::string_view topic) {
+  const auto found = topic.empty() ? arrived_.begin() : std::ranges::find(arrived_, topic, &mqtt::publish::topic);
+  if (found == arrived_.end())
+    return std::nullopt;
+  auto out = std::move(*found);
+  arrived_.erase(found);
+  unread_bytes_ -= out.payload.size();
+  return out;
+}
+
+bool client::has_queued(std::string_view topic) const {
+  return std::ranges::find(arrived_, topic, &mqtt::publish::topic) != arrived_.end();
+}
+
+status client::poll() {
   for (;;) {
-    if (!arrived_.empty()) {
-      auto out = std::move(arrived_.front());
-      arrived_.pop_front();
-      unread_bytes_ -= out.payload.size();
-      return std::optional(std::move(out));
-    }
+    auto got = receive({}, false);
+    if (!got)
+      return tl::make_unexpected(got.error());
+    if (!*got)
+      break;
+    if (auto kept = keep(std::move(**got)); !kept)
+      return kept;
+  }
+  if (pinged_at_ > last_received_ && std::chrono::steady_clock::now() > pinged_at_ + options_.patience)
+    return fail(ec::io, "the node at " + options_.url + " does not answer");
+  return {};
+}
+
+result<std::optional<mqtt::publish>> client::next(deadline until, std::string_view topic) {
+  for (;;) {
+    if (auto queued = take_queued(topic))
+      return queued;
     auto got = receive(until);
     if (!got)
       return tl::make_unexpected(got.error());
@@ -423,4 +456,4 @@ result<client::identity_answer> client::lookup(const permalink& who) {
   return ask(flat(message), last_correlation_);
 }
 
-} // namespace signet::cli
+} // namespace signet::client_core

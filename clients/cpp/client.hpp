@@ -1,10 +1,9 @@
 #pragma once
 // A client of a node: MQTT 5 with enhanced authentication, one thread, deadlines. What commands are made of.
 
-#include "messages/mqtt/codec.hpp"
 #include "clients/cpp/home.hpp"
-#include "tools/cli/output.hpp"
 #include "clients/cpp/transport.hpp"
+#include "messages/mqtt/codec.hpp"
 
 #include <deque>
 #include <functional>
@@ -12,7 +11,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace signet::cli {
+namespace signet::client_core {
 
 struct client_options {
   std::string url = "mqtt://127.0.0.1:1883";
@@ -23,14 +22,20 @@ struct client_options {
   std::string invitation{};                    ///< the word, for an identity that is handed in
 };
 
+/// Receives what the user should know although the operation continues. The text may contain words from a node.
+using warning_handler = std::function<void(const std::string&)>;
+
+/// Whether the same request may succeed on a new connection.
+bool is_transient(ec code);
+/// Whether the node refused the credentials, as opposed to being unable to decide now. Both are not_authorized.
+bool is_login_denied(const error& problem);
+
 class client {
 public:
   /// Connects, checks the node against the pin in `where` (and pins it at first use), logs in with the device key of
   /// `who`. Hands the identity in if this cluster has not seen it.
   /// not_authorized: refused (the node says no more than that), not_invited, banned; configuration: it is another node than the pinned one.
   static result<std::unique_ptr<client>> connect(const home& where, const own_identity& who, const client_options& options);
-  /// As this identity of the home, at the node that the flags name.
-  static result<std::unique_ptr<client>> connect_as(const std::string& as, const tls_trust& trust, const common_flags& common);
   /// Asks who the node is, without logging in, and pins it.
   static result<pinned_node> probe(const home& where, const own_identity& who, const client_options& options);
 
@@ -44,7 +49,15 @@ public:
   /// QoS 1. What arrives meanwhile waits for next().
   result<acknowledged> publish(const std::string& topic, bytes payload);
   /// The next publish from the node; nothing until the deadline. Acknowledge it with ack().
-  result<std::optional<mqtt::publish>> next(deadline until);
+  /// With a topic, publishes on other topics stay queued.
+  result<std::optional<mqtt::publish>> next(deadline until, std::string_view topic = {});
+  /// The same among the publishes that are queued already.
+  std::optional<mqtt::publish> take_queued(std::string_view topic);
+  bool has_queued(std::string_view topic) const;
+  /// Queues everything that has arrived, without waiting, and keeps the connection alive. io: the node answers no ping.
+  status poll();
+  /// After poll(), this socket becomes readable when there is more.
+  int socket() const { return transport_->native_handle(); }
   status ack(const mqtt::publish& what);
   /// For who does something else for long.
   status keep_alive();
@@ -62,18 +75,19 @@ public:
   result<identity_answer> lookup(const permalink& who);
 
   /// The topics that speak JSON (docs/protocol.md, 16.2), by their last word. A refusal is an error; wrong_format: the cluster is too old.
-  struct desk_answer {
+  struct json_answer {
     nlohmann::json fields;
     bytes data;
   };
-  result<desk_answer> ask_desk(const std::string& desk, const nlohmann::json& request);
+  result<json_answer> ask_json(const std::string& topic, const nlohmann::json& request);
   /// The same in two halves, for several at a time.
-  result<std::uint64_t> post(const std::string& desk, nlohmann::json request, bytes_view data = {});
-  result<desk_answer> answer_to(std::uint64_t id);
+  result<std::uint64_t> post(const std::string& topic, nlohmann::json request, bytes_view data = {});
+  result<json_answer> answer_to(std::uint64_t id);
 
   const pinned_node& node() const { return node_; }
   const public_key& device() const { return device_; }
   std::size_t packet_bytes_max() const { return packet_bytes_max_; }  ///< that the node takes
+  std::chrono::milliseconds timeout() const { return options_.patience; }
   const std::string& client_id() const { return options_.client_id; }
   bool session_present() const { return session_present_; }
 
@@ -82,12 +96,14 @@ private:
   static result<std::unique_ptr<client>> open(const home& where, const own_identity& who, const client_options& options,
                                               const signing_key& key, bool hand_in, bool probe_only);
   status send(const mqtt::packet& what);
-  result<std::optional<mqtt::packet>> receive(deadline until);
+  /// Without `waits` the deadline is ignored, and only what has arrived is read.
+  result<std::optional<mqtt::packet>> receive(deadline until, bool waits = true);
+  mqtt::packet_id next_packet_id();
   /// Receives until `wanted` says yes; publishes that come meanwhile are kept.
   result<mqtt::packet> await(const std::function<bool(const mqtt::packet&)>& wanted, const char* what);
   /// Puts a publish where next() or ask() finds it.
   status keep(mqtt::packet what);
-  void keep_desk_answer(bytes_view payload);
+  void keep_json_answer(bytes_view payload);
   result<identity_answer> ask(bytes request, std::uint64_t correlation);
 
   client_options options_;
@@ -95,8 +111,8 @@ private:
   mqtt::decoder decoder_;
   std::deque<mqtt::publish> arrived_;
   std::deque<mqtt::publish> answers_;  // on signet/v1/identity
-  std::map<std::uint64_t, std::optional<desk_answer>> posted_;
-  std::set<std::string> desks_;        // topics that the node offers
+  std::map<std::uint64_t, std::optional<json_answer>> posted_;
+  std::set<std::string> json_topics_;        // topics that the node offers
   std::size_t unread_bytes_ = 0;       // of arrived_ and answers_
   std::set<std::string> topics_;       // subscribed to
   pinned_node node_;
@@ -106,7 +122,7 @@ private:
   std::uint64_t last_correlation_ = 0;
   bool session_present_ = false, has_pinged_ = false;
   deadline moving_until_{};            // a long packet has made progress: no answer is late before
-  std::chrono::steady_clock::time_point last_sent_{};
+  std::chrono::steady_clock::time_point last_sent_{}, last_received_{}, pinged_at_{};
 };
 
-} // namespace signet::cli
+} // namespace signet::client_core

@@ -2,9 +2,7 @@
 
 #include "clients/cpp/recipient_keys.hpp"
 
-#include <iostream>
-
-namespace signet::cli {
+namespace signet::client_core {
 namespace {
 
 constexpr std::uint64_t reading_key_life_ms = 30 * 86'400'000ULL, reading_key_grace_ms = 7 * 86'400'000ULL;
@@ -43,7 +41,21 @@ result<reading_key> current_reading_key(const own_identity& who, const cluster_i
       .map([&] { return reading_secret{std::move(secret)}.key; });
 }
 
-status announce(const home& where, const own_identity& who, client& node) {
+} // namespace
+
+reads_with how_it_reads(const own_identity& who) {
+  const auto said = read_file(who.directory / "reads-with", 64).value_or(bytes{});
+  const auto* found = std::ranges::find(ways_to_read, as_text(said));
+  return found == ways_to_read.end() ? reads_with::stock_client : static_cast<reads_with>(found - ways_to_read.begin());
+}
+
+status note_how_it_reads(const own_identity& who, reads_with how) {
+  return how == how_it_reads(who)
+             ? status{}
+             : write_file(who.directory / "reads-with", as_bytes(ways_to_read.at(static_cast<std::size_t>(how))), true);
+}
+
+status announce_reading_key(const home& where, const own_identity& who, client& node) {
   const auto& cluster = node.node().cluster;
   const bool reads = how_it_reads(who) <= reads_with::signet;
   if (!reads && reading_key_files(who, cluster).empty())
@@ -63,7 +75,7 @@ status announce(const home& where, const own_identity& who, client& node) {
         *device, cluster,
         {who.who(), device->public_half(), record.step + 1, now, reads ? reader_record::reads_boxes : 0, *key});
   if (std::ranges::count(found->shown, record) == 0)
-    return node.ask_desk("readers", {{"publish", to_base64url(encode(record))}}).map([](const client::desk_answer&) {});
+    return node.ask_json("readers", {{"publish", to_base64url(encode(record))}}).map([](const client::json_answer&) {});
   const auto files = reading_key_files(who, cluster);
   for (const auto& [made, file] : files)
     if (made != files.rbegin()->first && !std::filesystem::exists(end_note_of(file)))
@@ -71,29 +83,14 @@ status announce(const home& where, const own_identity& who, client& node) {
   return {};
 }
 
-} // namespace
-
-reads_with how_it_reads(const own_identity& who) {
-  const auto said = read_file(who.directory / "reads-with", 64).value_or(bytes{});
-  const auto* found = std::ranges::find(ways_to_read, as_text(said));
-  return found == ways_to_read.end() ? reads_with::stock_client : static_cast<reads_with>(found - ways_to_read.begin());
-}
-
-status note_how_it_reads(const own_identity& who, reads_with how) {
-  return how == how_it_reads(who)
-             ? status{}
-             : write_file(who.directory / "reads-with", as_bytes(ways_to_read.at(static_cast<std::size_t>(how))), true);
-}
-
-bool announce_reading_key(const home& where, const own_identity& who, client& node) {
-  const auto done = announce(where, who, node);
+bool try_announce_reading_key(const home& where, const own_identity& who, client& node, const warning_handler& warn) {
+  const auto done = announce_reading_key(where, who, node);
   if (!done)
-    std::cerr << "signet: the reading key of " << who.name
-              << " is not announced; the next command tries again: " << harmless(render(done.error())) << "\n";
+    warn("the reading key of " + who.name + " is not announced; the next command tries again: " + render(done.error()));
   return done.has_value();
 }
 
-void forget_reading_keys(const home& where, const own_identity& who, client& node, inbox_position read_up_to) {
+void delete_old_reading_keys(const home& where, const own_identity& who, client& node, inbox_position read_up_to) {
   for (const auto& [made, file] : reading_key_files(who, node.node().cluster)) {
     const auto ended = read_file(end_note_of(file), 8).value_or(bytes{});
     if (ended.size() != 8 || value(system_clock().wall()) < read_u64(ended.data()) + reading_key_grace_ms)
@@ -118,4 +115,4 @@ result<std::vector<reading_secret>> load_reading_keys(const own_identity& who, c
   return out;
 }
 
-} // namespace signet::cli
+} // namespace signet::client_core

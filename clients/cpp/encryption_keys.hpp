@@ -5,22 +5,23 @@
 //   HOME/identities/NAME/reading/CLUSTER-TIME.ended   when the cluster was first seen to show a newer one
 //   HOME/identities/NAME/reads-with             see reads_with; without it, an earlier release has made the identity
 
-#include "messages/envelope/box.hpp"
 #include "clients/cpp/client.hpp"
+#include "messages/envelope/box.hpp"
 
-namespace signet::cli {
+namespace signet::client_core {
 
 /// How its inbox is read, as far as this home knows. With `unknown` and `signet` it announces a key.
 enum class reads_with : std::uint8_t { unknown, signet, stock_client, no_key };
 reads_with how_it_reads(const own_identity& who);
 status note_how_it_reads(const own_identity& who, reads_with how);
 
-/// Makes the cluster show this device's newest key, a new one after 30 days; or that it has none. If that fails, it
-/// says so on standard error.
-bool announce_reading_key(const home& where, const own_identity& who, client& node);
-/// Forgets keys that were replaced a week ago, if the inbox ends at `read_up_to`.
-void forget_reading_keys(const home& where, const own_identity& who, client& node, inbox_position read_up_to);
+/// Makes the cluster show this device's newest key, a new one after 30 days; or that it has none.
+status announce_reading_key(const home& where, const own_identity& who, client& node);
+/// The same for callers that continue without it: a failure is a warning.
+bool try_announce_reading_key(const home& where, const own_identity& who, client& node, const warning_handler& warn);
+/// Deletes keys that were replaced a week ago, if the inbox ends at `read_up_to`.
+void delete_old_reading_keys(const home& where, const own_identity& who, client& node, inbox_position read_up_to);
 /// Oldest first.
 result<std::vector<reading_secret>> load_reading_keys(const own_identity& who, const cluster_id& cluster);
 
-} // namespace signet::cli
+} // namespace signet::client_core

@@ -5,12 +5,11 @@
 
 #include <fcntl.h>
 #include <fstream>
-#include <iostream>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <thread>
 
-namespace signet::cli {
+namespace signet::client_core {
 namespace {
 
 namespace fs = std::filesystem;
@@ -19,46 +18,46 @@ constexpr std::chrono::hours upload_keys_kept{24};
 /// What is read again of a download: a power cut may have left holes in what was not synced.
 constexpr std::uint32_t unsynced_chunks_max = 2 * page_chunks;
 
-std::uint32_t block_number(const client::desk_answer& answer, const char* name) {
+std::uint32_t block_number(const client::json_answer& answer, const char* name) {
   const auto found = answer.fields.find(name);
   return found != answer.fields.end() && found->is_number_unsigned() ? found->get<std::uint32_t>() : 0;
 }
 
-result<file_tree> tree_of(const descriptor& file, const file_card& card) {
-  return file_tree::make(card.owner, card.stored().size_bytes, [&file, card](std::uint32_t chunk) {
-    const auto at = std::uint64_t{chunk} * card.plain_chunk_bytes();
-    return read_exactly(file, at, std::min<std::uint64_t>(card.plain_chunk_bytes(), card.size_bytes - at))
-        .map([&](bytes plain) { return card.lock(chunk, std::move(plain)); });
+result<file_tree> tree_of(const descriptor& file, const attachment_metadata& metadata) {
+  return file_tree::make(metadata.owner, metadata.stored().size_bytes, [&file, metadata](std::uint32_t chunk) {
+    const auto at = std::uint64_t{chunk} * metadata.plain_chunk_bytes();
+    return read_exactly(file, at, std::min<std::uint64_t>(metadata.plain_chunk_bytes(), metadata.size_bytes - at))
+        .map([&](bytes plain) { return metadata.lock(chunk, std::move(plain)); });
   });
 }
 
 /// With the key of the last time if not a byte has changed, else with a new one.
-result<file_tree> private_tree_of(const descriptor& file, file_card& card, const fs::path& kept_in) {
+result<file_tree> private_tree_of(const descriptor& file, attachment_metadata& metadata, const fs::path& kept_in) {
   std::error_code ignored;
   fs::create_directory(kept_in.parent_path(), ignored);
   for (const auto& each : fs::directory_iterator{kept_in.parent_path(), ignored})
     if (each.last_write_time(ignored) + upload_keys_kept < fs::file_time_type::clock::now())
       fs::remove(each, ignored);
-  if (const auto before = read_file_card(read_file(kept_in, body_bytes_max).value_or(bytes{}));
-      before && before->size_bytes == card.size_bytes) {
-    card.key = before->key;
-    if (auto same = tree_of(file, card); !same || same->name().root == before->root)
+  if (const auto before = parse_attachment_metadata(read_file(kept_in, body_bytes_max).value_or(bytes{}));
+      before && before->size_bytes == metadata.size_bytes) {
+    metadata.key = before->key;
+    if (auto same = tree_of(file, metadata); !same || same->name().root == before->root)
       return same;
   }
-  card.key = random_id<digest>(system_random());
-  return tree_of(file, card).and_then([&](file_tree tree) {
-    card.root = tree.name().root;
-    return write_file(kept_in, as_bytes(to_json_text(card)), true).map([&] { return std::move(tree); });
+  metadata.key = random_id<digest>(system_random());
+  return tree_of(file, metadata).and_then([&](file_tree tree) {
+    metadata.root = tree.name().root;
+    return write_file(kept_in, as_bytes(to_json_text(metadata)), true).map([&] { return std::move(tree); });
   });
 }
 
 /// All of a download that was written since the machine started; else what was surely synced.
-off_t trusted_bytes(const descriptor& part, const file_card& card) {
+off_t trusted_bytes(const descriptor& part, const attachment_metadata& metadata) {
   struct stat about {};
   timespec up{};
   if (::fstat(part.get(), &about) != 0 || ::clock_gettime(CLOCK_BOOTTIME, &up) != 0)
     return 0;
-  const off_t unsynced = off_t{unsynced_chunks_max} * card.plain_chunk_bytes();
+  const off_t unsynced = off_t{unsynced_chunks_max} * metadata.plain_chunk_bytes();
   return about.st_mtime > std::time(nullptr) - up.tv_sec ? about.st_size : std::max<off_t>(0, about.st_size - unsynced);
 }
 
@@ -86,34 +85,19 @@ result<fs::path> give_name(const fs::path& part, const fs::path& name) {
 
 } // namespace
 
-file_transfer::file_transfer(const home& where, const own_identity& who, client_options options,
-                             std::function<void()> meanwhile)
-    : where_{where}, who_{who}, options_{std::move(options)}, meanwhile_{std::move(meanwhile)} {
-  options_.client_id.clear();
-}
+file_transfer::file_transfer(const own_identity& who, connector connect, std::chrono::milliseconds timeout,
+                             progress_handler on_progress)
+    : who_{who}, connect_{std::move(connect)}, timeout_{timeout}, on_progress_{std::move(on_progress)} {}
 
-void file_transfer::moved(const file_name& of, std::uint32_t block) {
-  gives_up_at_ = in(3 * options_.patience);
-  if (meanwhile_)
-    meanwhile_();
-  if (!is_terminal(2) || (in({}) < shows_at_ && block < of.blocks()))
-    return;
-  shows_at_ = in(std::chrono::milliseconds(200));
-  std::cerr << "\r" << 100 * block / of.blocks() << " % of " << of.size_bytes / 1'000 << " kB"
-            << (block < of.blocks() ? "" : "\n") << std::flush;
-}
-
-status file_transfer::persist(const std::function<status()>& work) {
-  constexpr std::array passing{ec::io,         ec::unknown_outcome, ec::session_expired,
-                               ec::not_leader, ec::not_authorized,  ec::overloaded};
-  for (gives_up_at_ = in(3 * options_.patience);; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
-    auto done = node_ ? work() : client::connect(where_, who_, options_).and_then([&](std::unique_ptr<client> node) {
+status file_transfer::with_retries(const std::function<status()>& work) {
+  for (gives_up_at_ = in(3 * timeout_);; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
+    auto done = node_ ? work() : connect_().and_then([&](std::unique_ptr<client> node) {
       node_ = std::move(node);
       return work();
     });
     if (!done)
       node_.reset();
-    if (done || std::ranges::count(passing, done.error().code) == 0)
+    if (done || !is_transient(done.error().code))
       return done;
     if (in({}) > gives_up_at_)
       return fail(done.error().code,
@@ -124,7 +108,7 @@ status file_transfer::persist(const std::function<status()>& work) {
 status
 file_transfer::stream(const file_name& of, std::uint32_t first,
                       const std::function<result<std::uint64_t>(std::uint32_t, std::uint32_t)>& ask,
-                      const std::function<result<std::uint32_t>(std::uint32_t, const client::desk_answer&)>& take) {
+                      const std::function<result<std::uint32_t>(std::uint32_t, const client::json_answer&)>& take) {
   struct request {
     std::uint64_t id;
     std::uint32_t first, count;
@@ -147,7 +131,7 @@ file_transfer::stream(const file_name& of, std::uint32_t first,
     asked.pop_front();
     under_way -= oldest.count;
     const auto reached = node_->answer_to(oldest.id).and_then(
-        [&](const client::desk_answer& answer) { return oldest.first == first ? take(first, answer) : first; });
+        [&](const client::json_answer& answer) { return oldest.first == first ? take(first, answer) : first; });
     if (!reached)
       return tl::make_unexpected(reached.error());
     if (oldest.first != first)
@@ -159,7 +143,8 @@ file_transfer::stream(const file_name& of, std::uint32_t first,
     piece_max = *reached < first + oldest.count ? *reached - first : piece_max;
     first = std::min(*reached, of.blocks());
     next = first == oldest.first + oldest.count ? std::max(next, first) : first;
-    moved(of, first);
+    gives_up_at_ = in(3 * timeout_);
+    on_progress_(of, first);
   }
   return {};
 }
@@ -173,7 +158,7 @@ status file_transfer::put(const file_tree& tree) {
   };
   // Other nodes may copy it more slowly than it came.
   for (const std::chrono::microseconds copying{name.size_bytes}; in({}) < gives_up_at_ + copying;) {
-    auto standing = node_->ask_desk("file", {{"begin", name.root.hex()}, {"size", name.size_bytes}});
+    auto standing = node_->ask_json("file", {{"begin", name.root.hex()}, {"size", name.size_bytes}});
     if (!standing)
       return tl::make_unexpected(standing.error());
     const auto held = std::min(block_number(*standing, "have"), name.blocks());
@@ -181,14 +166,14 @@ status file_transfer::put(const file_tree& tree) {
       return {};
     if (auto sent =
             stream(name, held, ask,
-                   [](std::uint32_t, const client::desk_answer& answer) { return block_number(answer, "have"); });
+                   [](std::uint32_t, const client::json_answer& answer) { return block_number(answer, "have"); });
         !sent)
       return sent;
   }
   return fail(ec::not_leader, "no majority of the nodes has the file yet");
 }
 
-result<file_card> file_transfer::upload(const fs::path& file, bool is_private) {
+result<attachment_metadata> file_transfer::upload(const fs::path& file, bool is_private) {
   const descriptor in{::open(file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK)};
   struct stat about {};
   if (!in || ::fstat(in.get(), &about) != 0)
@@ -196,33 +181,34 @@ result<file_card> file_transfer::upload(const fs::path& file, bool is_private) {
   if (!S_ISREG(about.st_mode))
     return fail(ec::configuration,
                 file.string() + " is no file that can be read twice; pack a directory, or save a stream, first");
-  file_card card{who_.who(), {}, static_cast<std::uint64_t>(about.st_size), {}, file.filename().string(), {}};
-  const auto fits = [&](const client::desk_answer& answer) {
+  attachment_metadata metadata{who_.who(), {}, static_cast<std::uint64_t>(about.st_size), {}, file.filename().string(),
+                               {}};
+  const auto fits = [&](const client::json_answer& answer) {
     const auto limit = std::min<std::uint64_t>(block_number(answer, "limit"), file_bytes_max);
-    return card.size_bytes <= limit
+    return metadata.size_bytes <= limit
                ? status{}
                : fail(ec::too_large, "a file has at most " + std::to_string(limit) +
                                          " bytes here; the operator can raise storage.file_bytes_max");
   };
   const auto kept_in = who_.directory / "uploads" / hash(label::file, as_bytes(fs::absolute(file).native())).hex();
-  return persist([&] {
-           return node_->ask_desk("file", {{"limit", true}}).and_then(fits);
+  return with_retries([&] {
+           return node_->ask_json("file", {{"limit", true}}).and_then(fits);
          })
-      .and_then([&] { return is_private ? private_tree_of(in, card, kept_in) : tree_of(in, card); })
+      .and_then([&] { return is_private ? private_tree_of(in, metadata, kept_in) : tree_of(in, metadata); })
       .and_then([&](const file_tree& tree) {
-        card.root = tree.name().root;
-        return persist([&] { return put(tree); });
+        metadata.root = tree.name().root;
+        return with_retries([&] { return put(tree); });
       })
-      .map([&] { return card; });
+      .map([&] { return metadata; });
 }
 
-status file_transfer::get(const file_card& card, const descriptor& into) {
-  const auto name = card.stored();
+status file_transfer::get(const attachment_metadata& metadata, const descriptor& into) {
+  const auto name = metadata.stored();
   block_checker checker{name};
   const auto ask = [&, id = name.id().hex()](std::uint32_t first, std::uint32_t count) {
     return node_->post("file", {{"get", id}, {"first", first}, {"count", count}});
   };
-  const auto take = [&](std::uint32_t next, const client::desk_answer& answer) {
+  const auto take = [&](std::uint32_t next, const client::json_answer& answer) {
     status written;
     return checker
         .check(next, answer.data,
@@ -231,8 +217,8 @@ status file_transfer::get(const file_card& card, const descriptor& into) {
                  if (!written || !is_chunk(block))
                    return;
                  const std::uint64_t chunk = chunk_of(block);
-                 written = card.unlock(chunk_of(block), content).and_then([&](const bytes& plain) {
-                   return write_exactly(into, chunk * card.plain_chunk_bytes(), plain);
+                 written = metadata.unlock(chunk_of(block), content).and_then([&](const bytes& plain) {
+                   return write_exactly(into, chunk * metadata.plain_chunk_bytes(), plain);
                  });
                  if (chunk % unsynced_chunks_max == unsynced_chunks_max - 1 && ::fdatasync(into.get()) != 0)
                    written = io_failure("saving a file");
@@ -240,7 +226,7 @@ status file_transfer::get(const file_card& card, const descriptor& into) {
         .and_then([&] { return written; })
         .map([&] { return next; });
   };
-  const auto here = static_cast<std::uint64_t>(::lseek(into.get(), 0, SEEK_END)) / card.plain_chunk_bytes();
+  const auto here = static_cast<std::uint64_t>(::lseek(into.get(), 0, SEEK_END)) / metadata.plain_chunk_bytes();
   const auto first = block_of(static_cast<std::uint32_t>(std::min<std::uint64_t>(here, name.chunks() - 1)));
   while (const auto above = checker.lacks(first)) {
     const auto seen = ask(*above, 1)
@@ -253,19 +239,20 @@ status file_transfer::get(const file_card& card, const descriptor& into) {
   return stream(name, first, ask, take);
 }
 
-result<fs::path> file_transfer::download(const file_card& card, const fs::path& directory) {
-  const auto part = directory / ("." + hash(label::file, {card.stored().id().view(), card.key.view()}).hex() + ".part");
+result<fs::path> file_transfer::download(const attachment_metadata& metadata, const fs::path& directory) {
+  const auto part =
+      directory / ("." + hash(label::file, {metadata.stored().id().view(), metadata.key.view()}).hex() + ".part");
   const descriptor into{::open(part.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600)};
   if (!into || ::flock(into.get(), LOCK_EX | LOCK_NB) != 0)
     return io_failure(part.string());
-  if (const auto kept = trusted_bytes(into, card); ::ftruncate(into.get(), kept) != 0)
+  if (const auto kept = trusted_bytes(into, metadata); ::ftruncate(into.get(), kept) != 0)
     return io_failure(part.string());
-  const auto got = persist([&] { return get(card, into); }).and_then([&] {
+  const auto got = with_retries([&] { return get(metadata, into); }).and_then([&] {
     return ::fsync(into.get()) == 0 ? status{} : io_failure(part.string());
   });
   if (!got && (got.error().code == ec::not_found || ::lseek(into.get(), 0, SEEK_END) == 0))
     ::unlink(part.c_str());
-  return got.and_then([&] { return give_name(part, safe_file_name(card.name)); });
+  return got.and_then([&] { return give_name(part, safe_file_name(metadata.name)); });
 }
 
-} // namespace signet::cli
+} // namespace signet::client_core

@@ -9,12 +9,11 @@
 #include <cstdlib>
 #include <fcntl.h>
 #include <fstream>
-#include <iostream>
 #include <nlohmann/json.hpp>
 #include <sys/file.h>
 #include <unistd.h>
 
-namespace signet::cli {
+namespace signet::client_core {
 namespace fs = std::filesystem;
 namespace {
 
@@ -78,7 +77,7 @@ result<std::vector<bytes>> read_versions(const fs::path& directory) {
 
 status write_file(const fs::path& file, bytes_view content, bool replace) {
   auto temporary = file;
-  temporary += ".new-" + std::to_string(::getpid());
+  temporary += ".new-" + std::to_string(::gettid());  // threads of one process may share a home
   const int descriptor = ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
   if (descriptor < 0)
     return fail(ec::io, temporary.string() + ": " + why());
@@ -211,6 +210,8 @@ result<own_identity> home::load(const std::string& name) const {
 }
 
 std::vector<std::string> home::names() const {
+  if (only_identity_)
+    return {*only_identity_};
   std::vector<std::string> out;
   std::error_code problem;
   for (const auto& each : fs::directory_iterator(directory_ / "identities", problem))
@@ -301,15 +302,6 @@ status home::set_alias(const std::string& name, const permalink& who) const {
     all[known] = permalink.hex();
   all[name] = who.hex();
   return write_file(directory_ / "aliases.json", as_bytes(all.dump(2) + "\n"), true);
-}
-
-std::string home::offer_alias(const std::string& name, const permalink& who) const {
-  auto free = name;
-  for (int number = 2; resolve(free).value_or(who) != who; ++number)
-    free = name + "-" + std::to_string(number);
-  if (free != name)
-    std::cerr << name << " names somebody else here, so this bot is " << free << ". To move the name: signet id alias " << name << " " << who.hex() << "\n";
-  return set_alias(free, who) ? free : who.hex();
 }
 
 status home::save_contact(const permalink& who, std::span<const bytes> chain) const {
@@ -478,6 +470,20 @@ status home::save_lane(const own_identity& whose, const public_key& device, cons
   return write_file(file, as_bytes(out.dump()), true);
 }
 
+result<std::vector<permalink>> home::lane_recipients(const own_identity& whose, const public_key& device, const cluster_id& cluster) const {
+  std::vector<permalink> out;
+  std::error_code problem;
+  for (const auto& file : fs::directory_iterator(whose.directory / "lanes", problem)) {
+    const auto name = file.path().filename().string();
+    const auto recipient = permalink::parse(name.substr(name.rfind('-') + 1));
+    if (recipient && file.path() == lane_path(whose, device, cluster, *recipient))
+      out.push_back(*recipient);
+  }
+  if (problem && problem != std::errc::no_such_file_or_directory)
+    return fail(ec::io, "cannot list " + (whose.directory / "lanes").string() + ": " + problem.message());
+  return out;
+}
+
 home::lock::~lock() {
   if (descriptor_ >= 0)
     ::close(descriptor_);
@@ -505,4 +511,4 @@ result<home::lock> home::lock_file(const fs::path& file) {
   return held;
 }
 
-} // namespace signet::cli
+} // namespace signet::client_core

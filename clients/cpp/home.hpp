@@ -16,7 +16,7 @@
 #include <filesystem>
 #include <map>
 
-namespace signet::cli {
+namespace signet::client_core {
 
 struct own_identity {
   std::string name;
@@ -61,6 +61,8 @@ public:
   /// --home, else SIGNET_HOME, else ~/.signet.
   static home find(const std::string& flag);
   const std::filesystem::path& directory() const { return directory_; }
+  /// Treats the other identities of this home as contacts. Otherwise each lookup by permalink reads and verifies all of them.
+  void restrict_to(std::string name) { only_identity_ = std::move(name); }
 
   /// New keys and a first version. already_exists: nothing is touched.
   result<own_identity> make_identity(const std::string& name) const;
@@ -80,8 +82,6 @@ public:
   result<permalink> resolve(const std::string& who) const;
   /// Calls somebody else by a name. configuration: not a name, or the name of an own identity.
   status set_alias(const std::string& name, const permalink& who) const;
-  /// Never in place of a name for somebody else: then NAME-2, NAME-3… Gives the word by which `who` is reached.
-  std::string offer_alias(const std::string& name, const permalink& who) const;
   /// For people: the name, if this home knows one, else the permalink.
   std::string name_of(const permalink& who) const;
 
@@ -102,6 +102,8 @@ public:
                               const permalink& recipient) const;
   status save_lane(const own_identity& whose, const public_key& device, const cluster_id& cluster,
                    const permalink& recipient, const lane_file& lane) const;
+  /// The recipients to which this device has a lane in this cluster.
+  result<std::vector<permalink>> lane_recipients(const own_identity& whose, const public_key& device, const cluster_id& cluster) const;
   /// One process at a time works on an identity's lanes. Held until destroyed.
   class lock {
   public:
@@ -123,6 +125,7 @@ private:
   std::string look_for_name(const permalink& who) const;
 
   std::filesystem::path directory_;
+  std::optional<std::string> only_identity_;
   mutable std::map<permalink, std::string> names_found_;  // looking reads and verifies every identity of this home
 };
 
@@ -132,4 +135,4 @@ result<bytes> read_file(const std::filesystem::path& file, std::size_t bytes_max
 /// The same for text that a person has saved: as UTF-8.
 result<bytes> read_saved_text(const std::filesystem::path& file, std::size_t bytes_max);
 
-} // namespace signet::cli
+} // namespace signet::client_core

@@ -1,13 +1,13 @@
 // The requests of a client that speak JSON.
-#include "messages/util/json_input.hpp"
 #include "clients/cpp/client.hpp"
+#include "messages/util/json_input.hpp"
 
 #include <thread>
 
-namespace signet::cli {
+namespace signet::client_core {
 namespace {
 
-error desk_refusal(const nlohmann::json& answer) {
+error refusal_of(const nlohmann::json& answer) {
   for (auto code = ec::malformed; code <= ec::behind; code = static_cast<ec>(static_cast<int>(code) + 1))
     if (answer["error"] == std::string{name(code)})
       return {code,
@@ -17,10 +17,10 @@ error desk_refusal(const nlohmann::json& answer) {
 
 } // namespace
 
-result<std::uint64_t> client::post(const std::string& desk, nlohmann::json request, bytes_view data) {
+result<std::uint64_t> client::post(const std::string& topic, nlohmann::json request, bytes_view data) {
   mqtt::publish packet;
-  packet.topic = "signet/v1/" + desk;
-  if (!desks_.contains(packet.topic))
+  packet.topic = "signet/v1/" + topic;
+  if (!json_topics_.contains(packet.topic))
     return fail(ec::wrong_format, "this node runs an older release");
   if (auto subscribed = topics_.contains(packet.topic) ? status{} : subscribe({packet.topic}); !subscribed)
     return tl::make_unexpected(subscribed.error());
@@ -31,7 +31,7 @@ result<std::uint64_t> client::post(const std::string& desk, nlohmann::json reque
   return send(std::move(packet)).map([&] { return last_correlation_; });
 }
 
-void client::keep_desk_answer(bytes_view payload) {
+void client::keep_json_answer(bytes_view payload) {
   const auto line = as_text(payload).substr(0, as_text(payload).find('\n'));
   auto fields = parse_json(line);
   if (!fields.contains("id") || !fields["id"].is_number_unsigned())
@@ -42,7 +42,7 @@ void client::keep_desk_answer(bytes_view payload) {
   }
 }
 
-result<client::desk_answer> client::answer_to(std::uint64_t id) {
+result<client::json_answer> client::answer_to(std::uint64_t id) {
   for (const auto until = in(options_.patience); !posted_[id];) {
     auto got = receive(std::max(until, moving_until_));
     if (got && !*got)
@@ -52,17 +52,17 @@ result<client::desk_answer> client::answer_to(std::uint64_t id) {
   }
   auto out = std::move(*posted_.extract(id).mapped());
   if (out.fields.contains("error"))
-    return tl::make_unexpected(desk_refusal(out.fields));
+    return tl::make_unexpected(refusal_of(out.fields));
   return out;
 }
 
-result<client::desk_answer> client::ask_desk(const std::string& desk, const nlohmann::json& request) {
+result<client::json_answer> client::ask_json(const std::string& topic, const nlohmann::json& request) {
   for (const auto until = in(options_.patience);; std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
-    auto out = post(desk, request).and_then([&](std::uint64_t id) { return answer_to(id); });
+    auto out = post(topic, request).and_then([&](std::uint64_t id) { return answer_to(id); });
     if (out || (out.error().code != ec::rate_limited && out.error().code != ec::overloaded) ||
         std::chrono::steady_clock::now() > until)
       return out;
   }
 }
 
-} // namespace signet::cli
+} // namespace signet::client_core

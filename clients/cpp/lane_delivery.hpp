@@ -1,51 +1,94 @@
 #pragma once
-// One lane over one connection: signs, publishes, reads receipts, and goes back where the node lacks something.
+// Delivers the messages of one lane: signs, publishes, reads receipts, and goes back where the node lacks something.
 // A message that is refused for its contents gives its number to the next one, so that it never takes later messages
 // with it.
 
-#include "messages/envelope/receipt.hpp"
 #include "clients/cpp/lane_signing.hpp"
+#include "messages/envelope/receipt.hpp"
 
-namespace signet::cli {
+namespace signet::client_core {
 
+inline const std::string receipts_topic = "signet/v1/receipts";
+
+/// The node's answer about one message.
+struct message_outcome {
+  const lane_file::pending& message;
+  const receipt::line& line;
+  std::size_t lane_size;     ///< how many messages waited when the receipt arrived
+  std::size_t behind;        ///< how many of them follow this one
+  bool is_new;               ///< given to the last append(), and not left by an earlier call or process
+  const std::string& reason; ///< of the PUBACK
+};
+
+/// The batch was published, and no receipt arrived.
+struct outcome_unknown {
+  std::string detail;
+};
+/// The node took nothing of the batch: a quota, a full disk, or no majority.
+struct batch_not_taken {
+  mqtt::reason_code code;
+  std::string reason;
+};
+struct batch_refused {
+  std::string problem;
+  std::uint32_t retry_after_ms;
+};
+/// The first waiting message was refused for a reason that holds for those behind it too.
+struct lane_blocked {
+  outcome_code code;
+};
+/// Why a lane cannot continue now.
+using delivery_stop = std::variant<error, outcome_unknown, batch_not_taken, batch_refused, lane_blocked>;
+
+/// Whether this refusal removes one message from its lane and lets the others continue.
+bool is_about_contents(outcome_code code);
+
+/// The caller holds the lock of the identity's lanes for the lifetime of this object.
 class lane_delivery {
 public:
-  lane_delivery(own_lane place, client& node, const message_flags& flags, const common_flags& common, bool is_quiet)
-      : place_{place}, node_{node}, flags_{flags}, common_{common}, is_quiet_{is_quiet} {}
+  using outcome_handler = std::function<void(const message_outcome&)>;
+  lane_delivery(own_lane place, outcome_handler on_outcome, warning_handler warn)
+      : place_{place}, on_outcome_{std::move(on_outcome)}, warn_{std::move(warn)} {}
 
-  /// Sends what waits from earlier commands, then these texts. Returns an exit code; with 0 nothing waits any more.
-  int send(std::span<const std::string> texts, std::span<const reading_key> readers);
+  /// Reads what earlier calls and processes have left. It must precede append() and deliver().
+  status load();
+  /// Signs these messages and stores them durably. After a failure, call load() again.
+  status append(std::span<const unsigned_message> messages, std::span<const reading_key> readers);
 
-  /// Of the texts that send() was given.
+  struct delivery_result {
+    std::optional<delivery_stop> stopped; ///< nothing: no message waits any more
+    status saved;                         ///< a failure means that accepted messages are sent again, as duplicates
+  };
+  /// Sends all waiting messages. `node` is subscribed to receipts. It may be called again with another connection.
+  delivery_result deliver(client& node);
+
+  /// Of the messages that append() was given.
   struct counts {
     std::size_t accepted = 0, refused = 0, kept = 0;
   };
   const counts& counted() const { return counted_; }
-  /// Any message, also of an earlier command.
-  bool has_refused() const { return has_refused_; }
+  std::span<const lane_file::pending> waiting() const { return lane_.waiting; }
 
 private:
-  /// An exit code: the lane cannot go on now.
-  using stop = std::optional<int>;
-  stop send_batch();
-  tl::expected<receipt, int> publish(const built_batch& batch, std::size_t count);
+  using stop = std::optional<delivery_stop>;
+  stop send_batch(client& node);
+  tl::expected<receipt, delivery_stop> publish(client& node, const built_batch& batch, std::size_t count);
+  void notify(std::size_t index, const receipt::line& line);
   void take(std::span<const receipt::line> lines);
   /// Whether the first waiting message is worth sending again.
-  result<bool> mend_lane(const outcome& said);
+  result<bool> repair_lane(client& node, const outcome& said);
   stop refuse_first(const receipt::line& line);
   /// Signs these messages as the next ones and saves the lane. If that fails, the lane is as it was last saved.
   status sign_or_undo(std::span<const lane_file::pending> messages);
   void count_off(std::size_t still_waiting, std::size_t& into);
 
   own_lane place_;
-  client& node_;
-  const message_flags& flags_;
-  const common_flags& common_;
-  bool is_quiet_;
+  outcome_handler on_outcome_;
+  warning_handler warn_;
   lane_file lane_;
   counts counted_; // `kept`: so many of the last waiting messages are new
   std::string reason_;
-  bool has_refused_ = false, went_back_ = false;
+  bool went_back_ = false;
 };
 
-} // namespace signet::cli
+} // namespace signet::client_core

@@ -1,11 +1,10 @@
 #include "clients/cpp/lane_signing.hpp"
 
-#include "messages/util/spans.hpp"
 #include "clients/cpp/unsent.hpp"
 
 #include <nlohmann/json.hpp>
 
-namespace signet::cli {
+namespace signet::client_core {
 namespace {
 
 /// The draft with these contents in a box, for the next place of the lane.
@@ -37,11 +36,11 @@ result<built_message> make_for(std::span<const reading_key> readers, const messa
 
 } // namespace
 
-result<correspondence> find_correspondence(const home& where, const message_flags& flags) {
-  auto who = where.load(flags.as);
+result<correspondence> find_correspondence(const home& where, const std::string& author, const std::string& to) {
+  auto who = where.load(author);
   if (!who)
     return tl::make_unexpected(who.error());
-  auto recipient = where.resolve(flags.to);
+  auto recipient = where.resolve(to);
   if (!recipient)
     return tl::make_unexpected(recipient.error());
   auto key = where.load_key(*who, key_purpose::sign);
@@ -50,28 +49,29 @@ result<correspondence> find_correspondence(const home& where, const message_flag
   return correspondence{std::move(*who), *recipient, std::move(*key)};
 }
 
-status append_to_lane(lane_file& lane, const own_lane& of, const message_flags& flags,
-                      std::span<const std::string> texts, std::span<const reading_key> readers) {
+void unsigned_message::attach(attachment_metadata uploaded) {
+  uploaded.text = std::move(body);
+  body = to_json_text(uploaded);
+  type = file_type;
+  if (content_type.empty())
+    content_type = media_type_of(uploaded.name);
+  file = uploaded.stored().id();
+}
+
+status append_to_lane(lane_file& lane, const own_lane& of, std::span<const unsigned_message> messages,
+                      std::span<const reading_key> readers) {
   message_draft draft;
   draft.cluster = of.cluster;
   draft.author = of.between.who.who();
   draft.recipient = of.between.recipient;
-  draft.type = flags.type;
-  draft.file = flags.file_id;
-  draft.content_type = flags.content_type;
-  if (!flags.reply_to.empty()) {
-    auto reply_to = link::parse(flags.reply_to);
-    if (!reply_to)
-      return fail(ec::configuration, "--reply-to takes a link (64 hexadecimal digits)");
-    draft.reply_to = *reply_to;
-  }
-  const auto life_s = read_span(flags.expires);
-  if (!life_s)
-    return fail(ec::configuration, "--expires: " + life_s.error().context);
-  for (const auto& text : texts) {
+  for (const auto& each : messages) {
+    draft.type = each.type;
+    draft.file = each.file;
+    draft.content_type = each.content_type;
+    draft.reply_to = each.reply_to;
     draft.time = system_clock().wall();
-    draft.expires = wall_ms{*life_s == 0 ? 0 : value(draft.time) + std::uint64_t{*life_s} * 1'000};
-    draft.body = to_bytes(as_bytes(text));
+    draft.expires = wall_ms{each.ttl_s == 0 ? 0 : value(draft.time) + std::uint64_t{each.ttl_s} * 1'000};
+    draft.body = to_bytes(as_bytes(each.body));
     auto made = make_for(readers, draft, of.between.key.public_half(), lane.tail);
     if (!made)
       return tl::make_unexpected(made.error());
@@ -120,6 +120,10 @@ status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file
   return {};
 }
 
+bool is_private(const lane_file::pending& message) {
+  return read_object(message.body).value_or(message_object{}).type == private_type;
+}
+
 result<built_batch> batch_of(const signing_key& key, const std::vector<lane_file::pending>& waiting, std::size_t begin,
                              std::size_t& end) {
   std::vector<built_message> messages;
@@ -134,7 +138,7 @@ result<built_batch> batch_of(const signing_key& key, const std::vector<lane_file
 }
 
 std::optional<lane_tail> ask_lane_end(client& node, const permalink& recipient) try {
-  const auto answer = node.ask_desk("readers", {{"lanes", {recipient.hex()}}});
+  const auto answer = node.ask_json("readers", {{"lanes", {recipient.hex()}}});
   if (!answer)
     return std::nullopt;
   const auto& end = answer->fields.at("lanes").at(0);
@@ -149,4 +153,4 @@ std::size_t count_accepted(const lane_file& lane, const std::optional<lane_tail>
   return last == lane.waiting.end() ? 0 : static_cast<std::size_t>(last - lane.waiting.begin()) + 1;
 }
 
-} // namespace signet::cli
+} // namespace signet::client_core

@@ -1,11 +1,11 @@
 #pragma once
 // Signs messages into a lane of the identity home, and makes batches of those that wait there.
 
-#include "messages/envelope/batch.hpp"
-#include "tools/cli/messages.hpp"
+#include "clients/cpp/attachment_metadata.hpp"
 #include "clients/cpp/encryption_keys.hpp"
+#include "messages/envelope/batch.hpp"
 
-namespace signet::cli {
+namespace signet::client_core {
 
 /// Who writes to whom, with which key.
 struct correspondence {
@@ -13,7 +13,7 @@ struct correspondence {
   permalink recipient;
   signing_key key;
 };
-result<correspondence> find_correspondence(const home& where, const message_flags& flags);
+result<correspondence> find_correspondence(const home& where, const std::string& author, const std::string& to);
 
 /// Where one lane is kept.
 struct own_lane {
@@ -29,14 +29,26 @@ struct own_lane {
   }
 };
 
+/// What an author chooses of a message. The lane adds the rest.
+struct unsigned_message {
+  std::string type, content_type, body;
+  link reply_to;
+  std::uint32_t ttl_s = 0; ///< 0: it does not expire
+  digest file;
+
+  /// Makes this the message that names an uploaded file. Its body becomes the text that goes with the file.
+  void attach(attachment_metadata uploaded);
+};
+
 /// Signs the next messages of a lane; in the clear if there are no readers. Save the lane before anything leaves: after
 /// a crash, or when the outcome is not known, the identical bytes are sent again, never another message under the same
 /// number.
-status append_to_lane(lane_file& lane, const own_lane& of, const message_flags& flags,
-                      std::span<const std::string> texts, std::span<const reading_key> readers = {});
+status append_to_lane(lane_file& lane, const own_lane& of, std::span<const unsigned_message> messages,
+                      std::span<const reading_key> readers = {});
 /// Signs the contents of these messages again, as the next ones of the lane. Those that their author has erased are
 /// left out.
 status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file::pending> messages);
+bool is_private(const lane_file::pending& message);
 /// As many of `waiting` from `begin` on as one batch takes.
 result<built_batch> batch_of(const signing_key& key, const std::vector<lane_file::pending>& waiting, std::size_t begin,
                              std::size_t& end);
@@ -45,4 +57,4 @@ std::optional<lane_tail> ask_lane_end(client& node, const permalink& recipient);
 /// How many of the waiting messages a lane with this end holds. Only a matching link counts.
 std::size_t count_accepted(const lane_file& lane, const std::optional<lane_tail>& end);
 
-} // namespace signet::cli
+} // namespace signet::client_core

@@ -1,6 +1,6 @@
 #include "clients/cpp/publishing.hpp"
 
-namespace signet::cli {
+namespace signet::client_core {
 namespace {
 
 /// How many versions of our identity stand at the node. Its chain must hold, and be the beginning of ours or go on from
@@ -49,4 +49,4 @@ result<client::identity_answer> publish_missing(client& to, const own_identity& 
   return answer;
 }
 
-} // namespace signet::cli
+} // namespace signet::client_core

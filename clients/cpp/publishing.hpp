@@ -3,11 +3,11 @@
 
 #include "clients/cpp/client.hpp"
 
-namespace signet::cli {
+namespace signet::client_core {
 
 /// Publishes what the node lacks, version by version. Also the answer to a version that stood already.
 /// version_conflict: the node shows, signed, another version than ours. unknown_outcome: it may stand, or come to
 /// stand.
 result<client::identity_answer> publish_missing(client& to, const own_identity& who);
 
-} // namespace signet::cli
+} // namespace signet::client_core

@@ -4,23 +4,23 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-namespace signet::cli {
+namespace signet::client_core {
 namespace {
 constexpr std::size_t file_bytes_max = 1 << 30, recent_links_max = 256;
 constexpr wall_ms time_unknown{UINT64_MAX};
 
 std::uint64_t fingerprint_of(const link& message) { return read_u64(message.raw.data()); }
 
-bool covers(const reading::mark& one, const reading::mark& other) {
+bool covers(const read_history::mark& one, const read_history::mark& other) {
   return one.first >= other.first && one.second >= other.second;
 }
 
 /// Each restore can leave one more mark, for a while.
-void add_mark(std::vector<reading::mark>& marks, const reading::mark& added) {
+void add_mark(std::vector<read_history::mark>& marks, const read_history::mark& added) {
   constexpr std::size_t marks_max = 16;
-  if (std::ranges::any_of(marks, [&](const reading::mark& each) { return covers(each, added); }))
+  if (std::ranges::any_of(marks, [&](const read_history::mark& each) { return covers(each, added); }))
     return;
-  std::erase_if(marks, [&](const reading::mark& each) { return covers(added, each); });
+  std::erase_if(marks, [&](const read_history::mark& each) { return covers(added, each); });
   if (marks.size() == marks_max)
     marks.erase(marks.begin());
   marks.push_back(added);
@@ -54,9 +54,9 @@ result<std::vector<inbox_entry>> open_entries(bytes_view raw) {
   return out;
 }
 
-result<reading> reading::begin(const permalink& reader, const std::filesystem::path& directory,
-                               const public_key& device, const cluster_id& cluster) {
-  reading out{reader, cluster, directory / "read" / (device.hex().substr(0, 16) + "-" + cluster.hex())};
+result<read_history> read_history::begin(const permalink& reader, const std::filesystem::path& directory,
+                                         const public_key& device, const cluster_id& cluster) {
+  read_history out{reader, cluster, directory / "read" / (device.hex().substr(0, 16) + "-" + cluster.hex())};
   const auto raw = read_file(out.file_, file_bytes_max);
   if (!raw && raw.error().code == ec::not_found)
     return out;
@@ -65,7 +65,7 @@ result<reading> reading::begin(const permalink& reader, const std::filesystem::p
   try {
     const auto all = parse_json(as_text(*raw));
     for (const auto& [key, told] : all.get_ref<const nlohmann::json::object_t&>()) {
-      auto& lane = out.printed_[public_key::parse(key).value()];
+      auto& lane = out.processed_[public_key::parse(key).value()];
       lane.newest = link::parse(told.at("newest").get<std::string>()).value();
       for (const auto& range : told.at("printed"))
         lane.ranges.emplace(range.at(0).get<std::uint64_t>(), range.at(1).get<std::uint64_t>());
@@ -80,7 +80,7 @@ result<reading> reading::begin(const permalink& reader, const std::filesystem::p
   return out;
 }
 
-std::optional<std::string> reading::follow(const inbox_entry& entry) {
+std::optional<std::string> read_history::follow(const inbox_entry& entry) {
   if (const auto* reference = std::get_if<delivered_reference>(&entry)) {
     left_out_.insert(reference->link);
     return std::nullopt;
@@ -106,9 +106,9 @@ std::optional<std::string> reading::follow(const inbox_entry& entry) {
   return std::nullopt;
 }
 
-bool reading::was_printed(const delivered_message& message) const {
-  const auto lane = printed_.find(lane_key_of(message));
-  if (lane == printed_.end())
+bool read_history::was_processed(const delivered_message& message) const {
+  const auto lane = processed_.find(lane_key_of(message));
+  if (lane == processed_.end())
     return false;
   const auto& [ranges, newest, recent, dropped] = lane->second;
   const auto n = value(message.header.n);
@@ -123,10 +123,10 @@ bool reading::was_printed(const delivered_message& message) const {
   return n != ranges.rbegin()->second || message.link == newest;
 }
 
-void reading::note_printed(const delivered_message& message) {
-  if (was_printed(message))
+void read_history::mark_processed(const delivered_message& message) {
+  if (was_processed(message))
     return;
-  auto& [ranges, newest, recent, dropped] = printed_[lane_key_of(message)];
+  auto& [ranges, newest, recent, dropped] = processed_[lane_key_of(message)];
   const auto n = value(message.header.n);
   for (auto& [number, time] : dropped)
     time = time == time_unknown ? message.header.time : time;
@@ -149,9 +149,9 @@ void reading::note_printed(const delivered_message& message) {
   }
 }
 
-status reading::save() const {
+status read_history::save() const {
   auto out = nlohmann::json::object();
-  for (const auto& [key, lane] : printed_) {
+  for (const auto& [key, lane] : processed_) {
     auto& told = out[key.hex()] = {{"newest", lane.newest.hex()},
                                    {"printed", nlohmann::json::array()},
                                    {"recent", lane.recent},
@@ -164,4 +164,4 @@ status reading::save() const {
   return write_file(file_, as_bytes(out.dump()), true);
 }
 
-} // namespace signet::cli
+} // namespace signet::client_core

@@ -1,8 +1,6 @@
 #include "clients/cpp/recipient_keys.hpp"
 
-#include <iostream>
-
-namespace signet::cli {
+namespace signet::client_core {
 namespace {
 
 std::vector<bytes> octets_in(const nlohmann::json& list) {
@@ -14,7 +12,7 @@ std::vector<bytes> octets_in(const nlohmann::json& list) {
 
 /// Keeps the chain, and notes in `out` what else the node says.
 status ask_for_readers(const home& where, client& node, const permalink& whose, readers_found& out) try {
-  const auto answer = node.ask_desk("readers", {{"people", {whose.hex()}}});
+  const auto answer = node.ask_json("readers", {{"people", {whose.hex()}}});
   out.is_offered = answer || answer.error().code != ec::wrong_format;
   if (!answer)
     return out.is_offered ? tl::make_unexpected(answer.error()) : status{};
@@ -25,7 +23,7 @@ status ask_for_readers(const home& where, client& node, const permalink& whose, 
     if (const auto record = parse_reader(raw); record && record->who == whose && verify(*record, node.node().cluster))
       out.shown.push_back(*record);
   const auto versions = octets_in(person.at("versions"));
-  // An older chain than the known one is passed over.
+  // An older chain than the known one is skipped.
   const auto saved = versions.empty() ? status{} : where.save_contact(whose, versions);
   return saved || saved.error().code == ec::version_conflict ? status{} : saved;
 } catch (const nlohmann::json::exception&) {
@@ -83,7 +81,8 @@ result<readers_found> find_readers(const home& where, client& node, const permal
 }
 
 result<std::vector<reading_key>> choose_readers(const home& where, client& node, const permalink& author,
-                                                const permalink& recipient, const std::string& privacy) {
+                                                const permalink& recipient, const std::string& privacy,
+                                                const warning_handler& warn) {
   std::vector<reading_key> out;
   if (privacy == "off")
     return out;
@@ -98,17 +97,16 @@ result<std::vector<reading_key>> choose_readers(const home& where, client& node,
     return tl::make_unexpected(theirs.error());
   const auto name = where.name_of(recipient);
   if (theirs->has_new_device)
-    std::cerr << "signet: " << name << " has a new device\n";
+    warn(name + " has a new device");
   if (privacy != "required" && !theirs->was_private) {
-    std::cerr << "signet: in the clear to " << name << ": " << why_not_private(*theirs) << "\n";
+    warn("in the clear to " + name + ": " + why_not_private(*theirs));
     return out;
   }
   if (add_keys(*theirs).empty())
-    return fail(ec::not_private,
-                name + ": " + why_not_private(*theirs) + ". Nothing was sent; to write in the clear: --privacy off");
+    return fail(ec::not_private, name + ": " + why_not_private(*theirs) + ". Nothing was sent");
   if (out.size() < theirs->devices)
-    std::cerr << "signet: " << theirs->devices - out.size() << " of the devices of " << name << " cannot read this\n";
+    warn(std::to_string(theirs->devices - out.size()) + " of the devices of " + name + " cannot read this");
   return find_readers(where, node, author).map(add_keys);
 }
 
-} // namespace signet::cli
+} // namespace signet::client_core

@@ -4,10 +4,10 @@
 //   HOME/contacts/PERMALINK/readers-CLUSTER   1 if all devices could read once, else 0 ‖ the newest record that was
 //                                             seen of each device
 
-#include "messages/envelope/reader.hpp"
 #include "clients/cpp/client.hpp"
+#include "messages/envelope/reader.hpp"
 
-namespace signet::cli {
+namespace signet::client_core {
 
 struct readers_found {
   std::vector<reader_record> records; ///< checked, of devices that stand
@@ -20,9 +20,10 @@ struct readers_found {
 /// Asks the node. What was seen before counts, whatever it says.
 result<readers_found> find_readers(const home& where, client& node, const permalink& whose);
 
-/// The keys of recipient and author. None: it goes in the clear. Says on standard error what the sender should know.
+/// The keys of recipient and author. None: it goes in the clear. `warn` gets what the sender should know.
 /// `privacy`: required, preferred or off. not_private: it cannot be private, and must be.
 result<std::vector<reading_key>> choose_readers(const home& where, client& node, const permalink& author,
-                                                const permalink& recipient, const std::string& privacy);
+                                                const permalink& recipient, const std::string& privacy,
+                                                const warning_handler& warn);
 
-} // namespace signet::cli
+} // namespace signet::client_core

@@ -11,7 +11,7 @@
 #include <boost/beast/websocket/ssl.hpp>
 #include <charconv>
 
-namespace signet::cli {
+namespace signet::client_core {
 namespace asio = boost::asio;
 namespace beast = boost::beast;
 namespace websocket = beast::websocket;
@@ -116,6 +116,8 @@ public:
     if (arrived_.empty() && !ended_) {
       got_ = false;
       run_until(*io_, until, got_);
+      if (!got_)
+        io_->poll();  // a deadline in the past still reads what has arrived
     }
     if (arrived_.empty() && ended_)
       return fail(ec::io, *ended_);
@@ -124,6 +126,8 @@ public:
       start_reading();
     return out;
   }
+
+  int native_handle() override { return socket().native_handle(); }
 
   std::optional<bytes> exporter(const std::string& label) override {
     if constexpr (is_tls<Stream>) {
@@ -260,4 +264,4 @@ result<std::unique_ptr<client_transport>> client_transport::connect(const node_u
   return fail(ec::internal, "unknown scheme");
 }
 
-} // namespace signet::cli
+} // namespace signet::client_core

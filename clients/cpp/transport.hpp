@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 
-namespace signet::cli {
+namespace signet::client_core {
 
 using deadline = std::chrono::steady_clock::time_point;
 inline deadline in(std::chrono::milliseconds time) { return std::chrono::steady_clock::now() + time; }
@@ -41,10 +41,12 @@ public:
   virtual status write(bytes_view data, deadline until) = 0;
   /// What has come; empty: nothing until the deadline. io: the other side has closed.
   virtual result<bytes> read(deadline until) = 0;
+  /// The socket, to wait until it is readable. Call read() first until it gives nothing.
+  virtual int native_handle() = 0;
   /// Value of the TLS exporter for this label, 32 bytes; nothing without TLS.
   virtual std::optional<bytes> exporter(const std::string& label) = 0;
   /// Tells the other side, best effort.
   virtual void close() = 0;
 };
 
-} // namespace signet::cli
+} // namespace signet::client_core

@@ -4,7 +4,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-namespace signet::cli {
+namespace signet::client_core {
 namespace {
 
 /// Lanes are replaced whole, so they can be read without their lock, which a running `signet send` holds.
@@ -37,4 +37,4 @@ bool is_unsent(const own_identity& who, const link& message) {
   return std::filesystem::exists(who.directory / "unsent" / message.hex(), absent);
 }
 
-} // namespace signet::cli
+} // namespace signet::client_core

@@ -6,10 +6,10 @@
 
 #include "clients/cpp/home.hpp"
 
-namespace signet::cli {
+namespace signet::client_core {
 
 /// Without a link: the message that this home has sent to this log index, if there is just one.
 status note_unsent(const own_identity& who, const std::optional<link>& message, log_index index);
 bool is_unsent(const own_identity& who, const link& message);
 
-} // namespace signet::cli
+} // namespace signet::client_core

@@ -39,7 +39,7 @@ rooms = {
     "xxhash.h": (r"^storage/lmdb/",),
     "caf/": (r"^actors/", r"^messages/actors\.hpp$", r"^tests/", r"^tools/bench/"),
     "sodium": (r"^messages/envelope/", r"^messages/seams\.cpp$", r"^storage/lmdb/",
-               r"^bots/sdk/randomness\.cpp$", r"^tests/", r"^tools/"),
+               r"^bots/sdk/randomness\.cpp$", r"^clients/cpp/attachment_metadata\.cpp$", r"^tests/", r"^tools/"),
     "seccomp.h": (r"^actors/bots/sandbox\.cpp$",),
 }
 for f in code:
@@ -59,7 +59,9 @@ for f in files:
 for f in code:
     if f.startswith(("messages/", "storage/", "actors/")) and re.search(r"\bprintf\(|std::cerr", text[f]):
         problems.append(f"{f} prints: use spdlog, or return the error")
-    if f.startswith(("messages/", "storage/", "actors/", "tools/cli/")) and "json::parse(" in text[f]:
+    if re.fullmatch(r"clients/cpp/[^/]+", f) and re.search(r"\bprintf\(|std::cerr|std::cout", text[f]):
+        problems.append(f"{f} prints: return the error, or call the warning handler")
+    if f.startswith(("messages/", "storage/", "actors/", "clients/cpp/", "tools/cli/")) and "json::parse(" in text[f]:
         problems.append(f"{f} parses JSON without limits: use parse_json of messages/util/json_input.hpp")
 
 # 4. Every kind of security event is documented.
@@ -82,7 +84,7 @@ if not statements or len(set(statements)) != len(statements):
     problems.append("docs/mqtt-conformance.md: a statement stands twice, or none at all")
 
 # 6. Every source is built by a target: sources live where a CMakeLists.txt globs them.
-built = re.compile(r"^(messages/([^/]+/)?[^/]+|storage/[^/]+/[^/]+|actors/.+|bots/.+|tools/(cli|bench)/.+"
+built = re.compile(r"^(messages/([^/]+/)?[^/]+|storage/[^/]+/[^/]+|actors/.+|bots/.+|clients/cpp/.+|tools/(cli|bench)/.+"
                    r"|tests/(unit/[^/]+|fuzz|simulation|support|vectors|system/.+)/[^/]+)\.(cpp|c)$")
 for f in code:
     if f.endswith((".cpp", ".c")) and not built.match(f):

@@ -8,8 +8,8 @@ import posixpath
 import re
 import sys
 
-CHECKED = ("messages", "storage", "actors", "bots/sdk", "bots/testing", "tools/cli")
-INCLUDE_PATH = ("", "bots/sdk", "bots/testing")
+CHECKED = ("messages", "storage", "actors", "bots/sdk", "bots/testing", "clients/cpp", "tools/cli")
+INCLUDE_PATH = ("", "bots/sdk", "bots/testing", "clients/cpp")
 
 
 def read_sources(root):

@@ -3,7 +3,7 @@
 #include "messages/envelope/saved_text.hpp"
 #include "tools/cli/bot_asking.hpp"
 #include "tools/cli/bot_commands.hpp"
-#include "clients/cpp/home.hpp"
+#include "tools/cli/client_library.hpp"
 
 #include <iostream>
 

@@ -2,7 +2,7 @@
 #include "messages/entries/actor_parts.hpp"
 #include "tools/cli/bot_asking.hpp"
 #include "tools/cli/bot_commands.hpp"
-#include "clients/cpp/home.hpp"
+#include "tools/cli/client_library.hpp"
 
 #include <iostream>
 #include <unistd.h>

@@ -6,7 +6,7 @@
 #include "signet/turn_json.hpp"
 #include "messages/envelope/saved_text.hpp"
 #include "tools/cli/commands.hpp"
-#include "clients/cpp/home.hpp"
+#include "tools/cli/client_library.hpp"
 
 #include <cerrno>
 #include <chrono>

@@ -3,7 +3,7 @@
 #include "actors/admin/admin_server.hpp"
 #include "tools/cli/bot_commands.hpp"
 #include "tools/cli/bot_program.hpp"
-#include "clients/cpp/home.hpp"
+#include "tools/cli/client_library.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -2,8 +2,8 @@
 // The subcommands of signet. Each function adds its own to the app; what it does runs after parsing and leaves its exit
 // code in `code`.
 
+#include "tools/cli/client_library.hpp"
 #include "tools/cli/output.hpp"
-#include "clients/cpp/transport.hpp"
 
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>

@@ -13,7 +13,7 @@
 #include "tools/cli/archives.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/heads.hpp"
-#include "clients/cpp/home.hpp"
+#include "tools/cli/client_library.hpp"
 #include "tools/cli/show_status.hpp"
 #include "tools/cli/unlocking.hpp"
 

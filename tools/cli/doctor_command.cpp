@@ -6,7 +6,7 @@
 #include "tools/cli/bot_program.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/doctor/facts.hpp"
-#include "clients/cpp/home.hpp"
+#include "tools/cli/client_library.hpp"
 #include "tools/cli/unlocking.hpp"
 
 #include <algorithm>

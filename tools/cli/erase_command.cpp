@@ -1,10 +1,10 @@
 // signet erase: a person lets one message go, or an inbox.
 
+#include "clients/cpp/unsent.hpp"
 #include "messages/entries/forgetting.hpp"
 #include "messages/envelope/canonical.hpp"
 #include "messages/schema/session.capnp.h"
 #include "tools/cli/messages.hpp"
-#include "clients/cpp/unsent.hpp"
 
 #include <iostream>
 #include <nlohmann/json.hpp>

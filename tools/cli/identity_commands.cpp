@@ -76,7 +76,7 @@ bool announce_by_itself(const home& where, const own_identity& who, const client
     return true;
   const auto to = client::connect(where, who, how);
   if (to) {
-    announce_reading_key(where, who, **to);
+    try_announce_reading_key(where, who, **to, print_warning);
     (*to)->leave();
   }
   return to.has_value();
@@ -164,7 +164,7 @@ int id_publish(const identity_flags& flags, const common_flags& common) {
   if (auto noted = flags.privacy.empty() ? status{} : note_how_it_reads(*who, flags.privacy == "off" ? reads_with::no_key : reads_with::signet); !noted)
     return report(noted.error(), common);
   auto answer = publish_missing(**to, *who);
-  const bool is_announced = answer && announce_reading_key(where, *who, **to);
+  const bool is_announced = answer && try_announce_reading_key(where, *who, **to, print_warning);
   (*to)->leave();
   if (!answer)
     return report(answer.error(), common);

@@ -1,74 +1,28 @@
 // signet inbox, signet decode: what a node has sent, checked and printed.
 
+#include "clients/cpp/encryption_keys.hpp"
+#include "clients/cpp/inbox_reader.hpp"
 #include "messages/envelope/canonical.hpp"
 #include "messages/envelope/receipt.hpp"
 #include "messages/util/file_io.hpp"
 #include "messages/schema/identity.capnp.h"
 #include "messages/schema/message.capnp.h"
 #include "messages/schema/session.capnp.h"
-#include "clients/cpp/file_transfer.hpp"
 #include "tools/cli/messages.hpp"
 #include "tools/cli/printing.hpp"
-#include "clients/cpp/read_history.hpp"
-#include "clients/cpp/encryption_keys.hpp"
 
 #include <array>
 #include <capnp/message.h>
 #include <capnp/serialize.h>
 #include <iostream>
-#include <map>
 #include <nlohmann/json.hpp>
-#include <set>
-#include <thread>
 #include <unistd.h>
 
 namespace signet::cli {
 namespace {
 
-/// Checks who wrote a message: the signing key must be a sign key of the author's identity, whose chain is checked too.
-class authors {
-public:
-  authors(const home& where, client* ask) : where_{where}, ask_{ask} {}
-
-  static constexpr int tries_when_busy = 50;
-  using verdict = authorship;
-  verdict judge(const delivered_message& message) {
-    const auto& author = message.header.author;
-    auto [found, is_new] = known_.try_emplace(author);
-    if (is_new)
-      found->second = fetch(author);
-    else if (ask_ && !found->second.contains(message.signer))
-      found->second = fetch(author);  // the author may have a new device since
-    if (found->second.empty())
-      return verdict::unknown_author;
-    return found->second.contains(message.signer) ? verdict::verified : verdict::foreign_key;
-  }
-
-private:
-  std::set<public_key> fetch(const permalink& who) {
-    std::set<public_key> out;
-    for (int i = 0; ask_ && i < tries_when_busy; ++i) {
-      const auto answer = ask_->lookup(who);
-      if (answer && answer->code == "ok")
-        (void)where_.save_contact(who, answer->versions);
-      if (!answer || (answer->code != "rate_limited" && answer->code != "overloaded"))
-        break;
-      std::this_thread::sleep_for(std::chrono::milliseconds(100));
-    }
-    if (auto chain = where_.load_chain(who))
-      for (const auto& version : *chain)
-        for (const auto& key : version.keys())
-          if (key.purpose == key_purpose::sign)
-            out.insert(key.key);
-    return out;
-  }
-  const home& where_;
-  client* ask_;
-  std::map<permalink, std::set<public_key>> known_;
-};
-
 /// Prints one Delivery, whoever it is for. False: something in it does not verify.
-bool print_delivery(bytes_view raw, const home& where, authors& judge, const common_flags& common) {
+bool print_delivery(bytes_view raw, const home& where, author_verifier& judge, const common_flags& common) {
   const auto entries = open_entries(raw);
   if (!entries) {
     report(entries.error(), common);
@@ -82,10 +36,10 @@ bool print_delivery(bytes_view raw, const home& where, authors& judge, const com
       continue;
     }
     const auto& message = std::get<delivered_message>(entry);
-    const auto verdict = judge.judge(message);
-    good = good && verdict != authors::verdict::foreign_key;
+    const auto verdict = judge.verify(message);
+    good = good && verdict != authorship::foreign_key;
     if (const auto opened = opener.open(message)) {
-      print_message(message, *opened, verdict, true, where, common);
+      print_message(message, *opened, {}, verdict, true, where, common);
     } else {
       report(opened.error(), common);
       good = false;
@@ -107,38 +61,25 @@ int report_lie(const std::string& what, const common_flags& common) {
 /// Prints one Delivery to its reader: all of it, or nothing if any of it does not hold.
 class inbox_printer {
 public:
-  inbox_printer(const home& where, client& node, reading& order, bool again, const common_flags& common)
-    : where_{where}, judge_{where, &node}, opener_{where}, order_{order}, again_{again}, common_{common} {}
+  inbox_printer(const home& where, inbox_reader& reader, bool again, const common_flags& common)
+    : where_{where}, reader_{reader}, again_{again}, common_{common} {}
 
   std::uint64_t printed = 0;
   std::uint64_t limit = 0;       ///< 0: none
   bool has_left_some = false;    ///< of the last delivery, because of the limit
   std::uint64_t came_again = 0;
   inbox_position read_up_to{};
-  std::function<result<std::filesystem::path>(const file_card&)> save;
+  std::function<result<std::filesystem::path>(const attachment_metadata&)> save;
   bool has_missed_files = false;
   status trouble;  ///< of our own: the rest of the delivery was not printed
 
   /// Why an honest node cannot have delivered this.
   std::optional<std::string> print(bytes_view raw) {
-    const auto entries = open_entries(raw);
+    const auto entries = reader_.verify(raw);
     if (!entries)
-      return render(entries.error());
-    std::vector<authors::verdict> verdicts;
-    for (const auto& entry : *entries) {
-      if (auto lie = order_.follow(entry))
-        return lie;
-      const auto* message = std::get_if<delivered_message>(&entry);
-      verdicts.push_back(message ? judge_.judge(*message) : authors::verdict::verified);
-      // Whoever has written to somebody here is published here.
-      if (verdicts.back() == authors::verdict::unknown_author)
-        return "position " + to_string(message->position) + " holds a message by " + message->header.author.hex() + ", and the node does not prove who that is";
-      if (verdicts.back() == authors::verdict::foreign_key)
-        return "position " + to_string(message->position) + " holds a message that its author, " + message->header.author.hex() +
-               ", has not signed";
-    }
+      return entries.error();
     for (std::size_t i = 0; trouble && !has_left_some && i < entries->size(); ++i) {
-      trouble = print((*entries)[i], verdicts[i]);
+      trouble = print((*entries)[i]);
       has_left_some = limit != 0 && printed == limit && i + 1 < entries->size();
     }
     std::cout.flush();
@@ -146,7 +87,7 @@ public:
   }
 
 private:
-  status print(const inbox_entry& entry, authors::verdict verdict) {
+  status print(const inbox_entry& entry) {
     read_up_to = std::visit([](const auto& each) { return each.position; }, entry);
     if (const auto* reference = std::get_if<delivered_reference>(&entry)) {
       ++printed;
@@ -154,43 +95,35 @@ private:
       return {};
     }
     const auto& message = std::get<delivered_message>(entry);
-    if (!again_ && order_.was_printed(message)) {
+    if (!again_ && reader_.history().was_processed(message)) {
       ++came_again;
       return {};
     }
-    auto opened = opener_.open(message);
+    const auto opened = reader_.open(message);
     if (!opened)
       return tl::make_unexpected(opened.error());
-    if (const auto card = save ? opened->card() : std::nullopt) {
+    saved_file file;
+    if (const auto card = save ? opened->attachment() : std::nullopt) {
       // What may work next time stops us here. What will not must not hold up the inbox.
       constexpr std::array for_good{ec::not_found, ec::bad_signature};
-      const auto& saved = opened->saved.emplace(save(*card));
+      const auto& saved = file.emplace(save(*card));
       if (!saved && std::ranges::count(for_good, saved.error().code) == 0)
         return fail(saved.error().code, saved.error().context + (saved.error().context.empty() ? "" : "; ") + "the file at position " +
                                           to_string(message.position) + " was not saved, and its message is not acknowledged. Try again, or read on without --save");
       has_missed_files = has_missed_files || !saved;
     }
-    order_.note_printed(message);
+    reader_.history().mark_processed(message);
     if (opened->is_note())
       return {};
     ++printed;
-    print_message(message, *opened, verdict, false, where_, common_);
+    print_message(message, *opened, file, authorship::verified, false, where_, common_);
     return {};
   }
   const home& where_;
-  authors judge_;
-  message_opener opener_;
-  reading& order_;
+  inbox_reader& reader_;
   bool again_;
   const common_flags& common_;
 };
-
-/// For a part of a delivery, whose PUBACK would acknowledge all of it.
-status acknowledge_up_to(client& node, inbox_position position) {
-  outer_builder<schema::Position> request;
-  request.root().setPosition(value(position));
-  return node.publish("signet/v1/ack", request.finish()).map([](const client::acknowledged&) {});
-}
 
 /// What a flat Cap'n Proto message is, told by the size of its root struct (data words, pointers).
 enum class kind { delivery, receipt, notice, identity_answer, unknown };
@@ -262,44 +195,20 @@ int inbox(const message_flags& flags, const common_flags& common) {
   auto from = client::connect(where, *who, options_from(flags, common));
   if (!from)
     return report(from.error(), common);
-  auto order = reading::begin(who->who(), who->directory, (*from)->device(), (*from)->node().cluster);
-  if (!order)
-    return report(order.error(), common);
-  if (how_it_reads(*who) != reads_with::no_key && flags.privacy != "off")
-    (void)note_how_it_reads(*who, reads_with::signet);
-  const auto tend_keys = [&] {
-    if (flags.privacy != "off")
-      announce_reading_key(where, *who, **from);
-    return in(std::chrono::hours(1));
-  };
-  auto next_tending = tend_keys();
-  std::vector<std::string> topics{"signet/v1/identity", "signet/v1/session"};
-  if (auto subscribed = (*from)->subscribe(topics); !subscribed)
-    return report(subscribed.error(), common);
-  if (flags.from > 0) {
-    capnp::MallocMessageBuilder message;
-    message.initRoot<schema::SessionRequest>().setDeliverFrom(flags.from);
-    auto words = capnp::messageToFlatArray(message);
-    auto raw = words.asBytes();
-    if (auto asked = (*from)->publish("signet/v1/session", {raw.begin(), raw.end()}); !asked)
-      return report(asked.error(), common);
-  }
-  if (auto subscribed = (*from)->subscribe({"signet/v1/inbox"}); !subscribed)
-    return report(subscribed.error(), common);
-  inbox_printer out{where, **from, *order, flags.from > 0, common};
+  auto reader = inbox_reader::subscribe(where, *who, **from, {.announces_key = flags.privacy != "off", .from = inbox_position{flags.from}, .warn = print_warning});
+  if (!reader)
+    return report(reader.error(), common);
+  inbox_printer out{where, *reader, flags.from > 0, common};
   out.limit = flags.limit;
-  file_transfer files{where, *who, options_from(flags, common), [&] { (void)(*from)->keep_alive(); }};
+  auto files = make_file_transfer(where, *who, options_from(flags, common), from->get());
   if (!flags.save.empty()) {
     if (std::error_code why; !std::filesystem::create_directories(flags.save, why) && why)
       return report({ec::configuration, "--save " + flags.save + ": " + why.message()}, common);
-    out.save = [&](const file_card& card) { return files.download(card, flags.save); };
+    out.save = [&](const attachment_metadata& card) { return files.download(card, flags.save); };
   }
   const auto wait = std::chrono::milliseconds(static_cast<std::int64_t>(flags.wait_s * 1000));
   while (flags.limit == 0 || out.printed < flags.limit) {
-    if (std::chrono::steady_clock::now() > next_tending) {
-      next_tending = tend_keys();
-      forget_reading_keys(where, *who, **from, flags.from > 0 ? inbox_position{} : out.read_up_to);
-    }
+    reader->maintain_keys(out.read_up_to);
     auto got = (*from)->next(in(flags.follow ? std::chrono::milliseconds(3'600'000) : wait));
     if (!got)
       return report(got.error(), common);
@@ -308,20 +217,20 @@ int inbox(const message_flags& flags, const common_flags& common) {
         continue;
       break;
     }
-    if ((*got)->topic == "signet/v1/inbox") {
+    if ((*got)->topic == inbox_topic) {
       if (const auto lie = out.print((*got)->payload))
         return report_lie(*lie, common);
       // Acknowledged only now that it stands on the screen, or in the pipe: a crash before shows it again.
       if (!std::cout)
         return exit_io;
-      if (auto saved = order->save().and_then([&] { return out.trouble; }); !saved)
+      if (auto saved = reader->history().save().and_then([&] { return out.trouble; }); !saved)
         return report(saved.error(), common);
     }
-    if (auto acked = out.has_left_some ? acknowledge_up_to(**from, out.read_up_to) : (*from)->ack(**got); !acked)
+    if (auto acked = out.has_left_some ? reader->acknowledge_up_to(out.read_up_to) : (*from)->ack(**got); !acked)
       return report(acked.error(), common);
   }
   if (flags.from == 0)
-    forget_reading_keys(where, *who, **from, out.read_up_to);
+    delete_old_reading_keys(where, *who, **from, out.read_up_to);
   (*from)->leave();
   if (out.came_again > 0)
     std::cerr << "signet: " << out.came_again << " messages came again and are not repeated here; all of them: signet inbox --as " << who->name
@@ -331,7 +240,7 @@ int inbox(const message_flags& flags, const common_flags& common) {
 
 int decode(const message_flags& flags, const common_flags& common) {
   const auto where = home::find(common.home);
-  authors judge(where, nullptr);
+  author_verifier judge(where, nullptr);
   bytes buffer;
   bool good = true;
   // Flat messages say how long they are, so a stream of them can be cut even though mosquitto_sub ends each with a line

@@ -1,7 +1,7 @@
 #pragma once
 // An invitation as a link: the address of a node, and behind it what a newcomer needs to trust it and to be let in.
 //   URL#invitation=WORD&cluster=HEX&node=HEX
-#include "clients/cpp/home.hpp"
+#include "tools/cli/client_library.hpp"
 
 namespace signet::cli {
 

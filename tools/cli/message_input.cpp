@@ -1,6 +1,7 @@
 #include "tools/cli/message_input.hpp"
 
 #include "messages/util/file_io.hpp"
+#include "messages/util/spans.hpp"
 
 #include <array>
 #include <poll.h>
@@ -59,6 +60,23 @@ result<std::vector<std::string>> texts_of(const message_flags& flags) {
     out.insert(out.end(), once.begin(), once.end());
   if (out.empty())
     return fail(ec::configuration, "nothing to send");
+  return out;
+}
+
+result<std::vector<unsigned_message>> messages_of(const message_flags& flags, std::span<const std::string> texts) {
+  const auto reply_to = flags.reply_to.empty() ? link{} : link::parse(flags.reply_to);
+  if (!reply_to)
+    return fail(ec::configuration, "--reply-to takes a link (64 hexadecimal digits)");
+  const auto ttl_s = read_span(flags.expires);
+  if (!ttl_s)
+    return fail(ec::configuration, "--expires: " + ttl_s.error().context);
+  std::vector<unsigned_message> out;
+  for (const auto& text : texts) {
+    out.push_back(
+        {flags.type, flags.content_type, flags.uploaded ? flags.uploaded->text : text, *reply_to, *ttl_s, {}});
+    if (flags.uploaded)
+      out.back().attach(*flags.uploaded);
+  }
   return out;
 }
 

@@ -2,7 +2,7 @@
 // What signet send, encode, inbox and decode share.
 
 #include "messages/outcome.hpp"
-#include "clients/cpp/client.hpp"
+#include "tools/cli/client_library.hpp"
 #include "tools/cli/output.hpp"
 
 #include <nlohmann/json_fwd.hpp>
@@ -13,7 +13,7 @@ struct message_flags {
   std::string as, to, text, type = "text", content_type, client_id, reply_to, expires = "forever";
   std::vector<std::string> recipients;
   std::string file, save;
-  digest file_id;  ///< once it is stored
+  std::optional<attachment_metadata> uploaded;  ///< `file`, once it is stored
   std::string ca, privacy = "preferred";
   bool insecure = false, follow = false, lines = false, hex = false, no_wait = false, whole_inbox = false;
   bool lacks_text = false;  ///< the command line has no TEXT, not even an empty one

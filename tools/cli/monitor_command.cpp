@@ -3,7 +3,7 @@
 #include "actors/admin/admin_server.hpp"
 #include "messages/util/json_input.hpp"
 #include "tools/cli/ask_node.hpp"
-#include "clients/cpp/client.hpp"
+#include "tools/cli/client_library.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/show_status.hpp"
 
@@ -89,7 +89,7 @@ result<mqtt::publish> next_picture(client& node) {
 }
 
 int look(const monitor_flags& flags, const common_flags& common) {
-  const auto node = client::connect_as(flags.as, flags.trust, common);
+  const auto node = connect_as(flags.as, flags.trust, common);
   if (!node)
     return report(node.error(), common);
   const auto may = subscribe(**node, flags, common, {flags.metrics ? metrics_topic : status_topic});
@@ -171,7 +171,7 @@ int serve(const monitor_flags& flags, const common_flags& common) {
   latest now;
   std::unique_ptr<admin_server> window;
   for (auto pause = 1s;; pause = std::min(2 * pause, 60s)) {
-    const auto node = client::connect_as(flags.as, flags.trust, common);
+    const auto node = connect_as(flags.as, flags.trust, common);
     auto ended = node ? subscribe(**node, flags, common, {status_topic, metrics_topic}) : tl::make_unexpected(node.error());
     if (!ended && (!window || (node && ended.error().code == ec::not_authorized)))
       return report(ended.error(), common);

@@ -13,7 +13,7 @@
 #include "storage/setup/settings.hpp"
 #include "storage/setup/settings_advice.hpp"
 #include "tools/cli/commands.hpp"
-#include "clients/cpp/home.hpp"
+#include "tools/cli/client_library.hpp"
 #include "tools/cli/unlocking.hpp"
 
 #include <filesystem>

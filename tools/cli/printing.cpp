@@ -2,7 +2,6 @@
 
 #include "messages/entries/forgetting.hpp"
 #include "tools/cli/readable_body.hpp"
-#include "clients/cpp/encryption_keys.hpp"
 
 #include <iostream>
 
@@ -18,13 +17,12 @@ const char* word(authorship verdict) {
   return "";
 }
 
-std::string shown_of(const opened_message& opened, inbox_position position) {
-  const auto card = opened.card();
+std::string shown_of(const opened_message& opened, const saved_file& saved, inbox_position position) {
+  const auto card = opened.attachment();
   if (!opened.unreadable.empty())
     return "(cannot be read: " + std::string{opened.unreadable} + ")";
   if (!card)
     return readable_body(opened.contents.type, opened.contents.body);
-  const auto& saved = opened.saved;
   const auto fate = !saved   ? "fetch it with --save DIR --from " + to_string(position)
                     : *saved ? "saved as " + (*saved)->string()
                              : "not saved: " + render(saved->error());
@@ -32,49 +30,17 @@ std::string shown_of(const opened_message& opened, inbox_position position) {
          ") " + readable_body("text", as_bytes(card->text));
 }
 
-nlohmann::json file_json(const file_card& card, const opened_message& opened) {
+nlohmann::json file_json(const attachment_metadata& card, const saved_file& saved) {
   nlohmann::json out{
       {"id", card.stored().id().hex()}, {"name", card.name}, {"size_bytes", card.size_bytes}, {"text", card.text}};
-  if (opened.saved && *opened.saved)
-    out["saved"] = (*opened.saved)->string();
-  else if (opened.saved)
-    out["problem"] = name(opened.saved->error().code);
+  if (saved && *saved)
+    out["saved"] = (*saved)->string();
+  else if (saved)
+    out["problem"] = name(saved->error().code);
   return out;
 }
 
 } // namespace
-
-status message_opener::load_keys(const message_header& of) {
-  for (const auto& name : where_.names())
-    if (const auto own = where_.load(name); own && own->who() == of.recipient)
-      return load_reading_keys(*own, of.cluster).map([&](std::vector<reading_secret> keys) {
-        keys_ = std::move(keys);
-      });
-  return {};
-}
-
-result<opened_message> message_opener::open(const delivered_message& message) {
-  const auto& header = message.header;
-  const auto object = read_object(message.body);
-  if (!object)
-    return tl::make_unexpected(object.error());
-  opened_message out{{std::string{object->type}, std::string{object->content_type}, header.thread, header.reply_to,
-                      to_bytes(object->body)},
-                     object->type == private_type};
-  if (!out.is_private)
-    return out;
-  auto box = open_box(object->body, header, message.signer, keys_);
-  if (!box) { // another command may have made a key meanwhile
-    if (auto loaded = load_keys(header); !loaded)
-      return tl::make_unexpected(loaded.error());
-    box = open_box(object->body, header, message.signer, keys_);
-  }
-  if (box)
-    out.contents = std::move(box->contents);
-  else
-    out.unreadable = box.error();
-  return out;
-}
 
 void print_reference(const delivered_reference& what, const common_flags& common) {
   if (common.json)
@@ -90,8 +56,8 @@ void print_reference(const delivered_reference& what, const common_flags& common
               << what.link.hex() << ")\n";
 }
 
-void print_message(const delivered_message& message, const opened_message& opened, authorship verdict,
-                   bool with_recipient, const home& where, const common_flags& common) {
+void print_message(const delivered_message& message, const opened_message& opened, const saved_file& saved,
+                   authorship verdict, bool with_recipient, const home& where, const common_flags& common) {
   const auto& header = message.header;
   const auto& object = opened.contents;
   const bool text = object.type == "text";
@@ -125,8 +91,8 @@ void print_message(const delivered_message& message, const opened_message& opene
       line["version"] = {{"object", header.version.object.hex()},
                          {"number", header.version.number},
                          {"link", header.version.own.hex()}};
-    if (const auto card = opened.card()) // not its body, which holds its key
-      line["file"] = file_json(*card, opened);
+    if (const auto card = opened.attachment()) // not its body, which holds its key
+      line["file"] = file_json(*card, saved);
     else if (text)
       line["text"] = std::string(as_text(object.body));
     else
@@ -141,7 +107,7 @@ void print_message(const delivered_message& message, const opened_message& opene
                 : with_recipient            ? " to " + where.name_of(header.recipient).substr(0, 16)
                                             : "")
             << "  n " << value(header.n) << (opened.is_private ? "  private, " : "  ") << mark << "  "
-            << shown_of(opened, message.position) << "\n";
+            << shown_of(opened, saved, message.position) << "\n";
   if (object.type == erase_type)
     std::cout << "   asks you to erase a message. If it is theirs and you agree: signet erase --as NAME --index "
               << std::strtoull(std::string(as_text(object.body)).c_str(), nullptr, 10) << " --link "

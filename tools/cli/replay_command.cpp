@@ -13,7 +13,7 @@
 #include "tools/cli/bot_asking.hpp"
 #include "tools/cli/bot_program.hpp"
 #include "tools/cli/commands.hpp"
-#include "clients/cpp/home.hpp"
+#include "tools/cli/client_library.hpp"
 #include "tools/cli/unlocking.hpp"
 
 #include <condition_variable>

@@ -5,9 +5,9 @@
 #include "storage/setup/founding.hpp"
 #include "storage/setup/kept_keys.hpp"
 #include "tools/cli/backup_output.hpp"
+#include "tools/cli/client_library.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/heads.hpp"
-#include "clients/cpp/home.hpp"
 #include "tools/cli/unlocking.hpp"
 
 #include <algorithm>

@@ -3,8 +3,8 @@
 #include "messages/entries/forgetting.hpp"
 #include "messages/util/spans.hpp"
 #include "tools/cli/ask_node.hpp"
+#include "tools/cli/client_library.hpp"
 #include "tools/cli/commands.hpp"
-#include "clients/cpp/home.hpp"
 
 #include <iostream>
 #include <nlohmann/json.hpp>

@@ -3,7 +3,7 @@
 #include "storage/seals/seal_json.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/views/read.hpp"
-#include "clients/cpp/client.hpp"
+#include "tools/cli/client_library.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/heads.hpp"
 #include "tools/cli/unlocking.hpp"
@@ -117,7 +117,7 @@ int head(const seal_flags& flags, const common_flags& common) {
 const std::string seal_topic = "signet/v1/seal";
 
 result<std::unique_ptr<client>> attach(const seal_flags& flags, const common_flags& common) {
-  auto node = client::connect_as(flags.as, flags.trust, common);
+  auto node = connect_as(flags.as, flags.trust, common);
   if (!node)
     return node;
   if (const auto subscribed = (*node)->subscribe({seal_topic}); !subscribed)

@@ -1,11 +1,10 @@
 // signet send: from texts and files to accepted messages.
 
-#include "clients/cpp/file_transfer.hpp"
-#include "clients/cpp/lane_delivery.hpp"
+#include "clients/cpp/encryption_keys.hpp"
+#include "clients/cpp/recipient_keys.hpp"
 #include "tools/cli/message_input.hpp"
 #include "tools/cli/messages.hpp"
-#include "clients/cpp/recipient_keys.hpp"
-#include "clients/cpp/encryption_keys.hpp"
+#include "tools/cli/send_report.hpp"
 
 #include <iostream>
 #include <nlohmann/json.hpp>
@@ -41,28 +40,34 @@ void report_counts(const lane_delivery::counts& counted, std::size_t all) {
             << " not sent\n";
 }
 
+result<std::vector<reading_key>> readers_for(const home& where, client& node, const correspondence& between, const message_flags& flags) {
+  auto readers = choose_readers(where, node, between.who.who(), between.recipient, flags.privacy, print_warning);
+  if (!readers && readers.error().code == ec::not_private)
+    readers.error().context += "; to write in the clear: --privacy off";
+  return readers;
+}
+
 /// Gives the flags of the message that names it.
 result<message_flags> upload_for(const home& where, const correspondence& between, message_flags flags, const common_flags& common) {
   const auto readers = client::connect(where, between.who, options_from(flags, common)).and_then([&](const std::unique_ptr<client>& node) {
-    return choose_readers(where, *node, between.who.who(), between.recipient, flags.privacy);
+    return readers_for(where, *node, between, flags);
   });
   const auto texts = readers.and_then([&](const auto&) { return texts_of(flags); });
-  return texts.and_then([&](const auto&) { return file_transfer{where, between.who, options_from(flags, common)}.upload(flags.file, !readers->empty()); })
-    .map([&](file_card card) {
+  return texts.and_then([&](const auto&) { return make_file_transfer(where, between.who, options_from(flags, common)).upload(flags.file, !readers->empty()); })
+    .map([&](attachment_metadata card) {
+      // The text has been read, and standard input cannot be read twice.
       card.text = texts->front();
-      flags.text = to_json_text(card);
-      flags.type = file_type;
-      flags.content_type = flags.content_type.empty() ? media_type_of(card.name) : flags.content_type;
+      flags.text.clear();
       flags.privacy = readers->empty() ? "off" : "required";  // its key never goes in the clear
       flags.file.clear();
-      flags.file_id = card.stored().id();
+      flags.uploaded = std::move(card);
       return flags;
     });
 }
 
 int send_file(const message_flags& flags, const common_flags& common) {
   const auto where = home::find(common.home);
-  const auto message = find_correspondence(where, flags).and_then([&](const correspondence& between) { return upload_for(where, between, flags, common); });
+  const auto message = find_correspondence(where, flags.as, flags.to).and_then([&](const correspondence& between) { return upload_for(where, between, flags, common); });
   return message ? send(*message, common) : report(message.error(), common);
 }
 
@@ -72,14 +77,14 @@ int send(const message_flags& flags, const common_flags& common) {
   if (!flags.file.empty())
     return send_file(flags, common);
   const auto where = home::find(common.home);
-  auto between = find_correspondence(where, flags);
+  auto between = find_correspondence(where, flags.as, flags.to);
   if (!between)
     return report(between.error(), common);
   const auto& who = between->who;
   auto to = client::connect(where, who, options_from(flags, common));
   if (!to)
     return report(to.error(), common);
-  if (auto subscribed = (*to)->subscribe({"signet/v1/receipts"}); !subscribed)
+  if (auto subscribed = (*to)->subscribe({receipts_topic}); !subscribed)
     return report(subscribed.error(), common);
   const auto cluster = (*to)->node().cluster;
   auto lock = where.lock_lanes(who);
@@ -89,26 +94,33 @@ int send(const message_flags& flags, const common_flags& common) {
   if (!texts)
     return report(texts.error(), common);
   if (flags.privacy != "off")
-    announce_reading_key(where, who, **to);
-  const auto readers = choose_readers(where, **to, who.who(), between->recipient, flags.privacy);
+    try_announce_reading_key(where, who, **to, print_warning);
+  const auto readers = readers_for(where, **to, *between, flags);
   if (!readers)
     return report(readers.error(), common);
 
   // A batch at a time: what is signed and not accepted is written down before it leaves, and there is never much of it.
   const bool shows_progress = is_terminal(2) && texts->size() > batch_messages_max;
-  lane_delivery run{{where, *between, cluster}, **to, flags, common, shows_progress};
+  bool has_refused = false;
+  const auto on_outcome = [&](const message_outcome& said) {
+    has_refused = has_refused || !said.line.outcome.good();
+    print_outcome(said, shows_progress, common);
+  };
+  lane_delivery run{{where, *between, cluster}, on_outcome, print_warning};
   int code = exit_good;
   std::size_t done = 0;
   while (code == exit_good && done < texts->size()) {
     const auto some = std::min(texts->size() - done, signed_ahead_max);
-    code = run.send(std::span(*texts).subspan(done, some), *readers);
+    const auto messages = run.load().and_then([&] { return messages_of(flags, std::span(*texts).subspan(done, some)); });
+    const auto stored = messages.and_then([&](const auto& all) { return run.append(all, *readers); });
+    code = stored ? report_delivery(run.deliver(**to), common) : report(stored.error(), common);
     done += some;
     if (shows_progress)
       std::cerr << "\r" << run.counted().accepted << " of " << texts->size() << " accepted" << std::flush;
   }
   if (shows_progress)
     std::cerr << "\n";
-  if (code != exit_good || run.has_refused()) {
+  if (code != exit_good || has_refused) {
     report_counts(run.counted(), texts->size());
     code = code == exit_good ? exit_refused : code;
   } else if (!common.json && texts->size() > 16) {

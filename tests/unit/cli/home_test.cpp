@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 
 using namespace signet;
-using namespace signet::cli;
+using namespace signet::client_core;
 
 namespace {
 struct fixture {

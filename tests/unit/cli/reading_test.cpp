@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 
 using namespace signet;
-using namespace signet::cli;
+using namespace signet::client_core;
 
 namespace {
 
@@ -25,7 +25,7 @@ struct fixture {
   public_key device = filled<public_key>(7);
   cluster_id cluster = filled<cluster_id>(9);
 
-  reading begin() const { return reading::begin(bob.who(), bob.directory, device, cluster).value(); }
+  read_history begin() const { return read_history::begin(bob.who(), bob.directory, device, cluster).value(); }
   /// The n-th message of a lane to bob. Its link is n, and that of the one before n - 1.
   delivered_message message(int number, std::uint8_t signer = 1) const {
     const auto n = static_cast<std::uint8_t>(number);
@@ -77,7 +77,7 @@ BOOST_AUTO_TEST_CASE(the_vectors_for_clients_hold) {
     const auto check = story["check"].get<std::string>();
     if (check == "author" || check == "position")
       continue; // whose key it is, the command asks the node; where an inbox goes on, the node's cursor says
-    auto order = reading::begin(reader, scratch.path() / "home", device, where).value();
+    auto order = read_history::begin(reader, scratch.path() / "home", device, where).value();
     const auto& shown = story["deliveries"];
     for (std::size_t i = 0; i < shown.size(); ++i) {
       const auto entries = open_entries(from_hex(shown[i].get<std::string>()).value()).value();
@@ -94,20 +94,20 @@ BOOST_AUTO_TEST_CASE(a_message_that_is_too_large_for_this_client_explains_a_gap)
   BOOST_TEST(!order.follow(message(3)));
 }
 
-BOOST_AUTO_TEST_CASE(what_was_printed_is_known_to_later_runs) {
+BOOST_AUTO_TEST_CASE(what_was_processed_is_known_to_later_runs) {
   auto first = begin();
   for (const int n : {3, 1, 2, 5})
-    first.note_printed(message(n));
+    first.mark_processed(message(n));
   BOOST_REQUIRE(first.save());
   const auto later = begin();
   for (const int n : {1, 2, 3, 5})
-    BOOST_TEST(later.was_printed(message(n)), n);
+    BOOST_TEST(later.was_processed(message(n)), n);
   for (const int n : {4, 6})
-    BOOST_TEST(!later.was_printed(message(n)), n);
-  BOOST_TEST(!later.was_printed(message(1, 2)));
+    BOOST_TEST(!later.was_processed(message(n)), n);
+  BOOST_TEST(!later.was_processed(message(1, 2)));
   auto other = message(5);
   other.link = filled<signet::link>(99);
-  BOOST_TEST(!later.was_printed(other));
+  BOOST_TEST(!later.was_processed(other));
 }
 
 BOOST_AUTO_TEST_CASE(after_a_restore_other_messages_under_old_numbers_are_new) {
@@ -120,14 +120,14 @@ BOOST_AUTO_TEST_CASE(after_a_restore_other_messages_under_old_numbers_are_new) {
   };
   auto before = begin();
   for (std::uint32_t n = 1; n <= 700; ++n)
-    before.note_printed(numbered(n, 1));
+    before.mark_processed(numbered(n, 1));
   BOOST_REQUIRE(before.save());
   auto after = begin();
   for (std::uint32_t n = 1; n <= 700; ++n) {
     const auto each = numbered(n, n <= 10 ? 1 : 2);
-    BOOST_TEST(after.was_printed(each) == (n <= 10), n);
-    after.note_printed(each);
-    BOOST_TEST(after.was_printed(each), n);
+    BOOST_TEST(after.was_processed(each) == (n <= 10), n);
+    after.mark_processed(each);
+    BOOST_TEST(after.was_processed(each), n);
   }
 }
 
@@ -137,19 +137,19 @@ BOOST_AUTO_TEST_CASE(the_numbers_that_an_older_release_has_kept_still_count) {
     std::ofstream(file.path()) << "{\"" << message(3).signer.hex() << "\":{\"newest\":\"" << message(3).link.hex()
                                << "\",\"printed\":[[1,3]]}}";
   auto order = begin();
-  BOOST_TEST(!order.was_printed(message(4)));
-  order.note_printed(message(4));
+  BOOST_TEST(!order.was_processed(message(4)));
+  order.mark_processed(message(4));
   for (const int n : {1, 2, 3, 4})
-    BOOST_TEST(order.was_printed(message(n)), n);
+    BOOST_TEST(order.was_processed(message(n)), n);
 }
 
 BOOST_AUTO_TEST_CASE(a_damaged_memory_is_named) {
   auto order = begin();
-  order.note_printed(message(1));
+  order.mark_processed(message(1));
   BOOST_REQUIRE(order.save());
   for (const auto& file : std::filesystem::directory_iterator(bob.directory / "read"))
     std::ofstream(file.path()) << "{\"x\":1}";
-  const auto damaged = reading::begin(bob.who(), bob.directory, device, cluster);
+  const auto damaged = read_history::begin(bob.who(), bob.directory, device, cluster);
   BOOST_REQUIRE(!damaged);
   BOOST_TEST((damaged.error().code == ec::corrupt));
 }

@@ -9,7 +9,7 @@
 
 #include <thread>
 
-namespace signet::cli {
+namespace signet::client_core {
 namespace {
 
 using namespace testing;
@@ -147,4 +147,4 @@ BOOST_AUTO_TEST_CASE(addresses_are_read_with_their_usual_ports_and_refused_with_
 
 BOOST_AUTO_TEST_SUITE_END()
 
-} // namespace signet::cli
+} // namespace signet::client_core

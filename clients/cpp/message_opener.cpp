@@ -1,0 +1,39 @@
+#include "clients/cpp/message_opener.hpp"
+
+#include "clients/cpp/encryption_keys.hpp"
+
+namespace signet::client_core {
+
+status message_opener::load_keys(const message_header& of) {
+  for (const auto& name : where_.names())
+    if (const auto own = where_.load(name); own && own->who() == of.recipient)
+      return load_reading_keys(*own, of.cluster).map([&](std::vector<reading_secret> keys) {
+        keys_ = std::move(keys);
+      });
+  return {};
+}
+
+result<opened_message> message_opener::open(const delivered_message& message) {
+  const auto& header = message.header;
+  const auto object = read_object(message.body);
+  if (!object)
+    return tl::make_unexpected(object.error());
+  opened_message out{{std::string{object->type}, std::string{object->content_type}, header.thread, header.reply_to,
+                      to_bytes(object->body)},
+                     object->type == private_type};
+  if (!out.is_private)
+    return out;
+  auto box = open_box(object->body, header, message.signer, keys_);
+  if (!box) { // another command may have made a key meanwhile
+    if (auto loaded = load_keys(header); !loaded)
+      return tl::make_unexpected(loaded.error());
+    box = open_box(object->body, header, message.signer, keys_);
+  }
+  if (box)
+    out.contents = std::move(box->contents);
+  else
+    out.unreadable = box.error();
+  return out;
+}
+
+} // namespace signet::client_core

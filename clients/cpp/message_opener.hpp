@@ -1,0 +1,36 @@
+#pragma once
+// The contents of a delivered message, decrypted if it is private.
+
+#include "clients/cpp/attachment_metadata.hpp"
+#include "clients/cpp/home.hpp"
+#include "messages/envelope/box.hpp"
+#include "messages/envelope/delivery.hpp"
+
+namespace signet::client_core {
+
+struct opened_message {
+  box_contents contents;
+  bool is_private = false;
+  std::string_view unreadable{}; ///< why; then the contents are the box
+  std::optional<attachment_metadata> attachment() const {
+    return contents.type == file_type ? parse_attachment_metadata(contents.body) : std::nullopt;
+  }
+  /// Meant for a messenger, not for its user.
+  bool is_note() const { return is_private && contents.type == note_type; }
+};
+
+/// With the keys that this home has for the recipient.
+class message_opener {
+public:
+  explicit message_opener(const home& where) : where_{where} {}
+  /// An error: a key of the home cannot be loaded.
+  result<opened_message> open(const delivered_message& message);
+
+private:
+  status load_keys(const message_header& of);
+
+  const home& where_;
+  std::vector<reading_secret> keys_;
+};
+
+} // namespace signet::client_core

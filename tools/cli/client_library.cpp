@@ -1,0 +1,42 @@
+#include "tools/cli/client_library.hpp"
+
+#include <iostream>
+
+namespace signet::cli {
+
+std::string home::offer_alias(const std::string& name, const permalink& who) const {
+  auto free = name;
+  for (int number = 2; resolve(free).value_or(who) != who; ++number)
+    free = name + "-" + std::to_string(number);
+  if (free != name)
+    std::cerr << name << " names somebody else here, so this bot is " << free << ". To move the name: signet id alias "
+              << name << " " << who.hex() << "\n";
+  return set_alias(free, who) ? free : who.hex();
+}
+
+result<std::unique_ptr<client>> connect_as(const std::string& as, const tls_trust& trust, const common_flags& common) {
+  const auto where = home::find(common.home);
+  client_options how;
+  how.url = common.node;
+  how.trust = trust;
+  return where.load(as).and_then([&](const own_identity& who) { return client::connect(where, who, how); });
+}
+
+void print_warning(const std::string& text) { std::cerr << "signet: " << harmless(text) << "\n"; }
+
+file_transfer make_file_transfer(const home& where, const own_identity& who, client_options options, client* idle) {
+  options.client_id.clear();
+  const auto connect = [&where, &who, options] { return client::connect(where, who, options); };
+  const auto show_progress = [idle, shows_at = deadline{}](const file_name& of, std::uint32_t block) mutable {
+    if (idle)
+      (void)idle->keep_alive();
+    if (!is_terminal(2) || (in({}) < shows_at && block < of.blocks()))
+      return;
+    shows_at = in(std::chrono::milliseconds(200));
+    std::cerr << "\r" << 100 * block / of.blocks() << " % of " << of.size_bytes / 1'000 << " kB"
+              << (block < of.blocks() ? "" : "\n") << std::flush;
+  };
+  return {who, connect, options.patience, show_progress};
+}
+
+} // namespace signet::cli
