@@ -1,7 +1,9 @@
-# cmake --install BUILD --component sdk [--prefix DIR]: what a bot is written, built and tested with. The target `sdk` builds it.
+# cmake --install BUILD --component sdk [--prefix DIR]: what a bot is written, built and tested with, and the client library.
+# The target `sdk` builds it.
 # The package finds itself: it may be moved.
 include(CMakePackageConfigHelpers)
-set(sdk_libraries signet_bytes signet_bot_turn signet_bot signet_bot_witness signet_bot_main signet_bot_module signet_testing)
+set(sdk_libraries signet_bytes signet_bot_turn signet_bot signet_bot_witness signet_bot_main signet_bot_module signet_testing
+  signet_schema signet_messages signet_mqtt signet_client)
 add_custom_target(sdk DEPENDS ${sdk_libraries})
 install(TARGETS ${sdk_libraries} ARCHIVE DESTINATION lib COMPONENT sdk)
 
@@ -17,10 +19,10 @@ function(install_sdk to)
 endfunction()
 install_sdk(lib/pkgconfig "${package}/signet-bot.pc")
 install_sdk(lib/cmake/Signet "${package}/SignetConfig.cmake" "${package}/SignetConfigVersion.cmake" cmake/SignetAddBot.cmake
-  cmake/signet_bot_module.map  cmake/FindBotArchives.cmake cmake/FindSodium.cmake)
+  cmake/signet_bot_module.map  cmake/FindBotArchives.cmake cmake/FindSodium.cmake cmake/FindUnistring.cmake)
 
 # Headers keep the places that they have in the tree, so their includes hold.
-file(GLOB headers CONFIGURE_DEPENDS bots/sdk/signet/*.hpp bots/testing/signet/*.hpp)
+file(GLOB headers CONFIGURE_DEPENDS bots/sdk/signet/*.hpp bots/testing/signet/*.hpp clients/cpp/signet/*.hpp)
 install_sdk(include/signet/signet ${headers} bots/sdk/signet/dialogue.capnp
   "${PROJECT_BINARY_DIR}/schema/bots/sdk/signet/dialogue.capnp.h")
 install_sdk(include/signet/messages messages/bytes.hpp messages/ids.hpp)

@@ -218,6 +218,8 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   // First the node: nothing is signed for one that is not who it should be.
   if (!verify_node(transcript, challenge->proof))
     return fail(ec::bad_signature, "the node at " + options.url + " does not prove its key");
+  if (options.cluster && *options.cluster != challenge->cluster)
+    return fail(ec::configuration, "the node at " + options.url + " belongs to cluster " + challenge->cluster.hex() + ", not to " + options.cluster->hex());
   me.node_ = {challenge->cluster, challenge->node_key};
   // A node that we do not know yet is remembered when it has let us in, not when it has a key.
   const bool vouched = known && known->cluster == me.node_.cluster &&

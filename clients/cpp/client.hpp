@@ -20,6 +20,7 @@ struct client_options {
   std::chrono::milliseconds patience{10'000};  ///< for connecting, for each login step, for an answer
   std::uint32_t packet_bytes_max = 1 << 20;    ///< Maximum Packet Size
   std::string invitation{};                    ///< the word, for an identity that is handed in
+  std::optional<cluster_id> cluster{};         ///< a node of another cluster is neither pinned nor logged in to
 };
 
 /// Receives what the user should know although the operation continues. The text may contain words from a node.

@@ -58,6 +58,12 @@ signet_system_test(javascript_browser 180 COMMAND "${javascript_tests}" browser)
 set_tests_properties(system_javascript_browser PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(javascript system_javascript system_javascript_cluster system_javascript_browser PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
+# The installed client library for C++. Its programs are built without sanitizers, so they cannot link such a build.
+if(NOT SIGNET_SANITIZE)
+  signet_python_test(cpp_client cpp_client 600)
+  set_property(TEST system_cpp_client APPEND PROPERTY ENVIRONMENT "SIGNET_BUILD=${PROJECT_BINARY_DIR}")
+endif()
+
 # Private messages.
 signet_system_test(javascript_private 300 COMMAND "${javascript_tests}" system private)
 signet_python_test(private private 400)

@@ -48,7 +48,7 @@ class Package(unittest.TestCase):
         done = subprocess.run(["cmake", "-S", project, "-B", project / "build", f"-DCMAKE_PREFIX_PATH={self.prefix}"],
                               capture_output=True, text=True)
         self.assertNotEqual(done.returncode, 0)
-        self.assertIn("there is no component bots; there are bot and testing", " ".join(done.stderr.split()))
+        self.assertIn("there is no component bots; there are bot, client and testing", " ".join(done.stderr.split()))
 
     def test_one_file_and_pkg_config_are_enough(self):
         source, bot = self.work / "shout.cpp", self.work / "shout"

@@ -51,6 +51,7 @@ class Packages(unittest.TestCase):
                        "usr/share/doc/signet/changelog.Debian.gz"],
             "signet-dev": ["usr/lib/cmake/Signet/SignetConfig.cmake", "usr/lib/pkgconfig/signet-bot.pc",
                            "usr/include/signet/signet/bot.hpp", "usr/share/signet/template/greeter.cpp",
+                           "usr/include/signet/signet/client.hpp", "usr/lib/libsignet_client.a",
                            "usr/share/doc/signet-dev/copyright"],
         }.items():
             for file in files:

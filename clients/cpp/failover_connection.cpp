@@ -1,0 +1,80 @@
+#include "clients/cpp/failover_connection.hpp"
+
+#include <algorithm>
+#include <thread>
+
+namespace signet::client_core {
+
+failover_connection::failover_connection(const home& where, const own_identity& who, std::vector<std::string> urls,
+                                         client_options options, warning_handler warn)
+    : where_{where}, who_{who}, urls_{std::move(urls)}, options_{std::move(options)}, warn_{std::move(warn)} {
+  // Lanes and the read history belong to one cluster, so a failover must not leave it.
+  for (const auto& url : urls_)
+    if (const auto pinned = options_.cluster ? std::nullopt : where_.find_pin(url))
+      options_.cluster = pinned->cluster;
+}
+
+failover_connection::~failover_connection() {
+  if (node_)
+    node_->leave();
+}
+
+result<std::unique_ptr<client>> failover_connection::connect_any() {
+  error problem;
+  for (std::size_t tried = 0; tried < urls_.size(); ++tried, preferred_ = (preferred_ + 1) % urls_.size()) {
+    options_.url = urls_[preferred_];
+    auto node = client::connect(where_, who_, options_);
+    if (node) {
+      options_.cluster = (*node)->node().cluster;
+      return node;
+    }
+    auto failure = node.error();
+    if (failure.code == ec::not_authorized && !is_login_denied(failure))
+      failure.code = ec::not_leader;
+    if (urls_.size() > 1)
+      warn_("cannot use " + options_.url + ": " + render(failure));
+    // One misconfigured node must not end the retries while another one may recover.
+    if (tried == 0 || is_transient(failure.code))
+      problem = std::move(failure);
+  }
+  return tl::make_unexpected(std::move(problem));
+}
+
+status failover_connection::ensure_connected() {
+  if (node_)
+    return {};
+  return connect_any().map([&](std::unique_ptr<client> node) {
+    node_ = std::move(node);
+    ++generation_;
+  });
+}
+
+void failover_connection::drop() {
+  if (!node_)
+    return;
+  node_.reset();
+  ++generation_;
+  preferred_ = (preferred_ + 1) % urls_.size();
+}
+
+status failover_connection::run(const std::function<status(client&)>& work) {
+  constexpr std::chrono::milliseconds first_pause{50}, pause_max{1'000};
+  std::optional<deadline> gives_up_at;
+  for (auto pause = first_pause;; pause = std::min(2 * pause, pause_max)) {
+    auto done = ensure_connected().and_then([&] { return work(*node_); });
+    if (done)
+      return done;
+    drop();
+    // A denied login is not repeated, because nodes limit the failed logins of an address.
+    if (!is_transient(done.error().code) || is_login_denied(done.error()) || (gives_up_at && in({}) > *gives_up_at))
+      return done;
+    if (gives_up_at) {
+      std::this_thread::sleep_for(pause);
+    } else {
+      warn_("reconnecting: " + render(done.error()));
+      gives_up_at = in(timeout());
+    }
+  }
+}
+
+} // namespace signet::client_core

@@ -1,0 +1,189 @@
+#include "clients/cpp/inbox.hpp"
+
+#include "clients/cpp/encryption_keys.hpp"
+#include "messages/envelope/canonical.hpp"
+#include "messages/schema/session.capnp.h"
+
+#include <algorithm>
+
+namespace signet::client_core {
+namespace {
+
+constexpr std::size_t unacknowledged_max = 65'536;
+
+clients::message to_public(const delivered_reference& from) {
+  clients::message out;
+  out.position = value(from.position);
+  out.link = from.link.hex();
+  out.unreadable = from.gone ? "gone" : "too_large";
+  return out;
+}
+
+clients::message to_public(const delivered_message& from, const opened_message& opened) {
+  // The author chooses the time, which must not overflow the clock's type.
+  constexpr std::uint64_t time_ms_max =
+      std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::duration::max()).count();
+  clients::message out;
+  out.position = value(from.position);
+  out.link = from.link.hex();
+  out.author = from.header.author.hex();
+  out.time += std::chrono::milliseconds{std::min(value(from.header.time), time_ms_max)};
+  out.is_private = opened.is_private;
+  out.unreadable = opened.unreadable;
+  if (!out.unreadable.empty())
+    return out;
+  out.type = opened.contents.type;
+  out.content_type = opened.contents.content_type;
+  out.reply_to = opened.contents.reply_to.is_zero() ? "" : opened.contents.reply_to.hex();
+  const auto file = opened.attachment();
+  out.body = file ? std::string_view{file->text} : as_text(opened.contents.body);
+  if (file)
+    out.file = {file->name, file->size_bytes, to_json_text(*file)};
+  return out;
+}
+
+/// A node without a majority receives no new messages, so a reader must leave it.
+status check_notice(bytes_view notice) {
+  return read_outer<schema::SessionNotice>(notice, delivery_bytes_max, [](schema::SessionNotice::Reader said) {
+    return said.isStale() && said.getStale() ? fail(ec::not_leader, "the node has no majority") : status{};
+  });
+}
+
+} // namespace
+
+inbox::entry_key inbox::key_of(const inbox_entry& entry) {
+  if (const auto* reference = std::get_if<delivered_reference>(&entry))
+    return {reference->link, reference->position};
+  return {std::get<delivered_message>(entry).link, {}};
+}
+
+status inbox::subscribe(client& node) {
+  auto reader = inbox_reader::subscribe(where_, who_, node,
+                                        {.announces_key = announces_key_, .explicit_acks = true, .warn = warn_});
+  if (!reader)
+    return tl::make_unexpected(reader.error());
+  reader_.emplace(std::move(*reader));
+  subscribed_generation_ = connection_.generation();
+  holding_cursor_.clear();
+  delivered_up_to_ = cursor_ = {};
+  health_ = {};
+  return {};
+}
+
+bool inbox::needs_receive() {
+  if (!is_subscribed())
+    return true;
+  auto& node = *connection_.current();
+  health_ = health_.and_then([&] { return node.poll(); });
+  return !health_ || node.has_queued(inbox_topic) || node.has_queued(session_topic);
+}
+
+result<std::vector<clients::message>> inbox::receive(deadline until) {
+  if (unacknowledged_.size() >= unacknowledged_max)
+    return fail(ec::overloaded,
+                std::to_string(unacknowledged_.size()) + " messages are not acknowledged; call acknowledge()");
+  // Waiting in steps notices a silent node, and gives each failure its own time for a failover.
+  constexpr std::chrono::seconds step{2};
+  std::vector<clients::message> out;
+  do {
+    const auto done = connection_.run([&](client& node) { return receive_once(node, std::min(until, in(step)), out); });
+    if (!done)
+      return tl::make_unexpected(done.error());
+    advance_cursor();
+  } while (out.empty() && (in({}) < until || (is_subscribed() && needs_receive())));
+  return out;
+}
+
+status inbox::receive_once(client& node, deadline until, std::vector<clients::message>& out) {
+  if (auto subscribed = is_subscribed() ? status{} : subscribe(node); !subscribed)
+    return subscribed;
+  reader_->maintain_keys(cursor_);
+  const auto got = health_.and_then([&] { return node.poll(); }).and_then([&] { return node.next(until); });
+  if (!got || !*got)
+    return got.map([](const auto&) {});
+  const auto& publish = **got;
+  // With explicit acknowledgements, a PUBACK only lets the node send more.
+  if (auto acked = node.ack(publish); !acked)
+    return acked;
+  if (publish.topic == session_topic)
+    return check_notice(publish.payload);
+  return publish.topic == inbox_topic ? take_delivery(publish.payload, out) : status{};
+}
+
+status inbox::take_delivery(bytes_view delivery, std::vector<clients::message>& out) {
+  auto entries = reader_->verify(delivery);
+  if (!entries)
+    return reader_->last_lookup().and_then([&]() -> status { return fail(ec::bad_signature, entries.error()); });
+  std::vector<std::optional<clients::message>> contents; // nothing: the application does not get this entry
+  for (const auto& entry : *entries) {
+    const auto* message = std::get_if<delivered_message>(&entry);
+    auto& shown = contents.emplace_back();
+    if (unacknowledged_keys_.contains(key_of(entry)) || (message && reader_->history().was_processed(*message)))
+      continue;
+    if (!message) {
+      shown = to_public(std::get<delivered_reference>(entry));
+      continue;
+    }
+    const auto opened = reader_->open(*message);
+    if (!opened)
+      return tl::make_unexpected(opened.error());
+    if (opened->is_note())
+      reader_->history().mark_processed(*message);
+    else
+      shown = to_public(*message, *opened);
+  }
+  for (std::size_t i = 0; i < entries->size(); ++i) {
+    auto& entry = (*entries)[i];
+    const auto key = key_of(entry);
+    delivered_up_to_ = std::visit([](const auto& each) { return each.position; }, entry);
+    if (contents[i]) {
+      if (auto* message = std::get_if<delivered_message>(&entry))
+        message->body = bytes{};
+      out.push_back(std::move(*contents[i]));
+      unacknowledged_.push_back(std::move(entry));
+      unacknowledged_keys_.insert(key);
+    }
+    if (unacknowledged_keys_.contains(key))
+      holding_cursor_.emplace_back(delivered_up_to_, key);
+  }
+  return {};
+}
+
+status inbox::acknowledge(const clients::message& up_to) {
+  const auto parsed = link::parse(up_to.link);
+  if (!parsed)
+    return fail(ec::configuration, "acknowledge() takes a message that receive() has returned");
+  const entry_key key{*parsed, inbox_position{up_to.author.empty() ? up_to.position : 0}};
+  if (!unacknowledged_keys_.contains(key))
+    return {}; // acknowledged before
+  const auto end = std::next(std::ranges::find(unacknowledged_, key, key_of));
+  for (auto each = unacknowledged_.begin(); each != end; ++each)
+    if (const auto* message = std::get_if<delivered_message>(&*each))
+      reader_->history().mark_processed(*message);
+  if (auto saved = reader_->history().save(); !saved)
+    return saved;
+  for (auto each = unacknowledged_.begin(); each != end; ++each)
+    unacknowledged_keys_.erase(key_of(*each));
+  unacknowledged_.erase(unacknowledged_.begin(), end);
+  advance_cursor();
+  return {};
+}
+
+void inbox::advance_cursor() {
+  if (!is_subscribed())
+    return;
+  while (!holding_cursor_.empty() && !unacknowledged_keys_.contains(holding_cursor_.front().second))
+    holding_cursor_.pop_front();
+  const auto target =
+      holding_cursor_.empty() ? delivered_up_to_ : inbox_position{value(holding_cursor_.front().first) - 1};
+  if (target <= cursor_)
+    return;
+  // The next receive() handles a failure, so that it can report a takeover.
+  health_ = health_.and_then([&] { return reader_->acknowledge_up_to(target); });
+  if (!health_)
+    return;
+  cursor_ = target;
+  delete_old_reading_keys(where_, who_, *connection_.current(), cursor_);
+}
+
+} // namespace signet::client_core

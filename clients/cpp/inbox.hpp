@@ -1,0 +1,58 @@
+#pragma once
+// The receiving half of the public client: verified messages with explicit acknowledgement, across connections.
+//
+// A message is identified by its link, because positions are only a node's word. The cursor moves only over positions
+// that the current connection has delivered, and only after the read history is durable.
+
+#include "clients/cpp/failover_connection.hpp"
+#include "clients/cpp/inbox_reader.hpp"
+#include "clients/cpp/signet/client.hpp"
+
+namespace signet::client_core {
+
+class inbox {
+public:
+  /// The references must outlive this object. The inbox is subscribed to by the first receive().
+  inbox(const home& where, const own_identity& who, failover_connection& connection, bool announces_key,
+        warning_handler warn)
+      : where_{where}, who_{who}, connection_{connection}, announces_key_{announces_key}, warn_{std::move(warn)} {}
+
+  /// bad_signature: a node has sent a delivery that does not verify. The next call uses the next node.
+  result<std::vector<clients::message>> receive(deadline until);
+  status acknowledge(const clients::message& up_to);
+  /// Reads without waiting. False: receive() has nothing to do until the socket of the connection is readable.
+  bool needs_receive();
+
+private:
+  /// The link, and for a reference also the position, since pruned references all have the same link.
+  using entry_key = std::pair<link, inbox_position>;
+  static entry_key key_of(const inbox_entry& entry);
+
+  bool is_subscribed() const { return subscribed_generation_ == connection_.generation(); }
+  status subscribe(client& node);
+  /// Handles at most one delivery.
+  status receive_once(client& node, deadline until, std::vector<clients::message>& out);
+  /// On failure, nothing of the delivery is returned or remembered.
+  status take_delivery(bytes_view delivery, std::vector<clients::message>& out);
+  /// Best effort: if the node is not told, it delivers the messages again and the read history filters them.
+  void advance_cursor();
+
+  const home& where_;
+  const own_identity& who_;
+  failover_connection& connection_;
+  bool announces_key_;
+  warning_handler warn_;
+
+  // What the application has received and not acknowledged, oldest first and without bodies.
+  std::deque<inbox_entry> unacknowledged_;
+  std::set<entry_key> unacknowledged_keys_;
+
+  // Of the last connection that subscribed. Once it is closed, only the history of `reader_` may be used.
+  std::uint64_t subscribed_generation_ = 0;
+  std::optional<inbox_reader> reader_;
+  std::deque<std::pair<inbox_position, entry_key>> holding_cursor_; // unacknowledged when they were delivered
+  inbox_position delivered_up_to_{}, cursor_{};
+  status health_; // what needs_receive() has found
+};
+
+} // namespace signet::client_core

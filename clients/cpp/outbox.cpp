@@ -1,0 +1,206 @@
+#include "clients/cpp/outbox.hpp"
+
+#include "clients/cpp/recipient_keys.hpp"
+
+#include <algorithm>
+#include <limits>
+
+namespace signet::client_core {
+namespace {
+
+using clients::send_status;
+
+/// For one recipient. A lane is one file that is rewritten whole, and it must stay far below the size that a home
+/// reads.
+constexpr std::size_t queued_bytes_max = 64 << 20;
+/// More than header, encryption keys and padding add to a short message.
+constexpr std::size_t message_overhead_bytes = 4'096;
+
+result<unsigned_message> to_unsigned(const clients::outgoing& from) {
+  const auto reply_to = from.reply_to.empty() ? link{} : link::parse(from.reply_to);
+  if (!reply_to)
+    return fail(ec::configuration, "reply_to must be a link (64 hexadecimal digits)");
+  if (!std::in_range<std::uint32_t>(from.ttl.count()))
+    return fail(ec::configuration,
+                "ttl must be between 0 and " + std::to_string(std::numeric_limits<std::uint32_t>::max()) + " seconds");
+  return unsigned_message{
+      from.type, from.content_type, from.body, *reply_to, static_cast<std::uint32_t>(from.ttl.count()), {}};
+}
+
+status check_capacity(std::span<const lane_file::pending> waiting, std::span<const unsigned_message> added) {
+  std::size_t size = 0;
+  for (const auto& each : added)
+    size += each.body.size() + message_overhead_bytes;
+  if (size > queued_bytes_max)
+    return fail(ec::too_large,
+                "a batch holds at most 64 MiB, and each message counts 4 KiB more than its body; split it");
+  for (const auto& each : waiting)
+    size += each.body.size();
+  return size > queued_bytes_max ? fail(ec::overloaded, "the outbox for this recipient is full; call flush()")
+                                 : status{};
+}
+
+clients::receipt receipt_for(const lane_file::pending& message, const permalink& recipient, send_status state,
+                             std::string reason = {}) {
+  return {state, recipient.hex(), message.link.hex(), is_private(message), std::move(reason)};
+}
+
+/// Nothing if the outcome concerns the lane: then the message may stay in it.
+std::optional<clients::receipt> final_receipt(const message_outcome& said, const permalink& recipient) {
+  const auto& outcome = said.line.outcome;
+  if (outcome.good())
+    return receipt_for(said.message, recipient, send_status::accepted);
+  if (is_about_contents(outcome.code))
+    return receipt_for(said.message, recipient, send_status::refused, std::string{name(outcome.code)});
+  return std::nullopt;
+}
+
+/// An error if the connection should be replaced; otherwise the reason, which would be the same at every node.
+struct stop_classifier {
+  result<std::string> operator()(const error& problem) const { return tl::make_unexpected(problem); }
+  result<std::string> operator()(const outcome_unknown& stop) const { return fail(ec::unknown_outcome, stop.detail); }
+  result<std::string> operator()(const batch_not_taken& stop) const {
+    if (stop.reason == "no_quorum" || stop.reason == name(ec::disk_full))
+      return fail(ec::not_leader, stop.reason);
+    return stop.reason.empty() ? std::string{mqtt::name(stop.code)} : stop.reason;
+  }
+  result<std::string> operator()(const batch_refused& stop) const { return stop.problem; }
+  result<std::string> operator()(const lane_blocked& stop) const { return std::string{name(stop.code)}; }
+};
+
+std::string reason_of(const result<std::string>& stopped) { return stopped ? *stopped : render(stopped.error()); }
+
+} // namespace
+
+status outbox::run(const std::function<status(client&)>& work) {
+  return connection_.run([&](client& node) {
+    if (prepared_generation_ != connection_.generation()) {
+      if (auto subscribed = node.subscribe({receipts_topic}); !subscribed)
+        return subscribed;
+      if (auto announced = privacy_ == "off" ? status{} : announce_reading_key(where_, who_, node); !announced)
+        return announced;
+      prepared_generation_ = connection_.generation();
+    }
+    return work(node);
+  });
+}
+
+status outbox::open() {
+  return run([](client&) { return status{}; });
+}
+
+result<correspondence> outbox::correspondence_with(const permalink& recipient) const {
+  return where_.load_key(who_, key_purpose::sign).map([&](signing_key key) {
+    return correspondence{who_, recipient, std::move(key)};
+  });
+}
+
+result<std::vector<reading_key>> outbox::find_keys(const permalink& recipient) {
+  result<std::vector<reading_key>> keys;
+  const auto asked = run([&](client& node) {
+    keys = choose_readers(where_, node, who_.who(), recipient, privacy_, warn_);
+    return keys || keys.error().code == ec::not_private ? status{} : tl::make_unexpected(keys.error());
+  });
+  return asked.and_then([&] { return keys; });
+}
+
+result<std::vector<clients::receipt>> outbox::send(const std::string& to, std::span<const clients::outgoing> messages,
+                                                   file_transfer files) {
+  const auto between =
+      where_.resolve(to).and_then([&](const permalink& recipient) { return correspondence_with(recipient); });
+  const auto keys = between.and_then([&](const correspondence& found) { return find_keys(found.recipient); });
+  if (!keys)
+    return tl::make_unexpected(keys.error());
+  std::vector<unsigned_message> prepared;
+  for (const auto& each : messages) {
+    auto message = to_unsigned(each);
+    if (!message)
+      return tl::make_unexpected(message.error());
+    if (!each.file.empty()) {
+      auto uploaded = files.upload(each.file, !keys->empty());
+      if (!uploaded)
+        return tl::make_unexpected(uploaded.error());
+      message->attach(std::move(*uploaded));
+    }
+    prepared.push_back(std::move(*message));
+  }
+  return store_and_deliver(*between, prepared, *keys);
+}
+
+result<std::vector<clients::receipt>> outbox::store_and_deliver(const correspondence& between,
+                                                                std::span<const unsigned_message> messages,
+                                                                std::span<const reading_key> readers) {
+  const auto lock = where_.lock_lanes(who_);
+  if (!lock)
+    return tl::make_unexpected(lock.error());
+  std::vector<clients::receipt> out;
+  const auto on_outcome = [&](const message_outcome& said) {
+    const auto settled = final_receipt(said, between.recipient);
+    if (settled && said.is_new)
+      out.at(out.size() - 1 - said.behind) = *settled;
+    else if (settled)
+      settled_.push_back(*settled);
+  };
+  lane_delivery lane{{where_, between, connection_.cluster()}, on_outcome, warn_};
+  const auto stored = lane.load().and_then([&] { return check_capacity(lane.waiting(), messages); }).and_then([&] {
+    return lane.append(messages, readers);
+  });
+  if (!stored)
+    return tl::make_unexpected(stored.error());
+  // A message counts as refused unless a node accepts it or it is still in the lane at the end.
+  for (const auto& each : lane.waiting().last(messages.size()))
+    out.push_back(receipt_for(each, between.recipient, send_status::refused));
+  const auto reason = reason_of(deliver(lane));
+  const auto queued = lane.waiting().last(std::min(lane.counted().kept, lane.waiting().size()));
+  std::ranges::transform(queued, out.end() - std::ssize(queued), [&](const lane_file::pending& each) {
+    return receipt_for(each, between.recipient, send_status::queued);
+  });
+  for (auto& each : out)
+    if (each.status != send_status::accepted && each.reason.empty())
+      each.reason = reason;
+  return out;
+}
+
+result<std::string> outbox::deliver(lane_delivery& lane) {
+  std::string reason;
+  const auto done = run([&](client& node) -> status {
+    const auto ended = lane.deliver(node);
+    if (!ended.saved)
+      warn_("the outbox cannot be updated, so accepted messages will be offered again: " + render(ended.saved.error()));
+    if (!ended.stopped)
+      return {};
+    return std::visit(stop_classifier{}, *ended.stopped).map([&](std::string why) { reason = std::move(why); });
+  });
+  return done.map([&] { return reason; });
+}
+
+result<std::vector<clients::receipt>> outbox::flush() {
+  const auto lock = where_.lock_lanes(who_);
+  auto between = lock.and_then([&](const home::lock&) { return correspondence_with({}); });
+  const auto recipients = between.and_then([&](const correspondence& own) {
+    return where_.lane_recipients(who_, own.key.public_half(), connection_.cluster());
+  });
+  if (!recipients)
+    return tl::make_unexpected(recipients.error());
+  std::vector<clients::receipt> queued;
+  result<std::string> stopped;
+  for (const auto& recipient : *recipients) {
+    between->recipient = recipient;
+    const auto on_outcome = [&](const message_outcome& said) {
+      if (auto settled = final_receipt(said, recipient))
+        settled_.push_back(std::move(*settled));
+    };
+    lane_delivery lane{{where_, *between, connection_.cluster()}, on_outcome, warn_};
+    if (const auto loaded = lane.load(); !loaded)
+      return tl::make_unexpected(loaded.error());
+    // If no node could be used for one lane, the others do not wait for the timeout again.
+    if (!lane.waiting().empty() && (stopped || !is_transient(stopped.error().code)))
+      stopped = deliver(lane);
+    for (const auto& each : lane.waiting())
+      queued.push_back(receipt_for(each, recipient, send_status::queued, reason_of(stopped)));
+  }
+  std::ranges::move(queued, std::back_inserter(settled_));
+  return std::exchange(settled_, {});
+}
+
+} // namespace signet::client_core
