@@ -8,10 +8,12 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import unittest.mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from altering_relay import AlteringRelay
 from cluster import Cluster, wait_for
-from node import SOURCE, Node
+from node import SOURCE, Node, make_certificate
 
 WORK = tempfile.TemporaryDirectory(prefix="signet-client-")
 PREFIX, PROJECT, BUILD = (pathlib.Path(WORK.name, name) for name in ("prefix", "project", "build"))
@@ -221,12 +223,57 @@ class OneNode(ClientTest):
             self.assertEqual(first_words(alice.ask("receive", 1)), ["a"])
             self.assertNotIn(other.cluster.hex(), (self.node.home / "clusters.json").read_text())
 
+    def test_an_altered_delivery_is_refused_and_read_from_the_next_node(self) -> None:
+        relay = self.enterContext(AlteringRelay(self.node.address, b"pay-100", b"pay-900"))
+        alice, bob = self.start(self.node, "alice", privacy="off"), self.start(
+            self.node, "bob", relay.url, self.node.url
+        )
+        self.send(alice, bob, "pay-100")
+        self.assertEqual(bob.ask("receive", 1)[0][:2], ["error", "bad_delivery"])
+        self.assertEqual(first_words(bob.ask("receive", 1)), ["pay-100"])
+
     def test_a_thousand_identities_share_one_thread(self) -> None:
         printed = run(BUILD / "many_identities", self.node.url, 1000, env=self.node.environment())
         self.assertEqual(printed, "1000 identities, 5000 messages acknowledged, 1 thread\n")
         device = self.start(self.node, "device7")
         self.send(device, device, "next")
         self.assertEqual(first_words(device.ask("receive", 1)), ["next"])
+
+
+class ConfiguredNode(ClientTest):
+    def test_wait_finds_every_delivery_over_tls(self) -> None:
+        node = Node()
+        listen = make_certificate(node.directory)
+        node.settings |= {"listen." + key: value for key, value in listen.items()}
+        self.enterContext(node)
+        self.enterContext(unittest.mock.patch.dict(os.environ, CA_FILE=listen["certificate"]))
+        alice, bob = (self.start(node, name, f"mqtts://127.0.0.1:{node.ports['mqtts']}") for name in ("alice", "bob"))
+        bodies = [str(number) * 30_000 for number in range(10)]  # each takes several TLS records
+        bob.tell("wait", len(bodies))
+        for body in bodies:
+            self.send(alice, bob, body)
+        self.assertEqual(first_words(bob.answer()), bodies)
+
+    def test_each_queued_message_gets_its_own_final_receipt(self) -> None:
+        node = self.enterContext(Node({"storage.unnamed_file_s": 5}))
+        alice, bob = self.start(node, "alice"), self.start(node, "bob")
+        node.signet("member", "quota", "--messages-per-day", 2, "--data", node.data)
+        self.assertEqual(first_words(alice.ask("send", bob.id, "a", "b", "c")), ["accepted", "accepted", "queued"])
+        # A full inbox holds messages back too, but allows an upload.
+        node.signet("member", "quota", "--messages-per-day", "unlimited", "--inbox-bytes", 1, "--data", node.data)
+        [[status, file_link, *_]] = alice.ask("attach", bob.id, __file__)
+        self.assertEqual(status, "queued")
+        self.assertEqual(first_words(alice.ask("send", bob.id, "d")), ["queued"])
+        self.assertEqual(first_words(alice.ask("flush")), ["queued"] * 3)
+        wait_for("the upload expires", lambda: not list(node.data.glob("files/*")), 60)
+        node.signet("member", "quota", "--inbox-bytes", "unlimited", "--data", node.data)
+        [last_link] = self.send(alice, bob, "e")
+        third, file, fourth = alice.ask("flush")
+        self.assertEqual(file, ["refused", file_link, "file_missing"])
+        self.assertEqual(first_words([third, fourth]), ["accepted", "accepted"])
+        received = bob.ask("receive", 5)
+        self.assertEqual(first_words(received), list("abcde"))
+        self.assertEqual([line[2] for line in received[2:]], [third[1], fourth[1], last_link])
 
 
 class ThreeNodes(ClientTest):

@@ -1,6 +1,9 @@
 // driver NAME required|off NODE...: one client that runs a command for each line of standard input.
 // Each answer is some lines of words, followed by an empty line. The first answer is the identity's permalink.
+// The variable CA_FILE names the authority for TLS.
 
+#include <array>
+#include <cstdlib>
 #include <iostream>
 #include <signet/client.hpp>
 #include <sstream>
@@ -26,8 +29,8 @@ public:
       print({client_.send(first, {.body = "caption", .file = second})});
     } else if (command == "flush") {
       print(client_.flush());
-    } else if (command == "receive") {
-      receive(received_.size() + std::stoul(first));
+    } else if (command == "receive" || command == "wait") {
+      receive(received_.size() + std::stoul(first), command == "wait");
     } else if (command == "acknowledge") {
       client_.acknowledge(received_.at(std::stoul(first)));
     } else if (command == "download" && words >> second) {
@@ -47,10 +50,13 @@ private:
     }
   }
 
-  void receive(std::size_t total) {
+  void receive(std::size_t total, bool uses_wait) {
+    constexpr std::chrono::seconds timeout{60};
     while (received_.size() < total) {
-      const auto some = client_.receive(std::chrono::seconds{60});
-      if (some.empty())
+      if (uses_wait && client::wait(std::array{&client_}, timeout).empty())
+        return;
+      const auto some = client_.receive(uses_wait ? std::chrono::seconds{} : timeout);
+      if (!uses_wait && some.empty())
         return;
       for (const auto& each : some) {
         std::cout << (each.unreadable.empty() ? each.body : each.unreadable) << " "
@@ -71,8 +77,10 @@ void print_error(const error& problem) { std::cout << "error " << problem.code()
 int main(int argc, char** argv) try {
   if (argc < 4)
     return 2;
+  const char* ca_file = std::getenv("CA_FILE");
   driver commands{{.name = argv[1],
                    .nodes = {argv + 3, argv + argc},
+                   .ca_file = ca_file ? ca_file : "",
                    .privacy = argv[2] == std::string{"off"} ? privacy_mode::off : privacy_mode::required,
                    .on_warning = [](const std::string& text) { std::cerr << "warning: " << text << "\n"; }}};
   for (std::string line; std::cout << std::endl, std::getline(std::cin, line);) {
