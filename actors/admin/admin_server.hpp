@@ -8,7 +8,7 @@
 //   GET  /healthz *  200 while the replica's loop turns, else 503
 //   GET  /readyz *   200 while clients are served, else 503; the body says why
 //   GET  /metrics *  Prometheus text; no identities
-//   POST ...         the routes that answers_of lists in node_orders.cpp: JSON, or {"error", "code", "context"} with the status 409.
+//   POST ...         the routes that answers_of lists in routes.cpp: JSON, or {"error", "code", "context"} with the status 409.
 //                    A request that is nested too deeply gets 400, and one of more than 1 MiB gets 413
 // / and /status are answered under an address, localhost or signet (see is_ours), orders only to who is no browser.
 // With curl: curl --unix-socket DATA/admin.sock http://signet/status

@@ -1,7 +1,7 @@
 #include "actors/admin/bot_desk.hpp"
 
-#include "actors/admin/actor_desk.hpp"
-#include "actors/admin/invocation_desk.hpp"
+#include "actors/admin/actor_queries.hpp"
+#include "actors/admin/invocation_queries.hpp"
 #include "actors/bots/bot_runner.hpp"
 #include "actors/replica/propose_and_wait.hpp"
 #include "invocation_rules.hpp"

@@ -14,7 +14,7 @@
 //   {"do":"deploy", "bot":NAME, "program":HEX, "manifest":TEXT, "allow_network":BOOL, SIGNED}
 //   {"do":"release", "bot":NAME, "index":N, SIGNED}   run an earlier deployment again; without index: the one before
 //   {"do":"program", "bot":NAME, "part":N}            of the one that runs; empty behind the last
-//   {"do":"actors"|"settings"|"configure", "bot":NAME, …}   see actor_desk.hpp
+//   {"do":"actors"|"settings"|"configure", "bot":NAME, …}   see actor_queries.hpp
 //   {"do":"hand-over", "bot":NAME, "user":HEX}        the bot belongs to this identity; without user: to those who run the cluster
 // SIGNED: "step":N, "signer":HEX, "signature":HEX, of the owner. Without a signer the node signs for those who run the cluster: only
 // they can ask it. "show" names the newest "step"; version_conflict: this node had not heard of it yet, or somebody was faster.

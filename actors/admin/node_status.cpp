@@ -5,7 +5,7 @@
 #include "actors/admin/health.hpp"
 #include "actors/admin/metrics.hpp"
 #include "actors/admin/reader_watch.hpp"
-#include "actors/admin/retention_desk.hpp"
+#include "actors/admin/retention_route.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/healing/healing.hpp"
 #include "actors/healing/store_watch.hpp"

@@ -1,7 +1,7 @@
 #include "actors/admin/space_reclaimer.hpp"
 
-#include "actors/admin/node_orders.hpp"
 #include "actors/admin/node_status.hpp"
+#include "actors/admin/routes.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/healing/compaction_request.hpp"
 #include "actors/replica/operator_desk.hpp"

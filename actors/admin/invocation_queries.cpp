@@ -1,4 +1,4 @@
-#include "actors/admin/invocation_desk.hpp"
+#include "actors/admin/invocation_queries.hpp"
 
 #include "actors/bots/actor_turns.hpp"
 #include "invocation_rules.hpp"

@@ -1,4 +1,4 @@
-#include "actors/admin/retention_desk.hpp"
+#include "actors/admin/retention_route.hpp"
 
 #include "actors/clock/node_clock.hpp"
 #include "actors/replica/propose_and_wait.hpp"

@@ -1,4 +1,4 @@
-#include "actors/admin/roster_desk.hpp"
+#include "actors/admin/roster_route.hpp"
 
 #include "actors/clock/node_clock.hpp"
 #include "actors/listeners/front_door.hpp"

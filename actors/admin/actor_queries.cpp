@@ -1,4 +1,4 @@
-#include "actors/admin/actor_desk.hpp"
+#include "actors/admin/actor_queries.hpp"
 
 #include "actors/bots/actor_turns.hpp"
 #include "actors/bots/bot_settings.hpp"
