@@ -133,7 +133,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   auto admin = admin_server::start(settings.data / "admin.sock", settings.admin_listen, answers_of(at->running()));
   if (!admin)
     return tl::make_unexpected(admin.error());
-  tell_restored(at->running());
+  record_restore(at->running());
   at->admin = std::move(*admin);
   at->root->attach_functor([at] {
     if (at->stopping)

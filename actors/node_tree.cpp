@@ -106,12 +106,12 @@ child_specs node::state::jobs() {
   };
   every_second("config-watch", [this] { live->follow_files(); });
   every_second("refusal-log", tell_counted_refusals);
-  every_second("clock-correction", [this] { correct_log(running()); });
+  every_second("clock-correction", [this] { correct_log_time(running()); });
   every_second("node-keys", [this] { vouch_for_members(running()); });
   every_second("growth-watch",
-               [this] { growth.look(store->store().read().live_bytes(storage::all_tables()), clock->steady()); });
-  every_second("compaction", [this] { reclaimer.look(running()); });
-  every_second("reader-watch", [this] { readers.look(store->store(), clock->steady()); });
+               [this] { growth.poll(store->store().read().live_bytes(storage::all_tables()), clock->steady()); });
+  every_second("compaction", [this] { reclaimer.poll(running()); });
+  every_second("reader-watch", [this] { readers.poll(store->store(), clock->steady()); });
   if (disk_watch)
     out.push_back(supervision::periodic("store-scrub", {}, [this] { return disk_watch->step(); }));
   return out;

@@ -11,7 +11,7 @@ namespace {
 
 using nlohmann::json;
 
-constexpr std::size_t actors_at_once = 1'000, mail_counted_max = 1'000, rows_at_once = 20, tables_shown_max = 100;
+constexpr std::size_t actors_per_page = 1'000, mail_counted_max = 1'000, rows_per_page = 20, tables_shown_max = 100;
 constexpr std::size_t settings_bytes_max = 64UL * 1024;
 
 std::optional<std::string> grant_of_host(const std::string& host) {
@@ -49,9 +49,9 @@ json list_actors(const storage::read_txn& txn, const permalink& bot, const std::
                {"status", storage::name(row.status)},
                {"waiting", storage::read_mailbox(txn, bot, key.user, {}, mail_counted_max).size()}});
         }
-        if (++seen == actors_at_once)
+        if (++seen == actors_per_page)
           out["after"] = key.user.hex();
-        return seen < actors_at_once;
+        return seen < actors_per_page;
       });
   return out;
 }
@@ -85,7 +85,7 @@ void show_actor(const storage::read_txn& txn, const permalink& bot, const permal
     rows.push_back({{"key", row.key.substr(table.size() + 1)},
                     {"about", row.about.is_zero() ? json() : json(row.about.hex())},
                     {"state", held.json ? parse_json(as_text(held.data)) : json{{"$bytes", to_base64url(held.data)}}}});
-    return rows.size() < rows_at_once;
+    return rows.size() < rows_per_page;
   });
 }
 

@@ -12,7 +12,7 @@ namespace {
 using namespace std::chrono_literals;
 using nlohmann::json;
 
-constexpr auto glance_patience = 500ms;
+constexpr auto overview_timeout = 500ms;
 constexpr std::size_t users_waiting_shown_max =
     100; // whoever looks every second shall not count a long queue each time
 
@@ -40,9 +40,9 @@ json bot_desk::overview() const {
   // All are asked before the first is waited for: together they take no longer than the slowest.
   caf::scoped_actor self{*system};
   const auto find = [&](const json& bot) {
-    return self->request(supervisor, glance_patience, supervision::find_child{bot["name"].get<std::string>()});
+    return self->request(supervisor, overview_timeout, supervision::find_child{bot["name"].get<std::string>()});
   };
-  const auto ask = [&](const bot_actor& runner) { return self->request(runner, glance_patience, status_asked{}); };
+  const auto ask = [&](const bot_actor& runner) { return self->request(runner, overview_timeout, status_asked{}); };
   std::vector<decltype(find(out))> found;
   std::vector<std::pair<json*, decltype(ask({}))>> asked;
   for (const auto& bot : out)

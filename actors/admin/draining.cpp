@@ -9,23 +9,23 @@ namespace signet {
 
 void drain(const running_node& at) {
   using namespace std::chrono_literals;
-  constexpr auto hand_over_patience = 2s, goodbye_patience = 2s;
+  constexpr auto hand_over_timeout = 2s, disconnect_timeout = 2s;
   caf::scoped_actor self(at.system);
-  const auto ask = [&](const char* id, std::chrono::seconds patience, auto what) {
+  const auto ask = [&](const char* id, std::chrono::seconds timeout, auto what) {
     if (const auto handle = at.child(id))
-      self->request(handle, patience, what).receive([] {}, [](const caf::error&) {});
+      self->request(handle, timeout, what).receive([] {}, [](const caf::error&) {});
   };
   const auto open = at.door.standing();
   if (open)
     open->stop_accepting();
   if (at.peers)
-    ask("replica", hand_over_patience, hand_over_asked{});
-  ask("sessions", goodbye_patience, drain_atom_v);
+    ask("replica", hand_over_timeout, hand_over_asked{});
+  ask("sessions", disconnect_timeout, drain_atom_v);
   // Goodbyes may still be on their way out.
   for (int i = 0; open && open->connections() > 0 && i < 30; ++i)
     std::this_thread::sleep_for(50ms);
-  ask("cursors", drain_patience, drain_atom_v);
-  ask("security", drain_patience, drain_atom_v);
+  ask("cursors", drain_timeout, drain_atom_v);
+  ask("security", drain_timeout, drain_atom_v);
 }
 
 } // namespace signet

@@ -70,7 +70,7 @@ result<std::string> repair_files(const running_node& at, const std::vector<std::
 
 } // namespace
 
-result<std::string> operate_files(const running_node& at, const std::string& request) try {
+result<std::string> handle_files(const running_node& at, const std::string& request) try {
   const auto asked = parse_json(request);
   const auto what = asked.value("do", "");
   if (what == "repair")

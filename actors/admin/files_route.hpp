@@ -10,6 +10,6 @@
 
 namespace signet {
 
-result<std::string> operate_files(const running_node& at, const std::string& request);
+result<std::string> handle_files(const running_node& at, const std::string& request);
 
 } // namespace signet

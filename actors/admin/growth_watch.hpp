@@ -13,7 +13,7 @@ namespace signet {
 class growth_watch {
 public:
   /// At least every few minutes.
-  void look(std::uint64_t live_bytes, steady_ms now) {
+  void poll(std::uint64_t live_bytes, steady_ms now) {
     constexpr std::uint64_t every_ms = 600'000, kept = 7 * day / every_ms + 1;
     const std::lock_guard lock{mutex_};
     if (seen_.empty() || value(now) >= seen_.back().at_ms + every_ms)

@@ -60,7 +60,7 @@ result<node_settings> live_settings::read() const {
 }
 
 /// A file that is being written may be empty for a moment. Where this node listens stays.
-void live_settings::take_node_table(const node_settings& from) {
+void live_settings::apply_node_table(const node_settings& from) {
   if (!peers_ || !from.own())
     return;
   const auto link = now_.own()->link;
@@ -84,7 +84,7 @@ result<nlohmann::json> live_settings::reload() {
     return tl::make_unexpected(taken.error());
   }
   const auto before = std::exchange(now_, std::move(next));
-  take_node_table(*written);
+  apply_node_table(*written);
   const auto changed = keys_that_differ(before, now_), need_restart = keys_that_differ(now_, *written);
   spdlog::set_level(spdlog::level::from_str(now_.log_level));
   spdlog::log(need_restart.empty() ? spdlog::level::info : spdlog::level::warn, "reloaded changed={} need_restart={}",
@@ -97,7 +97,7 @@ void live_settings::follow_files() {
   if (const auto version = version_of(file_);
       peers_ && !version.empty() && std::exchange(file_seen_, version) != version) {
     if (const auto written = read())
-      take_node_table(*written);
+      apply_node_table(*written);
     else
       spdlog::warn("node_table_not_read file={0} problem=\"{1}\" next=\"signet config check {0}\"", file_.string(),
                    render(written.error()));
@@ -105,7 +105,7 @@ void live_settings::follow_files() {
   // Certificate and key are written one after the other: they are read when both have stood still since the last look.
   const auto version = version_of(now_.listen);
   const bool moves = std::exchange(certificate_seen_, version) != version;
-  if (!std::exchange(certificate_waits_, moves) || moves)
+  if (!std::exchange(is_certificate_pending_, moves) || moves)
     return;
   if (const auto taken = door_.reload(now_))
     spdlog::info("certificate_renewed file={}", now_.listen.certificate);

@@ -33,7 +33,7 @@ public:
 
 private:
   result<node_settings> read() const;
-  void take_node_table(const node_settings& from);
+  void apply_node_table(const node_settings& from);
 
   const std::filesystem::path file_;
   front_door& door_;
@@ -41,7 +41,7 @@ private:
   mutable std::mutex mutex_;
   node_settings now_;
   std::string file_seen_, certificate_seen_;
-  bool certificate_waits_ = false; // it has changed, and is not served yet
+  bool is_certificate_pending_ = false; // it has changed, and is not served yet
 };
 
 } // namespace signet

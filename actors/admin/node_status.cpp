@@ -25,23 +25,23 @@
 
 namespace signet {
 
-nlohmann::json ask_replica(const running_node& at) {
+nlohmann::json query_replica(const running_node& at) {
   caf::scoped_actor self(at.system);
   nlohmann::json out;
   if (auto handle = at.child("replica"))
-    self->request(handle, status_patience, status_asked{})
+    self->request(handle, status_timeout, status_asked{})
         .receive([&](const std::string& text) { out = parse_json(text); }, [](const caf::error&) {});
   return out.is_object() ? out : nlohmann::json::object();
 }
 
 /// Whether the replica's loop turns: the rest of a node that is alive is supervised.
 std::pair<bool, std::string> is_alive(const running_node& at) {
-  const bool answers = !ask_replica(at).empty();
+  const bool answers = !query_replica(at).empty();
   return {answers, answers ? "alive" : "the replica does not answer"};
 }
 
 /// What decides whether clients are served here: quick to gather.
-static nlohmann::json standing(const running_node& at) {
+static nlohmann::json readiness_inputs(const running_node& at) {
   auto listens = nlohmann::json::array();
   for (const auto& [url, port] : at.door.listening())
     listens.push_back(url);
@@ -50,18 +50,18 @@ static nlohmann::json standing(const running_node& at) {
           {"joining", at.door.joining.load()},
           {"listening", listens},
           {"restore_waits_for", at.restored.waits_for()},
-          {"replica", ask_replica(at)}};
+          {"replica", query_replica(at)}};
 }
 
 std::pair<bool, std::string> is_ready(const running_node& at) {
-  const auto now = readiness_of(standing(at));
+  const auto now = readiness_of(readiness_inputs(at));
   return {now.ready, now.text()};
 }
 
 std::string metrics_of(const running_node& at) { return metrics_text(parse_json(status_json(at))); }
 
 /// Full: new messages are refused, for the map or for the disk.
-static nlohmann::json store_picture(const running_node& at) {
+static nlohmann::json store_status(const running_node& at) {
   const auto live = at.store.read().live_bytes(storage::all_tables());
   nlohmann::json out{{"live_bytes", live}};
   const auto pace = at.growth.bytes_per_day();
@@ -105,7 +105,7 @@ static void add_loads(nlohmann::json& supervisor, const nlohmann::json& status) 
 
 std::string status_json(const running_node& at) {
   caf::scoped_actor self(at.system);
-  auto out = standing(at);
+  auto out = readiness_inputs(at);
   out["time_ms"] = value(at.clock.wall());
   out["clock"] = at.clock.picture();
   out["zone"] = at.settings.zone;
@@ -116,12 +116,12 @@ std::string status_json(const running_node& at) {
   out["process"] = process_picture();
   for (const char* id : {"fan-out", "cursors", "senders", "sessions", "security", "files"})
     if (auto handle = at.child(id))
-      self->request(handle, status_patience, status_asked{})
+      self->request(handle, status_timeout, status_asked{})
           .receive([&](const std::string& text) { out[id] = parse_json(text); },
                    [&](const caf::error& why) {
                      out[id] = {{"problem", supervision::describe(why)}};
                    });
-  self->request(at.root, status_patience, supervision::ask_report{status_patience / 2})
+  self->request(at.root, status_timeout, supervision::ask_report{status_timeout / 2})
       .receive(
           [&](const supervision::supervisor_report& report) {
             out["supervision"] = parse_json(supervision::to_json(report));
@@ -162,8 +162,8 @@ std::string status_json(const running_node& at) {
   if (at.peers)
     out["links"] = parse_json(at.peers->picture());
   out["long_readers"] = at.readers.long_readers(at.clock.steady());
-  out["store"] = store_picture(at);
-  out["retention"] = retention_picture(at);
+  out["store"] = store_status(at);
+  out["retention"] = retention_status(at);
   out["healed"] = healings_of(at.settings.data);
   out["looked_through"] = at.disk_watch ? at.disk_watch->passes() : 0;
   out["damage"] = nlohmann::json::array();

@@ -13,6 +13,6 @@ std::string metrics_of(const running_node& at);
 std::pair<bool, std::string> is_alive(const running_node& at);
 std::pair<bool, std::string> is_ready(const running_node& at);
 /// Its part of the status; empty: it does not answer.
-nlohmann::json ask_replica(const running_node& at);
+nlohmann::json query_replica(const running_node& at);
 
 } // namespace signet

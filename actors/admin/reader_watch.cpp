@@ -4,7 +4,7 @@
 
 namespace signet {
 
-void reader_watch::look(const storage::environment& store, steady_ms now) {
+void reader_watch::poll(const storage::environment& store, steady_ms now) {
   store.clear_stale_readers();
   const auto open = store.readers();
   const std::lock_guard lock{mutex_};

@@ -14,7 +14,7 @@ namespace signet {
 class reader_watch {
 public:
   /// Once a second. Readers that were killed lose their slots.
-  void look(const storage::environment& store, steady_ms now);
+  void poll(const storage::environment& store, steady_ms now);
   /// [{"pid", "program", "for_s"}]
   nlohmann::json long_readers(steady_ms now) const;
 

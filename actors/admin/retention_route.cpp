@@ -19,7 +19,7 @@ namespace {
 
 using nlohmann::json;
 
-log_index first_younger_than(const storage::read_txn& txn, std::uint32_t life_s, wall_ms now) {
+log_index first_younger_than(const storage::read_txn& txn, std::uint32_t ttl_s, wall_ms now) {
   std::uint64_t first = 1, end = value(storage::read_applied(txn).index) + 1;
   while (first < end) {
     const auto middle = (first + end) / 2;
@@ -27,7 +27,7 @@ log_index first_younger_than(const storage::read_txn& txn, std::uint32_t life_s,
     for (auto at = middle; at > 0 && value(time) == 0;
          at = value(storage::previous_kept(txn, log_index{at}))) // only commands have one
       time = storage::read_past(txn, log_index{at}).entry.time;
-    if (value(time) + std::uint64_t{life_s} * 1'000 <= value(now))
+    if (value(time) + std::uint64_t{ttl_s} * 1'000 <= value(now))
       first = middle + 1;
     else
       end = middle;
@@ -35,14 +35,14 @@ log_index first_younger_than(const storage::read_txn& txn, std::uint32_t life_s,
   return log_index{first};
 }
 
-std::string unread_at_stake(const storage::read_txn& txn, std::uint32_t life_s, wall_ms now) {
-  const auto young = first_younger_than(txn, life_s, now), unwalked = next(storage::read_lives(txn).unread);
+std::string unread_deletion_warning(const storage::read_txn& txn, std::uint32_t ttl_s, wall_ms now) {
+  const auto young = first_younger_than(txn, ttl_s, now), unscanned = next(storage::read_lives(txn).unread);
   std::uint64_t waiting = 0, over = 0, people = 0;
   txn.scan(storage::table::identities::ref, {}, [&](const storage::row& found) {
     const auto who = permalink::from(found.key).value();
     const auto cleared = storage::get<storage::table::cleared>(txn, {who}).value_or(storage::cursor_row{}).position;
     const auto done =
-        value(std::max({storage::read_by_all(txn, who), cleared, storage::inbox_head_before(txn, who, unwalked)}));
+        value(std::max({storage::read_by_all(txn, who), cleared, storage::inbox_head_before(txn, who, unscanned)}));
     if (const auto end = value(storage::read_inbox_head(txn, who)); end > done && !storage::find_bot(txn, who)) {
       ++people;
       waiting += end - done;
@@ -53,14 +53,14 @@ std::string unread_at_stake(const storage::read_txn& txn, std::uint32_t life_s, 
   return fmt::format("messages will be deleted unread after {}: {} at once, of {} that wait in {} {} of people, and "
                      "likewise what waits for a bot"
                      "; older dead letters lose their journals and cannot be resumed",
-                     span_text(life_s), over, waiting, people, people == 1 ? "inbox" : "inboxes");
+                     span_text(ttl_s), over, waiting, people, people == 1 ? "inbox" : "inboxes");
 }
 
 /// Of what changes.
-std::vector<std::string> doubts_about(const running_node& at, const lives& before, const lives& wanted) {
+std::vector<std::string> warnings_about(const running_node& at, const lives& before, const lives& wanted) {
   std::vector<std::string> out;
   if (wanted.unread != 0 && (before.unread == 0 || wanted.unread < before.unread))
-    out.push_back(unread_at_stake(at.store.read(), wanted.unread, at.clock.wall()));
+    out.push_back(unread_deletion_warning(at.store.read(), wanted.unread, at.clock.wall()));
   const auto outlives = [&](auto longer, auto shorter, const char* what) {
     if (wanted.*shorter != 0 && wanted.*longer > wanted.*shorter &&
         (wanted.*longer != before.*longer || wanted.*shorter != before.*shorter))
@@ -71,7 +71,7 @@ std::vector<std::string> doubts_about(const running_node& at, const lives& befor
   return out;
 }
 
-result<std::string> decide_lives(const running_node& at, const forgetting& what) {
+result<std::string> propose_retention_change(const running_node& at, const forgetting& what) {
   const auto replica = caf::actor_cast<replica_actor>(at.child("replica"));
   const auto answer = replica ? propose_and_wait(at.system, replica, forgetting_entry(what), true)
                               : fail(ec::internal, "the replica does not run");
@@ -81,7 +81,7 @@ result<std::string> decide_lives(const running_node& at, const forgetting& what)
     return fail(ec::configuration, "that is a bot; stop it with: signet bot pause NAME");
   if (answer->code != ec::ok)
     return fail(answer->code, "nothing was erased; signet member list names who is in");
-  auto out = retention_picture(at);
+  auto out = retention_status(at);
   out["index"] = value(storage::get<storage::table::erased>(at.store.read(), {what.who})
                            .value_or(storage::index_row{answer->index})
                            .index);
@@ -108,7 +108,7 @@ json leftovers(const running_node& at, const storage::read_txn& txn) {
 
 } // namespace
 
-json retention_picture(const running_node& at) {
+json retention_status(const running_node& at) {
   const auto sure = at.clock.sure(), now = at.clock.wall();
   const auto txn = at.store.read();
   const auto standing = storage::read_lives(txn);
@@ -124,14 +124,14 @@ json retention_picture(const running_node& at) {
   return out;
 }
 
-result<std::string> operate_retention(const running_node& at, const std::string& request) {
+result<std::string> handle_retention(const running_node& at, const std::string& request) {
   try {
     const auto asked = parse_json(request);
     const auto what = asked.value("do", "");
     if (what == "show")
-      return retention_picture(at).dump();
+      return retention_status(at).dump();
     if (const auto who = permalink::parse(asked.value("who", "")); who && what == "erase")
-      return decide_lives(at, {.what = forgetting::kind::person, .node = at.settings.name, .who = *who});
+      return propose_retention_change(at, {.what = forgetting::kind::person, .node = at.settings.name, .who = *who});
     if (what != "set")
       return fail(ec::configuration, "there are show, set, and erase with a permalink");
     const auto before = storage::read_lives(at.store.read()).rules;
@@ -140,9 +140,9 @@ result<std::string> operate_retention(const running_node& at, const std::string&
       wanted.*field = asked.value(std::string(name), before.*field);
     if (wanted.events == 0 && asked.contains("events"))
       wanted.events = said_for_ever;
-    if (const auto doubts = doubts_about(at, before, wanted); !doubts.empty() && !asked.value("yes", false))
+    if (const auto doubts = warnings_about(at, before, wanted); !doubts.empty() && !asked.value("yes", false))
       return json{{"doubts", doubts}}.dump();
-    return decide_lives(at, {.what = forgetting::kind::rules, .node = at.settings.name, .rules = wanted});
+    return propose_retention_change(at, {.what = forgetting::kind::rules, .node = at.settings.name, .rules = wanted});
   } catch (const json::exception&) {
     return fail(ec::configuration, "the request is no JSON object with the fields of its order");
   }

@@ -15,7 +15,7 @@ namespace signet {
 
 /// {"lives_s", "sure_ms", "waits_for_clock_s", "erased_up_to", "records_to_search", "folded_up_to",
 /// "leftovers":[{"what", "next"}]}
-nlohmann::json retention_picture(const running_node& at);
-result<std::string> operate_retention(const running_node& at, const std::string& request);
+nlohmann::json retention_status(const running_node& at);
+result<std::string> handle_retention(const running_node& at, const std::string& request);
 
 } // namespace signet

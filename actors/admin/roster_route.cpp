@@ -45,7 +45,7 @@ json show_roster(const running_node& at, const permalink& who) {
           {"invitations", invitations}};
 }
 
-json list_people(const running_node& at, const permalink& after) {
+json list_members(const running_node& at, const permalink& after) {
   constexpr std::size_t page = 1'000;
   auto out = json::array();
   const auto txn = at.store.read();
@@ -106,7 +106,7 @@ result<roster_change> read_change(const running_node& at, const json& asked, con
   return out;
 }
 
-result<json> decide(const running_node& at, const roster_change& what) {
+result<json> propose_roster_change(const running_node& at, const roster_change& what) {
   const auto replica = caf::actor_cast<replica_actor>(at.child("replica"));
   const auto answer = replica ? propose_and_wait(at.system, replica, roster_changed_entry(what), true)
                               : fail(ec::internal, "the replica does not run");
@@ -130,7 +130,7 @@ result<json> decide(const running_node& at, const roster_change& what) {
 
 } // namespace
 
-result<std::string> operate_roster(const running_node& at, const std::string& request) {
+result<std::string> handle_roster(const running_node& at, const std::string& request) {
   try {
     const auto asked = parse_json(request);
     const auto what = asked.value("do", "");
@@ -138,8 +138,8 @@ result<std::string> operate_roster(const running_node& at, const std::string& re
     if (!who || (who->is_zero() && asked.contains("who")))
       return fail(ec::configuration, "name a person by permalink");
     if (what == "list" || what == "show")
-      return (what == "list" ? list_people(at, *who) : show_roster(at, *who)).dump();
-    return read_change(at, asked, *who).and_then(std::bind_front(decide, at)).map([](const json& done) {
+      return (what == "list" ? list_members(at, *who) : show_roster(at, *who)).dump();
+    return read_change(at, asked, *who).and_then(std::bind_front(propose_roster_change, at)).map([](const json& done) {
       return done.dump();
     });
   } catch (const json::exception&) {

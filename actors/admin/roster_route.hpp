@@ -14,6 +14,6 @@
 namespace signet {
 
 /// configuration: a request that makes no sense; what apply or the replica say.
-result<std::string> operate_roster(const running_node& at, const std::string& request);
+result<std::string> handle_roster(const running_node& at, const std::string& request);
 
 } // namespace signet

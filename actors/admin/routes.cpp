@@ -24,30 +24,30 @@ namespace signet {
 
 namespace {
 
-constexpr std::chrono::seconds operate_patience{8};
+constexpr std::chrono::seconds cluster_request_timeout{8};
 
-result<std::string> operate_bots(const running_node& at, const std::string& text) {
+result<std::string> handle_bots(const running_node& at, const std::string& text) {
   const auto handle = caf::actor_cast<replica_actor>(at.child("replica"));
   if (!handle)
     return fail(ec::internal, "the replica does not run");
   return bot_desk{&at.system, &at.store, handle, at.settings.keys(), at.child("bots"), &at.trusted}.answer(text);
 }
 
-result<std::string> operate_watchers(const running_node& at, const std::string& text) {
+result<std::string> handle_watchers(const running_node& at, const std::string& text) {
   const auto handle = caf::actor_cast<replica_actor>(at.child("replica"));
   if (!handle)
     return fail(ec::internal, "the replica does not run");
   return watch_desk{&at.system, &at.store, handle, &at.key, &at.clock}.answer(text);
 }
 
-result<std::string> operate_clock(const running_node& at, const std::string& text) {
+result<std::string> handle_clock(const running_node& at, const std::string& text) {
   const auto what = parse_json(text);
   const bool accepts = what.is_object() && what.value("do", nlohmann::json()) == "accept";
   return accepts ? at.clock.accept() : fail(ec::configuration, "there is accept");
 }
 
 /// The log remembers it: so every node knows how old the newest backup is.
-result<std::string> note_backup(const running_node& at, const std::string& text) {
+result<std::string> record_backup(const running_node& at, const std::string& text) {
   const auto what = parse_json(text);
   const auto security = at.child("security");
   if (!what.is_object() || !security)
@@ -58,7 +58,7 @@ result<std::string> note_backup(const running_node& at, const std::string& text)
   caf::scoped_actor self(at.system);
   self->send(security, security_event_seen{std::string(name(security_kind::backup)), {}, {}, {}, {}});
   result<std::string> out = fail(ec::unknown_outcome, "the log takes nothing now");
-  self->request(security, drain_patience, drain_atom_v).receive([&] { out = "{}"; }, [](const caf::error&) {});
+  self->request(security, drain_timeout, drain_atom_v).receive([&] { out = "{}"; }, [](const caf::error&) {});
   return out;
 }
 
@@ -76,13 +76,13 @@ result<std::string> crash_service(const running_node& at, const std::string& tex
 } // namespace
 
 /// What the operator asks of the cluster; zones are known here, from the node table.
-result<std::string> operate(const running_node& at, const std::string& text) {
+result<std::string> forward_cluster_request(const running_node& at, const std::string& text) {
   caf::scoped_actor self(at.system);
   const auto handle = caf::actor_cast<replica_actor>(at.child("replica"));
   if (!handle)
     return fail(ec::internal, "the replica does not run");
   result<std::string> out = fail(ec::unknown_outcome, "the replica did not answer in time");
-  self->request(handle, operate_patience, operator_asked{text})
+  self->request(handle, cluster_request_timeout, operator_asked{text})
       .receive([&](const std::string& said) { out = said; },
                [&](const caf::error& why) { out = tl::make_unexpected(from_caf(why)); });
   if (!out)
@@ -110,15 +110,15 @@ admin_answers answers_of(const running_node& at) {
           .ready = std::bind_front(is_ready, at),
           .metrics = std::bind_front(metrics_of, at),
           .commands = {
-              {"/backup", std::bind_front(note_backup, at)},
-              {"/bots", std::bind_front(operate_bots, at)},
-              {"/clock", std::bind_front(operate_clock, at)},
-              {"/cluster", std::bind_front(operate, at)},
-              {"/files", std::bind_front(operate_files, at)},
-              {"/retention", std::bind_front(operate_retention, at)},
-              {"/roster", std::bind_front(operate_roster, at)},
+              {"/backup", std::bind_front(record_backup, at)},
+              {"/bots", std::bind_front(handle_bots, at)},
+              {"/clock", std::bind_front(handle_clock, at)},
+              {"/cluster", std::bind_front(forward_cluster_request, at)},
+              {"/files", std::bind_front(handle_files, at)},
+              {"/retention", std::bind_front(handle_retention, at)},
+              {"/roster", std::bind_front(handle_roster, at)},
               {"/settings", std::bind_front(&live_settings::answer, &at.live)},
-              {"/watchers", std::bind_front(operate_watchers, at)},
+              {"/watchers", std::bind_front(handle_watchers, at)},
 #ifdef SIGNET_TEST_HOOKS
               {"/test/crash", std::bind_front(crash_service, at)},
 #endif
@@ -126,11 +126,11 @@ admin_answers answers_of(const running_node& at) {
 }
 
 /// A wrong clock has led the time of the log astray, and was set right: who leads says so.
-void correct_log(const running_node& at) {
+void correct_log_time(const running_node& at) {
   const auto log_time = storage::read_applied(at.store.read()).last_time;
   if (!at.clock.corrects(log_time))
     return;
-  const auto said = ask_replica(at);
+  const auto said = query_replica(at);
   if (!said.value("leads_surely", false) || said.value("level", 1) < 2)
     return;
   spdlog::warn("log_clock_set node={} back_by_s={}", at.settings.name,
@@ -148,7 +148,7 @@ void vouch_for_members(const running_node& at) {
   const auto missing = storage::missing_vouchers(at.store.read(), at.settings.name, at.key, nodes, at.clock.wall());
   if (missing.empty() || !is_ready(at).first)
     return;
-  const auto members = ask_replica(at).value("members", nlohmann::json::array());
+  const auto members = query_replica(at).value("members", nlohmann::json::array());
   for (const auto& each : missing)
     if (std::any_of(members.begin(), members.end(),
                     [&](const nlohmann::json& one) { return one.value("node", "") == each.node; }))
@@ -157,7 +157,7 @@ void vouch_for_members(const running_node& at) {
 }
 
 /// Once in the life of a restored store, its log says that it was one: what had come later elsewhere is gone.
-void tell_restored(const running_node& at) {
+void record_restore(const running_node& at) {
   auto txn = at.store.read();
   const auto restored = storage::find_restored(txn);
   const auto told = storage::find_newest_event(txn, security_kind::restore);

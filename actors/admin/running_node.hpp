@@ -22,7 +22,7 @@ class restore_gate;
 class store_watch;
 
 /// How long an actor may take to say how it is, and to write what it has gathered.
-inline constexpr std::chrono::seconds status_patience{2}, drain_patience{5};
+inline constexpr std::chrono::seconds status_timeout{2}, drain_timeout{5};
 
 struct running_node {
   const node_settings& settings;

@@ -30,20 +30,20 @@ bool is_full_of_free_pages(const running_node& at) {
     return false;
   const bool may_be_full =
       size.disk_free_bytes < disk_reserve || size.map_used_bytes + reserve_bytes + (2 << 20) > size.map_bytes;
-  return may_be_full && ask_replica(at).value("room", "fine") != "fine";
+  return may_be_full && query_replica(at).value("room", "fine") != "fine";
 }
 
 } // namespace
 
-void space_reclaimer::look(const running_node& at) {
+void space_reclaimer::poll(const running_node& at) {
   const auto now = at.clock.steady();
   const auto request = compaction_request_path(at.settings.data);
   std::error_code ignored;
   if (!is_compacting_ &&
       (now < next_attempt_ || !(std::filesystem::exists(request, ignored) || is_full_of_free_pages(at))))
     return;
-  const auto said =
-      operate(at, std::string{is_compacting_ ? operator_desk::compact_question : operator_desk::compact_order});
+  const auto said = forward_cluster_request(
+      at, std::string{is_compacting_ ? operator_desk::compact_question : operator_desk::compact_order});
   is_compacting_ = said && parse_json(*said).value("runs", false);
   if (is_compacting_)
     return;

@@ -13,7 +13,7 @@ namespace signet {
 class space_reclaimer {
 public:
   /// About once a second. Blocks. Throws storage_failure.
-  void look(const running_node& at);
+  void poll(const running_node& at);
 
 private:
   steady_ms next_attempt_{};

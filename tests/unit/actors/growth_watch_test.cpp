@@ -7,7 +7,7 @@ BOOST_AUTO_TEST_CASE(growth_leaves_out_catching_up_and_forgets_after_a_week) {
   std::uint64_t minute = 0, size = 0;
   const auto grow = [&](int minutes, std::uint64_t each) {
     for (int i = 0; i < minutes; ++i)
-      watch.look(size += each, signet::steady_ms{60'000 * minute++});
+      watch.poll(size += each, signet::steady_ms{60'000 * minute++});
     return watch.bytes_per_day().value_or(-1);
   };
   BOOST_TEST(grow(5, 1'000'000) == -1);
