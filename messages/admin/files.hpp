@@ -1,0 +1,78 @@
+#pragma once
+// POST /files: the copies of files in the whole cluster.
+
+#include "messages/admin/endpoint.hpp"
+
+namespace signet::admin::files {
+
+struct file {
+  std::string file{}, owner{};
+  std::uint64_t size_bytes{};
+  SIGNET_JSON_FIELDS(file, owner, size_bytes)
+};
+
+struct file_set {
+  std::uint64_t count{};
+  std::vector<file> files{}; ///< the first 1,000
+  std::string token{};
+  SIGNET_JSON_FIELDS(count, files, token)
+};
+
+struct node_copies {
+  std::string node{};
+  bool answered{};
+  std::uint64_t verified{};
+  SIGNET_JSON_FIELDS(node, answered, verified)
+};
+
+struct census_progress {
+  std::uint64_t since{}, files_done{};
+  SIGNET_JSON_FIELDS(since, files_done)
+};
+
+struct census_result {
+  std::uint64_t files{};
+  std::vector<node_copies> nodes{};
+  file_set without_majority{}, without_copy{};
+  SIGNET_JSON_FIELDS(files, nodes, without_majority, without_copy)
+};
+
+struct recorded_loss {
+  std::uint64_t recorded{}, remaining{};
+  SIGNET_JSON_FIELDS(recorded, remaining)
+};
+
+/// A request without `since` starts a census. Repeat it with the `since` of the answer until that is `done`.
+struct census_request {
+  std::optional<std::uint64_t> since{};
+  std::string token{}; ///< for accept_loss: that of `without_copy`
+  SIGNET_JSON_FIELDS(since, token)
+};
+
+/// Exactly one of the groups is present.
+struct census_answer {
+  bool done{};
+  field_group<census_progress> progress{};
+  field_group<census_result> found{};
+  field_group<recorded_loss> loss{};
+  SIGNET_JSON_FIELDS(done, progress, found, loss)
+};
+
+struct repair_request {
+  std::vector<std::string> files{};
+  SIGNET_JSON_FIELDS(files)
+};
+
+struct repair_answer {
+  bool can_fetch{};
+  SIGNET_JSON_FIELDS(can_fetch)
+};
+
+inline constexpr std::string_view path = "/files";
+inline constexpr endpoint<census_request, census_answer> census{path, "census"};
+/// Records that the files of which no node has a copy are lost.
+inline constexpr endpoint<census_request, census_answer> accept_loss{path, "accept-loss"};
+/// Reports copies on this node that another process found missing or damaged.
+inline constexpr endpoint<repair_request, repair_answer> repair{path, "repair"};
+
+} // namespace signet::admin::files

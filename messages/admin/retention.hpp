@@ -1,0 +1,47 @@
+#pragma once
+// POST /retention: how long contents are kept, and the erasure of a member. A change is answered when it is applied.
+
+#include "messages/admin/endpoint.hpp"
+#include "messages/entries/forgetting.hpp"
+
+namespace signet::admin::retention {
+
+struct state {
+  std::map<std::string, std::uint32_t> lives_s{}; ///< by the names in life_fields; 0 means forever
+  std::uint64_t sure_ms{}, waits_for_clock_s{}, erased_up_to{}, records_to_search{}, folded_up_to{};
+  std::vector<advice> leftovers{}; ///< places on this node that still hold deleted contents
+  SIGNET_JSON_FIELDS(lives_s, sure_ms, waits_for_clock_s, erased_up_to, records_to_search, folded_up_to, leftovers)
+};
+
+struct set_request {
+  /// In the order of life_fields. A rule without a value stays as it is.
+  std::array<std::optional<std::uint32_t>, life_fields.size()> seconds{};
+  bool yes{}; ///< apply the change although there are doubts
+
+  template <class Visitor>
+  void visit_json_fields(Visitor& visit) {
+    for (std::size_t i = 0; i < seconds.size(); ++i)
+      visit(life_fields[i].first, seconds[i]);
+    visit("yes", yes);
+  }
+};
+
+struct erase_request {
+  std::string who{};
+  SIGNET_JSON_FIELDS(who)
+};
+
+/// If there are doubts, nothing was changed and the other fields are absent.
+struct change {
+  field_group<state> now{};
+  std::optional<std::uint64_t> index{};
+  omitted_if_empty<std::string> doubts{};
+  SIGNET_JSON_FIELDS(now, index, doubts)
+};
+
+inline constexpr std::string_view path = "/retention";
+inline constexpr endpoint<empty_object, state> show{path, "show"};
+inline constexpr endpoint<set_request, change> set{path, "set"};
+inline constexpr endpoint<erase_request, change> erase{path, "erase"};
+
+} // namespace signet::admin::retention
