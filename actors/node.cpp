@@ -1,6 +1,7 @@
 #include "actors/node.hpp"
 
 #include "actors/admin/draining.hpp"
+#include "actors/admin/log_upkeep.hpp"
 #include "actors/admin/metrics.hpp"
 #include "actors/admin/routes.hpp"
 #include "actors/bots/sandbox.hpp"
@@ -130,7 +131,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   for (int i = 0; i < 500 && !at->peers && at->door.restoring; ++i)
     std::this_thread::sleep_for(10ms);
   // 4. the operator's window
-  auto admin = admin_server::start(settings.data / "admin.sock", settings.admin_listen, answers_of(at->running()));
+  auto admin = admin_server::start(settings.data / "admin.sock", settings.admin_listen, node_routes(at->running()));
   if (!admin)
     return tl::make_unexpected(admin.error());
   record_restore(at->running());

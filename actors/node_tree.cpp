@@ -1,7 +1,7 @@
 // The supervision tree of a node. ARCHITECTURE.md draws it.
+#include "actors/admin/log_upkeep.hpp"
 #include "actors/admin/node_status.hpp"
 #include "actors/admin/reporter.hpp"
-#include "actors/admin/routes.hpp"
 #include "actors/delivery/cursors.hpp"
 #include "actors/fanout/fanout.hpp"
 #include "actors/node_state.hpp"

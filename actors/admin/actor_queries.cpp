@@ -2,14 +2,11 @@
 
 #include "actors/bots/actor_turns.hpp"
 #include "actors/bots/bot_settings.hpp"
-#include "messages/util/json_input.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/read.hpp"
 
 namespace signet {
 namespace {
-
-using nlohmann::json;
 
 constexpr std::size_t actors_per_page = 1'000, mail_counted_max = 1'000, rows_per_page = 20, tables_shown_max = 100;
 constexpr std::size_t settings_bytes_max = 64UL * 1024;
@@ -34,8 +31,9 @@ bool is_setting_name(const std::string& name) {
 
 } // namespace
 
-json list_actors(const storage::read_txn& txn, const permalink& bot, const std::string& kind, const permalink& after) {
-  json out{{"actors", json::array()}, {"after", nullptr}};
+admin::bots::actor_page list_actors(const storage::read_txn& txn, const permalink& bot, const std::string& kind,
+                                    const permalink& after) {
+  admin::bots::actor_page out;
   std::size_t seen = 0;
   storage::scan<storage::table::actors>(
       txn, storage::encode_key(storage::bot_user_key{bot, after}), [&](const auto& key, const auto& name) {
@@ -43,74 +41,78 @@ json list_actors(const storage::read_txn& txn, const permalink& bot, const std::
           return false;
         if (key.user != after && (kind.empty() || as_text(name.raw).starts_with(kind + "/"))) {
           const auto row = storage::read_conversation(txn, bot, key.user);
-          out["actors"].push_back(
-              {{"actor", as_text(name.raw)},
-               {"turn", row.turn},
-               {"status", storage::name(row.status)},
-               {"waiting", storage::read_mailbox(txn, bot, key.user, {}, mail_counted_max).size()}});
+          out.actors.push_back({.actor = std::string{as_text(name.raw)},
+                                .status = std::string{storage::name(row.status)},
+                                .turn = row.turn,
+                                .waiting = storage::read_mailbox(txn, bot, key.user, {}, mail_counted_max).size()});
         }
         if (++seen == actors_per_page)
-          out["after"] = key.user.hex();
+          out.after = key.user.hex();
         return seen < actors_per_page;
       });
   return out;
 }
 
+raw_json show_state(bytes_view data, bool is_json) {
+  return {is_json ? std::string{as_text(data)} : to_json_text(admin::bots::binary_state{to_base64url(data)})};
+}
+
 void show_actor(const storage::read_txn& txn, const permalink& bot, const permalink& actor, const std::string& table,
-                const std::string& after, json& into) {
+                const std::string& after, admin::bots::conversation_state& into) {
   const auto party = read_party(txn, bot, actor);
   if (!party.actor.empty()) {
-    into["actor"] = party.actor;
-    into["waiting"] = storage::read_mailbox(txn, bot, actor, {}, mail_counted_max).size();
+    into.actor = party.actor;
+    into.waiting = storage::read_mailbox(txn, bot, actor, {}, mail_counted_max).size();
   }
   if (party.calling)
-    into["calls"] = party.calling->substr(party.calling->starts_with('/') ? 1 : 0);
+    into.calls = party.calling->substr(party.calling->starts_with('/') ? 1 : 0);
   std::optional<std::string> next = "";
   for (std::size_t tables = 0; next && tables < tables_shown_max; ++tables)
     storage::scan_actor_rows(txn, {bot, actor, *std::exchange(next, std::nullopt)}, [&](const bot_row_change& row) {
       if (is_key_of_node(row.key))
         return true;
-      into["tables"].push_back(row.key.substr(0, row.key.find('/')));
+      into.tables.push_back(row.key.substr(0, row.key.find('/')));
       next = row.key.substr(0, row.key.find('/')) + '0'; // follows the slash
       return false;
     });
   if (table.empty())
     return;
-  auto& rows = into["rows"] = json::array();
+  auto& rows = into.rows.emplace();
   const auto from = table + "/" + after + (after.empty() ? "" : "\1");
   storage::scan_actor_rows(txn, {bot, actor, from.substr(0, actor_text_bytes_max)}, [&](const bot_row_change& row) {
     if (!row.key.starts_with(table + "/"))
       return false;
-    const auto& held = row.value;
-    rows.push_back({{"key", row.key.substr(table.size() + 1)},
-                    {"about", row.about.is_zero() ? json() : json(row.about.hex())},
-                    {"state", held.json ? parse_json(as_text(held.data)) : json{{"$bytes", to_base64url(held.data)}}}});
+    rows.push_back({.key = row.key.substr(table.size() + 1), .state = show_state(row.value.data, row.value.json)});
+    if (!row.about.is_zero())
+      rows.back().about = row.about.hex();
     return rows.size() < rows_per_page;
   });
 }
 
-json show_settings(const std::vector<bot_setting>& all) {
+admin::bots::configuration show_settings(const std::vector<bot_setting>& all) {
   bot_settings shown;
   shown.take(all);
-  return {{"settings", shown.values}, {"hosts", shown.grants.hosts}, {"addresses", shown.grants.addresses}};
+  const auto& [hosts, addresses] = shown.grants;
+  return {.settings = {shown.values.begin(), shown.values.end()},
+          .hosts = {hosts.begin(), hosts.end()},
+          .addresses = {addresses.begin(), addresses.end()}};
 }
 
-result<std::vector<bot_setting>> read_setting_changes(const json& asked, const std::vector<bot_setting>& standing,
-                                                      const data_key& key) {
+result<std::vector<bot_setting>> read_setting_changes(const admin::bots::configure_request& asked,
+                                                      const std::vector<bot_setting>& current, const data_key& key) {
   using enum bot_setting::kind;
   const auto refuse = [](const std::string& why) { return fail(ec::configuration, why + "; nothing was changed"); };
   std::vector<bot_setting> out;
-  for (const auto& word : asked.value("unset", std::vector<std::string>{})) {
+  for (const auto& word : asked.unset) {
     const auto before = out.size();
-    for (const auto& each : standing)
+    for (const auto& each : current)
       if (each.name == word || each.name == grant_of_host(word) || each.name == grant_of_address(word))
         out.push_back({each.name, none});
     if (out.size() == before)
       return refuse("'" + word + "' is neither set nor granted");
   }
   for (const auto what : {plain, secret})
-    for (const auto& [name, text] :
-         asked.value(what == plain ? "set" : "secrets", std::map<std::string, std::string>{})) {
+    for (const auto& [name, text] : what == plain ? asked.set : asked.secrets) {
       if (!is_setting_name(name))
         return refuse("the name of a setting has 1 to 64 of A-Z a-z 0-9 _ - .");
       if (what == secret && text.size() < secret_bytes_min)
@@ -121,7 +123,7 @@ result<std::vector<bot_setting>> read_setting_changes(const json& asked, const s
            what == plain ? to_bytes(as_bytes(text)) : key.encrypt(as_bytes(name), as_bytes(text), system_random())});
     }
   for (const bool hosts : {true, false})
-    for (const auto& word : asked.value(hosts ? "hosts" : "addresses", std::vector<std::string>{})) {
+    for (const auto& word : hosts ? asked.hosts : asked.addresses) {
       const auto grant = hosts ? grant_of_host(word) : grant_of_address(word);
       if (!grant)
         return refuse(hosts ? "a host is NAME or NAME:PORT, without https://, path or *"
@@ -129,7 +131,7 @@ result<std::vector<bot_setting>> read_setting_changes(const json& asked, const s
       out.push_back({*grant, plain});
     }
   std::map<std::string, std::size_t> sizes;
-  for (const auto* list : {&standing, &std::as_const(out)})
+  for (const auto* list : {&current, &std::as_const(out)})
     for (const auto& each : *list)
       sizes[each.name] = each.what == none ? 0 : 64 + each.name.size() + each.value.size();
   std::size_t together = 0;

@@ -2,6 +2,7 @@
 
 #include "actors/admin/console.hpp"
 #include "actors/bridge/host_names.hpp"
+#include "messages/admin/endpoint.hpp"
 #include "messages/util/json_input.hpp"
 #include "storage/setup/settings.hpp"
 
@@ -13,7 +14,6 @@
 #include <boost/asio/thread_pool.hpp>
 #include <boost/beast/core.hpp>
 #include <boost/beast/http.hpp>
-#include <nlohmann/json.hpp>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -52,11 +52,6 @@ bool may_ask(const tcp::socket&) { return true; }
 using request_type = http::request<http::string_body>;
 using response_type = http::response<http::string_body>;
 
-void say(response_type& out, const std::pair<bool, std::string>& verdict) {
-  out.result(verdict.first ? http::status::ok : http::status::service_unavailable);
-  out.body() = verdict.second + "\n";
-}
-
 /// What is known, as this type; or why it is not.
 void say(response_type& out, const char* content_type, const result<std::string>& what) {
   if (what)
@@ -69,15 +64,17 @@ void say(response_type& out, const char* content_type, const result<std::string>
 void refuse_command(response_type& out, http::status how, const error& why) {
   out.result(how);
   out.set(http::field::content_type, "application/json");
-  out.body() = nlohmann::json{{"error", name(why.code)}, {"code", static_cast<unsigned>(why.code)}, {"context", why.context}}.dump();
+  out.body() = to_json_text(admin::refusal{std::string{name(why.code)}, static_cast<std::uint32_t>(why.code), why.context});
 }
 
-/// Collectors and load balancers ask for these by any name, and they say nothing worth stealing.
-bool is_for_machines(std::string_view target) { return target == "/healthz" || target == "/readyz" || target == "/metrics"; }
+bool is_offered(const admin_route& route, window where) {
+  return where == window::unix_socket || route.spec.exposure != route_exposure::socket_only;
+}
 
-/// All others may wait for actors of which one hangs, and for a majority.
-bool is_answered_at_once(std::string_view target) {
-  return target == "/healthz" || target == "/readyz" || find_console_file(target) != nullptr;
+/// Null: this window has no such route.
+const admin_route* find_route(const std::vector<admin_route>& routes, std::string_view target, window where) {
+  const auto found = std::ranges::find_if(routes, [&](const auto& each) { return each.spec.path == target && is_offered(each, where); });
+  return found == routes.end() ? nullptr : &*found;
 }
 
 /// `signet` is for the socket: no browser reaches it.
@@ -94,16 +91,16 @@ void restrain(response_type& out) {
   out.set(http::field::cache_control, "no-store");
 }
 
-void answer(const request_type& request, const admin_answers& answers, window where, response_type& out) {
+void answer(const request_type& request, const std::vector<admin_route>& routes, window where, response_type& out) {
   const std::string target(request.target().data(), request.target().size());
   const auto host = request[http::field::host];
-  if (!is_for_machines(target) && !is_ours({host.data(), host.size()})) {
+  const auto* route = find_route(routes, target, where);
+  if (!(route && route->spec.exposure == route_exposure::any_name) && !is_ours({host.data(), host.size()})) {
     out.result(http::status::misdirected_request);
     out.body() = "ask for localhost or for an address: any page of the web can make up a name for this machine\n";
     return;
   }
-  const bool everything = where == window::unix_socket;
-  if (const auto command = answers.commands.find(target); everything && command != answers.commands.end()) {
+  if (route && route->spec.method == http_method::post) {
     if (request.method() != http::verb::post) {
       out.result(http::status::method_not_allowed);
       out.body() = "only POST\n";
@@ -116,10 +113,10 @@ void answer(const request_type& request, const admin_answers& answers, window wh
     }
     if (const auto fits = check_json_limits(request.body()); !fits)
       return refuse_command(out, http::status::bad_request, fits.error());
-    const auto done = command->second(request.body());
+    const auto done = route->handler(request.body());
     if (!done)
       return refuse_command(out, http::status::conflict, done.error());
-    say(out, "application/json", done);
+    say(out, route->spec.content_type, done);
     return;
   }
   if (request.method() != http::verb::get && request.method() != http::verb::head) {
@@ -129,20 +126,14 @@ void answer(const request_type& request, const admin_answers& answers, window wh
   } else if (const auto* file = find_console_file(target)) {
     out.set(http::field::content_type, {file->content_type.data(), file->content_type.size()});
     out.body() = file->text;
-  } else if (target == "/status") {
-    say(out, "application/json", answers.status());
-  } else if (target == "/healthz") {
-    say(out, answers.alive());
-  } else if (target == "/readyz") {
-    say(out, answers.ready());
-  } else if (target == "/metrics") {
-    say(out, "text/plain; version=0.0.4; charset=utf-8", answers.metrics());
+  } else if (route) {
+    say(out, route->spec.content_type, route->handler({}));
   } else {
     out.result(http::status::not_found);
-    out.body() = "there are /, /status, /healthz, /readyz and /metrics";
-    if (everything)
-      for (const auto& [path, command] : answers.commands)
-        out.body() += ", POST " + path;
+    out.body() = "there are /";
+    for (const auto& each : routes)
+      if (is_offered(each, where))
+        out.body() += (each.spec.method == http_method::post ? ", POST " : ", ") + std::string{each.spec.path};
     out.body() += "\n";
   }
 }
@@ -179,8 +170,9 @@ struct conversation : std::enable_shared_from_this<conversation<Protocol>> {
     response.keep_alive(false);
     response.set(http::field::content_type, "text/plain; charset=utf-8");
     restrain(response);
-    const auto target = parser.get().target();
-    if (is_answered_at_once({target.data(), target.size()})) {
+    const std::string_view target{parser.get().target().data(), parser.get().target().size()};
+    const auto* route = find_route(at.routes, target, at.where);
+    if (!route || route->spec.thread == route_thread::immediate) {
       make_response();
       write();
     } else if (at.slow_answers == slow_answers_max) {
@@ -202,7 +194,7 @@ struct conversation : std::enable_shared_from_this<conversation<Protocol>> {
 
   void make_response() {
     try {
-      answer(parser.get(), at.answers, at.where, response);
+      answer(parser.get(), at.routes, at.where, response);
     } catch (const std::exception& why) {
       // The actors that meet the same will stop the node; this window only says what it saw. Not to strangers: what is
       // thrown may name anything.
@@ -229,7 +221,7 @@ struct conversation : std::enable_shared_from_this<conversation<Protocol>> {
 /// A listener with two threads of its own: health checks do not wait behind what takes seconds.
 template <class Protocol>
 struct listener {
-  listener(const admin_answers& answers, window where) : answers{answers}, where{where} {}
+  listener(const std::vector<admin_route>& routes, window where) : routes{routes}, where{where} {}
   ~listener() {
     io.stop();
     if (thread.joinable())
@@ -253,7 +245,7 @@ struct listener {
     });
   }
 
-  const admin_answers& answers;
+  const std::vector<admin_route>& routes;
   const window where;
   std::size_t open = 0, slow_answers = 0;  // outlive the conversations, which io and slow destroy
   asio::io_context io{1};
@@ -264,10 +256,10 @@ struct listener {
 } // namespace
 
 struct admin_server::state {
-  admin_answers answers;
+  std::vector<admin_route> routes;
   std::filesystem::path path;
-  listener<local> inside{answers, window::unix_socket};
-  listener<tcp> outside{answers, window::tcp};
+  listener<local> inside{routes, window::unix_socket};
+  listener<tcp> outside{routes, window::tcp};
   std::uint16_t port = 0;
 };
 
@@ -321,9 +313,9 @@ status listen_on(listener<tcp>& window, const std::string& listen) {
 } // namespace
 
 result<std::unique_ptr<admin_server>> admin_server::start(const std::filesystem::path& socket, const std::string& listen,
-                                                          admin_answers answers) {
+                                                          std::vector<admin_route> routes) {
   auto s = std::make_unique<state>();
-  s->answers = std::move(answers);
+  s->routes = std::move(routes);
   if (!listen.empty()) {
     if (const auto listens = listen_on(s->outside, listen); !listens)
       return tl::make_unexpected(listens.error());
@@ -365,8 +357,10 @@ result<std::string> ask_admin(const std::filesystem::path& socket, const std::st
     return fail(ec::io, "admin socket " + socket.string() + ": " + problem.message());
   auto& response = parser.get();
   if (http::to_status_class(response.result()) == http::status_class::client_error)
-    if (auto why = parse_json(response.body()); why.is_object())
-      return fail(static_cast<ec>(why.value("code", static_cast<unsigned>(ec::internal))), why.value("context", ""));
+    if (const auto body = parse_json(response.body()); body.is_object()) {
+      const auto why = read_json<admin::refusal>(body);
+      return fail(static_cast<ec>(why.code), why.context);
+    }
   if (response.result() != http::status::ok)
     return fail(ec::io, response.body());
   return response.body();

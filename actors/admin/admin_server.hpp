@@ -1,36 +1,50 @@
 #pragma once
 // ADMIN: HTTP, in two windows.
-//   DATA/admin.sock   Unix socket, mode 0600, peers of the same user or root only: everything below
-//   [admin] listen    TCP, off by default, no login: only what is marked *
+//   DATA/admin.sock   Unix socket, mode 0600, peers of the same user or root only: all routes
+//   [admin] listen    TCP, off by default, no login: the routes whose exposure allows it
 //
-//   GET  /        *  the console, a page that draws /status; see console.hpp
-//   GET  /status  *  JSON: everything. Names of nodes and bots, numbers, and this program's own words; no people, no contents
-//   GET  /healthz *  200 while the replica's loop turns, else 503
-//   GET  /readyz *   200 while clients are served, else 503; the body says why
-//   GET  /metrics *  Prometheus text; no identities
-//   POST ...         the routes that answers_of lists in routes.cpp: JSON, or {"error", "code", "context"} with the status 409.
-//                    A request that is nested too deeply gets 400, and one of more than 1 MiB gets 413
-// / and /status are answered under an address, localhost or signet (see is_ours), orders only to who is no browser.
+// The routes are listed in routes.cpp. Both windows also serve the console at /, a page that draws /status; see console.hpp.
+// A POST route answers with JSON, or with admin::refusal and the status 409. A request that is nested too deeply gets 400, one of
+// more than 1 MiB gets 413, and one from a browser gets 403. A GET route that fails answers with a line of text and the status 503.
 // With curl: curl --unix-socket DATA/admin.sock http://signet/status
 
 #include "messages/errors.hpp"
 
 #include <filesystem>
 #include <functional>
-#include <map>
 #include <memory>
+#include <vector>
 
 namespace signet {
 
-/// Each may block for seconds, not longer than the patience of ask_admin. Each window has a thread for `alive` and `ready`, which are
-/// not to wait for the others, and one for the others: so up to four threads call at a time.
-struct admin_answers {
-  std::function<result<std::string>()> status;       ///< JSON text; an error: 503
-  std::function<std::pair<bool, std::string>()> alive;
-  std::function<std::pair<bool, std::string>()> ready;
-  std::function<result<std::string>()> metrics;      ///< likewise
-  /// The POST routes by path, from JSON to JSON. The server has checked the limits of the request.
-  std::map<std::string, std::function<result<std::string>(const std::string&)>> commands{};
+enum class http_method { get, post };
+
+/// Who can reach a route.
+enum class route_exposure {
+  socket_only,
+  local_names,  ///< also over TCP, if the Host header is an address or localhost; this prevents DNS rebinding
+  any_name,     ///< also over TCP under any name, for load balancers and collectors
+};
+
+/// Each window has one thread of each kind, so up to four handlers run at a time.
+enum class route_thread {
+  immediate,  ///< does not wait behind slow requests
+  worker,     ///< may block for seconds, but not longer than the patience of ask_admin
+};
+
+/// No member has a default, so a route that leaves one out does not compile.
+struct route_spec {
+  http_method method;
+  std::string_view path;
+  route_exposure exposure;
+  route_thread thread;
+  const char* content_type;
+};
+
+struct admin_route {
+  route_spec spec;
+  /// From the body of the request, whose limits the server has checked, to the body of the answer.
+  std::function<result<std::string>(const std::string&)> handler;
 };
 
 /// Owns two threads for each window.
@@ -39,7 +53,7 @@ public:
   /// Replaces a socket left behind by a dead process; `socket` empty: no such window. `listen`: host:port, empty: no TCP window.
   /// Errors: configuration, io.
   static result<std::unique_ptr<admin_server>> start(const std::filesystem::path& socket, const std::string& listen,
-                                                     admin_answers answers);
+                                                     std::vector<admin_route> routes);
   ~admin_server();
   /// Where the TCP window stands, for a port of 0; 0: nowhere.
   std::uint16_t port() const;

@@ -2,7 +2,8 @@
 // HEALTH: whether clients are served here, what somebody has to look after, and what to do first. Decided from the status
 // alone, so /readyz, `signet status` and the console say the same.
 
-#include <nlohmann/json.hpp>
+#include "messages/admin/node_status.hpp"
+
 #include <string>
 
 namespace signet {
@@ -14,10 +15,10 @@ struct readiness {
   std::string text() const { return ready ? "ready" : "not ready: " + reason + "; " + next; }
 };
 /// Looks at node, stopping, joining, listening and replica of a status.
-readiness readiness_of(const nlohmann::json& status);
+readiness readiness_of(const admin::node_status& status);
 
-/// [{"urgent": BOOL, "what": TEXT, "next": TEXT}], urgent ones first. Urgent: somebody is not served, or soon will not be.
+/// Urgent ones first. Urgent: somebody is not served, or soon will not be.
 /// Parts that are missing in the status (an actor did not answer) are a problem of their own.
-nlohmann::json problems_of(const nlohmann::json& status);
+std::vector<admin::problem> problems_of(const admin::node_status& status);
 
 } // namespace signet

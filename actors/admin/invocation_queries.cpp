@@ -17,15 +17,14 @@ journal stored_journal(const storage::read_txn& txn, const permalink& bot, const
 
 } // namespace
 
-void show_pins(const storage::read_txn& txn, const permalink& bot, nlohmann::json& releases) {
+void show_pins(const storage::read_txn& txn, const permalink& bot, std::vector<admin::bots::release_entry>& releases) {
   constexpr std::size_t names_max = 10;
   auto pins = storage::read_pins(txn, bot);
   for (auto& release : releases) {
-    const auto& users = pins[log_index{release["release"].get<std::uint64_t>()}];
-    release["pinned"] = users.size();
-    auto& names = release["pinned_actors"] = nlohmann::json::array();
+    const auto& users = pins[log_index{release.release}];
+    release.pinned = users.size();
     for (const auto& user : std::span{users}.first(std::min(users.size(), names_max)))
-      names.push_back(name_as_actor(storage::find_actor_name(txn, bot, user), user));
+      release.pinned_actors.push_back(name_as_actor(storage::find_actor_name(txn, bot, user), user));
   }
 }
 
@@ -39,45 +38,45 @@ std::size_t count_movable(const storage::read_txn& txn, const permalink& bot, co
 }
 
 void show_invocation(const storage::read_txn& txn, const permalink& bot, const permalink& user,
-                     nlohmann::json& conversation) {
+                     admin::bots::conversation_state& conversation) {
   const auto [suspended, begun] = storage::read_open_work(txn, bot, user);
   if (!suspended && !begun)
     return;
-  auto& out = conversation["invocation"] = {{"steps", suspended ? suspended->steps : 0}, {"pinned_to", nullptr}};
+  auto& out = conversation.invocation.emplace();
+  out.steps = suspended ? suspended->steps : 0;
   if (begun || suspended->pinned)
-    out["pinned_to"] = value(begun ? begun->release : suspended->release);
+    out.pinned_to = value(begun ? begun->release : suspended->release);
   if (!suspended)
     return;
   if (const auto steps = stored_journal(txn, bot, user, *suspended).steps; !steps.empty())
-    out["waits_for"] = steps.back().awaits;
+    out.waits_for = steps.back().awaits;
 }
 
 void show_progress_of_letter(const storage::read_txn& txn, const permalink& bot,
-                             const storage::dead_letter_found& found, nlohmann::json& letter) {
+                             const storage::dead_letter_found& found, admin::bots::dead_letter& letter) {
   constexpr std::size_t awaits_shown_max = 20;
   const auto invocation =
       storage::find_invocation_of_letter(txn, bot, found.row.user, found.number).value_or(storage::invocation_row{});
-  letter["steps"] = invocation.steps;
-  letter["can_retry"] = !bots::is_rejection(found.row.error);
-  auto& awaited = letter["awaited"] = nlohmann::json::array();
+  letter.steps = invocation.steps;
+  letter.can_retry = !bots::is_rejection(found.row.error);
   if (invocation.steps == 0)
     return;
   const auto steps = stored_journal(txn, bot, found.row.user, invocation).steps;
   for (const auto& step : std::span{steps}.last(std::min(steps.size(), awaits_shown_max)))
-    awaited.push_back(step.awaits);
+    letter.awaited.push_back(step.awaits);
 }
 
-nlohmann::json show_holdings(const storage::read_txn& txn, const permalink& bot) {
+admin::bots::stored_counts show_holdings(const storage::read_txn& txn, const permalink& bot) {
   const auto all = storage::count_holdings(txn, bot);
-  return {{"messages", all.messages},
-          {"mail", all.mail},
-          {"timers", all.timers},
-          {"invocations", all.invocations},
-          {"dead_letters", all.dead_letters},
-          {"states", all.states},
-          {"rows", all.rows},
-          {"settings", all.settings},
-          {"releases", all.releases}};
+  return {.messages = all.messages,
+          .mail = all.mail,
+          .timers = all.timers,
+          .invocations = all.invocations,
+          .dead_letters = all.dead_letters,
+          .states = all.states,
+          .rows = all.rows,
+          .settings = all.settings,
+          .releases = all.releases};
 }
 
 } // namespace signet

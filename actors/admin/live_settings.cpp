@@ -2,7 +2,6 @@
 
 #include "actors/links/peering.hpp"
 #include "actors/listeners/front_door.hpp"
-#include "messages/util/json_input.hpp"
 
 #include <spdlog/spdlog.h>
 #include <sys/stat.h>
@@ -39,10 +38,10 @@ std::vector<std::string> keys_that_differ(const node_settings& before, const nod
 
 } // namespace
 
-nlohmann::json settings_json(const node_settings& settings) {
-  auto out = nlohmann::json::array();
+std::vector<admin::settings::entry> setting_entries(const node_settings& settings) {
+  std::vector<admin::settings::entry> out;
   for (const auto& each : list_settings(settings))
-    out.push_back({{"key", each.path}, {"value", parse_json(each.value)}, {"source", each.source}});
+    out.push_back({.key = each.path, .value = {each.value}, .source = each.source});
   return out;
 }
 
@@ -70,7 +69,7 @@ void live_settings::apply_node_table(const node_settings& from) {
   peers_->set_table(now_.nodes);
 }
 
-result<nlohmann::json> live_settings::reload() {
+result<admin::settings::reloaded> live_settings::reload() {
   const std::lock_guard lock{mutex_};
   const auto written = read();
   auto next = now_;
@@ -89,7 +88,7 @@ result<nlohmann::json> live_settings::reload() {
   spdlog::set_level(spdlog::level::from_str(now_.log_level));
   spdlog::log(need_restart.empty() ? spdlog::level::info : spdlog::level::warn, "reloaded changed={} need_restart={}",
               fmt::join(changed, ","), fmt::join(need_restart, ","));
-  return nlohmann::json{{"changed", changed}, {"need_restart", need_restart}};
+  return admin::settings::reloaded{.changed = changed, .need_restart = need_restart};
 }
 
 void live_settings::follow_files() {
@@ -112,16 +111,6 @@ void live_settings::follow_files() {
   else
     spdlog::error("certificate_not_read problem=\"{}\" next=\"mend it; the one before is served meanwhile\"",
                   taken.error().context);
-}
-
-result<std::string> live_settings::answer(const std::string& request) {
-  const auto asked = parse_json(request);
-  const auto what = asked.is_object() ? asked.value("do", nlohmann::json()) : nlohmann::json();
-  if (what == "show")
-    return settings_json(now()).dump();
-  if (what == "reload")
-    return reload().map([](const nlohmann::json& done) { return done.dump(); });
-  return fail(ec::configuration, "there are show and reload");
 }
 
 } // namespace signet

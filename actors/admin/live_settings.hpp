@@ -1,22 +1,18 @@
 #pragma once
 // LIVE SETTINGS: those by which a running node goes, and how new ones reach it. A file with a mistake, or a certificate
 // that cannot be used, changes nothing. Clients that are attached stay, under the limits with which they came.
-//
-//   {"do":"show"}     settings_json
-//   {"do":"reload"}   {"changed":[KEY], "need_restart":[KEY]}
+
+#include "messages/admin/settings.hpp"
 #include "storage/setup/settings.hpp"
 
 #include <mutex>
-
-#include <nlohmann/json.hpp>
 
 namespace signet {
 
 class front_door;
 class peering;
 
-/// [{"key", "value", "source"}]
-nlohmann::json settings_json(const node_settings& settings);
+std::vector<admin::settings::entry> setting_entries(const node_settings& settings);
 
 /// Thread-safe.
 class live_settings {
@@ -26,10 +22,9 @@ public:
 
   node_settings now() const;
   /// Says in the log what has come of it, too.
-  result<nlohmann::json> reload();
-  /// Once a second: a node table that was changed, and a certificate that was renewed, need no order.
+  result<admin::settings::reloaded> reload();
+  /// Once a second: a node table that was changed, and a certificate that was renewed, need no reload.
   void follow_files();
-  result<std::string> answer(const std::string& request);
 
 private:
   result<node_settings> read() const;

@@ -13,9 +13,9 @@ void reader_watch::poll(const storage::environment& store, steady_ms now) {
     since_.try_emplace(each, now);
 }
 
-nlohmann::json reader_watch::long_readers(steady_ms now) const {
+std::vector<admin::long_reader> reader_watch::long_readers(steady_ms now) const {
   constexpr std::uint64_t long_ms = 10'000;
-  auto out = nlohmann::json::array();
+  std::vector<admin::long_reader> out;
   const std::lock_guard lock{mutex_};
   for (const auto& [reader, since] : since_) {
     if (value(since) + long_ms > value(now))
@@ -24,7 +24,7 @@ nlohmann::json reader_watch::long_readers(steady_ms now) const {
     std::getline(std::ifstream{"/proc/" + std::to_string(reader.process) + "/comm"}, program);
     std::ranges::replace_if(
         program, [](unsigned char c) { return c < ' ' || c > '~'; }, '?');
-    out.push_back({{"pid", reader.process}, {"program", program}, {"for_s", (value(now) - value(since)) / 1'000}});
+    out.push_back({.pid = reader.process, .program = program, .for_s = (value(now) - value(since)) / 1'000});
   }
   return out;
 }

@@ -1,12 +1,11 @@
 #pragma once
 // READER WATCH: who keeps a transaction open for long. The pages that it sees cannot be used again, so the file grows.
+#include "messages/admin/node_status.hpp"
 #include "messages/seams.hpp"
 #include "storage/lmdb/environment.hpp"
 
 #include <map>
 #include <mutex>
-
-#include <nlohmann/json.hpp>
 
 namespace signet {
 
@@ -15,8 +14,7 @@ class reader_watch {
 public:
   /// Once a second. Readers that were killed lose their slots.
   void poll(const storage::environment& store, steady_ms now);
-  /// [{"pid", "program", "for_s"}]
-  nlohmann::json long_readers(steady_ms now) const;
+  std::vector<admin::long_reader> long_readers(steady_ms now) const;
 
 private:
   mutable std::mutex mutex_;

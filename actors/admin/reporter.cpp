@@ -26,6 +26,7 @@ constexpr std::string_view shown_parts[] = {
   "/replica", "/replica/members", "/replica/commit_seconds", "/replica/sync_seconds", "/replica/turn_entries",
   "/cluster_members", "/links", "/links/peers", "/links/refused",
   "/tree", "/tree/children", "/supervision", "/supervision/children", "/bots", "/bots/here",
+  "/damage", "/healed", "/long_readers", "/retention/leftovers", "/replica/beginning_waits_for",
 };
 
 /// Texts that are names given by operators, or words of this program. Not here: addresses of links, reasons of failures (what is
@@ -34,6 +35,7 @@ constexpr std::string_view shown_texts[] = {
   "/node", "/zone", "/version", "/cluster", "/node_key", "/listening",
   "/replica/cluster", "/replica/node", "/replica/leader", "/replica/role", "/replica/waiting_to_join",
   "/replica/members/node", "/replica/members/role", "/cluster_members/node", "/cluster_members/role",
+  "/replica/beginning_waits_for/node", "/replica/beginning_waits_for/why",
   "/links/peers/node", "/links/peers/state", "/clock/others/node",
   "/tree/strategy", "/tree/children/id", "/tree/children/kind", "/tree/children/state",
   "/supervision/strategy", "/supervision/children/id", "/supervision/children/kind", "/supervision/children/state",
@@ -93,8 +95,8 @@ std::string fitted(json status, std::size_t bytes_max, const Text& text) {
 }
 
 std::string with_notice(json status) {
-  status["problems"].push_back({{"urgent", false}, {"what", "there is more than watchers are shown at once: parts are left out"},
-                                {"next", "on the node itself: signet status"}});
+  write_json(status["problems"].emplace_back(), admin::problem{.what = "there is more than watchers are shown at once: parts are left out",
+                                                               .next = "on the node itself: signet status"});
   return to_text(status);
 }
 
@@ -112,7 +114,7 @@ node_picture take_picture(const std::function<std::string()>& status, std::size_
 
 json status_for_watchers(json status) {
   withhold(status, {});
-  status["problems"] = problems_of(status);
+  write_json(status["problems"], problems_of(read_json<admin::node_status>(status)));
   return status;
 }
 
@@ -122,7 +124,8 @@ node_picture picture_for_watchers(json status, std::size_t bytes_max) {
   auto text = to_text(shown);
   if (many || text.size() > bytes_max)
     text = fitted(shown, bytes_max, with_notice);
-  return {as_shared(text), as_shared(fitted(shown, bytes_max, metrics_text))};
+  const auto metrics = [](const json& part) { return metrics_text(read_json<admin::node_status>(part)); };
+  return {as_shared(text), as_shared(fitted(shown, bytes_max, metrics))};
 }
 
 reporter_actor::behavior_type reporter(reporter_actor::stateful_pointer<reporter_state> self, std::function<std::string()> status,

@@ -2,7 +2,7 @@
 
 #include "actors/clock/node_clock.hpp"
 #include "actors/replica/propose_and_wait.hpp"
-#include "messages/util/json_input.hpp"
+#include "messages/admin/dispatcher.hpp"
 #include "messages/util/spans.hpp"
 #include "storage/lmdb/store_files.hpp"
 #include "storage/retention/erasure.hpp"
@@ -11,13 +11,10 @@
 #include "storage/views/folded.hpp"
 #include "storage/views/runs.hpp"
 
-#include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>
 
 namespace signet {
 namespace {
-
-using nlohmann::json;
 
 log_index first_younger_than(const storage::read_txn& txn, std::uint32_t ttl_s, wall_ms now) {
   std::uint64_t first = 1, end = value(storage::read_applied(txn).index) + 1;
@@ -71,7 +68,7 @@ std::vector<std::string> warnings_about(const running_node& at, const lives& bef
   return out;
 }
 
-result<std::string> propose_retention_change(const running_node& at, const forgetting& what) {
+result<admin::retention::change> propose_retention_change(const running_node& at, const forgetting& what) {
   const auto replica = caf::actor_cast<replica_actor>(at.child("replica"));
   const auto answer = replica ? propose_and_wait(at.system, replica, forgetting_entry(what), true)
                               : fail(ec::internal, "the replica does not run");
@@ -81,71 +78,71 @@ result<std::string> propose_retention_change(const running_node& at, const forge
     return fail(ec::configuration, "that is a bot; stop it with: signet bot pause NAME");
   if (answer->code != ec::ok)
     return fail(answer->code, "nothing was erased; signet member list names who is in");
-  auto out = retention_status(at);
-  out["index"] = value(storage::get<storage::table::erased>(at.store.read(), {what.who})
-                           .value_or(storage::index_row{answer->index})
-                           .index);
-  return out.dump();
+  const auto erased = storage::get<storage::table::erased>(at.store.read(), {what.who});
+  return admin::retention::change{.now = retention_status(at), .index = value(erased ? erased->index : answer->index)};
 }
 
 /// Where this node still has what was let go.
-json leftovers(const running_node& at, const storage::read_txn& txn) {
-  auto out = json::array();
+std::vector<admin::advice> leftovers(const running_node& at, const storage::read_txn& txn) {
+  std::vector<admin::advice> out;
   if (!txn.has_row_keys())
-    out.push_back({{"what", "an older release made the store of " + at.settings.name +
-                                ": what is let go can still be read in its free pages"},
-                   {"next", "on each such node: signet compact --data DIR"}});
+    out.push_back({.what = "an older release made the store of " + at.settings.name +
+                           ": what is let go can still be read in its free pages",
+                   .next = "on each such node: signet compact --data DIR"});
   std::error_code ignored;
   for (const auto& each : std::filesystem::directory_iterator{at.settings.data, ignored})
     if (const auto name = each.path().filename().string(); name.starts_with("set-aside-"))
-      out.push_back({{"what", name + " in the data directory keeps what is let go"},
-                     {"next", "delete it when you do not need it, and the target of its data.mdb if that is a link"}});
+      out.push_back({.what = name + " in the data directory keeps what is let go",
+                     .next = "delete it when you do not need it, and the target of its data.mdb if that is a link"});
   if (storage::has_replaced_file(at.settings.data))
-    out.push_back({{"what", "the data file from before a compaction is not overwritten yet"},
-                   {"next", "wait; if this stays, end the backup or other process that still reads it"}});
+    out.push_back({.what = "the data file from before a compaction is not overwritten yet",
+                   .next = "wait; if this stays, end the backup or other process that still reads it"});
   return out;
+}
+
+result<admin::retention::change> set_rules(const running_node& at, const admin::retention::set_request& request) {
+  const auto before = storage::read_lives(at.store.read()).rules;
+  auto wanted = before;
+  for (std::size_t i = 0; i < life_fields.size(); ++i)
+    if (const auto field = life_fields[i].second; const auto seconds = request.seconds[i])
+      wanted.*field = field == &lives::events && *seconds == 0 ? said_for_ever : *seconds;
+  if (const auto doubts = warnings_about(at, before, wanted); !doubts.empty() && !request.yes)
+    return admin::retention::change{.doubts = {doubts}};
+  return propose_retention_change(at, {.what = forgetting::kind::rules, .node = at.settings.name, .rules = wanted});
+}
+
+result<admin::retention::change> erase_member(const running_node& at, const admin::retention::erase_request& request) {
+  const auto who = permalink::parse(request.who);
+  if (!who)
+    return fail(ec::configuration, "name a person by permalink");
+  return propose_retention_change(at, {.what = forgetting::kind::person, .node = at.settings.name, .who = *who});
 }
 
 } // namespace
 
-json retention_status(const running_node& at) {
+admin::retention::state retention_status(const running_node& at) {
   const auto sure = at.clock.sure(), now = at.clock.wall();
   const auto txn = at.store.read();
-  const auto standing = storage::read_lives(txn);
+  const auto stored = storage::read_lives(txn);
   const bool waits = now > sure && !near(signed_ms(now), signed_ms(sure)) && storage::is_step_due(txn, now);
-  json out{{"sure_ms", value(sure)},
-           {"waits_for_clock_s", waits ? (value(now) - value(sure)) / 1'000 : 0},
-           {"erased_up_to", value(standing.people.done)},
-           {"records_to_search", value(standing.people.at)},
-           {"folded_up_to", value(storage::read_folding(txn).front)},
-           {"leftovers", value(standing.newest) == 0 ? json::array() : leftovers(at, txn)}};
+  admin::retention::state out{.sure_ms = value(sure),
+                              .waits_for_clock_s = waits ? (value(now) - value(sure)) / 1'000 : 0,
+                              .erased_up_to = value(stored.people.done),
+                              .records_to_search = value(stored.people.at),
+                              .folded_up_to = value(storage::read_folding(txn).front)};
+  if (value(stored.newest) != 0)
+    out.leftovers = leftovers(at, txn);
   for (const auto& [name, field] : life_fields)
-    out["lives_s"][std::string(name)] = standing.rules.*field == said_for_ever ? 0 : standing.rules.*field;
+    out.lives_s[std::string(name)] = stored.rules.*field == said_for_ever ? 0 : stored.rules.*field;
   return out;
 }
 
-result<std::string> handle_retention(const running_node& at, const std::string& request) {
-  try {
-    const auto asked = parse_json(request);
-    const auto what = asked.value("do", "");
-    if (what == "show")
-      return retention_status(at).dump();
-    if (const auto who = permalink::parse(asked.value("who", "")); who && what == "erase")
-      return propose_retention_change(at, {.what = forgetting::kind::person, .node = at.settings.name, .who = *who});
-    if (what != "set")
-      return fail(ec::configuration, "there are show, set, and erase with a permalink");
-    const auto before = storage::read_lives(at.store.read()).rules;
-    lives wanted;
-    for (const auto& [name, field] : life_fields)
-      wanted.*field = asked.value(std::string(name), before.*field);
-    if (wanted.events == 0 && asked.contains("events"))
-      wanted.events = said_for_ever;
-    if (const auto doubts = warnings_about(at, before, wanted); !doubts.empty() && !asked.value("yes", false))
-      return json{{"doubts", doubts}}.dump();
-    return propose_retention_change(at, {.what = forgetting::kind::rules, .node = at.settings.name, .rules = wanted});
-  } catch (const json::exception&) {
-    return fail(ec::configuration, "the request is no JSON object with the fields of its order");
-  }
+result<std::string> handle_retention(const running_node& at, const std::string& body) {
+  return admin::dispatcher{body}
+      .on(admin::retention::show, retention_status, at)
+      .on(admin::retention::set, set_rules, at)
+      .on(admin::retention::erase, erase_member, at)
+      .answer();
 }
 
 } // namespace signet

@@ -3,110 +3,93 @@
 #include "actors/clock/node_clock.hpp"
 #include "actors/listeners/front_door.hpp"
 #include "actors/replica/propose_and_wait.hpp"
-#include "messages/util/json_input.hpp"
+#include "messages/admin/dispatcher.hpp"
+#include "messages/admin/roster.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/read.hpp"
 
-#include <nlohmann/json.hpp>
-
 namespace signet {
 namespace {
 
-using nlohmann::json;
+using roster_answer = result<admin::roster::state>;
 
-/// null: no limit.
-json quotas_json(const quotas& limits) {
-  json out;
+admin::roster::quota_values describe_quotas(const quotas& limits) {
+  admin::roster::quota_values out;
   for (const auto& [name, field] : quota_fields)
-    out[std::string(name)] = limits.*field == quotas::unlimited ? json() : json(limits.*field);
+    out[std::string(name)] = limits.*field == quotas::unlimited ? nullable<std::uint64_t>{} : limits.*field;
   return out;
 }
 
-json show_roster(const running_node& at, const permalink& who) {
-  auto listening = json::array(), invitations = json::array();
-  for (const auto& [url, port] : at.door.listening())
-    listening.push_back(url);
-  const auto txn = at.store.read();
-  const auto rules = storage::read_roster_rules(txn);
-  storage::scan<storage::table::invitations>(txn, {}, [&](const auto&, const storage::invitation_row& row) {
-    if (at.clock.wall() < row.ends && row.used < row.uses)
-      invitations.push_back(
-          {{"number", value(row.index)}, {"ends_ms", value(row.ends)}, {"uses", row.uses}, {"used", row.used}});
-    return true;
-  });
-  std::sort(invitations.begin(), invitations.end(),
-            [](const json& a, const json& b) { return a["number"] < b["number"]; });
-  return {{"admission", name(rules.admission)},
-          {"cluster", at.cluster.hex()},
-          {"node_key", at.key.public_half().hex()},
-          {"quotas", quotas_json(storage::quotas_in_force(storage::read_person(txn, who).limits, rules.limits))},
-          {"listening", listening},
-          {"invitations", invitations}};
+/// Zero if the request names nobody.
+result<permalink> parse_member(const std::optional<std::string>& text) {
+  const auto who = text ? permalink::parse(*text) : permalink{};
+  if (!who || (text && who->is_zero()))
+    return fail(ec::configuration, "name a person by permalink");
+  return *who;
 }
 
-json list_members(const running_node& at, const permalink& after) {
+admin::roster::state roster_state(const running_node& at, const permalink& who) {
+  const auto txn = at.store.read();
+  const auto rules = storage::read_roster_rules(txn);
+  admin::roster::state out{
+      .admission = std::string{name(rules.admission)},
+      .cluster = at.cluster.hex(),
+      .node_key = at.key.public_half().hex(),
+      .quotas = describe_quotas(storage::quotas_in_force(storage::read_person(txn, who).limits, rules.limits))};
+  for (const auto& [url, port] : at.door.listening())
+    out.listening.push_back(url);
+  storage::scan<storage::table::invitations>(txn, {}, [&](const auto&, const storage::invitation_row& row) {
+    if (at.clock.wall() < row.ends && row.used < row.uses)
+      out.invitations.push_back(
+          {.number = value(row.index), .ends_ms = value(row.ends), .uses = row.uses, .used = row.used});
+    return true;
+  });
+  std::ranges::sort(out.invitations, {}, &admin::roster::invitation::number);
+  return out;
+}
+
+roster_answer show_roster(const running_node& at, const admin::roster::member_request& request) {
+  const auto who = parse_member(request.who);
+  return who ? roster_answer{roster_state(at, *who)} : tl::make_unexpected(who.error());
+}
+
+result<std::vector<admin::roster::member>> list_members(const running_node& at,
+                                                        const admin::roster::list_request& request) {
   constexpr std::size_t page = 1'000;
-  auto out = json::array();
+  const auto after = request.after ? permalink::parse(*request.after) : permalink{};
+  if (!after)
+    return fail(ec::configuration, "name a person by permalink");
+  std::vector<admin::roster::member> out;
   const auto txn = at.store.read();
   const auto everybody = storage::read_roster_rules(txn).limits;
-  txn.scan(storage::table::identities::ref, after.view(), [&](const storage::row& found) {
+  txn.scan(storage::table::identities::ref, after->view(), [&](const storage::row& found) {
     const auto who = permalink::from(found.key).value();
     if (who == after)
       return true;
     const auto person = storage::read_person(txn, who);
     const auto today = storage::sent_today(person, at.clock.wall());
-    const auto bot = storage::find_bot(txn, who);
-    out.push_back({{"who", who.hex()},
-                   {"banned", person.banned},
-                   {"erased", storage::is_erased(txn, who)},
-                   {"bot", bot ? json(bot->name) : json()},
-                   {"sent_messages", person.sent.messages},
-                   {"sent_bytes", person.sent.size_bytes},
-                   {"today_messages", today.messages},
-                   {"today_bytes", today.size_bytes},
-                   {"inbox_messages", value(storage::read_inbox_head(txn, who))},
-                   {"inbox_bytes", person.received_bytes},
-                   {"waiting_bytes", person.waiting_bytes},
-                   {"quotas", bot ? json() : quotas_json(storage::quotas_in_force(person.limits, everybody))}});
+    out.push_back({.who = who.hex(),
+                   .banned = person.banned,
+                   .erased = storage::is_erased(txn, who),
+                   .sent_messages = person.sent.messages,
+                   .sent_bytes = person.sent.size_bytes,
+                   .today_messages = today.messages,
+                   .today_bytes = today.size_bytes,
+                   .inbox_messages = value(storage::read_inbox_head(txn, who)),
+                   .inbox_bytes = person.received_bytes,
+                   .waiting_bytes = person.waiting_bytes});
+    if (const auto bot = storage::find_bot(txn, who))
+      out.back().bot = bot->name;
+    else
+      out.back().quotas = describe_quotas(storage::quotas_in_force(person.limits, everybody));
     return out.size() < page;
   });
   return out;
 }
 
-template <class Enum>
-std::optional<Enum> named(std::span<const std::string_view> names, const std::string& word) {
-  const auto found = std::ranges::find(names, word);
-  return found == names.end() ? std::nullopt : std::optional{static_cast<Enum>(found - names.begin())};
-}
-
-result<roster_change> read_change(const running_node& at, const json& asked, const permalink& who) {
-  using kind = roster_change::kind;
-  const auto what = named<kind>(roster_change_names, asked.value("do", ""));
-  const auto rule = named<admission_rule>(admission_names, what == kind::admission ? asked.value("rule", "") : "open");
-  if (!what || !rule)
-    return fail(ec::configuration, "no such order; signet member --help lists them");
-  roster_change out{*what, at.settings.name, who, *rule};
-  const auto txn = at.store.read();
-  if (what == kind::invite) {
-    out.invitation = digest::parse(asked.value("invitation", "")).value_or(digest{});
-    out.ends = wall_ms{value(at.clock.wall()) + asked.at("for_ms").get<std::uint64_t>()};
-    out.uses = asked.at("uses");
-  } else if (what == kind::withdraw) {
-    txn.scan(storage::table::invitations::ref, {}, [&](const storage::row& found) {
-      if (value(storage::decode_value<storage::table::invitations>(found).index) == asked.at("number"))
-        out.invitation = digest::from(found.key).value();
-      return out.invitation.is_zero();
-    });
-  } else if (what == kind::quota) {
-    out.limits = who.is_zero() ? storage::read_roster_rules(txn).limits : storage::read_person(txn, who).limits;
-    for (const auto& [name, field] : quota_fields)
-      out.limits.*field = asked.value(std::string(name), out.limits.*field);
-  }
-  return out;
-}
-
-result<json> propose_roster_change(const running_node& at, const roster_change& what) {
+roster_answer propose_roster_change(const running_node& at, roster_change what) {
+  what.node = at.settings.name;
   const auto replica = caf::actor_cast<replica_actor>(at.child("replica"));
   const auto answer = replica ? propose_and_wait(at.system, replica, roster_changed_entry(what), true)
                               : fail(ec::internal, "the replica does not run");
@@ -121,30 +104,74 @@ result<json> propose_roster_change(const running_node& at, const roster_change& 
     case ec::not_authorized: return fail(ec::configuration, "that is a bot; stop it with: signet bot pause NAME");
     default: return fail(answer->code, "nothing was changed");
   }
-  auto out = show_roster(at, what.who);
-  out["index"] = value(answer->index);
-  if (const auto row = storage::get<storage::table::invitations>(at.store.read(), {what.invitation}))
-    out.update({{"number", value(row->index)}, {"ends_ms", value(row->ends)}});
+  auto out = roster_state(at, what.who);
+  out.index = value(answer->index);
+  if (const auto row = storage::get<storage::table::invitations>(at.store.read(), {what.invitation})) {
+    out.number = value(row->index);
+    out.ends_ms = value(row->ends);
+  }
   return out;
+}
+
+roster_answer set_admission(const running_node& at, const admin::roster::admission_request& request) {
+  const auto found = std::ranges::find(admission_names, request.rule);
+  if (found == admission_names.end())
+    return fail(ec::configuration, "the rule must be open, invitation or closed");
+  return propose_roster_change(at, {.what = roster_change::kind::admission,
+                                    .rule = static_cast<admission_rule>(found - admission_names.begin())});
+}
+
+roster_answer create_invitation(const running_node& at, const admin::roster::invite_request& request) {
+  if (!request.for_ms || !request.uses)
+    return fail(ec::configuration, "an invitation needs the fields for_ms and uses");
+  return propose_roster_change(at, {.what = roster_change::kind::invite,
+                                    .invitation = digest::parse(request.invitation).value_or(digest{}),
+                                    .ends = wall_ms{value(at.clock.wall()) + *request.for_ms},
+                                    .uses = *request.uses});
+}
+
+roster_answer withdraw_invitation(const running_node& at, const admin::roster::withdraw_request& request) {
+  roster_change change{.what = roster_change::kind::withdraw};
+  at.store.read().scan(storage::table::invitations::ref, {}, [&](const storage::row& found) {
+    if (value(storage::decode_value<storage::table::invitations>(found).index) == request.number)
+      change.invitation = digest::from(found.key).value();
+    return change.invitation.is_zero();
+  });
+  return propose_roster_change(at, change);
+}
+
+roster_answer change_member(const running_node& at, roster_change::kind what,
+                            const admin::roster::member_request& request) {
+  const auto who = parse_member(request.who);
+  return who ? propose_roster_change(at, {.what = what, .who = *who}) : tl::make_unexpected(who.error());
+}
+
+roster_answer set_quotas(const running_node& at, const admin::roster::quota_request& request) {
+  const auto who = parse_member(request.who);
+  if (!who)
+    return tl::make_unexpected(who.error());
+  auto limits = who->is_zero() ? storage::read_roster_rules(at.store.read()).limits
+                               : storage::read_person(at.store.read(), *who).limits;
+  for (std::size_t i = 0; i < quota_fields.size(); ++i)
+    if (request.limits[i])
+      limits.*quota_fields[i].second = *request.limits[i];
+  return propose_roster_change(at, {.what = roster_change::kind::quota, .who = *who, .limits = limits});
 }
 
 } // namespace
 
-result<std::string> handle_roster(const running_node& at, const std::string& request) {
-  try {
-    const auto asked = parse_json(request);
-    const auto what = asked.value("do", "");
-    const auto who = permalink::parse(asked.value(what == "list" ? "after" : "who", permalink{}.hex()));
-    if (!who || (who->is_zero() && asked.contains("who")))
-      return fail(ec::configuration, "name a person by permalink");
-    if (what == "list" || what == "show")
-      return (what == "list" ? list_members(at, *who) : show_roster(at, *who)).dump();
-    return read_change(at, asked, *who).and_then(std::bind_front(propose_roster_change, at)).map([](const json& done) {
-      return done.dump();
-    });
-  } catch (const json::exception&) {
-    return fail(ec::configuration, "the request is no JSON object with the fields of its order");
-  }
+result<std::string> handle_roster(const running_node& at, const std::string& body) {
+  return admin::dispatcher{body}
+      .on(admin::roster::show, show_roster, at)
+      .on(admin::roster::list, list_members, at)
+      .on(admin::roster::admission, set_admission, at)
+      .on(admin::roster::invite, create_invitation, at)
+      .on(admin::roster::withdraw, withdraw_invitation, at)
+      .on(admin::roster::add, change_member, at, roster_change::kind::add)
+      .on(admin::roster::ban, change_member, at, roster_change::kind::ban)
+      .on(admin::roster::unban, change_member, at, roster_change::kind::unban)
+      .on(admin::roster::quota, set_quotas, at)
+      .answer();
 }
 
 } // namespace signet

@@ -1,20 +1,15 @@
 #pragma once
-// NODE ORDERS: what an operator says to a node goes to the desk that knows it; two things the node tells the log
-// unasked.
+// The table of admin routes.
 
 #include "actors/admin/admin_server.hpp"
-#include "actors/admin/running_node.hpp"
 
 namespace signet {
 
-admin_answers answers_of(const running_node& at);
-/// About once a second.
-void correct_log_time(const running_node& at);
-/// Once a second: tells the log this node's key, and that it knows those of the other members.
-void vouch_for_members(const running_node& at);
-/// At the start.
-void record_restore(const running_node& at);
-/// A request of actors/replica/operator_desk.hpp. Blocks.
-result<std::string> forward_cluster_request(const running_node& at, const std::string& text);
+struct running_node;
+
+/// All routes, answered by this node.
+std::vector<admin_route> node_routes(const running_node& at);
+/// A GET route of the table with another handler, for a program that relays the answers of a node.
+admin_route relayed_route(std::string_view path, std::function<result<std::string>()> handler);
 
 } // namespace signet

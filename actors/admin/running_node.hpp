@@ -1,5 +1,5 @@
 #pragma once
-// What status and orders are handed of the node that they speak for.
+// The parts of a running node that the admin routes use.
 
 #include "actors/bots/trusted_bots.hpp"
 #include "actors/supervision/directory.hpp"

@@ -1,11 +1,10 @@
 #include "actors/admin/space_reclaimer.hpp"
 
+#include "actors/admin/cluster_route.hpp"
 #include "actors/admin/node_status.hpp"
-#include "actors/admin/routes.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/healing/compaction_request.hpp"
-#include "actors/replica/operator_desk.hpp"
-#include "messages/util/json_input.hpp"
+#include "messages/admin/cluster.hpp"
 #include "storage/replica/disk_reserve.hpp"
 #include "storage/tables/tables.hpp"
 
@@ -30,7 +29,10 @@ bool is_full_of_free_pages(const running_node& at) {
     return false;
   const bool may_be_full =
       size.disk_free_bytes < disk_reserve || size.map_used_bytes + reserve_bytes + (2 << 20) > size.map_bytes;
-  return may_be_full && query_replica(at).value("room", "fine") != "fine";
+  if (!may_be_full)
+    return false;
+  const auto replica = query_replica(at);
+  return replica.is_present && replica.room != "fine";
 }
 
 } // namespace
@@ -42,9 +44,9 @@ void space_reclaimer::poll(const running_node& at) {
   if (!is_compacting_ &&
       (now < next_attempt_ || !(std::filesystem::exists(request, ignored) || is_full_of_free_pages(at))))
     return;
-  const auto said = forward_cluster_request(
-      at, std::string{is_compacting_ ? operator_desk::compact_question : operator_desk::compact_order});
-  is_compacting_ = said && parse_json(*said).value("runs", false);
+  const auto said =
+      handle_cluster(at, admin::request_text(is_compacting_ ? admin::cluster::compacting : admin::cluster::compact));
+  is_compacting_ = said && read_json_text<admin::cluster::compaction>(*said).runs;
   if (is_compacting_)
     return;
   next_attempt_ = now + (said ? reclaim_again_ms : reclaim_after_failure_ms);

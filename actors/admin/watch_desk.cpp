@@ -1,35 +1,38 @@
 #include "actors/admin/watch_desk.hpp"
 
 #include "actors/replica/propose_and_wait.hpp"
+#include "messages/admin/dispatcher.hpp"
+#include "messages/admin/watchers.hpp"
 #include "messages/entries/entries.hpp"
-#include "messages/util/json_input.hpp"
 #include "storage/views/read.hpp"
 
-#include <nlohmann/json.hpp>
 #include <thread>
 
 namespace signet {
 namespace {
 using namespace std::chrono_literals;
-using nlohmann::json;
 
 constexpr std::uint64_t day_ms = 86'400'000;
 
-json list(const watch_desk& desk) {
-  auto out = json::array();
+admin::watchers::permission permission_of(const permalink& who, wall_ms ends, log_index index) {
+  return {.who = who.hex(), .ends_ms = value(ends) == 0 ? nullable<std::uint64_t>{} : value(ends), .index = value(index)};
+}
+
+std::vector<admin::watchers::watcher> list(const watch_desk& desk) {
+  std::vector<admin::watchers::watcher> out;
   const auto now = desk.clock->wall();
   for (const auto& [who, row] : storage::read_watchers(desk.store->read()))
-    out.push_back({{"who", who.hex()},
-                   {"watches", row.ends > now},
-                   {"ends_ms", value(row.ends) == 0 ? json() : json(value(row.ends))},
-                   {"index", value(row.index)},
-                   {"node_key", row.node.hex()}});
+    out.push_back({.granted = permission_of(who, row.ends, row.index), .watches = row.ends > now, .node_key = row.node.hex()});
   return out;
 }
 
 /// `ends` 0: revokes, also when the disk is nearly full. This node may hear of the newest word about a watcher a moment after the
 /// others.
-result<json> say(const watch_desk& desk, const permalink& who, wall_ms ends) {
+result<admin::watchers::permission> say(const watch_desk& desk, const std::string& watcher, wall_ms ends) {
+  const auto named = permalink::parse(watcher);
+  if (!named)
+    return fail(ec::configuration, "name the watcher by permalink");
+  const auto& who = *named;
   const bool revokes = value(ends) == 0;
   for (int tries = 0;; ++tries, std::this_thread::sleep_for(100ms)) {
     watch_grant what{who, ends, 1, desk.key->public_half(), {}};
@@ -47,7 +50,7 @@ result<json> say(const watch_desk& desk, const permalink& who, wall_ms ends) {
     if (!answer)
       return tl::make_unexpected(answer.error());
     if (answer->code == ec::ok)
-      return json{{"who", who.hex()}, {"ends_ms", revokes ? json() : json(value(ends))}, {"index", value(answer->index)}};
+      return permission_of(who, ends, answer->index);
     if (answer->code == ec::unknown_identity)
       return fail(answer->code, "who is to watch must be known to the cluster; next, where their keys are: signet id publish NAME");
     if (answer->code == ec::not_found)
@@ -57,28 +60,20 @@ result<json> say(const watch_desk& desk, const permalink& who, wall_ms ends) {
   }
 }
 
+result<admin::watchers::permission> grant(const watch_desk& desk, const admin::watchers::grant_request& asked) {
+  if (asked.days == 0 || asked.days > grant_days_max)
+    return fail(ec::configuration, "a grant lasts for 1 to " + std::to_string(grant_days_max) + " days");
+  return say(desk, asked.who, wall_ms{value(desk.clock->wall()) + asked.days * day_ms});
+}
+
 } // namespace
 
 result<std::string> watch_desk::answer(const std::string& request) const {
-  const auto asked = parse_json(request);
-  if (!asked.is_object())
-    return fail(ec::configuration, "the request is no JSON object");
-  try {
-    const auto what = asked.value("do", std::string{});
-    if (what == "list")
-      return list(*this).dump();
-    const auto who = permalink::parse(asked.value("who", std::string{}));
-    if (!who)
-      return fail(ec::configuration, "name the watcher by permalink");
-    const auto days = asked.value("days", std::uint64_t{0});
-    if (what != "revoke" && (what != "grant" || days == 0 || days > grant_days_max))
-      return fail(ec::configuration, "there are list, revoke, and grant for 1 to " + std::to_string(grant_days_max) + " days");
-    return say(*this, *who, what == "revoke" ? wall_ms{} : wall_ms{value(clock->wall()) + days * day_ms}).map([](const json& done) {
-      return done.dump();
-    });
-  } catch (const json::exception&) {
-    return fail(ec::configuration, "a field of the request has the wrong type");
-  }
+  return admin::dispatcher{request}
+    .on(admin::watchers::list, list, *this)
+    .on(admin::watchers::grant, grant, *this)
+    .on(admin::watchers::revoke, [&](const auto& asked) { return say(*this, asked.who, wall_ms{}); })
+    .answer();
 }
 
 } // namespace signet

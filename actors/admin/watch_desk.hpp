@@ -1,10 +1,7 @@
 #pragma once
 // WATCH DESK: who may watch the cluster over MQTT, as an operator says it, as JSON, on any node. A grant is an entry of the log, signed
 // by the node at which it was given, and answered when it is applied.
-//
-//   {"do":"list"}                        [{"who":HEX, "watches":BOOL, "ends_ms":N or null, "index":N, "node_key":HEX}]; null: revoked
-//   {"do":"grant", "who":HEX, "days":N}  from now on; a newer grant takes the place of an older one
-//   {"do":"revoke", "who":HEX}
+// The requests are those of messages/admin/watchers.hpp.
 
 #include "messages/actors.hpp"
 #include "messages/envelope/keys.hpp"

@@ -4,6 +4,7 @@
 #include "actors/files/bot_access.hpp"
 #include "actors/requests/answer_or_else.hpp"
 #include "actors/supervision/guard.hpp"
+#include "messages/admin/bot_runner.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/lmdb/damage.hpp"
 #include "storage/views/actors.hpp"
@@ -306,41 +307,41 @@ void bot_state::said(const bot_said& what) {
 }
 
 std::string bot_state::log() const {
-  auto out = nlohmann::json::array();
+  std::vector<admin::bot_log_line> out;
   for (const auto& each : log_)
-    out.push_back({{"number", each.number}, {"time_ms", value(each.time)}, {"line", each.line}});
-  return out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    out.push_back({.number = each.number, .time_ms = value(each.time), .line = each.line});
+  return to_json_text(out);
 }
 
 std::string bot_state::status() const {
   if (!core_)
-    return nlohmann::json{{"bot", name_}, {"phase", "no keys"}, {"reason", waits_because_}}.dump();
+    return to_json_text(admin::runner_status{.bot = name_, .phase = "no keys", .reason = waits_because_});
   const auto picture = core_->picture();
-  return nlohmann::json{{"bot", name_},
-                        {"identity", who_.hex()},
-                        {"phase", picture.phase},
-                        {"epoch", picture.epoch},
-                        {"release", value(picture.release)},
-                        {"host", picture.host},
-                        {"conversations", picture.conversations},
-                        {"running", picture.running},
-                        {"unwritten", picture.unwritten},
-                        {"backing_off", picture.backing_off},
-                        {"turns", picture.turns},
-                        {"messages", picture.messages},
-                        {"failures", picture.failures},
-                        {"dead_letters", picture.dead_letters},
-                        {"hosts_lost", picture.hosts_lost},
-                        {"in_doubt", picture.in_doubt},
-                        {"outages", picture.outages},
-                        {"in_outage", std::accumulate(picture.outages.begin(), picture.outages.end(), std::size_t{0},
-                                                      [](std::size_t sum, const auto& each) { return sum + each.second; })},
-                        {"restless", picture.restless},
-                        {"never_rests", !picture.restless.empty()},
-                        {"calls", picture.calls},
-                        {"last_failure", picture.last_failure},
-                        {"last_cause", picture.last_cause}}
-    .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  const admin::runner_activity activity{
+    .host = std::string{picture.host},
+    .conversations = picture.conversations,
+    .running = picture.running,
+    .backing_off = picture.backing_off,
+    .hosts_lost = picture.hosts_lost,
+    .in_outage = std::accumulate(picture.outages.begin(), picture.outages.end(), std::size_t{0},
+                                 [](std::size_t sum, const auto& each) { return sum + each.second; }),
+    .calls = picture.calls,
+    .never_rests = !picture.restless.empty(),
+    .last_cause = picture.last_cause};
+  const admin::runner_details details{
+    .identity = who_.hex(),
+    .epoch = picture.epoch,
+    .release = value(picture.release),
+    .unwritten = picture.unwritten,
+    .turns = picture.turns,
+    .messages = picture.messages,
+    .failures = picture.failures,
+    .dead_letters = picture.dead_letters,
+    .in_doubt = picture.in_doubt,
+    .outages = {picture.outages.begin(), picture.outages.end()},
+    .restless = picture.restless,
+    .last_failure = picture.last_failure};
+  return to_json_text(admin::runner_status{.bot = name_, .phase = std::string{picture.phase}, .activity = activity, .details = details});
 }
 
 bot_actor::behavior_type bot_runner(bot_actor::stateful_pointer<bot_state> self, bot_services services, std::string bot_name) {

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <fstream>
-#include <nlohmann/json.hpp>
 #include <spdlog/spdlog.h>
 #include <sys/syscall.h>
 #include <sys/timex.h>
@@ -168,7 +167,7 @@ bool node_clock::count_downtime() {
   return true;
 }
 
-result<std::string> node_clock::accept() {
+result<admin::clock::accepted> node_clock::accept() {
   const std::lock_guard lock{mutex_};
   const auto now = running_now();
   const auto before = judged_.machine();
@@ -186,28 +185,27 @@ result<std::string> node_clock::accept() {
     past_ = past_jump{before->by_ms, before->since, now};
   spdlog::warn("clock_moved node={} by_s={} why=\"the operator says so\"", name_, moved_by / 1'000);
   keep();
-  return nlohmann::json{{"node", name_}, {"time_ms", value(judged_.at(now))}, {"moved_by_s", seconds(moved_by)}}.dump();
+  return admin::clock::accepted{.node = name_, .time_ms = value(judged_.at(now)), .moved_by_s = seconds(moved_by)};
 }
 
-nlohmann::json node_clock::picture() const {
+admin::clock::state node_clock::picture() const {
   const std::lock_guard lock{mutex_};
   const auto now = running_now();
   const auto time = signed_ms(judged_.at(now)), machine = signed_ms(system_clock().wall());
-  nlohmann::json out{{"time_ms", time},
-                     {"machine_ms", machine},
-                     {"machine_ahead_s", seconds(judged_.machine() ? machine - time : 0)},
-                     {"synchronised", synchronised_},
-                     {"alone", alone_},
-                     {"asks", judged_.asks()},
-                     {"others", nlohmann::json::array()}};
+  admin::clock::state out{.time_ms = time,
+                          .machine_ms = machine,
+                          .machine_ahead_s = seconds(judged_.machine() ? machine - time : 0),
+                          .synchronised = synchronised_,
+                          .alone = alone_,
+                          .asks = judged_.asks()};
   if (const auto& gap = judged_.machine())
-    out["since_s"] = (signed_ms(now) - signed_ms(gap->since)) / 1'000;
+    out.since_s = (signed_ms(now) - signed_ms(gap->since)) / 1'000;
   if (past_)
-    out["last_jump"] = {{"by_s", past_->by_ms / 1'000},
-                        {"for_s", (signed_ms(past_->until) - signed_ms(past_->since)) / 1'000},
-                        {"ended_s_ago", (signed_ms(now) - signed_ms(past_->until)) / 1'000}};
+    out.last_jump = {.by_s = past_->by_ms / 1'000,
+                     .for_s = (signed_ms(past_->until) - signed_ms(past_->since)) / 1'000,
+                     .ended_s_ago = (signed_ms(now) - signed_ms(past_->until)) / 1'000};
   for (const auto& [node, clocks] : others_)
-    out["others"].push_back({{"node", node}, {"machine_ahead_s", seconds(signed_ms(clocks.machine) - time)}});
+    out.others.push_back({.node = node, .machine_ahead_s = seconds(signed_ms(clocks.machine) - time)});
   return out;
 }
 

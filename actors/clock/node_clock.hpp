@@ -8,6 +8,7 @@
 // stands the sure time, from which a node goes on after one. Nothing is lost with the file.
 
 #include "actors/clock/sure_clock.hpp"
+#include "messages/admin/clock.hpp"
 #include "messages/errors.hpp"
 #include "messages/seams.hpp"
 
@@ -15,7 +16,6 @@
 #include <filesystem>
 #include <functional>
 #include <mutex>
-#include <nlohmann/json_fwd.hpp>
 
 namespace signet {
 
@@ -44,13 +44,13 @@ public:
   /// A log whose time this is behind has been led astray. Any thread.
   bool corrects(wall_ms log_time) const;
 
-  /// The operator says that the machine's clock is right. JSON, or why it is not followed. Any thread.
-  result<std::string> accept();
+  /// The operator says that the machine's clock is right. An error says why it is not followed. Any thread.
+  result<admin::clock::accepted> accept();
   /// After a restore, the time in which a lone node did not run counts for deletion. False: the operator must confirm
   /// the clock first. Any thread.
   bool count_downtime();
   /// For the status. Any thread.
-  nlohmann::json picture() const;
+  admin::clock::state picture() const;
 
 private:
   void tell(const std::optional<judged_clock::gap>& before, bool asked, std::int64_t moved_by, running_ms now);

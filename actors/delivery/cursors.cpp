@@ -1,8 +1,7 @@
 #include "actors/delivery/cursors.hpp"
 
 #include "actors/supervision/guard.hpp"
-
-#include <nlohmann/json.hpp>
+#include "messages/admin/service_status.hpp"
 
 namespace signet {
 namespace {
@@ -107,7 +106,7 @@ void cursors_state::write() {
 }
 
 std::string cursors_state::status() const {
-  return nlohmann::json{{"pending", pending_.size()}, {"written", written_}, {"entries", entries_}}.dump();
+  return to_json_text(admin::cursors_status{.pending = pending_.size(), .written = written_, .entries = entries_});
 }
 
 cursors_actor::behavior_type cursors(cursors_actor::stateful_pointer<cursors_state> self, replica_actor replica,

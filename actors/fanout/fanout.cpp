@@ -2,10 +2,10 @@
 
 #include "actors/fanout/news.hpp"
 #include "actors/supervision/guard.hpp"
+#include "messages/admin/service_status.hpp"
 #include "storage/log/event_log.hpp"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <unordered_set>
 
 namespace signet {
@@ -140,8 +140,8 @@ void fanout_state::forget(const permalink& who, const caf::actor_addr& follower)
 }
 
 std::string fanout_state::status() const {
-  return nlohmann::json{{"cursor", value(cursor_)}, {"applied", value(applied_)}, {"followed", followers_.size()},
-                        {"wakes", wakes_}}.dump();
+  return to_json_text(
+    admin::fan_out_status{.cursor = value(cursor_), .applied = value(applied_), .followed = followers_.size(), .wakes = wakes_});
 }
 
 fanout_actor::behavior_type fanout(fanout_actor::stateful_pointer<fanout_state> self, const storage::environment* store) {

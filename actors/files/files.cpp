@@ -5,10 +5,10 @@
 #include "actors/files/sweep.hpp"
 #include "actors/links/peering.hpp"
 #include "actors/supervision/guard.hpp"
+#include "messages/admin/service_status.hpp"
 #include "storage/lmdb/damage.hpp"
 
 #include <caf/all.hpp>
-#include <nlohmann/json.hpp>
 
 namespace signet {
 struct file_job {
@@ -92,12 +92,11 @@ public:
             [this](status_asked) {
               file_sweep::counts found;
               guarded([&] { found = sweep_->count(); });
-              return nlohmann::json{{"count", found.files},
-                                    {"size_bytes", found.size_bytes},
-                                    {"missing", found.missing},
-                                    {"full", !service_->has_room(0)},
-                                    {"scrubs", scrub_->passes()}}
-                  .dump();
+              return to_json_text(admin::files_status{.count = found.files,
+                                                      .size_bytes = found.size_bytes,
+                                                      .missing = found.missing,
+                                                      .full = !service_->has_room(0),
+                                                      .scrubs = scrub_->passes()});
             }};
   }
 

@@ -4,6 +4,7 @@
 #include "actors/healing/compaction_request.hpp"
 #include "actors/replica/operator_desk.hpp"
 #include "actors/supervision/service_manager.hpp"
+#include "messages/admin/cluster.hpp"
 #include "messages/seams.hpp"
 #include "messages/util/json_input.hpp"
 #include "storage/lmdb/damage.hpp"
@@ -62,8 +63,8 @@ std::string words_of(const std::vector<storage::damage_note>& notes) {
 std::optional<std::uint64_t> newest_replacement(const fs::path& data) {
   std::optional<std::uint64_t> out;
   for (const auto& each : healings_of(data))
-    if (each.value("healed", "") == whole_store)
-      out = each.value("time_ms", std::uint64_t{0});
+    if (each.healed == whole_store)
+      out = each.time_ms;
   return out;
 }
 
@@ -84,18 +85,20 @@ std::string why_too_early(const node_settings& settings) {
 bool outlived_a_repair(const fs::path& data, const std::string& damage) {
   bool out = false;
   for (const auto& each : healings_of(data))
-    out = each.value("healed", "") != whole_store && (out || each.value("damage", "") == damage);
+    out = each.healed != whole_store && (out || each.damage == damage);
   return out;
 }
 
-status remember(const fs::path& data, json what) {
+status remember(const fs::path& data, admin::store_repair what) {
   auto all = healings_of(data);
   all.push_back(std::move(what));
   while (all.size() > remembered_max)
     all.erase(all.begin());
   const auto fresh = data / "healed.new";
   std::ofstream out(fresh, std::ios::trunc);
-  out << all.dump(1, ' ', false, json::error_handler_t::replace) << "\n";
+  json list;
+  write_json(list, all);
+  out << list.dump(1, ' ', false, json::error_handler_t::replace) << "\n";
   out.close();
   std::error_code failed;
   if (out)
@@ -139,11 +142,11 @@ status replace(const node_settings& settings, const std::string& damage, const s
     else
       storage::remove_store_directory(*done->aside);
   }
-  if (auto told = remember(settings.data, {{"time_ms", value(system_clock().wall())},
-                                           {"damage", damage},
-                                           {"healed", whole_store},
-                                           {"from", from},
-                                           {"set_aside", kept}});
+  if (auto told = remember(settings.data, {.time_ms = value(system_clock().wall()),
+                                           .damage = damage,
+                                           .healed = std::string{whole_store},
+                                           .from = from,
+                                           .set_aside = kept});
       !told)
     spdlog::warn("healing_not_remembered reason=\"{}\"", render(told.error()));
   storage::forget_damage(settings.data);
@@ -200,11 +203,8 @@ status repair_log(const node_settings& settings, const std::vector<storage::dama
   std::string what = done->size() == 1 ? "log record" : "log records";
   for (const auto index : *done)
     what += " " + to_string(index);
-  (void)remember(settings.data, {{"time_ms", value(system_clock().wall())},
-                                 {"damage", damage},
-                                 {"healed", what},
-                                 {"from", from},
-                                 {"set_aside", ""}});
+  (void)remember(settings.data,
+                 {.time_ms = value(system_clock().wall()), .damage = damage, .healed = what, .from = from});
   storage::forget_damage(settings.data);
   spdlog::warn("log_repaired records=\"{}\" from={} next=\"look at the disk (dmesg, smartctl)\"", what, from);
   return {};
@@ -251,7 +251,7 @@ result<healing> heal_store(const node_settings& settings, bool unusable) {
   auto leader = leader_asked::open(settings, *cluster_id::parse(settings.cluster));
   if (!leader)
     return cannot(render(leader.error()));
-  const auto question = json{{"do", "leave"}, {"node", settings.name}}.dump();
+  const auto question = admin::request_text(admin::cluster::leave, {.node = settings.name});
   const auto until = steady::now() + (unusable ? steady::duration{ask_max_unusable} : steady::duration{ask_max});
   std::string why;
   const auto waits = [&](const std::string& reason, const std::string& said_by) {
@@ -285,10 +285,9 @@ result<healing> heal_store(const node_settings& settings, bool unusable) {
   return cannot(why);
 }
 
-json healings_of(const fs::path& data) {
+std::vector<admin::store_repair> healings_of(const fs::path& data) {
   std::ifstream in(data / "healed");
-  auto all = in ? parse_json(std::string{std::istreambuf_iterator<char>{in}, {}}) : json::array();
-  return all.is_array() ? all : json::array();
+  return read_json_text<std::vector<admin::store_repair>>(std::string{std::istreambuf_iterator<char>{in}, {}});
 }
 
 } // namespace signet

@@ -14,10 +14,9 @@
 //
 // The newest store that was put aside is kept for the operator, if there is room for it beside the new one.
 
+#include "messages/admin/service_status.hpp"
 #include "messages/errors.hpp"
 #include "storage/setup/settings.hpp"
-
-#include <nlohmann/json_fwd.hpp>
 
 namespace signet {
 
@@ -35,7 +34,7 @@ enum class healing : std::uint8_t {
 /// asked for longer; then an error says why it cannot be replaced now. io, locked.
 result<healing> heal_store(const node_settings& settings, bool unusable = false);
 
-/// For the status: [{"time_ms", "damage", "healed", "from", "set_aside"}].
-nlohmann::json healings_of(const std::filesystem::path& data);
+/// For the status.
+std::vector<admin::store_repair> healings_of(const std::filesystem::path& data);
 
 } // namespace signet

@@ -4,7 +4,6 @@
 #include "storage/peer/frame.hpp"
 
 #include <caf/send.hpp>
-#include <nlohmann/json.hpp>
 #include <spdlog/spdlog.h>
 
 namespace signet {
@@ -92,26 +91,25 @@ std::vector<cluster_node> peering::table() const {
   return table_;
 }
 
-std::string peering::picture() const {
-  auto peers = nlohmann::json::array();
+admin::links_status peering::picture() const {
+  admin::links_status out{.listening = wire_->listening()};
   for (const auto& each : wire_->picture())
-    peers.push_back({{"node", each.name},
-                     {"endpoint", each.endpoint},
-                     {"state", each.state},
-                     {"round_trip_us", each.round_trip_us},
-                     {"received_bytes", each.bytes_in},
-                     {"sent_bytes", each.bytes_out},
-                     {"frames_in", each.frames_in},
-                     {"frames_out", each.frames_out},
-                     {"queued_bytes", each.queued_bytes},
-                     {"unprocessed_bytes", each.unprocessed_bytes},
-                     {"dropped", each.dropped},
-                     {"reconnects", each.reconnects},
-                     {"last_error", each.last_error}});
-  auto refused = nlohmann::json::object();
+    out.peers.push_back({.node = each.name,
+                         .endpoint = each.endpoint,
+                         .state = each.state,
+                         .round_trip_us = each.round_trip_us,
+                         .received_bytes = each.bytes_in,
+                         .sent_bytes = each.bytes_out,
+                         .frames_in = each.frames_in,
+                         .frames_out = each.frames_out,
+                         .queued_bytes = each.queued_bytes,
+                         .unprocessed_bytes = each.unprocessed_bytes,
+                         .dropped = each.dropped,
+                         .reconnects = each.reconnects,
+                         .last_error = each.last_error});
   for (const auto& [reason, count] : wire_->refusals())
-    refused[std::string{name(reason)}] = count;
-  return nlohmann::json{{"listening", wire_->listening()}, {"peers", peers}, {"refused", refused}}.dump();
+    out.refused[std::string{name(reason)}] = count;
+  return out;
 }
 
 void peering::stop() {

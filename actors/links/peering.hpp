@@ -6,6 +6,7 @@
 
 #include "actors/links/links.hpp"
 #include "messages/actors.hpp"
+#include "messages/admin/service_status.hpp"
 #include "storage/setup/settings.hpp"
 
 #include <caf/typed_event_based_actor.hpp>
@@ -40,8 +41,7 @@ public:
   void set_table(const std::vector<cluster_node>& table);
   /// The node table as it stands.
   std::vector<cluster_node> table() const;
-  /// JSON text: {"listening", "peers": […], "refused": {reason: count}}
-  std::string picture() const;
+  admin::links_status picture() const;
   void stop();
 
 private:

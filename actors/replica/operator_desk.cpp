@@ -1,5 +1,6 @@
 #include "actors/replica/operator_desk.hpp"
 
+#include "messages/admin/dispatcher.hpp"
 #include "messages/util/json_input.hpp"
 #include "storage/repair/log_repair.hpp"
 #include "storage/views/read.hpp"
@@ -25,8 +26,8 @@ error as_error(const std::string& text) {
   return {static_cast<ec>(code), said.value("context", json()).is_string() ? said["context"].get<std::string>() : ""};
 }
 
-json as_json(const member_order& order) {
-  return {{"what", name(order.what)}, {"node", order.node}, {"votes", order.votes}};
+admin::cluster::membership_change change_of(const member_order& order) {
+  return {.what = std::string{name(order.what)}, .node = order.node, .votes = order.votes};
 }
 } // namespace
 
@@ -34,16 +35,17 @@ std::uint64_t operator_desk::ask(const std::string& text, steady_ms now) {
   const auto number = next_++;
   const auto picture = replicator_.cluster();
   const auto here = [&] { ready_.push_back({number, answer_here(text, now)}); };
-  if (text == compact_order || text == compact_question) {
-    if (text == compact_order)
+  const auto action = read_json_text<admin::request_body<>>(text).action;
+  if (action == admin::cluster::compact.action || action == admin::cluster::compacting.action) {
+    if (action == admin::cluster::compact.action)
       replicator_.compact();
     const auto& work = replicator_.compacting();
-    ready_.push_back({number, work.outcome.map([&] { return json{{"runs", work.runs}, {"rows_done", work.rows_done}, {"rows", work.rows}}.dump(); })});
+    const admin::cluster::compaction progress{.runs = work.runs, .rows_done = work.rows_done, .rows = work.rows};
+    ready_.push_back({number, work.outcome.map([&] { return to_json_text(progress); })});
   } else if (picture.joining || picture.self.role == raft::role::leader) {
     here();
   } else if (picture.leader.empty()) {
-    const auto asked = parse_json(text);
-    if (asked.is_object() && asked.value("do", json()) == "status")
+    if (action == admin::cluster::show.action)
       here();
     else
       ready_.push_back({number, fail(ec::not_leader, "no node leads: a majority of the voters must run and be linked")});
@@ -92,46 +94,35 @@ std::vector<operator_desk::answered> operator_desk::answers(steady_ms now) {
 }
 
 result<std::string> operator_desk::answer_here(const std::string& text, steady_ms now) {
-  const auto asked = parse_json(text);
-  const auto word = [&](const char* key) {
-    return asked.is_object() && asked.contains(key) && asked[key].is_string() ? asked[key].get<std::string>() : std::string();
-  };
-  const auto what = word("do"), node = word("node");
-  if (what == "status")
-    return status(now).dump(-1, ' ', false, json::error_handler_t::replace);
+  namespace api = admin::cluster;
+  admin::dispatcher request{text};
+  if (request.on(api::show, &operator_desk::status, this, now).is_answered())
+    return request.answer();
   if (replicator_.joining())
     return fail(ec::not_leader, "this node is no member yet; ask a node of the cluster");
-  if (what == "leave") {  // asked by a member whose store is damaged: actors/healing
-    if (auto granted = replicator_.grant_leave(node, now); !granted)
-      return tl::make_unexpected(granted.error());
-    return json{{"granted", true}}.dump();
-  }
-  if (what == "accept-file-loss") {
-    replicator_.accept_file_loss(node, word("token"));
-    return json::object().dump();
-  }
-  if (what == "transfer") {
-    if (auto asked_for = replicator_.hand_over(node, now); !asked_for)
-      return tl::make_unexpected(asked_for.error());
-    return json{{"begun", true}}.dump();
-  }
-  member_order order;
-  order.node = node;
-  order.votes = asked.is_object() && asked.contains("votes") && asked["votes"].is_boolean() && asked["votes"].get<bool>();
-  if (what == "add")
-    order.what = member_order::kind::add;
-  else if (what == "promote")
-    order.what = member_order::kind::promote;
-  else if (what == "remove")
-    order.what = member_order::kind::remove;
-  else
-    return fail(ec::configuration, "there are status, add, promote, remove and transfer");
-  if (node.empty() || node.size() > peer::node_name_bytes_max)
+  const auto leave = [&](const api::node_request& asked) {  // asked by a member whose store is damaged: actors/healing
+    return replicator_.grant_leave(asked.node, now).map([] { return api::leave_answer{}; });
+  };
+  const auto accept_file_loss = [&](const api::file_loss_request& asked) {
+    replicator_.accept_file_loss(asked.node, asked.token);
+    return empty_object{};
+  };
+  const auto transfer = [&](const api::node_request& asked) {
+    return replicator_.hand_over(asked.node, now).map([] { return api::started{}; });
+  };
+  return request.on(api::add, &operator_desk::begin, this, member_order::kind::add, now)
+    .on(api::promote, &operator_desk::begin, this, member_order::kind::promote, now)
+    .on(api::remove, &operator_desk::begin, this, member_order::kind::remove, now)
+    .on(api::transfer, transfer)
+    .on(api::accept_file_loss, accept_file_loss)
+    .on(api::leave, leave)
+    .answer();
+}
+
+result<admin::cluster::started> operator_desk::begin(member_order::kind what, steady_ms now, const admin::cluster::node_request& asked) {
+  if (asked.node.empty() || asked.node.size() > peer::node_name_bytes_max)
     return fail(ec::configuration, "name the node");
-  auto begun = replicator_.order(order, now);
-  if (!begun)
-    return tl::make_unexpected(begun.error());
-  return json{{"begun", true}, {"number", *begun}}.dump();
+  return replicator_.order({what, asked.node, asked.votes}, now).map([](std::uint64_t number) { return admin::cluster::started{.number = number}; });
 }
 
 result<std::string> operator_desk::record_part(const std::string& text) const {
@@ -152,79 +143,69 @@ result<std::string> operator_desk::record_part(const std::string& text) const {
   return json{{"size", found->size()}, {"part", to_base64url(part)}, {"applied", value(applied)}}.dump();
 }
 
-json operator_desk::status(steady_ms now) const {
+admin::cluster::state operator_desk::status(steady_ms now) const {
   const auto picture = replicator_.cluster();
   const bool leads = picture.self.role == raft::role::leader && !picture.joining;
-  json members = json::array(), over = json::array();
+  admin::cluster::state out{.cluster = picture.self.cluster.hex(),
+                            .answered_by = picture.node,
+                            .leader = picture.leader,
+                            .stale = !picture.leads_surely,
+                            .joining = picture.joining,
+                            .term = value(picture.self.term),
+                            .last_index = value(picture.self.last),
+                            .committed_index = value(picture.self.committed),
+                            .applied_index = value(picture.self.applied),
+                            .level = picture.level,
+                            .waiting_to_join = picture.waiting_to_join};
   for (const auto& each : picture.members) {
-    json one{{"node", each.node}, {"id", value(each.id)}, {"role", raft::name(each.role)}, {"leader", each.leader},
-             {"linked", each.linked || each.self}, {"alive", each.alive},
-             {"room", storage::name(each.room)}};
+    admin::cluster::member one{.node = each.node, .id = value(each.id), .role = std::string{raft::name(each.role)}, .leader = each.leader,
+                               .linked = each.linked || each.self, .alive = each.alive, .room = std::string{storage::name(each.room)}};
     if (each.reads != 0)
-      one["reads_level"] = each.reads;
+      one.reads_level = each.reads;
     if (leads) {
-      one["match_index"] = value(each.self ? picture.self.last : each.match);
-      one["lag_entries"] = each.self ? 0 : each.lag;
+      one.match_index = value(each.self ? picture.self.last : each.match);
+      one.lag_entries = each.self ? 0 : each.lag;
     }
     if (each.heard && !each.self)
-      one["heard_ms_ago"] = value(now) - std::min(value(now), value(*each.heard));
-    members.push_back(std::move(one));
+      one.heard_ms_ago = value(now) - std::min(value(now), value(*each.heard));
+    out.members.push_back(std::move(one));
   }
   for (const auto& each : ended_) {
-    auto one = as_json(each.order);
-    one["number"] = each.number;
-    one["outcome"] = each.outcome;
-    over.push_back(std::move(one));
+    auto& one = out.ended.emplace_back(change_of(each.order));
+    one.number = each.number;
+    one.outcome = each.outcome;
   }
-  json orders = json::array();
   for (const auto& each : picture.orders)
-    orders.push_back(as_json(each));
-  json change;
-  if (picture.change) {
-    change = as_json(picture.change->order);
-    change["step"] = picture.change->step;
-  }
-  return {{"cluster", picture.self.cluster.hex()},
-          {"answered_by", picture.node},
-          {"leader", picture.leader},
-          {"stale", !picture.leads_surely},
-          {"joining", picture.joining},
-          {"term", value(picture.self.term)},
-          {"last_index", value(picture.self.last)},
-          {"committed_index", value(picture.self.committed)},
-          {"applied_index", value(picture.self.applied)},
-          {"level", picture.level},
-          {"members", members},
-          {"waiting_to_join", picture.waiting_to_join},
-          {"orders", orders},
-          {"change", change},
-          {"ended", over}};
+    out.orders.push_back(change_of(each));
+  if (picture.change)
+    out.change.emplace(change_of(picture.change->order)).step = picture.change->step;
+  return out;
 }
 
-json zones_of(const json& members, const std::map<std::string, std::string>& zone_of) {
+admin::cluster::zone_report zones_of(const std::vector<admin::cluster::member>& members, const std::map<std::string, std::string>& zone_of) {
   std::map<std::string, std::size_t> voters, alive;
   std::size_t all = 0, all_alive = 0;
   for (const auto& each : members)
-    if (each.value("role", "") == "voter") {
-      const auto node = each.value("node", "");
+    if (each.role == "voter") {
+      const auto& node = each.node;
       const auto found = zone_of.find(node);
       const bool named = found != zone_of.end() && !found->second.empty();
       const auto zone = named ? found->second : "node " + node;
       // A leader of the first release says only who is linked.
-      const bool retention_ttls = each.value("alive", each.value("linked", true));
+      const bool is_alive = each.alive.value_or(each.linked);
       ++voters[zone];
-      alive[zone] += retention_ttls;
+      alive[zone] += is_alive;
       ++all;
-      all_alive += retention_ttls;
+      all_alive += is_alive;
     }
-  json zones = json::array();
-  bool any = all > 1;
+  admin::cluster::zone_report out{.survives_any = all > 1};
+  out.zones_named = std::any_of(zone_of.begin(), zone_of.end(), [](const auto& each) { return !each.second.empty(); });
   for (const auto& [zone, count] : voters) {
     const bool survives = all_alive - alive[zone] > all / 2;
-    any = any && survives;
-    zones.push_back({{"zone", zone}, {"voters", count}, {"alive", alive[zone]}, {"survives", survives}});
+    out.survives_any = out.survives_any && survives;
+    out.zones.push_back({.zone = zone, .voters = count, .alive = alive[zone], .survives = survives});
   }
-  return {{"zones", zones}, {"survives_any", any}};
+  return out;
 }
 
 } // namespace signet

@@ -5,20 +5,18 @@
 // leader it answers `status` with what it knows itself (marked stale) and refuses the rest. An answer that does not come
 // within answer_ms is unknown_outcome: all requests may be repeated.
 //
-// A request is JSON: {"do": "status"}, {"do": "add" | "promote" | "remove", "node": NAME, "votes": bool},
-// {"do": "transfer", "node": NAME or ""}. Answers are JSON too. Orders are answered when they have begun; how they end
-// stands in the status ("change", "ended"). Two more are asked by a node whose store is damaged (actors/healing):
-// {"do": "leave", "node": NAME}, see replicator::grant_leave, and, of any node, {"do": "record", "index": N, "at": BYTE, "applied": N}
-// → {"size", "part", "applied"}: a piece of a stored log record, from a node that has applied so much.
-// {"do": "accept-file-loss", "node": NAME, "token": TEXT} lets the change that is under way go on: see storage/files/census.hpp.
+// The requests and answers are those of messages/admin/cluster.hpp. Orders are answered when they have begun; how they end
+// stands in the status ("change", "ended"). A node whose store is damaged (actors/healing) also asks, of any node,
+// {"do": "record", "index": N, "at": BYTE, "applied": N} → {"size", "part", "applied"}: a piece of a stored log record, from a node
+// that has applied so much.
 //
 // Whoever has a link may ask: the node table names him, and his key is pinned. Decides nothing itself; one thread.
 
+#include "messages/admin/cluster.hpp"
 #include "storage/cluster/replicator.hpp"
 
 #include <deque>
 #include <map>
-#include <nlohmann/json_fwd.hpp>
 
 namespace signet {
 
@@ -28,8 +26,6 @@ public:
   static constexpr std::size_t pending_max = 64;
   static constexpr std::size_t ended_max = 16;
   static constexpr std::string_view record_question = R"({"do":"record")";  ///< how it begins
-  /// About this node's own store; both are answered with {"runs", "rows_done", "rows"}.
-  static constexpr std::string_view compact_order = R"({"do":"compact"})", compact_question = R"({"do":"compacting"})";
 
   /// `replicator` outlives the desk; `first` is drawn at start, so that answers to an earlier process are not mistaken.
   operator_desk(storage::replicator& replicator, std::uint64_t first) : replicator_{replicator}, next_{first} {}
@@ -51,7 +47,8 @@ private:
   result<std::string> answer_here(const std::string& text, steady_ms now);
   /// Any node answers this; not_leader: it has none, another one may.
   result<std::string> record_part(const std::string& text) const;
-  nlohmann::json status(steady_ms now) const;
+  result<admin::cluster::started> begin(member_order::kind what, steady_ms now, const admin::cluster::node_request& asked);
+  admin::cluster::state status(steady_ms now) const;
 
   storage::replicator& replicator_;
   std::uint64_t next_;
@@ -65,9 +62,7 @@ private:
   std::deque<ended> ended_;
 };
 
-/// What a person needs to know of failure domains: {"zones": [{"zone", "voters", "alive", "survives"}], "survives_any": bool}.
-/// `survives`: without this zone, as many voters as a majority needs are alive. `zone_of`: by node name. Voters without a zone
-/// each stand in one of their own.
-nlohmann::json zones_of(const nlohmann::json& members, const std::map<std::string, std::string>& zone_of);
+/// What a person needs to know of failure domains. `zone_of`: by node name. Voters without a zone each stand in one of their own.
+admin::cluster::zone_report zones_of(const std::vector<admin::cluster::member>& members, const std::map<std::string, std::string>& zone_of);
 
 } // namespace signet

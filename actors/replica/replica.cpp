@@ -2,14 +2,13 @@
 
 #include "actors/links/links.hpp"
 #include "actors/supervision/guard.hpp"
-#include "messages/util/histogram_json.hpp"
+#include "messages/admin/service_status.hpp"
 #include "storage/lmdb/damage.hpp"
 #include "storage/setup/cluster_keys.hpp"
 
 #include <caf/actor_cast.hpp>
 #include <caf/make_message.hpp>
 #include <caf/sec.hpp>
-#include <nlohmann/json.hpp>
 #include <spdlog/spdlog.h>
 
 namespace signet {
@@ -335,61 +334,60 @@ std::string replica_state::status() {
   const auto& picture = whole.self;
   const auto now = value(services_.clock->steady());
   auto space = services_.replicator->store().measure();
-  auto members = nlohmann::json::array();
+  std::vector<admin::replica_member> members;
   for (const auto& each : whole.members) {
-    nlohmann::json one{{"node", each.node}, {"id", value(each.id)}, {"role", raft::name(each.role)},
-                       {"voter", each.role == raft::member_role::voter},
-                       {"self", each.self}, {"leader", each.leader}, {"linked", each.linked}, {"alive", each.alive},
-             {"room", storage::name(each.room)}};
+    admin::replica_member one{.node = each.node, .id = value(each.id), .role = std::string{raft::name(each.role)},
+                              .voter = each.role == raft::member_role::voter, .self = each.self, .leader = each.leader,
+                              .linked = each.linked, .alive = each.alive, .room = std::string{storage::name(each.room)}};
     if (each.reads != 0)
-      one["reads_level"] = each.reads;
+      one.reads_level = each.reads;
     if (picture.role == raft::role::leader) {
-      one["match_index"] = value(each.match);
-      one["lag"] = each.lag;
+      one.match_index = value(each.match);
+      one.lag = each.lag;
     }
     if (each.heard)
-      one["contact_age_s"] = static_cast<double>(now - std::min(now, value(*each.heard))) / 1'000;
+      one.contact_age_s = static_cast<double>(now - std::min(now, value(*each.heard))) / 1'000;
     members.push_back(std::move(one));
   }
   constexpr std::array reasons{"away", "surveys", "other_rows", "other_contents"};
-  auto holders = nlohmann::json::array();
+  std::vector<admin::snapshot_blocker> holders;
   for (const auto& each : whole.holders)
-    holders.push_back({{"node", each.node}, {"why", reasons.at(static_cast<std::size_t>(each.why))}});
-  return nlohmann::json{{"cluster", picture.cluster.hex()},
-                        {"node", whole.node},
-                        {"server", value(picture.self)},
-                        {"role", whole.joining ? std::string_view{"joining"} : raft::name(picture.role)},
-                        {"leader", whole.leader},
-                        {"leads_surely", whole.leads_surely},
-                        {"members", members},
-                        {"members_index", value(whole.members_index)},
-                        {"level", whole.level},
-                        {"beginning_index", value(whole.begins.standing.index)},
-                        {"beginning_waits_for", holders},
-                        {"waiting_to_join", whole.waiting_to_join},
-                        {"frames_in", frames_in_},
-                        {"frames_out", frames_out_},
-                        {"frames_unsent", frames_unsent_},
-                        {"term", value(picture.term)},
-                        {"last_index", value(picture.last)},
-                        {"committed_index", value(picture.committed)},
-                        {"applied_index", value(picture.applied)},
-                        {"state_hash", picture.state_hash.hex()},
-                        {"in_flight_entries", picture.in_flight_entries},
-                        {"in_flight_bytes", picture.in_flight_bytes},
-                        {"disk_low", picture.disk_low},
-                        {"map_low", picture.map_low},
-                        {"room", storage::name(services_.replicator->room())},
-                        {"disk_free_bytes", space.disk_free_bytes},
-                        {"map_bytes", space.map_bytes},
-                        {"map_used_bytes", space.map_used_bytes},
-                        {"commit_seconds", to_json(commit_seconds_)},
-                        {"sync_seconds", to_json(services_.replicator->store().commit_times())},
-                        {"turn_entries", to_json(turn_entries_)},
-                        {"turns", turns_},
-                        {"answers", answers_},
-                        {"refused", refused_}}
-    .dump();
+    holders.push_back({.node = each.node, .why = reasons.at(static_cast<std::size_t>(each.why))});
+  return to_json_text(admin::replica_status{
+    .cluster = picture.cluster.hex(),
+    .node = whole.node,
+    .server = value(picture.self),
+    .role = std::string{whole.joining ? "joining" : raft::name(picture.role)},
+    .leader = whole.leader,
+    .leads_surely = whole.leads_surely,
+    .members = members,
+    .members_index = value(whole.members_index),
+    .level = whole.level,
+    .beginning_index = value(whole.begins.standing.index),
+    .beginning_waits_for = holders,
+    .waiting_to_join = whole.waiting_to_join,
+    .frames_in = frames_in_,
+    .frames_out = frames_out_,
+    .frames_unsent = frames_unsent_,
+    .term = value(picture.term),
+    .last_index = value(picture.last),
+    .committed_index = value(picture.committed),
+    .applied_index = value(picture.applied),
+    .state_hash = picture.state_hash.hex(),
+    .in_flight_entries = picture.in_flight_entries,
+    .in_flight_bytes = picture.in_flight_bytes,
+    .disk_low = picture.disk_low,
+    .map_low = picture.map_low,
+    .room = std::string{storage::name(services_.replicator->room())},
+    .disk_free_bytes = space.disk_free_bytes,
+    .map_bytes = space.map_bytes,
+    .map_used_bytes = space.map_used_bytes,
+    .commit_seconds = admin::status_of(commit_seconds_),
+    .sync_seconds = admin::status_of(services_.replicator->store().commit_times()),
+    .turn_entries = admin::status_of(turn_entries_),
+    .turns = turns_,
+    .answers = answers_,
+    .refused = refused_});
 }
 
 replica_actor::behavior_type replica(replica_actor::stateful_pointer<replica_state> self, replica_services services) {

@@ -2,8 +2,8 @@
 
 #include "actors/security/refusals.hpp"
 #include "actors/supervision/guard.hpp"
+#include "messages/admin/service_status.hpp"
 
-#include <nlohmann/json.hpp>
 #include <spdlog/spdlog.h>
 
 namespace signet {
@@ -75,10 +75,10 @@ void security_state::written() {
 }
 
 std::string security_state::status() const {
-  nlohmann::json out = nlohmann::json::object();
+  admin::counters out;
   for (const auto& [kind, count] : counter_.totals())
     out[kind] = count;
-  return out.dump();
+  return to_json_text(out);
 }
 
 security_actor::behavior_type security(security_actor::stateful_pointer<security_state> self, replica_actor replica) {

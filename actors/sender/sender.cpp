@@ -3,13 +3,13 @@
 #include "actors/security/refusals.hpp"
 #include "actors/sender/applied_lanes.hpp"
 #include "actors/supervision/guard.hpp"
+#include "messages/admin/service_status.hpp"
 #include "messages/entries/entries.hpp"
 #include "messages/envelope/receipt.hpp"
 #include "messages/security_events.hpp"
 #include "storage/views/read.hpp"
 
 #include <fmt/chrono.h>
-#include <nlohmann/json.hpp>
 
 namespace signet {
 namespace {
@@ -215,13 +215,13 @@ void senders_state::ended(const caf::down_msg& down) {
 }
 
 std::string senders_state::status() const {
-  auto outcomes = nlohmann::json::object(), refused = nlohmann::json::object();
+  admin::counters outcomes, refused;
   for (std::size_t i = 0; i < services_.counts->messages.size(); ++i)
     outcomes[std::string(signet::name(static_cast<outcome_code>(i)))] = services_.counts->messages[i].load(std::memory_order_relaxed);
   for (std::size_t i = 0; i < services_.counts->refused_batches.size(); ++i)
     if (const auto count = services_.counts->refused_batches[i].load(std::memory_order_relaxed))
       refused[std::string(signet::name(static_cast<ec>(i)))] = count;
-  return nlohmann::json{{"running", running_.size()}, {"failures", failures_}, {"messages", outcomes}, {"refused_batches", refused}}.dump();
+  return to_json_text(admin::senders_status{.running = running_.size(), .failures = failures_, .messages = outcomes, .refused_batches = refused});
 }
 
 senders_actor::behavior_type senders(senders_actor::stateful_pointer<senders_state> self, sender_services services) {

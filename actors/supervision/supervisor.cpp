@@ -7,7 +7,6 @@
 #include <caf/sec.hpp>
 #include <caf/send.hpp>
 
-#include <nlohmann/json.hpp>
 #include <spdlog/spdlog.h>
 
 namespace signet::supervision {
@@ -265,24 +264,6 @@ child_spec nested(std::string id, supervisor_options options, std::vector<child_
 
 namespace {
 
-nlohmann::json json_of(const std::vector<child_report>& children) {
-  auto out = nlohmann::json::array();
-  for (const auto& child : children) {
-    nlohmann::json one{{"id", child.id},
-                       {"kind", child.kind},
-                       {"state", name(child.state)},
-                       {"restarts", child.restarts},
-                       {"last_reason", child.last_reason},
-                       {"in_state_ms", child.in_state_ms}};
-    if (!child.answered)
-      one["answered"] = false;
-    if (!child.children.empty())
-      one["children"] = json_of(child.children);
-    out.push_back(std::move(one));
-  }
-  return out;
-}
-
 void lines_of(const std::vector<child_report>& children, std::size_t depth, std::string& out) {
   for (const auto& child : children) {
     out.append(2 * depth, ' ');
@@ -300,13 +281,6 @@ void lines_of(const std::vector<child_report>& children, std::size_t depth, std:
 }
 
 } // namespace
-
-std::string to_json(const supervisor_report& report) {
-  return nlohmann::json{{"strategy", name(report.how)},
-                        {"stopping", report.stopping},
-                        {"children", json_of(report.children)}}
-    .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
 
 std::string to_text(const supervisor_report& report) {
   std::string out;

@@ -110,8 +110,6 @@ child_spec nested(std::string id, supervisor_options options, std::vector<child_
 /// An exit that does not queue behind the mailbox. Any thread.
 void send_exit_first(const caf::actor& whom, caf::exit_reason reason);
 
-/// The tree as JSON: {"strategy","stopping","children":[{"id","kind","state","restarts","last_reason","in_state_ms","children"}]}.
-std::string to_json(const supervisor_report& report);
 /// The tree as lines for a terminal, indented by two spaces a level.
 std::string to_text(const supervisor_report& report);
 

@@ -83,10 +83,11 @@ struct senders_status {
 
 struct sessions_status {
   std::uint64_t attached{}, inbox_readers{}, parked{}, idle{}, waking{}, closings_waiting{}, closings_dropped{};
-  std::uint64_t attached_total{}, takeovers{}, stale{}, batches_waiting{}, delivered{}, unacknowledged{};
+  std::uint64_t attached_total{}, takeovers{}, batches_waiting{}, delivered{}, unacknowledged{};
+  bool stale{};
   std::optional<std::uint64_t> connections{}, unauthenticated{}, verifications_waiting{}, verifications_refused{};
   SIGNET_JSON_FIELDS(attached, inbox_readers, parked, idle, waking, closings_waiting, closings_dropped, attached_total,
-                     takeovers, stale, batches_waiting, delivered, unacknowledged, connections, unauthenticated,
+                     takeovers, batches_waiting, delivered, unacknowledged, stale, connections, unauthenticated,
                      verifications_waiting, verifications_refused)
 };
 

@@ -122,6 +122,7 @@ signet_python_test(cluster cluster_watching 200)
 signet_python_test(operation operation 240)
 # What an operator reads over HTTP, and how he changes the members of a cluster.
 signet_python_test(operation admin 120)
+signet_python_test(operation admin_api 120)
 if(SIGNET_TEST_HOOKS)
   signet_python_test(operation supervision 400)
 endif()

@@ -12,19 +12,21 @@ namespace {
 using of_bots::bot_flags;
 
 int list_actors(const bot_flags& flags, const common_flags& common) {
-  for (nlohmann::json after = ""; !after.is_null();) {
-    auto page = of_bots::ask(flags, {{"do", "actors"}, {"kind", flags.user}, {"after", after}});
+  for (std::optional<std::string> after = ""; after;) {
+    auto page = of_bots::ask(flags, admin::bots::actors, {.kind = flags.user, .after = *after});
     if (!page)
       return report(page.error(), common);
-    for (auto& each : (*page)["actors"]) {
-      each["actor"] = of_bots::readable_key(each.value("actor", ""));
+    for (auto& raw : page->raw["actors"]) {
+      const auto each = read_json<admin::bots::actor_entry>(raw);
+      const auto actor = of_bots::readable_key(each.actor);
+      raw["actor"] = actor;
       if (common.json)
-        print(each);
+        print(raw);
       else
-        std::cout << of_bots::text(each, "actor") << "  turn " << each["turn"] << "  " << of_bots::text(each, "status")
-                  << "  waiting " << each["waiting"] << "\n";
+        std::cout << harmless(actor) << "  turn " << each.turn << "  " << harmless(each.status) << "  waiting "
+                  << each.waiting << "\n";
     }
-    after = (*page)["after"];
+    after = page->after;
   }
   return exit_good;
 }
@@ -33,10 +35,10 @@ int list_actors(const bot_flags& flags, const common_flags& common) {
 int tail_actor(const bot_flags& flags, const permalink& who, const common_flags& common) {
   nlohmann::json stood;
   for (std::uint64_t seen = 0;; std::this_thread::sleep_for(std::chrono::milliseconds{300})) {
-    const auto stands = of_bots::ask(flags, {{"do", "conversation"}, {"user", who.hex()}});
+    const auto stands = of_bots::ask(flags, admin::bots::conversation, {.user = who.hex()});
     if (!stands)
       return report(stands.error(), common);
-    if (std::exchange(stood, *stands) == *stands)
+    if (std::exchange(stood, stands->raw) == stands->raw)
       continue;
     (void)print_bot_log(flags.data, flags.bot, seen, common, of_bots::encoded_key(flags.user) + ": ");
     if (const auto code = of_bots::show_one(flags, who, common); code != exit_good || !flags.follow)
@@ -45,18 +47,17 @@ int tail_actor(const bot_flags& flags, const permalink& who, const common_flags&
   }
 }
 
-auto order_actor(const char* what, const char* done) {
+auto order_actor(const admin::bots::control_endpoint& to, const char* done) {
   return [=](const bot_flags& flags, const permalink& who, const common_flags& common) {
-    return of_bots::answer(flags, common, {{"do", what}, {"user", who.hex()}},
-                           [=](const nlohmann::json&) { std::cout << done << "\n"; });
+    return of_bots::control(flags, common, to, {.user = who.hex()}, done);
   };
 }
 
 result<permalink> find_actor(const bot_flags& flags) {
   const auto who = id_of_actor(of_bots::encoded_key(flags.user));
-  return of_bots::ask(flags, {{"do", "conversation"}, {"user", who.hex()}})
-      .and_then([&](const nlohmann::json& stands) -> result<permalink> {
-        if (!stands.contains("actor") && stands["turn"] == 0)
+  return of_bots::ask(flags, admin::bots::conversation, {.user = who.hex()})
+      .and_then([&](const admin::bots::conversation_state& stands) -> result<permalink> {
+        if (!stands.actor && stands.turn == 0)
           return fail(ec::not_found,
                       "nobody has spoken to " + flags.user + "; signet actor list " + flags.bot + " names all");
         return who;
@@ -91,8 +92,8 @@ void add_actor_commands(CLI::App& app, invocation& call) {
   auto* tail = of_one("tail", "the failures of an actor, and how it stands", tail_actor);
   tail->add_flag("-f,--follow", flags->follow, "again after each change, until interrupted");
   of_one("stop", "begin no turn of this actor; its mail waits",
-         order_actor("pause", "stopped: what has begun ends, mail waits"));
-  of_one("resume", "let it go on", order_actor("resume", "it goes on"));
+         order_actor(admin::bots::pause, "stopped: what has begun ends, mail waits"));
+  of_one("resume", "let it go on", order_actor(admin::bots::resume, "it goes on"));
 }
 
 } // namespace signet::cli

@@ -8,12 +8,12 @@
 
 namespace signet::cli {
 
-result<nlohmann::json> ask_node(const std::string& data, const std::string& path, const std::string& body) {
+result<nlohmann::json> ask_node_for_json(const std::string& data, std::string_view path, const std::string& body, without_leader then) {
   const auto socket = std::filesystem::path(data) / "admin.sock";
-  auto answer = ask_admin(socket, path, body);
-  for (int tries = 0; !answer && answer.error().code == ec::not_leader && tries < 50; ++tries) {
+  auto answer = ask_admin(socket, std::string{path}, body);
+  for (int tries = 0; then == without_leader::retry && !answer && answer.error().code == ec::not_leader && tries < 50; ++tries) {
     std::this_thread::sleep_for(std::chrono::milliseconds{200});
-    answer = ask_admin(socket, path, body);
+    answer = ask_admin(socket, std::string{path}, body);
   }
   if (!answer)
     return tl::make_unexpected(answer.error());
@@ -21,6 +21,10 @@ result<nlohmann::json> ask_node(const std::string& data, const std::string& path
   if (said.is_discarded())
     return fail(ec::malformed, "the node's answer is no JSON");
   return said;
+}
+
+result<node_answer<admin::node_status>> ask_status(const std::string& data) {
+  return read_answer<admin::node_status>(ask_node_for_json(data, admin::status_path, {}));
 }
 
 } // namespace signet::cli

@@ -1,6 +1,7 @@
 // signet backup
 
-#include "actors/admin/admin_server.hpp"
+#include "messages/admin/backup.hpp"
+#include "messages/admin/files.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/setup/encryption.hpp"
 #include "storage/setup/founding.hpp"
@@ -54,8 +55,8 @@ std::vector<std::string> delete_old_backups(const backup_flags& flags, const sto
   std::error_code ignored;
   if (life_ms == 0 || !fs::is_directory(flags.file, ignored))
     return {};
-  const auto deleted = ask_node(flags.data, "/retention", R"({"do":"show"})").and_then([&](const nlohmann::json& said) {
-    const auto now = std::min(said.at("sure_ms").get<std::uint64_t>(), value(newest.time));
+  const auto deleted = ask_node(flags.data, admin::retention::show).and_then([&](const admin::retention::state& said) {
+    const auto now = std::min(said.sure_ms, value(newest.time));
     return storage::delete_backups_before(flags.file, newest.cluster, wall_ms{now - std::min(now, life_ms)});
   });
   if (!deleted)
@@ -66,8 +67,8 @@ std::vector<std::string> delete_old_backups(const backup_flags& flags, const sto
 /// Tells the node that these copies are bad. Returns whether it has other nodes to fetch them from.
 bool ask_for_repair(const std::string& data, std::span<const storage::file_row> files) {
   constexpr std::size_t named_max = 500;
-  const nlohmann::json request{{"do", "repair"}, {"files", ids_of(files.first(std::min(files.size(), named_max)))}};
-  return ask_node(data, "/files", request.dump()).map([](const nlohmann::json& said) { return said.value("can_fetch", false); }).value_or(false);
+  const auto said = ask_node(data, admin::files::repair, {.files = ids_of(files.first(std::min(files.size(), named_max)))});
+  return said && said->can_fetch;
 }
 
 /// It is kept, because it may be the best there is. It is not noted in the log, and no older backup is deleted for it.
@@ -117,7 +118,7 @@ int backup(const backup_flags& flags, const common_flags& common) {
   if (done->files_missing > 0)
     return report_incomplete(flags, how.file, *done, missing, common);
   // A node that runs writes it into its log, from which every node knows how old the newest backup is.
-  const auto noted = ask_admin(how.data / "admin.sock", "/backup", manifest_json(*done).dump());
+  const auto noted = ask_node(flags.data, admin::backup::record, {.index = value(done->index)}, without_leader::fail);
   if (!noted && noted.error().code != ec::not_found)
     std::cerr << "signet: the backup is good, but the node could not note it: " << harmless(render(noted.error())) << "\n";
   const auto life_ms = std::uint64_t{1'000} * storage::read_backup_life_s(how.data, how.encrypted_by).value_or(0);

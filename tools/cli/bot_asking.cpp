@@ -12,31 +12,9 @@ namespace signet::cli::of_bots {
 
 using nlohmann::json;
 
-result<json> ask(const bot_flags& flags, json what) {
-  if (!flags.bot.empty())
-    what["bot"] = flags.bot;
-  return ask_node(flags.data, "/bots", what.dump());
-}
-
-int answer(const bot_flags& flags, const common_flags& common, json what,
-           const std::function<void(const json&)>& show) {
-  auto said = ask(flags, std::move(what));
-  if (!said)
-    return report(said.error(), common);
-  if (common.json)
-    print(*said);
-  else
-    show(*said);
-  return exit_good;
-}
-
-std::string text(const json& from, const char* key) {
-  const auto found = from.find(key);
-  return found != from.end() && found->is_string() ? harmless(found->get<std::string>()) : "";
-}
-std::uint64_t number(const json& from, const char* key) {
-  const auto found = from.find(key);
-  return found != from.end() && found->is_number_unsigned() ? found->get<std::uint64_t>() : 0;
+int control(const bot_flags& flags, const common_flags& common, const admin::bots::control_endpoint& to,
+            admin::bots::control_request request, const std::string& done) {
+  return print_answer(ask(flags, to, std::move(request)), common, [&](const auto&) { std::cout << done << "\n"; });
 }
 
 CLI::App* add_subcommand(CLI::App& to, bot_flags& flags, invocation& call, const char* name, const char* help,
@@ -106,10 +84,11 @@ std::string encoded_key(std::string_view readable) {
 
 result<bytes> load_program(const bot_flags& flags) {
   for (bytes out;;) {
-    const auto said = ask(flags, {{"do", "program"}, {"part", out.size() / program_part_bytes}});
+    const auto said =
+        ask(flags, admin::bots::program, {.part = static_cast<std::uint32_t>(out.size() / program_part_bytes)});
     if (!said)
       return tl::make_unexpected(said.error());
-    const auto part = from_base64url(said->value("data", "")).value_or(bytes{});
+    const auto part = from_base64url(said->data).value_or(bytes{});
     append(out, part);
     if (part.size() < program_part_bytes)
       return out;
@@ -119,23 +98,24 @@ result<bytes> load_program(const bot_flags& flags) {
 namespace {
 
 /// What a C++ bot remembers is Cap'n Proto, and only its program knows the fields. That is loaded once.
-result<json> ask_program(const bot_flags& flags, const json& state, result<bytes>& program) {
+result<json> ask_program(const bot_flags& flags, const std::string& state, result<bytes>& program) {
   if (program && program->empty())
     program = load_program(flags);
-  return program.and_then(
-      [&](const bytes& file) { return show_state(file, from_base64url(state.value("$bytes", "")).value_or(bytes{})); });
+  return program.and_then([&](const bytes& file) { return show_state(file, from_base64url(state).value_or(bytes{})); });
 }
 
-/// Fields in place of bytes; if that cannot be, "unreadable" says why.
+/// Fields in place of bytes; if that cannot be, "unreadable" says why. It edits the JSON, which --json prints with all
+/// fields of the node.
 void show_fields(const bot_flags& flags, json& conversation, result<bytes>& program) {
-  const auto state = conversation.value("state", json());
-  if (!state.is_object() || !state.contains("$bytes"))
+  const auto state = read_json<admin::bots::binary_state>(conversation["state"]).base64url;
+  if (!state)
     return;
   const auto shown =
-      conversation.contains("shown") ? result<json>{conversation["shown"]} : ask_program(flags, state, program);
+      conversation.contains("shown") ? result<json>{conversation["shown"]} : ask_program(flags, *state, program);
   conversation.erase("shown");
   if (!shown || shown->contains("unreadable")) {
-    conversation["unreadable"] = shown ? text(*shown, "unreadable") : shown.error().context;
+    conversation["unreadable"] =
+        shown ? harmless(read_json<std::string>(shown->at("unreadable"))) : shown.error().context;
     return;
   }
   conversation["state"] = shown->value("fields", json());
@@ -143,53 +123,60 @@ void show_fields(const bot_flags& flags, json& conversation, result<bytes>& prog
   conversation["waits_for"] = shown->value("waits_for", json());
 }
 
-void show_conversation(const json& what) {
-  std::cout << "turn " << number(what, "turn") << "  " << text(what, "status") << "  waiting messages "
-            << number(what, "waiting");
-  if (const auto attempts = number(what, "attempts"); attempts > 0)
-    std::cout << "  failed attempts " << attempts;
-  if (what.contains("letter"))
-    std::cout << "  stopped by dead letter " << number(what, "letter");
+/// A conversation after show_fields.
+struct decoded_conversation {
+  field_group<admin::bots::conversation_state> conversation{};
+  std::string state_type{}, unreadable{}, waits_for{};
+  SIGNET_JSON_FIELDS(conversation, state_type, unreadable, waits_for)
+};
+
+void show_conversation(const decoded_conversation& decoded) {
+  const auto& [what, type, unreadable, awaited] = decoded;
+  std::cout << "turn " << what.turn << "  " << harmless(what.status) << "  waiting messages " << what.waiting;
+  if (what.attempts > 0)
+    std::cout << "  failed attempts " << what.attempts;
+  if (what.letter)
+    std::cout << "  stopped by dead letter " << *what.letter;
   std::cout << "\n";
-  for (const auto& timer : what.value("timers", json::array()))
-    std::cout << "  timer " << text(timer, "name") << "  due " << utc_text(number(timer, "due_ms")) << "\n";
-  if (what.contains("tables"))
-    std::cout << "  tables " << harmless(what["tables"].dump()) << "\n";
-  if (what.contains("calls"))
-    std::cout << "  waits for the answer of " << harmless(readable_key(what.value("calls", ""))) << "\n";
-  else if (const auto awaited = text(what, "waits_for"); !awaited.empty())
-    std::cout << "  waits for an answer of type " << awaited << "\n";
-  if (const auto release = what.value("invocation", json::object()).value("pinned_to", json()); !release.is_null())
-    std::cout << "  pinned to release " << release << "\n";
-  const auto type = text(what, "state_type"), unreadable = text(what, "unreadable");
-  std::cout << "  state " << type << (type.empty() ? "" : " ") << harmless(what.value("state", json()).dump())
-            << (unreadable.empty() ? "" : "  not readable: " + unreadable) << "\n";
-  for (const auto& row : what.value("rows", json::array()))
-    std::cout << "  row " << text(row, "key") << "  " << harmless(row["state"].dump())
-              << (row["about"].is_null() ? "" : "  about " + text(row, "about")) << "\n";
+  for (const auto& timer : what.timers)
+    std::cout << "  timer " << harmless(timer.name) << "  due " << utc_text(timer.due_ms) << "\n";
+  if (!what.tables.empty())
+    std::cout << "  tables " << harmless(to_json_text<std::vector<std::string>>(what.tables)) << "\n";
+  if (what.calls)
+    std::cout << "  waits for the answer of " << harmless(readable_key(*what.calls)) << "\n";
+  else if (!awaited.empty())
+    std::cout << "  waits for an answer of type " << harmless(awaited) << "\n";
+  if (what.invocation && what.invocation->pinned_to)
+    std::cout << "  pinned to release " << *what.invocation->pinned_to << "\n";
+  std::cout << "  state " << harmless(type) << (type.empty() ? "" : " ") << harmless(what.state.text)
+            << (unreadable.empty() ? "" : "  not readable: " + harmless(unreadable)) << "\n";
+  if (what.rows)
+    for (const auto& row : *what.rows)
+      std::cout << "  row " << harmless(row.key) << "  " << harmless(row.state.text)
+                << (row.about ? "  about " + harmless(*row.about) : "") << "\n";
 }
 
 } // namespace
 
 int show_one(const bot_flags& flags, const permalink& who, const common_flags& common) {
-  auto said =
-      ask(flags,
-          {{"do", "conversation"}, {"user", who.hex()}, {"table", flags.table}, {"after", encoded_key(flags.after)}});
+  auto said = ask(flags, admin::bots::conversation,
+                  {.user = who.hex(), .table = flags.table, .after = encoded_key(flags.after)});
   if (!said)
     return report(said.error(), common);
   result<bytes> program;
-  show_fields(flags, *said, program);
-  if (const auto awaited = said->value("invocation", json::object()).value("waits_for", json()); !awaited.is_null())
-    (*said)["waits_for"] = awaited;
-  if (said->contains("rows"))
-    for (auto& row : (*said)["rows"]) {
-      row["key"] = readable_key(row.value("key", ""));
+  auto& shown = said->raw;
+  show_fields(flags, shown, program);
+  if (said->invocation && said->invocation->waits_for)
+    shown["waits_for"] = *said->invocation->waits_for;
+  if (said->rows)
+    for (auto& row : shown["rows"]) {
+      row["key"] = readable_key(read_json<admin::bots::table_row>(row).key);
       show_fields(flags, row, program);
     }
   if (common.json)
-    print(*said);
+    print(shown);
   else
-    show_conversation(*said);
+    show_conversation(read_json<decoded_conversation>(shown));
   return exit_good;
 }
 

@@ -1,9 +1,11 @@
 #pragma once
 // How `signet bot` and `signet actor` ask a node, and read its answers.
 
+#include "messages/admin/bots.hpp"
+#include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
 
-#include <nlohmann/json.hpp>
+#include <functional>
 
 namespace signet::cli::of_bots {
 
@@ -13,13 +15,30 @@ struct bot_flags {
   bool follow = false, allow_network = false, all = false, changed_fields = false, is_trial = false;
 };
 
-result<nlohmann::json> ask(const bot_flags& flags, nlohmann::json what);
-/// Asks, and shows the answer as JSON or through `show`.
-int answer(const bot_flags& flags, const common_flags& common, nlohmann::json what,
-           const std::function<void(const nlohmann::json&)>& show);
-/// Harmless on a terminal.
-std::string text(const nlohmann::json& from, const char* key);
-std::uint64_t number(const nlohmann::json& from, const char* key);
+/// Adds the name of the bot to the request.
+template <class Request, class Answer>
+result<node_answer<Answer>> ask(const bot_flags& flags, const admin::endpoint<Request, Answer>& to,
+                                std::type_identity_t<Request> request = {}) {
+  if constexpr (requires { request.bot; })
+    request.bot = flags.bot;
+  return ask_node(flags.data, to, request);
+}
+
+/// Prints the answer as JSON or through `show`, and returns the exit code.
+template <class Answer, class Show>
+int print_answer(const result<node_answer<Answer>>& said, const common_flags& common, const Show& show) {
+  if (!said)
+    return report(said.error(), common);
+  if (common.json)
+    print(said->raw);
+  else
+    show(*said);
+  return exit_good;
+}
+
+/// Sends a command such as pause, and prints `done`.
+int control(const bot_flags& flags, const common_flags& common, const admin::bots::control_endpoint& to,
+            admin::bots::control_request request, const std::string& done);
 
 /// With --data and --json.
 CLI::App* add_subcommand(CLI::App& to, bot_flags& flags, invocation& call, const char* name, const char* help,

@@ -25,70 +25,79 @@ using namespace of_bots;
 
 // ---- looking ---------------------------------------------------------------------------------------------------------
 
-void show_line(const json& bot) {
-  const auto letters = number(bot, "dead_letters");
-  const auto version = text(bot.value("manifest", json::object()), "version");
-  std::cout << text(bot, "name") << (version.empty() ? "" : " " + version) << "  release " << number(bot, "release")
-            << (bot.value("paused", false) ? "  " + paint(colour::yellow, "paused") : "") << "  turns " << number(bot, "turns")
-            << "  failures " << number(bot, "failures") << "  dead letters "
+struct manifest_version {
+  std::string version{};
+  SIGNET_JSON_FIELDS(version)
+};
+
+std::string version_of(const admin::bots::deployment& deployed) {
+  return harmless(read_json_text<manifest_version>(deployed.manifest.text).version);
+}
+
+void show_line(const admin::bots::description& bot) {
+  const auto letters = bot.dead_letters;
+  const auto version = version_of(bot.deployed);
+  std::cout << harmless(bot.name) << (version.empty() ? "" : " " + version) << "  release " << bot.release
+            << (bot.paused ? "  " + paint(colour::yellow, "paused") : "") << "  turns " << bot.turns
+            << "  failures " << bot.failures << "  dead letters "
             << (letters > 0 ? paint(colour::red, std::to_string(letters)) : "0");
-  if (const auto dropped = number(bot, "letters_dropped"); dropped > 0)
+  if (const auto dropped = bot.letters_dropped; dropped > 0)
     std::cout << " (and " << dropped << " older ones, dropped)";
   std::cout << "\n";
 }
 
-void show_bot(const json& bot) {
+void show_bot(const admin::bots::description& bot) {
   show_line(bot);
-  const auto owner = text(bot, "owner");
-  std::cout << "  identity " << text(bot, "bot") << "\n  owner "
+  const auto owner = harmless(bot.owner.value_or(""));
+  std::cout << "  identity " << harmless(bot.bot) << "\n  owner "
             << (owner.empty()             ? "nobody yet: whoever deploys it next"
-                : owner == text(bot, "bot") ? "those who run the cluster"
+                : owner == bot.bot ? "those who run the cluster"
                                             : "identity " + owner)
             << "\n";
-  const auto here = bot.value("here", json::object());
-  if (text(here, "phase") != "working") {
+  const auto here = bot.here.value_or(admin::runner_status{});
+  if (here.phase != "working") {
     std::cout << "  works on another node: the one that leads (signet cluster status)\n";
     return;
   }
-  std::cout << "  works here, epoch " << number(here, "epoch") << ", process " << text(here, "host") << "\n  conversations at work "
-            << number(here, "conversations") << ", turns running " << number(here, "running") << ", waiting to try again "
-            << number(here, "backing_off") << "\n  since it came here: turns " << number(here, "turns") << ", messages "
-            << number(here, "messages") << ", failures " << number(here, "failures") << ", processes lost "
-            << number(here, "hosts_lost") << "\n";
-  for (const auto& [name, waiting] : here.value("outages", std::map<std::string, std::uint64_t>{}))
+  std::cout << "  works here, epoch " << here.details.epoch << ", process " << harmless(here.activity.host) << "\n  conversations at work "
+            << here.activity.conversations << ", turns running " << here.activity.running << ", waiting to try again "
+            << here.activity.backing_off << "\n  since it came here: turns " << here.details.turns << ", messages "
+            << here.details.messages << ", failures " << here.details.failures << ", processes lost "
+            << here.activity.hosts_lost << "\n";
+  for (const auto& [name, waiting] : here.details.outages)
     std::cout << paint(colour::yellow, "  outage: ") << harmless(name) << " is away; conversations that wait for it: " << waiting << "\n";
-  if (const auto restless = text(here, "restless"); !restless.empty())
+  if (const auto restless = harmless(here.details.restless); !restless.empty())
     std::cout << paint(colour::yellow, "  never rests: ") << restless << "\n";
-  if (const auto last = text(here, "last_failure"); !last.empty())
+  if (const auto last = harmless(here.details.last_failure); !last.empty())
     std::cout << "  last failure: " << last << "\n";
 }
 
-void show_letters(const json& letters) {
+void show_letters(const std::vector<admin::bots::dead_letter>& letters) {
   if (letters.empty())
     std::cout << "no dead letters\n";
   for (const auto& each : letters) {
-    std::cout << number(each, "letter") << "  " << utc_text(number(each, "time_ms"))
-              << (text(each, "actor").empty() ? "  user " + text(each, "user") : "  actor " + harmless(readable_key(each.value("actor", "")))) << "\n  after "
-              << number(each, "attempts") << " attempts: " << text(each, "error") << "\n  cause "
-              << harmless(each.value("cause", json()).dump()) << "\n";
-    if (const auto steps = number(each, "steps"); steps > 0)
+    std::cout << each.letter << "  " << utc_text(each.time_ms)
+              << (each.actor.empty() ? "  user " + harmless(each.user) : "  actor " + harmless(readable_key(each.actor))) << "\n  after "
+              << each.attempts << " attempts: " << harmless(each.error) << "\n  cause "
+              << harmless(to_json_text(each.cause)) << "\n";
+    if (const auto steps = each.steps; steps > 0)
       std::cout << "  steps in its journal: " << steps << "; they have taken effect, and a retry does not repeat them\n";
-    for (const auto& awaited : each.value("awaited", std::vector<std::string>{}))
+    for (const auto& awaited : each.awaited)
       std::cout << "    awaited " << harmless(readable_key(awaited.substr(awaited.starts_with('/') ? 1 : 0))) << "\n";
-    if (const auto trace = each.value("trace", ""); !trace.empty())
+    if (const auto trace = each.trace; !trace.empty())
       std::cout << paint(colour::dim, harmless_lines(trace)) << "\n";
   }
 }
 
-void show_releases(const json& releases) {
+void show_releases(const std::vector<admin::bots::release_entry>& releases) {
   for (const auto& each : releases) {
-    const auto program = text(each, "program");
-    std::cout << (each.value("runs", false) ? paint(colour::green, "* ") : "  ") << number(each, "release") << "  "
-              << utc_text(number(each, "time_ms")) << "  " << text(each.value("manifest", json::object()), "version") << "  "
+    const auto program = harmless(each.deployed.program.value_or(""));
+    std::cout << (each.runs ? paint(colour::green, "* ") : "  ") << each.release << "  "
+              << utc_text(each.time_ms) << "  " << version_of(each.deployed) << "  "
               << (program.empty() ? "built in" : "program " + program.substr(0, 16)) << "\n";
-    const auto actors = each.value("pinned_actors", std::vector<std::string>{});
+    const auto actors = each.pinned_actors;
     if (!actors.empty())
-      std::cout << "    pinned invocations: " << number(each, "pinned") << "\n";
+      std::cout << "    pinned invocations: " << each.pinned << "\n";
     for (const auto& actor : actors)
       std::cout << "      " << harmless(readable_key(actor)) << "\n";
   }
@@ -116,10 +125,10 @@ struct owner_key {
 result<std::optional<owner_key>> find_owner(const bot_flags& flags, const common_flags& common) {
   if (flags.as.empty())
     return std::optional<owner_key>{};
-  auto picture = ask_node(flags.data, "/status", {});
+  auto picture = ask_status(flags.data);
   if (!picture)
     return tl::make_unexpected(picture.error());
-  const auto cluster = cluster_id::parse(text(*picture, "cluster"));
+  const auto cluster = cluster_id::parse(picture->cluster);
   const auto at = home::find(common.home);
   auto who = at.load(flags.as);
   if (!who || !cluster)
@@ -132,17 +141,18 @@ result<std::optional<owner_key>> find_owner(const bot_flags& flags, const common
 
 /// Says what a bot runs. Each time is a step of its own; this node may hear of the newest one a moment after the others.
 /// `content`: what the owner signs for a step.
-result<json> say_what_runs(const bot_flags& flags, json request, const std::optional<owner_key>& owner,
-                           const std::function<bytes(const cluster_id&, std::uint64_t)>& content) {
+template <class Request>
+result<node_answer<admin::bots::applied>> say_what_runs(const bot_flags& flags, const admin::endpoint<Request, admin::bots::applied>& to,
+                                                        Request request, const std::optional<owner_key>& owner,
+                                                        const std::function<bytes(const cluster_id&, std::uint64_t)>& content) {
   for (int tries = 0;; ++tries, std::this_thread::sleep_for(100ms)) {
     if (owner) {
-      const auto shown = ask(flags, {{"do", "show"}});
-      const auto step = (shown ? number(*shown, "step") : 0) + 1;
-      request["step"] = step;
-      request["signer"] = owner->key.public_half().hex();
-      request["signature"] = owner->key.sign(label::deployment, content(owner->cluster, step)).hex();
+      const auto shown = ask(flags, admin::bots::show);
+      const auto step = (shown ? shown->step : 0) + 1;
+      request.owner = admin::bots::owner_signature{.step = step, .signer = owner->key.public_half().hex(),
+                                                   .signature = owner->key.sign(label::deployment, content(owner->cluster, step)).hex()};
     }
-    auto done = ask(flags, request);
+    auto done = ask(flags, to, request);
     if (done || done.error().code != ec::version_conflict || tries == 20)
       return done;
   }
@@ -152,8 +162,9 @@ result<json> say_what_runs(const bot_flags& flags, json request, const std::opti
 status upload(const bot_flags& flags, const digest& program, bytes_view file) {
   for (std::size_t part = 0, at = 0; at < file.size(); ++part, at += program_part_bytes) {
     const auto data = file.subspan(at, std::min(program_part_bytes, file.size() - at));
-    const json what{{"do", "store"}, {"program", program.hex()}, {"size", file.size()}, {"part", part}, {"data", to_base64url(data)}};
-    if (auto stored = ask_node(flags.data, "/bots", what.dump()); !stored)
+    const admin::bots::store_request what{.program = program.hex(), .size = file.size(), .part = static_cast<std::uint32_t>(part),
+                                          .data = to_base64url(data)};
+    if (auto stored = ask_node(flags.data, admin::bots::store, what); !stored)
       return tl::make_unexpected(stored.error());
   }
   return {};
@@ -161,27 +172,27 @@ status upload(const bot_flags& flags, const digest& program, bytes_view file) {
 
 /// Then bots work on this node, as soon as they have heard so.
 bool leads(const bot_flags& flags) {
-  const auto picture = ask_node(flags.data, "/status", {});
-  return picture && picture->value("replica", json::object()).value("leads_surely", false);
+  const auto picture = ask_status(flags.data);
+  return picture && picture->replica.values.leads_surely;
 }
 
 /// Whether the new release works, as far as this node can see within some seconds. Empty: yes, or nobody can say here.
 std::string find_trouble(const bot_flags& flags, std::uint64_t release) {
   int ready_in_a_row = 0;  // a program that ends at once is ready for a moment, again and again
   for (int tries = 0; tries < 50; ++tries, std::this_thread::sleep_for(100ms)) {
-    auto shown = ask(flags, {{"do", "show"}});
+    auto shown = ask(flags, admin::bots::show);
     if (!shown)
       return "";
-    const auto here = shown->value("here", json::object());
-    const auto phase = text(here, "phase");
+    const auto here = shown->here.value_or(admin::runner_status{});
+    const auto phase = here.phase;
     if (phase == "resting" && !leads(flags))
       return "";
-    if (number(here, "release") != release || phase != "working")
+    if (here.details.release != release || phase != "working")
       continue;
-    ready_in_a_row = text(here, "host") == "ready" ? ready_in_a_row + 1 : 0;
+    ready_in_a_row = here.activity.host == "ready" ? ready_in_a_row + 1 : 0;
     if (ready_in_a_row == 4)
       return "";
-    if (const auto failed = text(here, "last_failure"); !failed.empty() && tries > 5)
+    if (const auto failed = harmless(here.details.last_failure); !failed.empty() && tries > 5)
       return failed;
   }
   return "it has not started yet; look at signet bot stats " + flags.bot;
@@ -205,12 +216,12 @@ int deploy(bot_flags flags, const common_flags& common) {
   what.name = manifest->name;
   what.program = program;
   what.manifest = bots::to_text(*manifest);
-  const json request{{"do", "deploy"}, {"program", program.hex()}, {"manifest", what.manifest}, {"allow_network", flags.allow_network}};
+  const admin::bots::deploy_request request{.program = program.hex(), .manifest = what.manifest, .allow_network = flags.allow_network};
   const auto owner = find_owner(flags, common);
   if (!owner)
     return report(owner.error(), common);
   const auto say = [&] {
-    return say_what_runs(flags, request, *owner, [&](const cluster_id& cluster, std::uint64_t step) {
+    return say_what_runs(flags, admin::bots::deploy, request, *owner, [&](const cluster_id& cluster, std::uint64_t step) {
       what.step = step;
       return deployment_content(cluster, what);
     });
@@ -223,9 +234,10 @@ int deploy(bot_flags flags, const common_flags& common) {
   }
   if (!done)
     return report(done.error(), common);
-  const auto release = number(*done, "release");
+  const auto release = done->release.value_or(0);
+  const auto identity = harmless(done->bot.value_or(""));
   const auto trouble = find_trouble(flags, release);
-  const auto who = permalink::parse(text(*done, "bot"));
+  const auto who = permalink::parse(identity);
   const auto where = home::find(common.home);
   const auto named_before = where.resolve(flags.bot);
   auto alias = who && flags.is_trial ? where.offer_alias(flags.bot, *who) : flags.bot;
@@ -234,11 +246,11 @@ int deploy(bot_flags flags, const common_flags& common) {
   else if (who && !flags.is_trial && named_before && *named_before != *who)
     std::cerr << "signet: warning: in this home, " << flags.bot << " now names the bot and no longer " << named_before->hex() << "\n";
   if (common.json) {
-    print({{"bot", flags.bot}, {"identity", text(*done, "bot")}, {"release", release}, {"program", program.hex()}, {"trouble", trouble}});
+    print({{"bot", flags.bot}, {"identity", identity}, {"release", release}, {"program", program.hex()}, {"trouble", trouble}});
     return trouble.empty() ? exit_good : exit_refused;
   }
   std::cout << flags.bot << " is deployed as release " << release << "  program " << program.hex().substr(0, 16) << "\n  identity "
-            << text(*done, "bot") << "\n";
+            << identity << "\n";
   if (trouble.empty())
     std::cout << "  next:  signet send --as NAME --to " << alias << " \"hello\"   signet bot tail " << flags.bot << "\n";
   else
@@ -252,56 +264,57 @@ int rollback(bot_flags flags, const common_flags& common) {
   if (!owner)
     return report(owner.error(), common);
   if (flags.release == 0 && *owner)  // he signs which one
-    if (const auto shown = ask(flags, {{"do", "show"}}))
-      flags.release = number(*shown, "before");
-  const auto said = say_what_runs(flags, {{"do", "release"}, {"index", flags.release}}, *owner,
+    if (const auto shown = ask(flags, admin::bots::show))
+      flags.release = shown->before;
+  const auto said = say_what_runs(flags, admin::bots::release, {.index = flags.release}, *owner,
                                   [&](const cluster_id& cluster, std::uint64_t step) {
                                     return rollback_content(cluster, flags.bot, step, log_index{flags.release});
                                   });
   if (!said)
     return report(said.error(), common);
   if (common.json)
-    print(*said);
+    print(said->raw);
   else
-    std::cout << flags.bot << " runs release " << number(*said, "release") << " again\n";
+    std::cout << flags.bot << " runs release " << said->release.value_or(0) << " again\n";
   return exit_good;
 }
 
-int order(const bot_flags& flags, const common_flags& common, const std::string& what, const std::string& done) {
-  json request{{"do", what}, {"letter", flags.letter}};
+int order(const bot_flags& flags, const common_flags& common, const admin::bots::control_endpoint& what, const std::string& done) {
+  admin::bots::control_request request{.letter = flags.letter};
   if (!flags.user.empty()) {
     auto user = home::find(common.home).resolve(flags.user);
     if (!user)
       return report(user.error(), common);
-    request["user"] = user->hex();
+    request.user = user->hex();
   }
-  return answer(flags, common, std::move(request), [&](const json&) { std::cout << done << "\n"; });
+  return control(flags, common, what, std::move(request), done);
 }
 
 /// Of one letter, or of all that stand now.
-int order_letters(const bot_flags& flags, const common_flags& common, const std::string& what, const std::string& done) {
+int order_letters(const bot_flags& flags, const common_flags& common, const admin::bots::control_endpoint& what, const std::string& done) {
   if (flags.all == (flags.letter != 0))
     return report({ec::configuration, "name one LETTER, or say --all"}, common);
   if (!flags.all)
     return order(flags, common, what, done);
+  const bool retries = what.action == admin::bots::retry.action;
   std::vector<std::uint64_t> letters;
   std::size_t skipped = 0;
   for (std::uint64_t from = 0;;) {
-    const auto page = ask(flags, {{"do", "dead-letters"}, {"from", from}});
+    const auto page = ask(flags, admin::bots::dead_letters, {.from = from});
     if (!page)
       return report(page.error(), common);
     if (page->empty())
       break;
     for (const auto& each : *page)
-      if (what == "retry" && !each.value("can_retry", true))
+      if (retries && !each.can_retry)
         ++skipped;
       else
-        letters.push_back(number(each, "letter"));
-    from = number(page->back(), "letter") + 1;
+        letters.push_back(each.letter);
+    from = page->back().letter + 1;
   }
   std::size_t processed = 0;
   for (const auto letter : letters) {
-    const auto said = ask(flags, {{"do", what}, {"letter", letter}});
+    const auto said = ask(flags, what, {.letter = letter});
     if (!said && said.error().code != ec::not_found)
       return report({said.error().code, said.error().context + "; " + std::to_string(processed) + " of " + std::to_string(letters.size()) +
                                           " dead letters were processed"}, common);
@@ -310,7 +323,7 @@ int order_letters(const bot_flags& flags, const common_flags& common, const std:
   if (common.json)
     print(skipped == 0 ? json{{"letters", processed}} : json{{"letters", processed}, {"skipped", skipped}});
   else
-    std::cout << "dead letters " << (what == "retry" ? "tried again: " : "dropped: ") << processed << "\n";
+    std::cout << "dead letters " << (retries ? "tried again: " : "dropped: ") << processed << "\n";
   if (skipped > 0 && !common.json)
     std::cout << "dead letters that cannot be retried: " << skipped << "; see signet bot dead-letters " << flags.bot << "\n";
   return exit_good;
@@ -337,19 +350,20 @@ status print_bot_log(const std::filesystem::path& data, const std::string& bot, 
   bot_flags flags;
   flags.data = data.string();
   flags.bot = bot;
-  auto said = ask(flags, {{"do", "tail"}, {"after", seen}});
+  auto said = ask(flags, admin::bots::tail, {.after = seen});
   if (!said)
     return tl::make_unexpected(said.error());
-  if (seen == 0 && !said->value("runs_here", false))
+  if (seen == 0 && !said->runs_here)
     std::cerr << "the bot does not work on this node now; its log is where the leader is (signet cluster status)\n";
-  for (const auto& each : said->value("lines", json::array())) {
-    seen = number(each, "number");
-    if (!each.value("line", "").starts_with(of))
+  for (const auto& raw : said->raw["lines"]) {
+    const auto each = read_json<admin::bot_log_line>(raw);
+    seen = each.number;
+    if (!each.line.starts_with(of))
       continue;
     if (common.json)
-      print(each);
+      print(raw);
     else
-      std::cout << utc_text(number(each, "time_ms")) << "  " << text(each, "line") << "\n";
+      std::cout << utc_text(each.time_ms) << "  " << harmless(each.line) << "\n";
   }
   std::cout.flush();
   return {};
@@ -393,17 +407,17 @@ void add_bot_commands(CLI::App& app, invocation& call) {
   signed_as(back);
   auto* given = named(subcommand("hand-over", "let somebody else say what a bot runs; for those who run the cluster",
                                  "signet bot hand-over greeter --to bob",
-                                 [=, &call] { return order(*flags, call.flags, "hand-over", flags->bot + " has another owner"); }));
+                                 [=, &call] { return order(*flags, call.flags, admin::bots::hand_over, flags->bot + " has another owner"); }));
   given->add_option("--to", flags->user, "a name that this home knows, or a permalink; without: those who run the cluster")->check(not_empty())->check(not_empty())
     ->option_text("WHO");
   add_home(*given, call);
   named(subcommand("releases", "what was deployed under this name, what runs, and which invocations are pinned", "signet bot releases greeter",
-                   [=, &call] { return answer(*flags, call.flags, {{"do", "releases"}}, show_releases); }));
+                   [=, &call] { return print_answer(ask(*flags, admin::bots::releases), call.flags, show_releases); }));
   subcommand("list", "all bots of the cluster", "signet bot list", [=, &call] {
-    return answer(*flags, call.flags, {{"do", "list"}}, [](const json& all) { std::for_each(all.begin(), all.end(), show_line); });
+    return print_answer(ask(*flags, admin::bots::list), call.flags, [](const auto& all) { std::for_each(all.begin(), all.end(), show_line); });
   });
   named(subcommand("stats", "how a bot stands, and what it has done", "signet bot stats greeter",
-                   [=, &call] { return answer(*flags, call.flags, {{"do", "show"}}, show_bot); }));
+                   [=, &call] { return print_answer(ask(*flags, admin::bots::show), call.flags, show_bot); }));
   auto* state = named(subcommand("state", "what a bot remembers of a user, and what waits there", "signet bot state greeter --user alice",
                                  [=, &call] { return show_user(*flags, call.flags); }));
   for_user(state, true);
@@ -414,17 +428,17 @@ void add_bot_commands(CLI::App& app, invocation& call) {
 
   named(subcommand("dead-letters", "what a bot could not handle after all its attempts: cause, error, trace",
                    "signet bot dead-letters greeter",
-                   [=, &call] { return answer(*flags, call.flags, {{"do", "dead-letters"}, {"from", flags->letter}}, show_letters); }))
+                   [=, &call] { return print_answer(ask(*flags, admin::bots::dead_letters, {.from = flags->letter}), call.flags, show_letters); }))
     ->add_option("--from", flags->letter, "from this number on; 100 at a time")->option_text("N");
   for_letter(subcommand("retry", "resume a dead letter where it stopped, on the release that runs", "signet bot retry greeter 3",
-                        [=, &call] { return order_letters(*flags, call.flags, "retry", "it is tried again; look at signet bot dead-letters " + flags->bot); }));
+                        [=, &call] { return order_letters(*flags, call.flags, admin::bots::retry, "it is tried again; look at signet bot dead-letters " + flags->bot); }));
   for_letter(subcommand("drop", "give a dead letter up; its conversation goes on", "signet bot drop greeter 3",
-                        [=, &call] { return order_letters(*flags, call.flags, "drop", "dropped; the conversation goes on"); }));
+                        [=, &call] { return order_letters(*flags, call.flags, admin::bots::drop, "dropped; the conversation goes on"); }));
   for_user(named(subcommand("pause", "begin nothing new, and let messages wait: of one user, or of all",  "signet bot pause greeter --user alice",
-                            [=, &call] { return order(*flags, call.flags, "pause", "paused: what has begun ends, messages wait"); })),
+                            [=, &call] { return order(*flags, call.flags, admin::bots::pause, "paused: what has begun ends, messages wait"); })),
            false);
   for_user(named(subcommand("resume", "go on after a pause", "signet bot resume greeter --user alice",
-                            [=, &call] { return order(*flags, call.flags, "resume", flags->user.empty() ? "it goes on, except for paused users" : "it goes on, unless the whole bot is paused"); })),
+                            [=, &call] { return order(*flags, call.flags, admin::bots::resume, flags->user.empty() ? "it goes on, except for paused users" : "it goes on, unless the whole bot is paused"); })),
            false);
 }
 

@@ -29,16 +29,15 @@ result<std::string> read_bot_secret(const std::string& source) {
       });
 }
 
-void print_bot_settings(const nlohmann::json& all) {
-  for (const auto& each : all["settings"].items())
-    std::cout << each.key() << "=" << harmless(each.value().get<std::string>()) << "\n";
-  for (const auto* granted : {"hosts", "addresses"})
-    std::cout << "granted " << granted << ": " << harmless(all[granted].dump()) << "\n";
+void print_bot_settings(const admin::bots::configuration& all) {
+  for (const auto& [name, text] : all.settings)
+    std::cout << name << "=" << harmless(text) << "\n";
+  std::cout << "granted hosts: " << harmless(to_json_text(all.hosts)) << "\n"
+            << "granted addresses: " << harmless(to_json_text(all.addresses)) << "\n";
 }
 
 int configure_bot(const bot_config_flags& flags, const common_flags& common) {
-  nlohmann::json request{
-      {"do", "configure"}, {"unset", flags.unset}, {"hosts", flags.hosts}, {"addresses", flags.addresses}};
+  admin::bots::configure_request request{.unset = flags.unset, .hosts = flags.hosts, .addresses = flags.addresses};
   for (const bool secret : {false, true})
     for (const auto& word : secret ? flags.secrets : flags.set) {
       const auto end = word.find('=');
@@ -47,12 +46,12 @@ int configure_bot(const bot_config_flags& flags, const common_flags& common) {
         return report(said.error(), common);
       if (end == std::string::npos || !bots::is_utf8(word) || !bots::is_utf8(*said))
         return report({ec::configuration, "a setting is NAME=VALUE, in UTF-8"}, common);
-      request[secret ? "secrets" : "set"][word.substr(0, end)] = *said;
+      (secret ? request.secrets : request.set)[word.substr(0, end)] = *said;
     }
   if (flags.set.size() + flags.secrets.size() + flags.unset.size() + flags.hosts.size() + flags.addresses.size() == 0)
-    return of_bots::answer(flags, common, {{"do", "settings"}}, print_bot_settings);
-  return of_bots::answer(flags, common, request,
-                         [](const nlohmann::json&) { std::cout << "changed; it holds from the next turn on\n"; });
+    return of_bots::print_answer(of_bots::ask(flags, admin::bots::settings), common, print_bot_settings);
+  return of_bots::print_answer(of_bots::ask(flags, admin::bots::configure, request), common,
+                               [](const auto&) { std::cout << "changed; it holds from the next turn on\n"; });
 }
 
 } // namespace

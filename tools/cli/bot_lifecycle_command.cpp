@@ -20,38 +20,37 @@ struct lifecycle_flags {
 int move_invocations(const lifecycle_flags& flags, const common_flags& common) {
   if (flags.bot.all + !flags.bot.user.empty() + !flags.actor.empty() != 1)
     return report({ec::configuration, "say which invocations to move: --actor KIND/KEY, --user WHO, or --all"}, common);
-  nlohmann::json request{{"do", "move"}, {"index", flags.bot.release}, {"from", flags.from}};
+  admin::bots::move_request request{.index = flags.bot.release, .from = flags.from};
   if (!flags.bot.all) {
     const auto who = flags.actor.empty() ? home::find(common.home).resolve(flags.bot.user)
                                          : id_of_actor(of_bots::encoded_key(flags.actor));
     if (!who)
       return report(who.error(), common);
-    request["user"] = who->hex();
+    request.user = who->hex();
   }
-  return of_bots::answer(flags.bot, common, std::move(request), [&](const nlohmann::json& said) {
-    std::cout << "invocations moved to release " << of_bots::number(said, "release") << ": "
-              << of_bots::number(said, "moved")
+  return of_bots::print_answer(of_bots::ask(flags.bot, admin::bots::move, request), common, [&](const auto& said) {
+    std::cout << "invocations moved to release " << said.release << ": " << said.moved
               << "\n  One whose journal does not match that release becomes a dead letter: signet bot dead-letters "
               << flags.bot.bot << "\n";
   });
 }
 
-void print_holdings(std::ostream& out, const nlohmann::json& holdings) {
-  constexpr std::array<std::pair<const char*, const char*>, 9> lines{
-      {{"messages", "messages that it has not handled"},
-       {"mail", "tells and calls that it has not handled"},
-       {"invocations", "suspended handlers"},
-       {"timers", "timers"},
-       {"dead_letters", "dead letters"},
-       {"states", "states of users and actors"},
-       {"rows", "rows of tables"},
-       {"settings", "settings, secrets and grants"},
-       {"releases", "releases"}}};
-  for (const auto& [key, meaning] : lines)
-    out << "  " << meaning << ": " << of_bots::number(holdings, key) << "\n";
+void print_holdings(std::ostream& out, const admin::bots::stored_counts& holdings) {
+  const std::array<std::pair<std::uint64_t, const char*>, 9> lines{
+      {{holdings.messages, "messages that it has not handled"},
+       {holdings.mail, "tells and calls that it has not handled"},
+       {holdings.invocations, "suspended handlers"},
+       {holdings.timers, "timers"},
+       {holdings.dead_letters, "dead letters"},
+       {holdings.states, "states of users and actors"},
+       {holdings.rows, "rows of tables"},
+       {holdings.settings, "settings, secrets and grants"},
+       {holdings.releases, "releases"}}};
+  for (const auto& [count, meaning] : lines)
+    out << "  " << meaning << ": " << count << "\n";
 }
 
-status confirm_removal(const std::string& name, const nlohmann::json& holdings) {
+status confirm_removal(const std::string& name, const admin::bots::stored_counts& holdings) {
   std::cerr << "Removing " << name << " deletes its inbox and the following for good:\n";
   print_holdings(std::cerr, holdings);
   if (::isatty(STDIN_FILENO) == 0)
@@ -64,20 +63,20 @@ status confirm_removal(const std::string& name, const nlohmann::json& holdings) 
 
 int remove_deployed_bot(const lifecycle_flags& flags, const common_flags& common) {
   const auto& name = flags.bot.bot;
-  const auto holdings = of_bots::ask(flags.bot, {{"do", "holdings"}});
+  const auto holdings = of_bots::ask(flags.bot, admin::bots::holdings);
   if (!holdings)
     return report(holdings.error(), common);
   if (const auto confirmed = flags.yes ? status{} : confirm_removal(name, *holdings); !confirmed)
     return report(confirmed.error(), common);
-  auto said = of_bots::ask(flags.bot, {{"do", "remove"}});
+  auto said = of_bots::ask(flags.bot, admin::bots::remove);
   while (said)
-    said = of_bots::ask(flags.bot, {{"do", "remove"}});
+    said = of_bots::ask(flags.bot, admin::bots::remove);
   if (said.error().code != ec::not_found)
     return report(
         {said.error().code, said.error().context + "; the removal may have begun, so give the same command again"},
         common);
   if (common.json) {
-    print({{"bot", name}, {"deleted", *holdings}});
+    print({{"bot", name}, {"deleted", holdings->raw}});
     return exit_good;
   }
   std::cout << name << " is removed. Deleted:\n";

@@ -9,39 +9,35 @@
 
 namespace signet::cli {
 namespace {
-using nlohmann::json;
-
-std::string time_text(const json& from, const char* key) { return utc_text(from.value(key, std::uint64_t{0})); }
 
 int show(const std::string& data, const common_flags& common) {
-  const auto status = ask_node(data, "/status", {});
+  const auto status = ask_status(data);
   if (!status)
     return report(status.error(), common);
-  const auto clock = status->value("clock", json::object());
   if (common.json) {
-    print(clock);
+    print(status->clock ? status->raw.at("clock") : nlohmann::json::object());
     return exit_good;
   }
-  std::cout << "the node goes by   " << time_text(clock, "time_ms") << "\n"
-            << "this machine says  " << time_text(clock, "machine_ms")
-            << (clock.value("synchronised", false) ? "" : "  (nothing keeps it right)") << "\n";
-  for (const auto& other : clock.value("others", json::array()))
-    std::cout << harmless(other.value("node", "")) << " is " << std::lround(other.value("machine_ahead_s", 0.0))
-              << " s ahead\n";
-  if (clock.value("asks", false))
+  const auto clock = status->clock.value_or(admin::clock::state{});
+  std::cout << "the node goes by   " << utc_text(clock.time_ms) << "\n"
+            << "this machine says  " << utc_text(clock.machine_ms)
+            << (clock.synchronised ? "" : "  (nothing keeps it right)") << "\n";
+  for (const auto& other : clock.others)
+    std::cout << harmless(other.node) << " is " << std::lround(other.machine_ahead_s) << " s ahead\n";
+  if (clock.asks)
     std::cout << paint(colour::red, "which is right?")
               << "  If it is that of this machine: signet clock accept. Else set it: timedatectl\n";
   return exit_good;
 }
 
 int accept(const std::string& data, const common_flags& common) {
-  const auto done = ask_node(data, "/clock", R"({"do":"accept"})");
+  const auto done = ask_node(data, admin::clock::accept);
   if (!done)
     return report(done.error(), common);
   if (common.json)
-    print(*done);
+    print(done->raw);
   else
-    std::cout << "the node goes by " << time_text(*done, "time_ms") << " now\n";
+    std::cout << "the node goes by " << utc_text(done->time_ms) << " now\n";
   return exit_good;
 }
 

@@ -1,12 +1,11 @@
 // signet cluster status | add | promote | remove | transfer: asks any running node of this machine; the leader answers.
 
-#include "actors/admin/admin_server.hpp"
-#include "messages/util/json_input.hpp"
+#include "messages/admin/cluster.hpp"
+#include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
 
 #include <algorithm>
 #include <chrono>
-#include <filesystem>
 #include <functional>
 #include <iostream>
 #include <nlohmann/json.hpp>
@@ -15,7 +14,7 @@
 namespace signet::cli {
 namespace {
 using namespace std::chrono_literals;
-using nlohmann::json;
+using cluster_state = admin::cluster::state;
 using moment = std::chrono::steady_clock::time_point;
 
 struct cluster_flags {
@@ -24,99 +23,92 @@ struct cluster_flags {
   unsigned wait_s = 120;
 };
 
-result<json> ask(const cluster_flags& flags, const json& what) {
-  auto answer = ask_admin(std::filesystem::path(flags.data) / "admin.sock", "/cluster", what.dump());
-  if (!answer)
-    return tl::make_unexpected(answer.error());
-  auto said = parse_json(*answer);
-  if (!said.is_object())
-    return fail(ec::malformed, "the node's answer is no JSON");
-  return said;
-}
+/// A request that brings the cluster nearer to a goal.
+struct cluster_step {
+  admin::endpoint<admin::cluster::node_request, admin::cluster::started> to;
+  admin::cluster::node_request request;
+};
 
-const json* find_member(const json& status, const std::string& node) {
-  if (const auto members = status.find("members"); members != status.end())
-    for (const auto& each : *members)
-      if (each.value("node", "") == node)
-        return &each;
-  return nullptr;
+const admin::cluster::member* find_member(const cluster_state& status, const std::string& node) {
+  const auto found = std::ranges::find(status.members, node, &admin::cluster::member::node);
+  return found == status.members.end() ? nullptr : &*found;
 }
 
 /// What stands in the log about this node and is not done; empty: nothing.
-std::string order_about(const json& status, const std::string& node) {
-  for (const auto& each : status.value("orders", json::array()))
-    if (each.value("node", "") == node)
-      return each.value("what", "");
+std::string order_about(const cluster_state& status, const std::string& node) {
+  for (const auto& each : status.orders)
+    if (each.node == node)
+      return each.what;
   return {};
 }
 
-std::string contact(const json& member) {
-  if (!member.contains("heard_ms_ago"))
-    return member.value("linked", false) ? "" : "never heard";
-  const auto ms = member.value("heard_ms_ago", std::uint64_t{0});
+std::string contact(const admin::cluster::member& member) {
+  if (!member.heard_ms_ago)
+    return member.linked ? "" : "never heard";
+  const auto ms = *member.heard_ms_ago;
   return ms < 1'000 ? "heard now" : "heard " + std::to_string(ms / 1'000) + " s ago";
 }
 
 int show(const cluster_flags& flags, const common_flags& common) {
-  auto status = ask(flags, {{"do", "status"}});
+  auto status = ask_node(flags.data, admin::cluster::show, {}, without_leader::fail);
   if (!status)
     return report(status.error(), common);
   if (common.json) {
-    print(*status);
+    print(status->raw);
     return exit_good;
   }
-  const auto leader = status->value("leader", "");
-  std::cout << "cluster " << status->value("cluster", "") << "  term " << status->value("term", 0ULL) << "  leader "
+  const auto leader = status->leader;
+  std::cout << "cluster " << status->cluster << "  term " << status->term << "  leader "
             << (leader.empty() ? paint(colour::red, "none") : harmless(leader)) << "  committed "
-            << status->value("committed_index", 0ULL) << " of " << status->value("last_index", 0ULL);
-  const auto level = status->value("level", 0ULL);  // 0: asked a node of the first release
+            << status->committed_index << " of " << status->last_index;
+  const auto level = status->level;  // 0: asked a node of the first release
   if (level != 0)
     std::cout << "  level " << level;
   std::cout << "\n";
-  if (status->value("joining", false))
+  if (status->joining)
     std::cout << paint(colour::yellow, "  this node waits to be taken in; on a node of the cluster: signet cluster add NAME") << "\n";
-  else if (status->value("stale", false))
+  else if (status->stale)
     std::cout << paint(colour::red, "  stale: ") << "no leader could be asked; this is what node "
-              << harmless(status->value("answered_by", "")) << " knows\n";
-  for (const auto& each : status->value("members", json::array())) {
-    const bool linked = each.value("linked", false);
-    std::cout << "  " << harmless(each.value("node", "")) << "  id " << each.value("id", 0ULL) << "  " << each.value("role", "")
-              << (each.value("leader", false) ? ", leads" : "") << "  "
+              << harmless(status->answered_by) << " knows\n";
+  for (const auto& each : status->members) {
+    const bool linked = each.linked;
+    std::cout << "  " << harmless(each.node) << "  id " << each.id << "  " << each.role
+              << (each.leader ? ", leads" : "") << "  "
               << (!linked                      ? paint(colour::red, "not linked")
-                  : each.value("alive", linked) ? paint(colour::green, "linked")
+                  : each.alive.value_or(linked) ? paint(colour::green, "linked")
                                                 : paint(colour::red, "linked, does not answer"));
-    if (each.contains("lag_entries"))
-      std::cout << "  lag " << each.value("lag_entries", 0ULL);
-    if (const auto room = each.value("room", ""); room == "full")
+    if (each.lag_entries)
+      std::cout << "  lag " << *each.lag_entries;
+    if (const auto room = each.room; room == "full")
       std::cout << "  " << paint(colour::red, "disk full: takes no entries");
     else if (room == "low")
       std::cout << "  " << paint(colour::yellow, "disk nearly full");
-    if (const auto zone = each.value("zone", ""); !zone.empty())
+    if (const auto zone = each.zone.value_or(""); !zone.empty())
       std::cout << "  zone " << harmless(zone);
-    if (const auto reads = each.value("reads_level", level); reads != 0 && reads < level)
+    if (const auto reads = each.reads_level.value_or(level); reads != 0 && reads < level)
       std::cout << "  " << paint(colour::red, "runs an older release, and is sent nothing");
     else if (reads > level)
       std::cout << "  reads level " << reads;
-    if (!each.value("leader", false))
+    if (!each.leader)
       std::cout << "  " << contact(each);
     std::cout << "\n";
   }
-  for (const auto& each : status->value("waiting_to_join", json::array()))
-    std::cout << "  " << harmless(each.get<std::string>()) << "  waits to be taken in: signet cluster add "
-              << harmless(each.get<std::string>()) << "\n";
-  if (const auto change = status->value("change", json()); change.is_object())
-    std::cout << "  under way: " << change.value("what", "") << " " << harmless(change.value("node", "")) << ", "
-              << change.value("step", "") << "\n";
-  for (const auto& each : status->value("orders", json::array()))
-    std::cout << "  ordered, and not done yet: " << harmless(each.value("what", "")) << " " << harmless(each.value("node", "")) << "\n";
-  const auto zones = status->value("zones", json::array());
+  for (const auto& each : status->waiting_to_join)
+    std::cout << "  " << harmless(each) << "  waits to be taken in: signet cluster add "
+              << harmless(each) << "\n";
+  if (const auto& change = status->change)
+    std::cout << "  under way: " << change->what << " " << harmless(change->node) << ", "
+              << change->step.value_or("") << "\n";
+  for (const auto& each : status->orders)
+    std::cout << "  ordered, and not done yet: " << harmless(each.what) << " " << harmless(each.node) << "\n";
+  const auto& zones = status->domains.zones;
   if (zones.size() > 1) {
-    std::cout << "  any one " << (status->value("zones_named", false) ? "zone" : "node") << " may fail: "
-              << (status->value("survives_any", false) ? paint(colour::green, "yes") : paint(colour::red, "no")) << "\n";
+    std::cout << "  any one " << (status->domains.zones_named ? "zone" : "node") << " may fail: "
+              << (status->domains.survives_any ? paint(colour::green, "yes") : paint(colour::red, "no")) << "\n";
     for (const auto& each : zones)
-      if (!each.value("survives", false)) {
-        const auto voters = each.value("voters", 0);
-        std::cout << "    the loss of " << harmless(each.value("zone", "")) << " stops the cluster (" << voters
+      if (!each.survives) {
+        const auto voters = each.voters;
+        std::cout << "    the loss of " << harmless(each.zone) << " stops the cluster (" << voters
                   << (voters == 1 ? " voter" : " voters") << ")\n";
       }
   }
@@ -126,7 +118,7 @@ int show(const cluster_flags& flags, const common_flags& common) {
 /// Works towards a goal that can be read from the status, whatever happens in between: another order under way, a leader
 /// that is lost, a node that is not linked yet. `next`: the request that brings it nearer; nothing: reached.
 int pursue(const cluster_flags& flags, const common_flags& common, const std::string& done,
-           const std::function<std::optional<json>(const json& status)>& next) {
+           const std::function<std::optional<cluster_step>(const cluster_state& status)>& next) {
   const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(flags.wait_s);
   std::string told;
   const auto tell = [&](const std::string& what) {
@@ -139,7 +131,7 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
   for (bool first = true; first || std::chrono::steady_clock::now() < until; first = false) {
     if (!first)
       std::this_thread::sleep_for(200ms);
-    auto status = ask(flags, {{"do", "status"}});
+    auto status = ask_node(flags.data, admin::cluster::show, {}, without_leader::fail);
     if (!status) {
       if (status.error().code == ec::not_found)
         return report(status.error(), common);  // no node here
@@ -147,37 +139,37 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
       tell(render(last));
       continue;
     }
-    if (status->value("stale", true)) {
+    if (status->stale) {
       tell("waiting for a leader");
       continue;
     }
-    const auto leader = status->value("leader", "");
-    if (const auto change = status->value("change", json()); change.is_object()) {
-      tell(change.value("what", "") + " " + change.value("node", "") + ": " + change.value("step", ""));
+    const auto leader = status->leader;
+    if (const auto& change = status->change) {
+      tell(change->what + " " + change->node + ": " + change->step.value_or(""));
       last = {ec::unknown_outcome, "not done within " + std::to_string(flags.wait_s) + " s, and still under way: " + told};
-      if (!begun && !flags.node.empty() && change.value("node", "") != flags.node)
+      if (!begun && !flags.node.empty() && change->node != flags.node)
         last.context += ". This command has not begun; repeat it when that change has ended";
       if (!flags.accepted_loss.empty())  // again each time, because a new leader does not know it
-        (void)ask(flags, {{"do", "accept-file-loss"}, {"node", flags.node}, {"token", flags.accepted_loss}});
+        (void)ask_node(flags.data, admin::cluster::accept_file_loss, {flags.node, flags.accepted_loss}, without_leader::fail);
       continue;
     }
     if (begun && begun->first == leader)
-      for (const auto& each : status->value("ended", json::array()))
-        if (each.value("number", 0ULL) == begun->second && each.value("outcome", "") != "done" &&
-            !each.value("outcome", "").starts_with(name(ec::not_leader)))
-          return report({ec::unknown_outcome, each.value("outcome", "")}, common);
-    const auto request = next(*status);
-    if (!request) {
+      for (const auto& each : status->ended)
+        if (const auto outcome = each.outcome.value_or("");
+            each.number == begun->second && outcome != "done" && !outcome.starts_with(name(ec::not_leader)))
+          return report({ec::unknown_outcome, outcome}, common);
+    const auto step = next(*status);
+    if (!step) {
       if (common.json)
         print({{"done", true}, {"leader", leader}});
       else if (!done.empty())
         std::cout << done << "\n";
       return exit_good;
     }
-    auto answer = ask(flags, *request);
+    auto answer = ask_node(flags.data, step->to, step->request, without_leader::fail);
     if (answer) {
-      if (answer->contains("number"))
-        begun = {leader, answer->value("number", 0ULL)};
+      if (answer->number)
+        begun = {leader, *answer->number};
       continue;
     }
     last = answer.error();
@@ -191,49 +183,49 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
 int add(const cluster_flags& flags, const common_flags& common) {
   // Beside a sole voter a new one is never made online: it becomes a standby, and `signet node grow` gives it its vote.
   bool grows = false;
-  return pursue(flags, common, "", [&](const json& status) -> std::optional<json> {
+  return pursue(flags, common, "", [&](const cluster_state& status) -> std::optional<cluster_step> {
     std::size_t voters = 0;
-    for (const auto& each : status.value("members", json::array()))
-      voters += each.value("role", "") == "voter";
+    for (const auto& each : status.members)
+      voters += each.role == "voter";
     const bool votes = !flags.standby && voters > 1;
     grows = !flags.standby && voters == 1;
     const auto* standing = find_member(status, flags.node);
-    const auto waiting = status.value("waiting_to_join", std::vector<std::string>{});
+    const auto waiting = status.waiting_to_join;
     const bool blank = std::find(waiting.begin(), waiting.end(), flags.node) != waiting.end();
-    if (standing && !blank && order_about(status, flags.node) != "remove" && (!grows || order_about(status, flags.node).empty()) && (!votes || standing->value("role", "") == "voter")) {
+    if (standing && !blank && order_about(status, flags.node) != "remove" && (!grows || order_about(status, flags.node).empty()) && (!votes || standing->role == "voter")) {
       if (!common.json) {
-        std::cout << flags.node << " is a " << standing->value("role", "") << " with id " << standing->value("id", 0ULL) << "\n";
-        if (grows && standing->value("role", "") != "voter")
+        std::cout << flags.node << " is a " << standing->role << " with id " << standing->id << "\n";
+        if (grows && standing->role != "voter")
           std::cout << "next:  when all nodes are added, stop the only voter, and there:  signet node grow --config FILE --name NAME\n";
         else if (votes && voters % 2 == 0)
           std::cout << "note:  " << voters << " voters survive no more losses than " << voters - 1 << "; add another one\n";
       }
       return std::nullopt;
     }
-    return json{{"do", "add"}, {"node", flags.node}, {"votes", votes}};
+    return cluster_step{admin::cluster::add, {.node = flags.node, .votes = votes}};
   });
 }
 
 int remove(const cluster_flags& flags, const common_flags& common) {
-  return pursue(flags, common, flags.node + " is no member", [&](const json& status) -> std::optional<json> {
+  return pursue(flags, common, flags.node + " is no member", [&](const cluster_state& status) -> std::optional<cluster_step> {
     const auto* standing = find_member(status, flags.node);
     if (!standing && order_about(status, flags.node).empty())
       return std::nullopt;
-    if (standing && standing->value("leader", false))
-      return json{{"do", "transfer"}, {"node", ""}};  // a leader is not removed: another one first
-    return json{{"do", "remove"}, {"node", flags.node}};
+    if (standing && standing->leader)
+      return cluster_step{admin::cluster::transfer, {}};  // a leader is not removed: another one first
+    return cluster_step{admin::cluster::remove, {.node = flags.node}};
   });
 }
 
 int transfer(const cluster_flags& flags, const common_flags& common) {
   std::string before;
-  return pursue(flags, common, "leadership has been handed over", [&](const json& status) -> std::optional<json> {
-    const auto leader = status.value("leader", "");
+  return pursue(flags, common, "leadership has been handed over", [&](const cluster_state& status) -> std::optional<cluster_step> {
+    const auto leader = status.leader;
     if (before.empty())
       before = leader;
     if (flags.node.empty() ? leader != before : leader == flags.node)
       return std::nullopt;
-    return json{{"do", "transfer"}, {"node", flags.node}};
+    return cluster_step{admin::cluster::transfer, {.node = flags.node}};
   });
 }
 

@@ -1,6 +1,6 @@
 // signet compact: the store of a node in a new file, which has no free pages, and keys for its rows.
 
-#include "actors/replica/operator_desk.hpp"
+#include "messages/admin/cluster.hpp"
 #include "storage/compaction/rewriting.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/lmdb/store_files.hpp"
@@ -13,6 +13,7 @@
 
 #include <iostream>
 #include <nlohmann/json.hpp>
+#include <thread>
 
 namespace signet::cli {
 namespace {
@@ -42,15 +43,16 @@ status compact_at_rest(const std::filesystem::path& data, const common_flags& co
 }
 
 /// The node does it, also if this command ends.
-status wait_for_node(const std::string& data, result<nlohmann::json> said, const common_flags& common) {
+status wait_for_node(const std::string& data, result<node_answer<admin::cluster::compaction>> said,
+                     const common_flags& common) {
   const auto progress = rewriting_progress(common);
-  while (said && said->value("runs", false)) {
+  while (said && said->runs) {
     std::this_thread::sleep_for(std::chrono::milliseconds{200});
-    said = ask_node(data, "/cluster", std::string{operator_desk::compact_question});
-    if (said && progress && said->at("rows") > 0)
-      progress(said->at("rows_done"), said->at("rows"));
+    said = ask_node(data, admin::cluster::compacting);
+    if (said && progress && said->rows > 0)
+      progress(said->rows_done, said->rows);
   }
-  if (said && said->at("rows") == 0)
+  if (said && said->rows == 0)
     return fail(ec::unknown_outcome,
                 "the node has started anew, or is no member yet; its store is whole. Type it again");
   return said.map([](const auto&) {});
@@ -72,7 +74,7 @@ int compact(const std::string& data, const common_flags& common) {
   std::error_code absent;
   const auto size = [&] { return std::filesystem::file_size(std::filesystem::path{data} / "data.mdb", absent); };
   const auto before = size();
-  const auto said = ask_node(data, "/cluster", std::string{operator_desk::compact_order});
+  const auto said = ask_node(data, admin::cluster::compact);
   const bool runs = said || said.error().code != ec::not_found;
   if (const auto done = runs ? wait_for_node(data, said, common) : compact_at_rest(data, common); !done)
     return report(done.error(), common);

@@ -1,6 +1,7 @@
 // signet config check|show|reload
 #include "actors/admin/live_settings.hpp"
 #include "actors/bridge/stream.hpp"
+#include "messages/util/json_input.hpp"
 #include "storage/setup/settings_advice.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
@@ -52,16 +53,20 @@ int check_config(const config_flags& flags, const common_flags& common) {
 }
 
 int show_config(const config_flags& flags, const common_flags& common) {
-  const auto all = flags.file.empty() ? ask_node(flags.data, "/settings", R"({"do":"show"})")
-                                      : load_settings(flags.file, flags.name, signet_environment()).map(settings_json);
+  const auto as_json = [](const node_settings& settings) {
+    return parse_json(to_json_text(setting_entries(settings)));
+  };
+  const auto all = flags.file.empty() ? ask_node(flags.data, admin::settings::show)
+                                      : read_answer<std::vector<admin::settings::entry>>(
+                                            load_settings(flags.file, flags.name, signet_environment()).map(as_json));
   if (!all)
     return report(all.error(), common);
-  for (const auto& each : *all)
-    if (common.json)
-      print(each);
-    else
-      std::cout << std::left << std::setw(56) << harmless(each.value("key", "") + " = " + each["value"].dump())
-                << paint(colour::dim, " # " + each.value("source", "")) << "\n";
+  if (common.json)
+    std::ranges::for_each(all->raw, print);
+  else
+    for (const auto& each : *all)
+      std::cout << std::left << std::setw(56) << harmless(each.key + " = " + each.value.text)
+                << paint(colour::dim, " # " + each.source) << "\n";
   return exit_good;
 }
 
@@ -73,18 +78,18 @@ int reload_config(const config_flags& flags, const common_flags& common) {
       return report(settings.error(), common);
     data = settings->data.string();
   }
-  const auto done = ask_node(data, "/settings", R"({"do":"reload"})");
+  const auto done = ask_node(data, admin::settings::reload);
   if (!done)
     return report(done.error(), common);
   if (common.json) {
-    print(*done);
+    print(done->raw);
     return exit_good;
   }
   std::cout << paint(colour::green, "reloaded") << "\n";
-  for (const auto& key : done->at("changed"))
-    std::cout << "  in force now: " << key.get<std::string>() << "\n";
-  for (const auto& key : done->at("need_restart"))
-    std::cout << paint(colour::yellow, "  needs a restart: ") << key.get<std::string>() << "\n";
+  for (const auto& key : done->changed)
+    std::cout << "  in force now: " << key << "\n";
+  for (const auto& key : done->need_restart)
+    std::cout << paint(colour::yellow, "  needs a restart: ") << key << "\n";
   return exit_good;
 }
 

@@ -1,7 +1,6 @@
 // signet log, signet verify, signet status
 
 #include "actors/admin/admin_server.hpp"
-#include "messages/util/json_input.hpp"
 #include "storage/views/folded.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/log/event_log.hpp"
@@ -11,6 +10,7 @@
 #include "storage/backup/file_upkeep.hpp"
 #include "storage/verification/verify.hpp"
 #include "tools/cli/archives.hpp"
+#include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/heads.hpp"
 #include "tools/cli/client_library.hpp"
@@ -149,17 +149,14 @@ int ready(const data_flags& flags, const common_flags& common) {
 int print_status(const data_flags& flags, const common_flags& common) {
   if (flags.ready)
     return ready(flags, common);
-  auto answer = ask_admin(std::filesystem::path(flags.data) / "admin.sock", "/status");
-  if (!answer)
-    return report(answer.error(), common);
-  auto picture = parse_json(*answer);
-  if (picture.is_discarded())
-    return report({ec::malformed, "the node's answer is no JSON"}, common);
+  const auto picture = ask_status(flags.data);
+  if (!picture)
+    return report(picture.error(), common);
   if (common.json) {
-    print(picture);
+    print(picture->raw);
     return exit_good;
   }
-  show_status(picture, flags.tree);
+  show_status(*picture, flags.tree);
   return exit_good;
 }
 

@@ -1,10 +1,10 @@
 // signet cluster files: has every node verify its copies, and says which files lack a majority or any copy.
 
+#include "messages/admin/files.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
 
 #include <iostream>
-#include <nlohmann/json.hpp>
 #include <thread>
 
 namespace signet::cli {
@@ -14,57 +14,56 @@ struct files_flags {
   std::string data = "signet-data", token;
 };
 
-std::string files_text(const nlohmann::json& count) { return count.dump() + (count == 1 ? " file" : " files"); }
+std::string files_text(std::uint64_t count) { return std::to_string(count) + (count == 1 ? " file" : " files"); }
 
-result<nlohmann::json> take_census(const files_flags& flags) {
-  nlohmann::json request{{"do", flags.token.empty() ? "census" : "accept-loss"}, {"token", flags.token}};
-  auto said = ask_node(flags.data, "/files", request.dump());
-  for (int looks = 1; said && !said->value("done", false); ++looks) {
+result<node_answer<admin::files::census_answer>> take_census(const files_flags& flags) {
+  const auto& endpoint = flags.token.empty() ? admin::files::census : admin::files::accept_loss;
+  admin::files::census_request request{.token = flags.token};
+  auto said = ask_node(flags.data, endpoint, request);
+  for (int looks = 1; said && !said->done; ++looks) {
     if (looks % 50 == 0)
-      std::cerr << "signet: the nodes verify their copies; " << said->at("files_done") << " files are done\n";
+      std::cerr << "signet: the nodes verify their copies; " << said->progress.files_done << " files are done\n";
     std::this_thread::sleep_for(std::chrono::milliseconds{100});
-    request["since"] = said->at("since");
-    said = ask_node(flags.data, "/files", request.dump());
+    request.since = said->progress.since;
+    said = ask_node(flags.data, endpoint, request);
   }
   return said;
 }
 
-void print_file_set(const nlohmann::json& files, const char* what) {
+void print_file_set(const admin::files::file_set& files, const char* what) {
   constexpr std::size_t listed_max = 20;
-  const auto& named = files.at("files");
+  const auto& named = files.files;
   if (named.empty())
     return;
-  std::cout << paint(colour::red, files_text(files.at("count")) + " " + what) << "\n";
+  std::cout << paint(colour::red, files_text(files.count) + " " + what) << "\n";
   for (std::size_t i = 0; i < std::min(named.size(), listed_max); ++i)
-    std::cout << "  " << named[i].value("file", "") << "  " << named[i].at("size_bytes") << " bytes  from "
-              << named[i].value("owner", "") << "\n";
-  if (files.at("count") > listed_max)
+    std::cout << "  " << named[i].file << "  " << named[i].size_bytes << " bytes  from " << named[i].owner << "\n";
+  if (files.count > listed_max)
     std::cout << "  and more; --json lists up to 1000\n";
 }
 
-void print_census(const nlohmann::json& said) {
-  std::cout << files_text(said.at("files")) << "\n";
+void print_census(const admin::files::census_result& said) {
+  std::cout << files_text(said.files) << "\n";
   bool all_answered = true;
-  for (const auto& each : said.at("nodes")) {
-    all_answered = all_answered && each.value("answered", false);
-    std::cout << "  " << harmless(each.value("node", "")) << "  "
-              << (each.value("answered", false) ? each.at("verified").dump() + " verified"
-                                                : paint(colour::red, "does not answer"))
+  for (const auto& each : said.nodes) {
+    all_answered = all_answered && each.answered;
+    std::cout << "  " << harmless(each.node) << "  "
+              << (each.answered ? std::to_string(each.verified) + " verified" : paint(colour::red, "does not answer"))
               << "\n";
   }
-  const auto& lost = said.at("without_copy");
-  if (said.at("without_majority").at("count") != lost.at("count"))
-    print_file_set(said.at("without_majority"), "without verified copies on a majority of the voters");
+  const auto& lost = said.without_copy;
+  if (said.without_majority.count != lost.count)
+    print_file_set(said.without_majority, "without verified copies on a majority of the voters");
   print_file_set(lost, "without a good copy on any node that answers");
-  if (said.at("without_majority").at("count") == 0)
+  if (said.without_majority.count == 0)
     std::cout << paint(colour::green, "every file has verified copies on a majority of the voters") << "\n";
-  else if (lost.at("count") == 0 || !all_answered)
+  else if (lost.count == 0 || !all_answered)
     std::cout
         << "next:  start the nodes that do not answer and make room on full disks; nodes fetch files by themselves\n";
   else
     std::cout << "next:  restore them from a backup (docs/files.md), or give them up: signet cluster files "
                  "--accept-file-loss "
-              << lost.value("token", "") << "\n";
+              << lost.token << "\n";
 }
 
 int check_files(const files_flags& flags, const common_flags& common) {
@@ -72,14 +71,14 @@ int check_files(const files_flags& flags, const common_flags& common) {
   if (!said)
     return report(said.error(), common);
   if (common.json)
-    print(*said);
+    print(said->raw);
   else if (flags.token.empty())
-    print_census(*said);
+    print_census(said->found);
   else
-    std::cout << files_text(said->at("recorded")) << " recorded as lost; " << said->at("remaining")
+    std::cout << files_text(said->loss.recorded) << " recorded as lost; " << said->loss.remaining
               << " more without a copy\n";
-  return (flags.token.empty() ? said->at("without_majority").at("count") : said->at("remaining")) == 0 ? exit_good
-                                                                                                       : exit_refused;
+  return (flags.token.empty() ? said->found.without_majority.count : said->loss.remaining) == 0 ? exit_good
+                                                                                                : exit_refused;
 }
 
 } // namespace

@@ -1,4 +1,5 @@
 // signet member: who is in, and how much each may store.
+#include "messages/admin/roster.hpp"
 #include "messages/entries/roster.hpp"
 #include "messages/envelope/invitation.hpp"
 #include "tools/cli/ask_node.hpp"
@@ -60,14 +61,19 @@ struct member_run {
   const member_flags& flags;
   const common_flags& common;
 
-  result<json> ask(json request) const {
-    if (!flags.who.empty()) {
-      const auto who = home::find(common.home).resolve(flags.who);
-      if (!who)
-        return tl::make_unexpected(who.error());
-      request["who"] = who->hex();
+  /// Adds the member that the command line names, if the request can name one.
+  template <class Request>
+  result<node_answer<admin::roster::state>> ask(const admin::endpoint<Request, admin::roster::state>& to,
+                                                std::type_identity_t<Request> request = {}) const {
+    if constexpr (requires { request.who; }) {
+      if (!flags.who.empty()) {
+        const auto who = home::find(common.home).resolve(flags.who);
+        if (!who)
+          return tl::make_unexpected(who.error());
+        request.who = who->hex();
+      }
     }
-    return ask_node(flags.data, "/roster", request.dump());
+    return ask_node(flags.data, to, request);
   }
 
   void say(const json& facts, const std::string& words) const {
@@ -79,29 +85,35 @@ struct member_run {
 
   status list() const {
     constexpr auto columns = "{:<64}  {:>9} {:>10}  {:>7} {:>10}  {:>9} {:>10}  {:>10}  {}";
-    for (json request{{"do", "list"}};;) {
-      const auto page = ask(request);
-      if (page && !common.json && !request.contains("after"))
+    for (admin::roster::list_request request;;) {
+      const auto page = ask_node(flags.data, admin::roster::list, request);
+      if (!page)
+        return tl::make_unexpected(page.error());
+      if (!common.json && !request.after)
         std::cout << fmt::format(columns, "permalink", "sent", "", "today", "", "inbox", "", "unread", "") << "\n";
-      if (!page || page->empty())
-        return page.map([](const json&) {});
-      for (const auto& each : *page) {
-        const auto count = [&](const char* key) { return each.at(key).get<std::uint64_t>(); };
-        say(each, fmt::format(columns, each.value("who", ""), count("sent_messages"), size_text(count("sent_bytes")),
-                              count("today_messages"), size_text(count("today_bytes")), count("inbox_messages"),
-                              size_text(count("inbox_bytes")), size_text(count("waiting_bytes")),
-                              each["bot"].is_string()       ? "bot " + harmless(each.value("bot", ""))
-                              : each.value("erased", false) ? "erased"
-                              : each.value("banned", false) ? "banned"
-                                                            : ""));
-      }
-      request["after"] = page->back()["who"];
+      if (page->empty())
+        return {};
+      if (common.json)
+        std::ranges::for_each(page->raw, print);
+      else
+        for (const auto& each : *page)
+          std::cout << fmt::format(columns, each.who, each.sent_messages, size_text(each.sent_bytes),
+                                   each.today_messages, size_text(each.today_bytes), each.inbox_messages,
+                                   size_text(each.inbox_bytes), size_text(each.waiting_bytes),
+                                   each.bot      ? "bot " + harmless(*each.bot)
+                                   : each.erased ? "erased"
+                                   : each.banned ? "banned"
+                                                 : "")
+                    << "\n";
+      request.after = page->back().who;
     }
   }
 
   status admission() const {
-    return ask({{"do", flags.rule.empty() ? "show" : "admission"}, {"rule", flags.rule}}).map([&](const json& done) {
-      const auto rule = done.value("admission", "");
+    const auto said =
+        flags.rule.empty() ? ask(admin::roster::show) : ask(admin::roster::admission, {.rule = flags.rule});
+    return said.map([&](const admin::roster::state& done) {
+      const auto& rule = done.admission;
       say({{"admission", rule}},
           rule == "open"     ? "open: whoever reaches a node may join"
           : rule == "closed" ? "closed: who is in stays; nobody joins unless you add them: signet member add PERMALINK"
@@ -119,80 +131,81 @@ struct member_run {
     if (const auto url = parse_node_url(flags.url); !url && !flags.url.empty())
       return tl::make_unexpected(url.error());
     const auto for_ms = static_cast<std::uint64_t>(flags.days * 86'400'000);
-    return ask({{"do", "invite"},
-                {"invitation", invitation_hash(word).hex()},
-                {"for_ms", for_ms},
-                {"uses", flags.uses}})
-        .map([&](const json& done) {
-          const auto url = flags.url.empty() ? url_for_link(done["listening"]) : flags.url;
-          const auto link = to_text(
-              {word,
-               url,
-               {*cluster_id::parse(done.value("cluster", "")), *public_key::parse(done.value("node_key", ""))}});
-          say({{"number", done["number"]},
+    return ask(admin::roster::invite, {.invitation = invitation_hash(word).hex(), .for_ms = for_ms, .uses = flags.uses})
+        .map([&](const admin::roster::state& done) {
+          const auto number = done.number.value_or(0), ends_ms = done.ends_ms.value_or(0);
+          const auto url = flags.url.empty() ? url_for_link(done.listening) : flags.url;
+          const auto link = to_text({word, url, {*cluster_id::parse(done.cluster), *public_key::parse(done.node_key)}});
+          say({{"number", number},
                {"word", word},
                {"link", url.empty() ? json() : json(link)},
                {"uses", flags.uses},
-               {"ends_ms", done["ends_ms"]}},
+               {"ends_ms", ends_ms}},
               fmt::format("invitation {} for {} until {}; it is shown only now\n  word  {}\n  link  {}\n  a newcomer "
                           "types:  signet id publish NAME --invitation {}",
-                          done["number"].dump(), flags.uses, utc_text(done["ends_ms"]), word,
+                          number, flags.uses, utc_text(ends_ms), word,
                           url.empty() ? "none: name the address under which people reach this node with --url" : link,
                           url.empty() ? "WORD" : "'LINK'"));
           if (!std::cout.flush())
-            warn("cannot print invitation " + done["number"].dump() +
-                 (ask({{"do", "withdraw"}, {"number", done["number"]}})
+            warn("cannot print invitation " + std::to_string(number) +
+                 (ask(admin::roster::withdraw, {.number = number})
                       ? ", so it was withdrawn"
                       : "; it is valid until you run: signet member withdraw"));
-          else if (done["admission"] != "invitation")
-            warn("this cluster is " + done.value("admission", "") +
-                 "; invitations count after: signet member admission invitation");
+          else if (done.admission != "invitation")
+            warn("this cluster is " + done.admission + "; invitations count after: signet member admission invitation");
         });
   }
 
   status invitations() const {
-    return ask({{"do", "show"}}).map([&](const json& done) {
-      for (const auto& each : done["invitations"])
-        say(each, fmt::format("{}  used {} of {}  until {}", each["number"].dump(), each["used"].dump(),
-                              each["uses"].dump(), utc_text(each["ends_ms"])));
-      if (done["invitations"].empty() && !common.json)
+    return ask(admin::roster::show).map([&](const node_answer<admin::roster::state>& done) {
+      if (common.json)
+        return void(std::ranges::for_each(done.raw.at("invitations"), print));
+      for (const auto& each : done.invitations)
+        std::cout << fmt::format("{}  used {} of {}  until {}\n", each.number, each.used, each.uses,
+                                 utc_text(each.ends_ms));
+      if (done.invitations.empty())
         std::cout << "no invitation is open; make one with: signet member invite\n";
     });
   }
 
-  status decide(const std::string& what, const std::string& outcome) const {
-    return ask({{"do", what}, {"number", flags.number}}).map([&](const json& done) {
-      say({{"done", what}, {"index", done["index"]}, {"admission", done["admission"]}},
-          outcome + ", from log index " + done["index"].dump() + " on");
-      if (what == "ban" && done["admission"] == "open")
+  template <class Request>
+  status decide(const admin::endpoint<Request, admin::roster::state>& to, const std::string& outcome,
+                const Request& request = {}) const {
+    return ask(to, request).map([&, what = to.action](const admin::roster::state& done) {
+      const auto index = done.index.value_or(0);
+      say({{"done", what}, {"index", index}, {"admission", done.admission}},
+          fmt::format("{}, from log index {} on", outcome, index));
+      if (what == "ban" && done.admission == "open")
         warn("this cluster is open, so they can come back as somebody new. Next: signet member admission invitation");
-      else if (what == "ban" && done["admission"] == "invitation" && !done["invitations"].empty())
+      else if (what == "ban" && done.admission == "invitation" && !done.invitations.empty())
         warn("with an invitation that is still open they can come back as somebody new. Next: signet member "
              "invitations, and withdraw");
     });
   }
-  status withdraw() const { return decide("withdraw", "withdrawn"); }
-  status add() const { return decide("add", flags.who + " may join"); }
-  status ban() const { return decide("ban", flags.who + " is banned"); }
-  status unban() const { return decide("unban", flags.who + " may log in"); }
+  status withdraw() const { return decide(admin::roster::withdraw, "withdrawn", {.number = flags.number}); }
+  status add() const { return decide(admin::roster::add, flags.who + " may join"); }
+  status ban() const { return decide(admin::roster::ban, flags.who + " is banned"); }
+  status unban() const { return decide(admin::roster::unban, flags.who + " may log in"); }
 
   status quota() const {
-    json request{{"do", "show"}};
-    for (const auto& [name, text] : flags.limits) {
-      const auto amount = read_quota(text);
-      if (amount)
-        request.update({{"do", "quota"}, {name, *amount}});
+    admin::roster::quota_request request;
+    for (std::size_t i = 0; i < quota_fields.size(); ++i) {
+      const auto& text = flags.limits.at(std::string{quota_fields[i].first});
+      if (const auto amount = read_quota(text))
+        request.limits[i] = *amount;
       else if (!text.empty())
         return tl::make_unexpected(amount.error());
     }
-    return ask(request).map([&](const json& done) {
+    const bool changes = std::ranges::any_of(request.limits, [](const auto& each) { return each.has_value(); });
+    const auto said = changes ? ask(admin::roster::quota, request) : ask(admin::roster::show);
+    return said.map([&](const node_answer<admin::roster::state>& done) {
       auto words = "quotas of " + (flags.who.empty() ? "everybody" : flags.who);
-      for (const auto& [name, amount] : done["quotas"].items())
+      for (const auto& [name, amount] : done.quotas)
         words += fmt::format("\n  {:<18}{}", name,
-                             amount.is_null()               ? "unlimited"
-                             : name.starts_with("messages") ? amount.dump()
-                                                            : size_text(amount));
-      say(done["quotas"], words);
+                             !amount                        ? "unlimited"
+                             : name.starts_with("messages") ? std::to_string(*amount)
+                                                            : size_text(*amount));
+      say(done.raw.at("quotas"), words);
     });
   }
 };

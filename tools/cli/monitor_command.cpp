@@ -1,6 +1,7 @@
 // signet monitor: a look at a node from elsewhere, over MQTT; and, at a node, who may have it.
 
-#include "actors/admin/admin_server.hpp"
+#include "actors/admin/routes.hpp"
+#include "messages/admin/watchers.hpp"
 #include "messages/util/json_input.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/client_library.hpp"
@@ -15,7 +16,6 @@
 namespace signet::cli {
 namespace {
 using namespace std::chrono_literals;
-using nlohmann::json;
 
 const std::string status_topic = "signet/v1/status", metrics_topic = "signet/v1/metrics";
 
@@ -28,21 +28,21 @@ struct monitor_flags {
 
 // ---- at a node: who may watch ----------------------------------------------------------------------------------------
 
-std::string until(const json& grant) {
-  return grant.value("ends_ms", json()).is_null() ? "revoked" : (grant.value("watches", true) ? "until " : "ended ") + utc_text(grant.value("ends_ms", 0ULL));
+std::string until(const admin::watchers::permission& grant, bool watches = true) {
+  return !grant.ends_ms ? "revoked" : (watches ? "until " : "ended ") + utc_text(*grant.ends_ms);
 }
 
-int say(const monitor_flags& flags, const common_flags& common, json what) {
+int say(const monitor_flags& flags, const common_flags& common, bool grants) {
   const auto who = home::find(common.home).resolve(flags.who);
   if (!who)
     return report(who.error(), common);
-  what["who"] = who->hex();
-  const auto done = ask_node(flags.data, "/watchers", what.dump());
+  const auto done = grants ? ask_node(flags.data, admin::watchers::grant, {.who = who->hex(), .days = flags.days})
+                           : ask_node(flags.data, admin::watchers::revoke, {.who = who->hex()});
   if (!done)
     return report(done.error(), common);
   if (common.json)
-    print(*done);
-  else if (done->value("ends_ms", json()).is_null())
+    print(done->raw);
+  else if (!done->ends_ms)
     std::cout << flags.who << " may watch no longer\n";
   else
     std::cout << flags.who << " may watch " << until(*done) << "\nnext, where their keys are:  signet monitor --as NAME --node URL\n";
@@ -50,18 +50,18 @@ int say(const monitor_flags& flags, const common_flags& common, json what) {
 }
 
 int list(const monitor_flags& flags, const common_flags& common) {
-  const auto all = ask_node(flags.data, "/watchers", R"({"do":"list"})");
+  const auto all = ask_node(flags.data, admin::watchers::list);
   if (!all)
     return report(all.error(), common);
   if (common.json) {
-    print(*all);
+    print(all->raw);
     return exit_good;
   }
   if (all->empty())
     std::cout << "nobody may watch\n";
   for (const auto& each : *all) {
-    const auto who = permalink::parse(each.value("who", ""));
-    std::cout << (who ? home::find(common.home).name_of(*who) : "?") << "  " << until(each) << "\n";
+    const auto who = permalink::parse(each.granted.who);
+    std::cout << (who ? home::find(common.home).name_of(*who) : "?") << "  " << until(each.granted, each.watches) << "\n";
   }
   return exit_good;
 }
@@ -108,7 +108,7 @@ int look(const monitor_flags& flags, const common_flags& common) {
   if (common.json)
     print(status);
   else
-    show_status(status, flags.tree);
+    show_status(read_json<admin::node_status>(status), flags.tree);
   return exit_good;
 }
 
@@ -128,12 +128,11 @@ public:
   }
   result<std::string> status() const { return if_fresh(status_); }
   result<std::string> metrics() const { return if_fresh(metrics_); }
-  std::pair<bool, std::string> ready() const {
+  result<std::string> ready() const {
     const auto now = status();
-    if (!now)
-      return {false, "not ready: " + now.error().context};
-    const bool serves = parse_json(*now).value("ready", false);
-    return {serves, serves ? "ready" : "not ready: /status says why"};
+    if (now && read_json_text<admin::node_status>(*now).ready)
+      return "ready\n";
+    return fail(ec::unavailable, "not ready: " + (now ? "/status says why" : now.error().context));
   }
 
 private:
@@ -150,12 +149,11 @@ private:
 };
 
 result<std::unique_ptr<admin_server>> open_window(const latest& now, const monitor_flags& flags, const common_flags& common) {
-  admin_answers answers;
-  answers.status = [&] { return now.status(); };
-  answers.metrics = [&] { return now.metrics(); };
-  answers.alive = [] { return std::pair{true, std::string{"alive"}}; };
-  answers.ready = [&] { return now.ready(); };
-  auto server = admin_server::start({}, flags.listen, answers);
+  auto server = admin_server::start({}, flags.listen,
+                                    {relayed_route(admin::status_path, [&] { return now.status(); }),
+                                     relayed_route("/healthz", [] { return "alive\n"; }),
+                                     relayed_route("/readyz", [&] { return now.ready(); }),
+                                     relayed_route("/metrics", [&] { return now.metrics(); })});
   if (!server)
     return server;
   const auto url = "http://" + flags.listen.substr(0, flags.listen.rfind(':') + 1) + std::to_string((*server)->port()) + "/";
@@ -229,9 +227,9 @@ void add_monitor_commands(CLI::App& app, invocation& call) {
 
   monitor->callback([=, &call] {
     if (granted->parsed())
-      call.code = say(*flags, call.flags, {{"do", "grant"}, {"days", flags->days}});
+      call.code = say(*flags, call.flags, true);
     else if (revoked->parsed())
-      call.code = say(*flags, call.flags, {{"do", "revoke"}});
+      call.code = say(*flags, call.flags, false);
     else if (listed->parsed())
       call.code = list(*flags, call.flags);
     else if (flags->as.empty())

@@ -1,5 +1,6 @@
 // signet retention, signet member erase: how long contents are kept, and forgetting a person.
 
+#include "messages/admin/retention.hpp"
 #include "messages/entries/forgetting.hpp"
 #include "messages/util/spans.hpp"
 #include "tools/cli/ask_node.hpp"
@@ -34,66 +35,73 @@ struct retention_run {
   const retention_flags& flags;
   const common_flags& common;
 
-  result<json> ask(const json& request) const { return ask_node(flags.data, "/retention", request.dump()); }
-
-  void say(const json& facts, const std::string& words) const {
-    common.json ? print(facts) : void(std::cout << words << std::flush);
-    for (const auto& each : facts.value("leftovers", json::array()))
-      std::cerr << "signet: warning: " << harmless(each.value("what", ""))
-                << ". Next: " << harmless(each.value("next", "")) << "\n";
-    if (const auto late = facts.value("waits_for_clock_s", 0U); late > 0)
+  void say(const admin::retention::state& facts, const json& as_json, const std::string& words) const {
+    common.json ? print(as_json) : void(std::cout << words << std::flush);
+    for (const auto& each : facts.leftovers)
+      std::cerr << "signet: warning: " << harmless(each.what) << ". Next: " << harmless(each.next) << "\n";
+    if (const auto late = facts.waits_for_clock_s; late > 0)
       std::cerr << "signet: warning: contents expire " << late
                 << " s late. Next: if `date` is right here, signet clock accept\n";
   }
 
-  status say_rules(const json& facts) const {
+  status say_rules(const admin::retention::state& facts, const json& as_json) const {
     std::string words;
-    for (const auto& doubt : facts.value("doubts", std::vector<std::string>{}))
-      words += doubt + "; ";
-    if (!words.empty())
-      return fail(ec::configuration, words + "nothing was changed. If you mean it, add --yes");
-    for (std::size_t i = 0; i < life_fields.size(); ++i) {
-      const std::string name{life_fields[i].first};
-      words += fmt::format("{:<8} {:<12} {}\n", name, span_text(facts.at("lives_s").at(name)), life_meanings[i]);
-    }
-    say(facts, words);
+    for (std::size_t i = 0; i < life_fields.size(); ++i)
+      if (const auto rule = facts.lives_s.find(std::string{life_fields[i].first}); rule != facts.lives_s.end())
+        words += fmt::format("{:<8} {:<12} {}\n", rule->first, span_text(rule->second), life_meanings[i]);
+    say(facts, as_json, words);
     return {};
   }
 
-  status show() const { return ask({{"do", "show"}}).and_then(std::bind_front(&retention_run::say_rules, this)); }
+  status show() const {
+    const auto said = ask_node(flags.data, admin::retention::show);
+    return said ? say_rules(*said, said->raw) : tl::make_unexpected(said.error());
+  }
 
   status set() const {
     if (flags.spans.empty())
       return fail(ec::configuration, "name a life, such as: signet retention set --read 30d");
-    json request{{"do", "set"}, {"yes", flags.yes}};
-    for (const auto& [name, text] : flags.spans) {
-      const auto seconds = read_span(text);
+    admin::retention::set_request request{.yes = flags.yes};
+    for (std::size_t i = 0; i < life_fields.size(); ++i) {
+      const auto given = flags.spans.find(std::string{life_fields[i].first});
+      if (given == flags.spans.end())
+        continue;
+      const auto seconds = read_span(given->second);
       if (!seconds)
-        return fail(ec::configuration, "--" + name + ": " + seconds.error().context);
-      request[name] = *seconds;
+        return fail(ec::configuration, "--" + given->first + ": " + seconds.error().context);
+      request.seconds[i] = *seconds;
     }
-    return ask(request).and_then(std::bind_front(&retention_run::say_rules, this));
+    const auto said = ask_node(flags.data, admin::retention::set, request);
+    if (!said)
+      return tl::make_unexpected(said.error());
+    std::string doubts;
+    for (const auto& doubt : said->doubts)
+      doubts += doubt + "; ";
+    if (!doubts.empty())
+      return fail(ec::configuration, doubts + "nothing was changed. If you mean it, add --yes");
+    return say_rules(said->now, said->raw);
   }
 
   status erase() const {
-    auto said = home::find(common.home).resolve(flags.who).and_then([&](const permalink& who) {
-      return ask({{"do", "erase"}, {"who", who.hex()}});
+    const auto erased = home::find(common.home).resolve(flags.who).and_then([&](const permalink& who) {
+      return ask_node(flags.data, admin::retention::erase, {.who = who.hex()});
     });
-    if (!said)
-      return tl::make_unexpected(said.error());
-    const auto index = said->at("index");
-    for (int looks = 1; said && said->at("erased_up_to") < index; ++looks) {
+    if (!erased)
+      return tl::make_unexpected(erased.error());
+    const auto index = erased->index.value_or(0);
+    auto said = read_answer<admin::retention::state>(erased->raw);
+    for (int looks = 1; said && said->erased_up_to < index; ++looks) {
       if (looks % 25 == 0)
-        std::cerr << "signet: nothing of it is served any more; " << said->at("records_to_search")
+        std::cerr << "signet: nothing of it is served any more; " << said->records_to_search
                   << " records are left to search. "
                   << "It goes on without you; if it stands still, see signet status\n";
       std::this_thread::sleep_for(std::chrono::milliseconds{200});
-      said = ask({{"do", "show"}});
+      said = ask_node(flags.data, admin::retention::show);
     }
     if (!said)
       return fail(said.error().code, said.error().context + "; the erasure stands in the log and goes on by itself");
-    say({{"done", "erase"}, {"index", index}, {"leftovers", said->at("leftovers")}},
-        flags.who + " is erased, from log index " + index.dump() +
+    say(*said, {{"done", "erase"}, {"index", index}, {"leftovers", said->raw["leftovers"]}},
+        flags.who + " is erased, from log index " + std::to_string(index) +
             " on. Older backups still hold the contents: take a new one, and export signet retention erasures\n");
     return {};
   }

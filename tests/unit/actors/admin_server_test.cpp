@@ -1,4 +1,5 @@
 #include "actors/admin/admin_server.hpp"
+#include "actors/admin/routes.hpp"
 #include "tests/support/scratch_directory.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -14,13 +15,12 @@ BOOST_AUTO_TEST_CASE(health_is_told_while_an_actor_hangs_and_many_wait_for_the_s
   testing::scratch_directory scratch;
   const auto socket = scratch.path() / "admin.sock";
   std::promise<void> actor_answers;
-  admin_answers answers;
-  answers.status = [goes_on = actor_answers.get_future().share()] {
+  const auto status = [goes_on = actor_answers.get_future().share()] {
     goes_on.wait();
     return std::string{"{}"};
   };
-  answers.alive = answers.ready = [] { return std::pair{true, std::string{"fine"}}; };
-  auto server = admin_server::start(socket, {}, answers);
+  const auto fine = [] { return std::string{"fine\n"}; };
+  auto server = admin_server::start(socket, {}, {relayed_route("/status", status), relayed_route("/healthz", fine), relayed_route("/readyz", fine)});
   BOOST_REQUIRE(server.has_value());
 
   // More than the window talks with at a time; those it keeps waiting get their answer in the end.

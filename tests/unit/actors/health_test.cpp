@@ -1,10 +1,19 @@
 #include "actors/admin/health.hpp"
 
 #include <boost/test/unit_test.hpp>
+#include <nlohmann/json.hpp>
 
 namespace signet {
 namespace {
 using nlohmann::json;
+
+// The cases give a status as JSON, which also checks the names of its fields.
+readiness readiness_of(const json& status) { return signet::readiness_of(read_json<admin::node_status>(status)); }
+json problems_of(const json& status) {
+  json out;
+  write_json(out, signet::problems_of(read_json<admin::node_status>(status)));
+  return out;
+}
 
 json healthy() {
   return {{"node", "a"},
@@ -103,7 +112,7 @@ BOOST_AUTO_TEST_CASE(what_keeps_clients_out_comes_first) {
 
 BOOST_AUTO_TEST_CASE(a_status_of_which_nothing_came_is_judged_all_the_same) {
   BOOST_TEST(problems_of(json::object()).size() == 1U);
-  BOOST_TEST(problems_of({{"replica", nullptr}, {"bots", {{{"name", "echo"}, {"here", nullptr}}}}, {"tree", nullptr}}).size() == 1U);
+  BOOST_TEST(problems_of(json{{"replica", nullptr}, {"bots", {{{"name", "echo"}, {"here", nullptr}}}}, {"tree", nullptr}}).size() == 1U);
 }
 
 BOOST_AUTO_TEST_CASE(a_clock_that_jumps_is_named_with_its_node_and_its_jump) {

@@ -1,6 +1,7 @@
 #include "actors/admin/metrics.hpp"
 
 #include <boost/test/unit_test.hpp>
+#include <nlohmann/json.hpp>
 #include <regex>
 #include <sstream>
 
@@ -9,6 +10,9 @@ namespace {
 using nlohmann::json;
 
 constexpr const char* canary = "c0ffee00c0ffee00c0ffee00c0ffee00c0ffee00c0ffee00c0ffee00c0ffee00";
+
+// The cases give a status as JSON, which also checks the names of its fields.
+std::string metrics_text(const json& status) { return signet::metrics_text(read_json<admin::node_status>(status)); }
 
 json node_status() {
   latency_histogram sync{latency_bounds};
@@ -19,7 +23,7 @@ json node_status() {
           {"ready", true},
           {"replica",
            {{"role", "leader"}, {"term", 7}, {"last_index", 120}, {"committed_index", 119}, {"applied_index", 118},
-            {"disk_low", false}, {"disk_free_bytes", 1'000'000}, {"refused", 3}, {"sync_seconds", to_json(sync)},
+            {"disk_low", false}, {"disk_free_bytes", 1'000'000}, {"refused", 3}, {"sync_seconds", json::parse(to_json_text(admin::status_of(sync)))},
             {"members", {{{"node", "a"}, {"voter", true}, {"alive", true}}, {{"node", "b"}, {"voter", true}, {"alive", false}},
                          {{"node", "c"}, {"voter", false}, {"alive", true}}}}}},
           {"cluster_members",
@@ -106,7 +110,7 @@ BOOST_AUTO_TEST_CASE(nothing_that_looks_like_an_identity_becomes_a_label) {
 }
 
 BOOST_AUTO_TEST_CASE(what_did_not_answer_is_left_out) {
-  const auto text = metrics_text({{"version", "0.1.0"}, {"replica", {{"problem", "timeout"}}}, {"bots", "none"}, {"links", nullptr}});
+  const auto text = metrics_text(json{{"version", "0.1.0"}, {"replica", {{"problem", "timeout"}}}, {"bots", "none"}, {"links", nullptr}});
   BOOST_TEST(has_line(text, "signet_build_info{version=\"0.1.0\"} 1"));
   BOOST_TEST(text.find("signet_raft_term") == std::string::npos);
   BOOST_TEST(metrics_text(json::object()).find("nan") == std::string::npos);

@@ -138,34 +138,34 @@ BOOST_AUTO_TEST_CASE(an_answer_that_is_lost_ends_in_an_unknown_outcome) {
 }
 
 BOOST_AUTO_TEST_CASE(the_loss_of_a_zone_is_judged_by_voters) {
-  const auto member = [](const char* node, const char* role) { return json{{"node", node}, {"role", role}}; };
-  const json three{member("a", "voter"), member("b", "voter"), member("c", "voter"), member("d", "standby")};
-  BOOST_TEST(zones_of(three, {{"a", "p"}, {"b", "q"}, {"c", "r"}, {"d", "p"}})["survives_any"] == true);
+  const auto member = [](const char* node, const char* role) { return admin::cluster::member{.node = node, .role = role, .linked = true}; };
+  const std::vector three{member("a", "voter"), member("b", "voter"), member("c", "voter"), member("d", "standby")};
+  BOOST_TEST(zones_of(three, {{"a", "p"}, {"b", "q"}, {"c", "r"}, {"d", "p"}}).survives_any == true);
   const auto two = zones_of(three, {{"a", "p"}, {"b", "p"}, {"c", "r"}});
-  BOOST_TEST(two["survives_any"] == false);
-  BOOST_TEST(two["zones"][0] == json({{"zone", "p"}, {"voters", 2}, {"alive", 2}, {"survives", false}}));
-  BOOST_TEST(two["zones"][1]["survives"] == true);
-  BOOST_TEST(zones_of(three, {})["survives_any"] == true);  // each stands for itself
-  BOOST_TEST(zones_of(json{member("a", "voter")}, {})["survives_any"] == false);
-  BOOST_TEST(zones_of(json{member("a", "voter"), member("b", "voter")}, {})["survives_any"] == false);
+  BOOST_TEST(two.survives_any == false);
+  BOOST_TEST(to_json_text(two.zones[0]) == R"({"alive":2,"survives":false,"voters":2,"zone":"p"})");
+  BOOST_TEST(two.zones[1].survives == true);
+  BOOST_TEST(zones_of(three, {}).survives_any == true);  // each stands for itself
+  BOOST_TEST(zones_of({member("a", "voter")}, {}).survives_any == false);
+  BOOST_TEST(zones_of({member("a", "voter"), member("b", "voter")}, {}).survives_any == false);
 }
 
 BOOST_AUTO_TEST_CASE(who_is_dead_cannot_stand_in_for_anybody) {
   desks here(7);
   const auto leader = here.world.leader(), dead = here.world.another(leader);
-  const auto judged = [&] { return zones_of(here.must_ask(leader, {{"do", "status"}})["members"], {}); };
-  BOOST_TEST(judged()["survives_any"] == true);
+  const auto judged = [&] { return zones_of(read_json<admin::cluster::state>(here.must_ask(leader, {{"do", "status"}})).members, {}); };
+  BOOST_TEST(judged().survives_any == true);
   here.world.kill(dead);
   here.all.erase(dead);
   here.run(1'000);
   const auto now = judged();
-  BOOST_TEST(now["survives_any"] == false);
-  for (const auto& each : now["zones"])
-    BOOST_TEST(each["survives"] == (each["zone"] == "node " + dead), each.dump());
+  BOOST_TEST(now.survives_any == false);
+  for (const auto& each : now.zones)
+    BOOST_TEST(each.survives == (each.zone == "node " + dead), each.zone);
   // It comes back without its disk: linked, and still no help.
   here.world.start_blank(dead);
   here.run(5);
-  BOOST_TEST(judged()["survives_any"] == false);
+  BOOST_TEST(judged().survives_any == false);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

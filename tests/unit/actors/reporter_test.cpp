@@ -42,7 +42,7 @@ BOOST_AUTO_TEST_CASE(watchers_see_numbers_names_and_words_of_this_program) {
   auto expected = busy_node();
   expected["problems"] = status_for_watchers(busy_node())["problems"];
   BOOST_TEST(status_for_watchers(busy_node()) == expected);
-  BOOST_TEST(metrics_text(status_for_watchers(busy_node())).find("signet_sessions_attached 7") != std::string::npos);
+  BOOST_TEST(metrics_text(read_json<admin::node_status>(status_for_watchers(busy_node()))).find("signet_sessions_attached 7") != std::string::npos);
 }
 
 BOOST_AUTO_TEST_CASE(a_text_that_could_name_anybody_is_withheld_wherever_it_stands) {
@@ -75,6 +75,22 @@ BOOST_AUTO_TEST_CASE(problems_are_told_in_full_but_for_what_is_withheld) {
   BOOST_TEST(problems.find("senders has failed") != std::string::npos);
   BOOST_TEST(problems.find("bot greeter does not run: signal 9") != std::string::npos);
   BOOST_TEST(problems.find("alice") == std::string::npos);
+}
+
+BOOST_AUTO_TEST_CASE(damage_and_long_readers_are_reported_without_their_texts) {
+  auto damaged = busy_node();
+  damaged["damage"] = {{{"time_ms", 5}, {"what", "a row of alice"}}};
+  damaged["long_readers"] = {{{"pid", 41}, {"program", "alice-tool"}, {"for_s", 12}}};
+  const auto shown = status_for_watchers(damaged).dump();
+  BOOST_TEST(says(shown, "the store is damaged"));
+  BOOST_TEST(says(shown, "process 41"));
+  BOOST_TEST(!says(shown, "alice"));
+}
+
+BOOST_AUTO_TEST_CASE(the_status_keeps_every_field_that_the_session_registry_reports) {
+  testing::session_system system;
+  const auto reported = system.status_of_registry();
+  BOOST_TEST(to_json_text(read_json_text<admin::sessions_status>(reported)) == reported);
 }
 
 BOOST_AUTO_TEST_CASE(bots_that_fail_are_told_also_where_the_list_of_bots_is_too_long) {

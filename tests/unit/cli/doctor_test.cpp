@@ -90,9 +90,9 @@ BOOST_AUTO_TEST_CASE(what_a_part_of_the_node_refuses_is_a_problem_in_its_own_wor
 
 BOOST_AUTO_TEST_CASE(a_running_node_tells_its_own_problems) {
   world w;
-  w.facts.status = {{"problems", {{{"urgent", false}, {"what", "no link to b"}, {"next", "signet cluster status"}}}}};
+  w.facts.status.emplace().problems = {{.urgent = false, .what = "no link to b", .next = "signet cluster status"}};
   w.expect(severity::warning, "node", "no link to b; next: signet cluster status");
-  w.facts.status["problems"][0]["urgent"] = true;
+  w.facts.status->problems[0].urgent = true;
   w.expect(severity::problem, "node", "no link to b");
 }
 

@@ -61,13 +61,13 @@ std::vector<finding> check_configuration(const node_settings& settings) {
 }
 
 /// What `signet status` says.
-std::vector<finding> check_running(const nlohmann::json& status) {
+std::vector<finding> check_running(const std::optional<admin::node_status>& status) {
   findings out{"node"};
-  if (!status.is_object())
+  if (!status)
     return {};
-  for (const auto& each : status.value("problems", nlohmann::json::array())) {
-    const auto says = each.value("what", "") + "; next: " + each.value("next", "");
-    each.value("urgent", false) ? out.problem(says) : out.warning(says);
+  for (const auto& each : status->problems) {
+    const auto says = each.what + "; next: " + each.next;
+    each.urgent ? out.problem(says) : out.warning(says);
   }
   return out.take("it runs, and clients are served");
 }

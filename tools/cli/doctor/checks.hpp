@@ -2,10 +2,10 @@
 // DOCTOR: is this machine fit for a node, and what is to be done first? Here facts are judged, without I/O; they come from facts.hpp.
 
 #include "actors/links/probe.hpp"
+#include "messages/admin/node_status.hpp"
 #include "storage/setup/settings.hpp"
 
 #include <cstdint>
-#include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
 
@@ -48,7 +48,7 @@ struct machine_facts {
   };
   std::vector<answer> answers;
 
-  nlohmann::json status;  ///< of the node that runs here (`signet status`); null: none does
+  std::optional<admin::node_status> status;  ///< of the node that runs here (`signet status`); nothing: none does
   std::string user;       ///< who runs the node, as far as the data directory tells
 
   // The data directory; where it does not stand yet, the directory in which it will be made.

@@ -3,7 +3,6 @@
 #include "actors/admin/admin_server.hpp"
 #include "actors/bridge/stream.hpp"
 #include "messages/util/descriptor.hpp"
-#include "messages/util/json_input.hpp"
 #include "storage/lmdb/data_file.hpp"
 #include "storage/setup/encryption.hpp"
 #include "storage/setup/founding.hpp"
@@ -294,9 +293,9 @@ result<machine_facts> gather_facts(node_settings settings, const unlock_data_dir
   out.hidden = !out.stands && ::access(place.c_str(), X_OK) != 0;
   const auto unlocked = unlock(settings);
 
-  if (const auto said = ask_admin(settings.data / "admin.sock", "/status"))
-    out.status = parse_json(*said);
-  if (out.status.is_object() || out.hidden)  // perhaps its node runs, and has them
+  if (const auto said = ask_admin(settings.data / "admin.sock", std::string{admin::status_path}))
+    out.status = read_json_text<admin::node_status>(*said);
+  if (out.status || out.hidden)  // perhaps its node runs, and has them
     out.ports.clear();
   for (auto& each : out.ports)
     each.problem = parse_listener(each.address).map(try_listening).value_or(EADDRNOTAVAIL);
