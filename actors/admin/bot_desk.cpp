@@ -20,7 +20,7 @@ namespace {
 using namespace std::chrono_literals;
 namespace api = admin::bots;
 
-constexpr auto bots_patience = 2s;
+constexpr auto bots_timeout = 2s;
 constexpr std::size_t letters_at_once = 100;
 
 nullable<std::string> or_null(const auto& id) { return id.is_zero() ? nullable<std::string>{} : id.hex(); }
@@ -363,11 +363,11 @@ private:
       return std::nullopt;
     caf::scoped_actor self{*desk_.system};
     bot_actor runner;
-    self->request(desk_.supervisor, bots_patience, supervision::find_child{name})
+    self->request(desk_.supervisor, bots_timeout, supervision::find_child{name})
       .receive([&](const caf::actor& found) { runner = caf::actor_cast<bot_actor>(found); }, [](const caf::error&) {});
     std::optional<std::string> out;
     if (runner)
-      self->request(runner, bots_patience, question)
+      self->request(runner, bots_timeout, question)
         .receive([&](const std::string& said) { out = said; }, [](const caf::error&) {});
     return out;
   }

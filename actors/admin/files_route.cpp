@@ -2,7 +2,7 @@
 
 #include "actors/clock/node_clock.hpp"
 #include "actors/files/files.hpp"
-#include "actors/files/keeper.hpp"
+#include "actors/files/service.hpp"
 #include "actors/listeners/front_door.hpp"
 #include "actors/replica/propose_and_wait.hpp"
 #include "messages/admin/dispatcher.hpp"
@@ -59,9 +59,9 @@ result<admin::files::census_answer> accept_loss(const running_node& at, const st
 
 admin::files::repair_answer repair_files(const running_node& at, const admin::files::repair_request& request) {
   for (const auto& each : request.files)
-    at.files.post([id = digest::parse(each).value_or(digest{})](file_keeper& keeper, file_lender&) {
-      if (const auto row = storage::find_file(keeper.ports().disk.read(), id))
-        keeper.repair(*row, "a backup could not read it");
+    at.files.post([id = digest::parse(each).value_or(digest{})](file_service& service, bot_file_access&) {
+      if (const auto row = storage::find_file(service.ports().disk.read(), id))
+        service.repair(*row, "a backup could not read it");
     });
   return {.can_fetch = at.peers != nullptr};
 }

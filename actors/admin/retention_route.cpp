@@ -6,9 +6,9 @@
 #include "messages/util/spans.hpp"
 #include "storage/lmdb/store_files.hpp"
 #include "storage/retention/erasure.hpp"
-#include "storage/retention/husking.hpp"
+#include "storage/retention/redaction_plan.hpp"
 #include "storage/retention/steps.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/views/runs.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -33,7 +33,7 @@ log_index first_younger_than(const storage::read_txn& txn, std::uint32_t ttl_s, 
 }
 
 std::string unread_deletion_warning(const storage::read_txn& txn, std::uint32_t ttl_s, wall_ms now) {
-  const auto young = first_younger_than(txn, ttl_s, now), unscanned = next(storage::read_lives(txn).unread);
+  const auto young = first_younger_than(txn, ttl_s, now), unscanned = next(storage::read_retention(txn).unread);
   std::uint64_t waiting = 0, over = 0, people = 0;
   txn.scan(storage::table::identities::ref, {}, [&](const storage::row& found) {
     const auto who = permalink::from(found.key).value();
@@ -54,7 +54,8 @@ std::string unread_deletion_warning(const storage::read_txn& txn, std::uint32_t 
 }
 
 /// Of what changes.
-std::vector<std::string> warnings_about(const running_node& at, const lives& before, const lives& wanted) {
+std::vector<std::string> warnings_about(const running_node& at, const retention_ttls& before,
+                                        const retention_ttls& wanted) {
   std::vector<std::string> out;
   if (wanted.unread != 0 && (before.unread == 0 || wanted.unread < before.unread))
     out.push_back(unread_deletion_warning(at.store.read(), wanted.unread, at.clock.wall()));
@@ -63,14 +64,15 @@ std::vector<std::string> warnings_about(const running_node& at, const lives& bef
         (wanted.*longer != before.*longer || wanted.*shorter != before.*shorter))
       out.push_back(fmt::format("{}: {} against {}", what, span_text(wanted.*longer), span_text(wanted.*shorter)));
   };
-  outlives(&lives::read, &lives::unread, "read messages would be kept longer than unread ones");
-  outlives(&lives::backups, &lives::read, "backups would keep read messages longer than the nodes do");
+  outlives(&retention_ttls::read, &retention_ttls::unread, "read messages would be kept longer than unread ones");
+  outlives(&retention_ttls::backups, &retention_ttls::read,
+           "backups would keep read messages longer than the nodes do");
   return out;
 }
 
-result<admin::retention::change> propose_retention_change(const running_node& at, const forgetting& what) {
+result<admin::retention::change> propose_retention_change(const running_node& at, const retention_command& what) {
   const auto replica = caf::actor_cast<replica_actor>(at.child("replica"));
-  const auto answer = replica ? propose_and_wait(at.system, replica, forgetting_entry(what), true)
+  const auto answer = replica ? propose_and_wait(at.system, replica, retention_entry(what), true)
                               : fail(ec::internal, "the replica does not run");
   if (!answer)
     return tl::make_unexpected(answer.error());
@@ -101,21 +103,22 @@ std::vector<admin::advice> leftovers(const running_node& at, const storage::read
 }
 
 result<admin::retention::change> set_rules(const running_node& at, const admin::retention::set_request& request) {
-  const auto before = storage::read_lives(at.store.read()).rules;
+  const auto before = storage::read_retention(at.store.read()).rules;
   auto wanted = before;
-  for (std::size_t i = 0; i < life_fields.size(); ++i)
-    if (const auto field = life_fields[i].second; const auto seconds = request.seconds[i])
-      wanted.*field = field == &lives::events && *seconds == 0 ? said_for_ever : *seconds;
+  for (std::size_t i = 0; i < ttl_fields.size(); ++i)
+    if (const auto field = ttl_fields[i].second; const auto seconds = request.seconds[i])
+      wanted.*field = field == &retention_ttls::events && *seconds == 0 ? said_for_ever : *seconds;
   if (const auto doubts = warnings_about(at, before, wanted); !doubts.empty() && !request.yes)
     return admin::retention::change{.doubts = {doubts}};
-  return propose_retention_change(at, {.what = forgetting::kind::rules, .node = at.settings.name, .rules = wanted});
+  return propose_retention_change(at,
+                                  {.what = retention_command::kind::rules, .node = at.settings.name, .rules = wanted});
 }
 
 result<admin::retention::change> erase_member(const running_node& at, const admin::retention::erase_request& request) {
   const auto who = permalink::parse(request.who);
   if (!who)
     return fail(ec::configuration, "name a person by permalink");
-  return propose_retention_change(at, {.what = forgetting::kind::person, .node = at.settings.name, .who = *who});
+  return propose_retention_change(at, {.what = retention_command::kind::person, .node = at.settings.name, .who = *who});
 }
 
 } // namespace
@@ -123,16 +126,16 @@ result<admin::retention::change> erase_member(const running_node& at, const admi
 admin::retention::state retention_status(const running_node& at) {
   const auto sure = at.clock.sure(), now = at.clock.wall();
   const auto txn = at.store.read();
-  const auto stored = storage::read_lives(txn);
+  const auto stored = storage::read_retention(txn);
   const bool waits = now > sure && !near(signed_ms(now), signed_ms(sure)) && storage::is_step_due(txn, now);
   admin::retention::state out{.sure_ms = value(sure),
                               .waits_for_clock_s = waits ? (value(now) - value(sure)) / 1'000 : 0,
                               .erased_up_to = value(stored.people.done),
                               .records_to_search = value(stored.people.at),
-                              .folded_up_to = value(storage::read_folding(txn).front)};
+                              .folded_up_to = value(storage::read_pruning(txn).front)};
   if (value(stored.newest) != 0)
     out.leftovers = leftovers(at, txn);
-  for (const auto& [name, field] : life_fields)
+  for (const auto& [name, field] : ttl_fields)
     out.lives_s[std::string(name)] = stored.rules.*field == said_for_ever ? 0 : stored.rules.*field;
   return out;
 }

@@ -11,7 +11,7 @@
 
 namespace signet {
 
-class file_door;
+class file_service_handle;
 class front_door;
 class growth_watch;
 class live_settings;
@@ -41,7 +41,7 @@ struct running_node {
   caf::actor_system& system;
   const supervision::supervisor_actor& root;
   const supervision::directory& services;
-  file_door& files;
+  file_service_handle& files;
   const restore_gate& restored;
 
   caf::actor child(const char* id) const { return services.find(id); }

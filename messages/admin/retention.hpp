@@ -2,7 +2,7 @@
 // POST /retention: how long contents are kept, and the erasure of a member. A change is answered when it is applied.
 
 #include "messages/admin/endpoint.hpp"
-#include "messages/entries/forgetting.hpp"
+#include "messages/entries/retention_command.hpp"
 
 namespace signet::admin::retention {
 

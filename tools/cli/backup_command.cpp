@@ -121,7 +121,7 @@ int backup(const backup_flags& flags, const common_flags& common) {
   const auto noted = ask_node(flags.data, admin::backup::record, {.index = value(done->index)}, without_leader::fail);
   if (!noted && noted.error().code != ec::not_found)
     std::cerr << "signet: the backup is good, but the node could not note it: " << harmless(render(noted.error())) << "\n";
-  const auto life_ms = std::uint64_t{1'000} * storage::read_backup_life_s(how.data, how.encrypted_by).value_or(0);
+  const auto life_ms = std::uint64_t{1'000} * storage::read_backup_ttl_s(how.data, how.encrypted_by).value_or(0);
   const auto deleted = delete_old_backups(flags, *done, life_ms);
   const auto file = fs::absolute(how.file).string();
   if (common.json) {

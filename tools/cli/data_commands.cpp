@@ -1,7 +1,7 @@
 // signet log, signet verify, signet status
 
 #include "actors/admin/admin_server.hpp"
-#include "storage/views/folded.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/seals/seal_json.hpp"
@@ -117,8 +117,8 @@ int verify(const data_flags& flags, const common_flags& common) {
     std::cout << "and " << done->findings_total - done->findings.size() << " more findings\n";
   std::cout << done->records << " log records, " << done->signatures << " signatures, " << done->rows << " rows; head "
             << value(done->head) << ":" << done->head_hash.hex() << " in term " << value(done->head_term) << "\n";
-  if (value(done->beginning) != 0)
-    std::cout << "computed again from the beginning at " << value(done->beginning) << "\n";
+  if (value(done->base_snapshot) != 0)
+    std::cout << "computed again from the beginning at " << value(done->base_snapshot) << "\n";
   if (done->files > 0)
     std::cout << done->files << " files\n";
   switch (done->level) {

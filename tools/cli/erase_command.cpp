@@ -2,7 +2,7 @@
 
 #include "clients/cpp/erasure.hpp"
 #include "clients/cpp/unsent.hpp"
-#include "messages/entries/forgetting.hpp"
+#include "messages/entries/retention_command.hpp"
 #include "tools/cli/messages.hpp"
 
 #include <iostream>

@@ -34,7 +34,7 @@ struct node_flags {
 result<std::unique_ptr<node>> start_whole(const node_settings& settings, const node_options& options, bool& stopped) {
   if (!heals_itself(settings))
     return node::start(settings, options);
-  storage::begin_anew_on_damage(settings.data);
+  storage::rebuild_on_damage(settings.data);
   for (int tries = 0;; ++tries) {
     constexpr int tries_max = 5;
     const auto healed = heal_store(settings, tries > 0);
@@ -42,7 +42,7 @@ result<std::unique_ptr<node>> start_whole(const node_settings& settings, const n
     if (!healed || stopped)
       return tl::make_unexpected(healed ? error{ec::ok, {}} : healed.error());
     if (*healed == healing::repaired || *healed == healing::replaced)
-      storage::begin_anew();  // writing on a damaged page may have harmed the memory of this process
+      storage::rebuild_store();  // writing on a damaged page may have harmed the memory of this process
     result<std::unique_ptr<node>> started;
     try {
       started = node::start(settings, options);

@@ -1,6 +1,6 @@
 #include "tools/cli/printing.hpp"
 
-#include "messages/entries/forgetting.hpp"
+#include "messages/entries/retention_command.hpp"
 #include "tools/cli/readable_body.hpp"
 
 #include <iostream>

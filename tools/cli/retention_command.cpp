@@ -1,7 +1,7 @@
 // signet retention, signet member erase: how long contents are kept, and forgetting a person.
 
+#include "messages/entries/retention_command.hpp"
 #include "messages/admin/retention.hpp"
-#include "messages/entries/forgetting.hpp"
 #include "messages/util/spans.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/client_library.hpp"
@@ -23,7 +23,7 @@ struct retention_flags {
   bool yes = false;
 };
 
-constexpr std::array<const char*, life_fields.size()> life_meanings{
+constexpr std::array<const char*, ttl_fields.size()> ttl_meanings{
     "a message, after all devices of its recipient have acknowledged it",
     "a message that they have not, from when it was accepted",
     "security events; until this is set, logins go with the records",
@@ -46,9 +46,9 @@ struct retention_run {
 
   status say_rules(const admin::retention::state& facts, const json& as_json) const {
     std::string words;
-    for (std::size_t i = 0; i < life_fields.size(); ++i)
-      if (const auto rule = facts.lives_s.find(std::string{life_fields[i].first}); rule != facts.lives_s.end())
-        words += fmt::format("{:<8} {:<12} {}\n", rule->first, span_text(rule->second), life_meanings[i]);
+    for (std::size_t i = 0; i < ttl_fields.size(); ++i)
+      if (const auto rule = facts.lives_s.find(std::string{ttl_fields[i].first}); rule != facts.lives_s.end())
+        words += fmt::format("{:<8} {:<12} {}\n", rule->first, span_text(rule->second), ttl_meanings[i]);
     say(facts, as_json, words);
     return {};
   }
@@ -62,8 +62,8 @@ struct retention_run {
     if (flags.spans.empty())
       return fail(ec::configuration, "name a life, such as: signet retention set --read 30d");
     admin::retention::set_request request{.yes = flags.yes};
-    for (std::size_t i = 0; i < life_fields.size(); ++i) {
-      const auto given = flags.spans.find(std::string{life_fields[i].first});
+    for (std::size_t i = 0; i < ttl_fields.size(); ++i) {
+      const auto given = flags.spans.find(std::string{ttl_fields[i].first});
       if (given == flags.spans.end())
         continue;
       const auto seconds = read_span(given->second);
@@ -127,10 +127,10 @@ void add_retention_commands(CLI::App& app, invocation& call) {
   add(retention, "show", "the rules in force", "", &retention_run::show);
   auto* set = add(retention, "set", "change rules, also for what is stored: 90s, 12h, 30d, 2y, forever",
                   " --read 30d --events 90d", &retention_run::set);
-  for (std::size_t i = 0; i < life_fields.size(); ++i) {
-    const std::string name{life_fields[i].first};
+  for (std::size_t i = 0; i < ttl_fields.size(); ++i) {
+    const std::string name{ttl_fields[i].first};
     set->add_option_function<std::string>(
-           "--" + name, [=](const std::string& text) { flags->spans[name] = text; }, life_meanings[i])
+           "--" + name, [=](const std::string& text) { flags->spans[name] = text; }, ttl_meanings[i])
         ->option_text("SPAN");
   }
   set->add_flag("--yes", flags->yes, "although unread messages go, or the rules contradict each other");

@@ -143,7 +143,7 @@ result<std::string> ask(client& node, const proof_request& what, std::uint32_t w
     if (!refused)
       return answer;
     const auto pause = std::chrono::milliseconds{std::min<std::uint64_t>(refused->retry_after_ms, 60'000)};
-    if (refused->error == signet::name(proof_problem::folded))
+    if (refused->error == signet::name(proof_problem::pruned))
       return fail(ec::not_found, "the cluster has folded that record or tree head, and proves it no more; an archive may hold it");
     if (pause.count() == 0)
       return fail(ec::not_found, "the node knows no such message from or to this identity (" + harmless(refused->error) + ")");
