@@ -1,7 +1,6 @@
 #include "invocation_rules.hpp"
 
 #include "actor_rules.hpp"
-#include "messages/entries/invocation.hpp"
 #include "signet/turn_json.hpp"
 
 #include <algorithm>
@@ -19,6 +18,10 @@ constexpr std::string_view deleted_message_error = "this message was deleted, so
 constexpr std::string_view deleted_journal_error =
     "the journal of this handler was deleted by erasure or retention, so it cannot continue; check what it has done, "
     "then drop this letter";
+/// Written by the node's storage, which the SDK does not include. A unit test compares the two texts.
+constexpr std::string_view erased_caller_error =
+    "a call has succeeded after its caller was erased, so the rest of the calling handler did not run; check the "
+    "result, then drop this letter";
 /// The largest whole number that every JSON parser reads exactly.
 constexpr wall_ms no_deadline{(std::uint64_t{1} << 53) - 1};
 
@@ -56,7 +59,7 @@ turn_start judge_start(const turn_cause& cause, const turn_situation& now) {
 
 bool is_rejection(std::string_view error) {
   constexpr std::array rejections{erased_mail_error, deleted_message_error, deleted_journal_error, late_answer_error,
-                                  answer_for_erased_error};
+                                  erased_caller_error};
   return std::ranges::count(rejections, error) > 0;
 }
 
