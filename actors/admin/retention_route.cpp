@@ -3,7 +3,7 @@
 #include "actors/clock/node_clock.hpp"
 #include "actors/replica/propose_and_wait.hpp"
 #include "messages/admin/dispatcher.hpp"
-#include "messages/util/spans.hpp"
+#include "messages/util/typed_values.hpp"
 #include "storage/lmdb/store_files.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/retention/redaction_plan.hpp"

@@ -1,7 +1,7 @@
 #include "tools/cli/message_input.hpp"
 
 #include "messages/util/file_io.hpp"
-#include "messages/util/spans.hpp"
+#include "messages/util/typed_values.hpp"
 
 #include <array>
 #include <poll.h>

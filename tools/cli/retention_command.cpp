@@ -2,7 +2,7 @@
 
 #include "messages/entries/retention_command.hpp"
 #include "messages/admin/retention.hpp"
-#include "messages/util/spans.hpp"
+#include "messages/util/typed_values.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/client_library.hpp"
 #include "tools/cli/commands.hpp"

@@ -1,6 +1,6 @@
 // What goes when, what stays, and what `signet verify` makes of it.
 #include "actors/clock/sure_clock.hpp"
-#include "messages/util/spans.hpp"
+#include "messages/util/typed_values.hpp"
 #include "storage/lmdb/packing.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/retention/redaction_plan.hpp"

@@ -1,4 +1,4 @@
-#include "messages/util/spans.hpp"
+#include "messages/util/typed_values.hpp"
 
 #include <algorithm>
 #include <array>
