@@ -177,10 +177,11 @@ result<attachment_metadata> file_transfer::upload(const fs::path& file, bool is_
   const descriptor in{::open(file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK)};
   struct stat about {};
   if (!in || ::fstat(in.get(), &about) != 0)
-    return fail(ec::configuration, io_failure("--file " + file.string()).value().context);
+    return fail(ec::configuration, io_failure("cannot read " + file.string()).value().context);
   if (!S_ISREG(about.st_mode))
     return fail(ec::configuration,
-                file.string() + " is no file that can be read twice; pack a directory, or save a stream, first");
+                file.string() +
+                    " is not a regular file; pack a directory into an archive, or save a stream to a file, first");
   attachment_metadata metadata{who_.who(), {}, static_cast<std::uint64_t>(about.st_size), {}, file.filename().string(),
                                {}};
   const auto fits = [&](const client::json_answer& answer) {
@@ -190,7 +191,8 @@ result<attachment_metadata> file_transfer::upload(const fs::path& file, bool is_
                : fail(ec::too_large, "a file has at most " + std::to_string(limit) +
                                          " bytes here; the operator can raise storage.file_bytes_max");
   };
-  const auto kept_in = who_.directory / "uploads" / hash(label::file, as_bytes(fs::absolute(file).native())).hex();
+  const auto kept_in =
+      who_.directory / "uploads" / hash(label::file, as_bytes(fs::absolute(file).lexically_normal().native())).hex();
   return with_retries([&] {
            return node_->ask_json("file", {{"limit", true}}).and_then(fits);
          })

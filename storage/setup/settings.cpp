@@ -4,6 +4,7 @@
 
 #include "messages/envelope/keys.hpp"
 #include "messages/envelope/saved_text.hpp"
+#include "messages/util/typed_values.hpp"
 #include "storage/setup/settings_advice.hpp"
 
 #include <algorithm>
@@ -194,13 +195,12 @@ std::string assign_text(binding& key, const std::string& value) {
           return key.path + " must be true or false, not \"" + value + "\"";
         *at = value == "true";
       } else if constexpr (std::is_same_v<T, std::int64_t>) {
-        std::int64_t number = 0;
-        auto [end, problem] = std::from_chars(value.data(), value.data() + value.size(), number);
-        if (problem != std::errc{} || end != value.data() + value.size())
+        const auto number = read_whole_number(value);
+        if (!number)
           return key.path + " must be a whole number, not \"" + value + "\"";
-        if (number < key.min || number > key.max)
-          return out_of_range(key, number);
-        *at = number;
+        if (*number < key.min || *number > key.max)
+          return out_of_range(key, *number);
+        *at = *number;
       } else {
         at->clear();
         std::istringstream items(value);

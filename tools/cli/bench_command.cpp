@@ -195,7 +195,7 @@ void add_bench_command(CLI::App& app, invocation& call) {
                                            "time on the schedule; 0: as fast as the window allows")->capture_default_str();
   command->add_option("--logins", plan.logins_max, "logins under way at the same time")->check(CLI::Range(1, 4'000))->capture_default_str();
   command->add_option("--idle", plan.idle, "only attach so many idle sessions and look at the node's memory (--pid)")->option_text("N");
-  command->add_option("--patience", plan.patience_s, "seconds without any progress before it gives up")->capture_default_str();
+  command->add_option("--timeout,--patience", plan.patience_s, "seconds without any progress before it gives up")->capture_default_str();
   command->add_option("--pid", plan.pid, "process of the node on this machine, for its CPU and memory")->option_text("PID");
   add_node(*command, call);
   add_json(*command, call);

@@ -2,6 +2,7 @@
 #include "messages/admin/roster.hpp"
 #include "messages/entries/roster.hpp"
 #include "messages/envelope/invitation.hpp"
+#include "messages/util/typed_values.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/invitation_link.hpp"
@@ -33,19 +34,10 @@ std::string size_text(std::uint64_t count) {
 result<std::uint64_t> read_quota(const std::string& text) {
   if (text == "unlimited" || text == "default")
     return text == "default" ? 0 : quotas::unlimited;
-  static const std::map<std::string, double> units{{"", 1},          {"b", 1},         {"k", 1e3},      {"m", 1e6},
-                                                   {"g", 1e9},       {"kb", 1e3},      {"mb", 1e6},     {"gb", 1e9},
-                                                   {"kib", 1 << 10}, {"mib", 1 << 20}, {"gib", 1 << 30}};
-  char* end = nullptr;
-  const auto number = std::strtod(text.c_str(), &end);
-  const auto unit = units.find(CLI::detail::to_lower(CLI::detail::trim_copy(end)));
-  const bool grouped =
-      unit != units.end() && unit->second == 1 && text.find('.') != std::string::npos; // 10.000 is not 10
-  if (const auto amount = unit == units.end() || grouped ? 0 : number * unit->second; amount >= 1 && amount < 1e18)
-    return static_cast<std::uint64_t>(amount);
-  return fail(ec::configuration,
-              "\"" + text +
-                  "\" is no quota; type a number from 1 on, such as 5000, 20MB or 1.5GiB, or unlimited, or default");
+  return read_amount(text).map_error([](error why) {
+    why.context += ". A quota can also be unlimited or default";
+    return why;
+  });
 }
 
 /// Empty: people reach this node under a name that it does not know.
@@ -241,10 +233,10 @@ void add_member_commands(CLI::App& app, invocation& call) {
       ->check(CLI::IsMember(std::vector<std::string>(admission_names.begin(), admission_names.end())));
   auto* invite =
       add("invite", "make a word and a link with which newcomers join", " --uses 30 --days 14", &member_run::invite);
-  invite->add_option("--uses", flags->uses, "how many may join with it; 1 unless given")
+  invite->add_option("--uses", flags->uses, "how many may join with it")
       ->check(CLI::Range(1, 1'000'000))
       ->option_text("N");
-  invite->add_option("--days", flags->days, "how long it holds, such as 0.5; 7 unless given")
+  invite->add_option("--days", flags->days, "how long it is valid, such as 0.5")
       ->check(CLI::Range(0.00001, 3660.0))
       ->option_text("DAYS");
   invite->add_option("--word", flags->word, "one of your own, that nobody guesses; else one is drawn")

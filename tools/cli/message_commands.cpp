@@ -26,7 +26,7 @@ void add_message_commands(CLI::App& app, invocation& call) {
     command.add_option("--client-id", flags->client_id, "MQTT client identifier; else one is drawn")->option_text("ID");
     command.add_option("--ca", flags->ca, "PEM file of the authority that signed the node's certificate")->option_text("FILE");
     command.add_flag("--insecure", flags->insecure, "accept any TLS certificate; the node still proves its own key");
-    command.add_option("--patience", flags->patience_s, "seconds to wait for an answer")->capture_default_str()->option_text("S");
+    command.add_option("--timeout,--patience", flags->patience_s, "seconds to wait for an answer")->capture_default_str()->option_text("S");
   };
 
   auto* sent = app.add_subcommand("send", "sign and send; waits for the receipt, which means: durable and in order");

@@ -24,9 +24,11 @@ int exit_code_of(ec code) {
 int report(const error& what, const common_flags& flags) {
   if (flags.json)
     print({{"error", name(what.code)}, {"message", describe(what.code)}, {"context", what.context}});
-  std::cerr << paint(colour::red, "signet: ", 2) << harmless(describe(what.code));
+  // This code also stands for a wrong argument, so its general sentence would mislead.
+  const auto general = what.code == ec::configuration && !what.context.empty() ? std::string{} : harmless(describe(what.code));
+  std::cerr << paint(colour::red, "signet: ", 2) << general;
   if (!what.context.empty())
-    std::cerr << ": " << harmless_lines(what.context);  // a list of problems
+    std::cerr << (general.empty() ? "" : ": ") << harmless_lines(what.context);  // a list of problems
   std::cerr << "\n";
   return exit_code_of(what.code);
 }

@@ -1,4 +1,5 @@
 #include "tools/cli/commands.hpp"
+#include "tools/cli/option_rules.hpp"
 
 #include <cstdlib>
 #include <fcntl.h>
@@ -66,9 +67,10 @@ int run(int argc, char** argv) {
   app.footer("First steps:\n"
              "  signet dev                      start a node for yourself, with an echo bot\n"
              "  signet id new alice             make an identity\n"
-             "  signet send --as alice --to bob \"hello\"\n"
+             "  signet send --as alice --to echo \"hello\"\n"
+             "  signet inbox --as alice         read the answer\n"
              "  signet COMMAND --help           every command shows an example\n"
-             "Exit codes: 0 done, 1 refused, 70 a defect, 71 input or output, 72 fenced, 73 a flag or a file makes no sense.");
+             "Exit codes: 0 done, 1 refused, 70 internal error, 71 I/O error, 72 fenced, 73 invalid argument or configuration.");
   add_node_commands(app, call);
   add_config_commands(app, call);
   add_doctor_command(app, call);
@@ -90,6 +92,7 @@ int run(int argc, char** argv) {
   add_seal_commands(app, call);
   add_monitor_commands(app, call);
   add_bench_command(app, call);
+  apply_option_rules(app);
   try {
     app.parse(argc, argv);
   } catch (const CLI::Success& help) {
@@ -98,6 +101,8 @@ int run(int argc, char** argv) {
     return report({ec::configuration, std::string(problem.what()) + "; type a whole number, without a unit or separators, such as 2 (--help "
                                       "names unit and range)"}, call.flags);
   } catch (const CLI::ParseError& problem) {
+    if (const auto unknown = find_unknown_command(app))
+      return report({ec::configuration, *unknown}, call.flags);
     app.exit(problem);
     return exit_configuration;
   } catch (const std::exception& defect) {

@@ -74,6 +74,8 @@ int send_file(const message_flags& flags, const common_flags& common) {
 } // namespace
 
 int send(const message_flags& flags, const common_flags& common) {
+  if (const auto checked = messages_of(flags, {}); !checked)  // before anything is uploaded
+    return report(checked.error(), common);
   if (!flags.file.empty())
     return send_file(flags, common);
   const auto where = home::find(common.home);

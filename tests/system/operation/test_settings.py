@@ -66,7 +66,7 @@ class Files(unittest.TestCase):
         self.assertIn("is a directory", self.refused("node", "init", "--config", self.node.directory))
         self.assertIn("whole number", self.refused("monitor", "grant", "x", "--days", "1.5"))
         for amount in ("10.000", "1,5GB", "0", "-1", "nan"):
-            self.assertIn("is no quota", self.refused("member", "quota", "--bytes-per-day=" + amount))
+            self.assertIn("A quota can also be", self.refused("member", "quota", "--bytes-per-day=" + amount))
 
     def test_what_is_seldom_meant_is_warned_of(self):
         self.file.write_text(
