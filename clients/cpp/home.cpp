@@ -256,6 +256,8 @@ result<permalink> home::resolve(const std::string& who) const {
   const auto named = aliases();
   if (auto found = named.find(who); found != named.end())
     return found->second;
+  if (const auto saved = read_saved_text(directory_ / "aliases.json", 1 << 20); saved && !parse_json(as_text(*saved)).is_object())
+    return fail(ec::unknown_identity, "cannot look up \"" + who + "\", because " + (directory_ / "aliases.json").string() + " is not a JSON object; correct that file");
   return fail(ec::unknown_identity, "\"" + who + "\" is neither a permalink (64 hexadecimal digits) nor a name known in " +
                                       directory_.string() + "; name a permalink with: signet id alias " + who + " PERMALINK");
 }
@@ -297,9 +299,11 @@ status home::set_alias(const std::string& name, const permalink& who) const {
   const auto held = lock_json_file("aliases.json");
   if (!held)
     return tl::make_unexpected(held.error());
-  nlohmann::json all = nlohmann::json::object();
-  for (const auto& [known, permalink] : aliases())
-    all[known] = permalink.hex();
+  // Entries that are no permalinks stay, so that a typing mistake in one can still be corrected.
+  const auto saved = read_saved_text(directory_ / "aliases.json", 1 << 20);
+  if (!saved && saved.error().code != ec::not_found)
+    return tl::make_unexpected(saved.error());
+  auto all = saved ? parse_json(as_text(*saved)) : nlohmann::json::object();
   all[name] = who.hex();
   return write_file(directory_ / "aliases.json", as_bytes(all.dump(2) + "\n"), true);
 }

@@ -71,6 +71,30 @@ secret_bytes as_utf8(bytes_view saved) {
   return secret_bytes::copy_of(text.subspan(as_text(text).starts_with(utf8_mark) ? utf8_mark.size() : 0));
 }
 
+std::string with_unix_line_ends(std::string_view text) {
+  std::string out;
+  out.reserve(text.size());
+  const bool has_line_feeds = text.find('\n') != std::string_view::npos;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (text[at] == '\r' && !has_line_feeds)
+      out += '\n';
+    else if (text.substr(at, 2) != "\r\n")
+      out += text[at];
+  }
+  return out;
+}
+
+bool needs_legacy_encoding(bytes_view saved) {
+  return kind_of_utf16(saved) == nullptr && ::u8_check(saved.data(), saved.size()) != nullptr;
+}
+
+bool has_utf8_sequence(bytes_view saved) {
+  for (std::size_t at = 0; at < saved.size(); ++at)
+    if (::u8_mblen(saved.data() + at, saved.size() - at) > 1)
+      return true;
+  return false;
+}
+
 result<operator_key> operator_key_in(bytes_view saved) {
   const auto text = as_utf8(saved);
   const auto line = first_line(text.view());

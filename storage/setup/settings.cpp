@@ -615,7 +615,7 @@ result<node_settings> load_settings(const std::filesystem::path& file, const std
   text.resize(static_cast<std::size_t>(in.read(text.data(), file_bytes_max).gcount()));
   if (!in.eof())
     return fail(ec::configuration, file.string() + " cannot be read to its end, or has more than 1 MiB; name a cluster.conf");
-  return parse_settings(as_text(as_utf8(as_bytes(text)).view()), file.string(), name, environment);
+  return parse_settings(with_unix_line_ends(as_text(as_utf8(as_bytes(text)).view())), file.string(), name, environment);
 }
 
 status apply_environment(node_settings& settings, const std::map<std::string, std::string>& environment) {

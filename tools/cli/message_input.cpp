@@ -1,5 +1,6 @@
 #include "tools/cli/message_input.hpp"
 
+#include "messages/envelope/saved_text.hpp"
 #include "messages/util/file_io.hpp"
 #include "messages/util/typed_values.hpp"
 
@@ -36,6 +37,21 @@ bool has_piped_input(bool if_silent) {
   return ::ioctl(STDIN_FILENO, FIONREAD, &waiting) == 0 && waiting > 0;
 }
 
+/// Lines of another type than text may hold any bytes, so their encoding is not guessed.
+result<std::vector<std::string>> lines_of(const std::string& input, bool is_text) {
+  const auto saved = as_bytes(input);
+  const bool is_legacy = needs_legacy_encoding(saved);
+  if (is_text && is_legacy && has_utf8_sequence(saved))
+    return fail(ec::configuration,
+                "standard input mixes UTF-8 with another encoding; save it as UTF-8. Nothing was sent");
+  const bool is_binary = !is_text && !is_marked_utf16(saved) && (is_legacy || input.find('\0') != std::string::npos);
+  std::istringstream lines{is_binary ? input : with_unix_line_ends(as_text(as_utf8(saved).view()))};
+  std::vector<std::string> out;
+  for (std::string line; std::getline(lines, line);)
+    out.push_back(line);
+  return out;
+}
+
 } // namespace
 
 result<std::vector<std::string>> texts_of(const message_flags& flags) {
@@ -49,15 +65,12 @@ result<std::vector<std::string>> texts_of(const message_flags& flags) {
   const auto input = flags.lines || flags.text == "-" ? read_standard_input() : flags.text;
   if (!input)
     return tl::make_unexpected(input.error());
-  std::vector<std::string> once;
-  std::istringstream lines{flags.lines ? *input : ""};
-  for (std::string line; std::getline(lines, line);)
-    once.push_back(line);
-  if (!flags.lines)
-    once.push_back(*input);
+  const auto once = flags.lines ? lines_of(*input, flags.type == "text") : std::vector{*input};
+  if (!once)
+    return once;
   std::vector<std::string> out;
   for (std::uint32_t i = 0; i < flags.count; ++i)
-    out.insert(out.end(), once.begin(), once.end());
+    out.insert(out.end(), once->begin(), once->end());
   if (out.empty())
     return fail(ec::configuration, "nothing to send");
   return out;
