@@ -8,7 +8,7 @@ add_custom_target(sdk DEPENDS ${sdk_libraries})
 install(TARGETS ${sdk_libraries} ARCHIVE DESTINATION lib COMPONENT sdk)
 
 set(package "${PROJECT_BINARY_DIR}/package")
-write_basic_package_version_file("${package}/SignetConfigVersion.cmake" COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file("${package}/SignetConfigVersion.cmake" COMPATIBILITY AnyNewerVersion)
 get_target_property(bot_link_options signet_bot_witness INTERFACE_LINK_OPTIONS)
 string(REPLACE "LINKER:" "-Wl," bot_link_flags "${bot_link_options}")
 string(REPLACE ";" " " bot_link_flags "${bot_link_flags}")
