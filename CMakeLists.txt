@@ -40,7 +40,7 @@ endif()
 
 find_package(Lmdb REQUIRED)
 find_path(XXHASH_INCLUDE_DIR xxhash.h REQUIRED)  # header only: inlined where rows are checked
-find_package(Raft 0.22 REQUIRED)
+find_package(Raft 0.22.1 REQUIRED)
 find_package(CAF 0.17.6 EXACT REQUIRED)
 find_package(OpenSSL 3 REQUIRED)
 find_package(Boost 1.74 REQUIRED COMPONENTS system)

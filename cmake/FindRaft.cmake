@@ -5,8 +5,8 @@ pkg_check_modules(RAFT_PC QUIET raft)
 set(Raft_VERSION "${RAFT_PC_VERSION}")
 find_path(RAFT_INCLUDE_DIR raft.h HINTS ${RAFT_PC_INCLUDE_DIRS})
 find_library(RAFT_LIBRARY raft HINTS ${RAFT_PC_LIBRARY_DIRS})
-if(Raft_VERSION AND Raft_VERSION VERSION_LESS 0.22)
-  message(FATAL_ERROR "libraft ${Raft_VERSION} violates Raft and is refused. "
+if(Raft_VERSION AND Raft_VERSION VERSION_LESS 0.22.1)
+  message(FATAL_ERROR "libraft ${Raft_VERSION} is too old: Signet needs the raft_step() interface of 0.22.1. "
     "Next: tools/setup, or apt-get install -t bookworm-backports libraft-dev (0.22.1).")
 endif()
 if(Raft_VERSION AND NOT Raft_VERSION VERSION_LESS 0.23)
