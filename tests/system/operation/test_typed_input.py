@@ -8,7 +8,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from cluster import Cluster  # noqa: E402
-from node import binary  # noqa: E402
+from commands import binary  # noqa: E402
 
 
 class TypedInput(unittest.TestCase):
