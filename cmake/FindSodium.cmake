@@ -1,4 +1,4 @@
-# libsodium, no older than 1.0.18-1+deb12u1: earlier builds accept some invalid curve points (CVE-2025-69277).
+# libsodium with the fix of CVE-2025-69277. Distributions patch old versions, so the behaviour is checked and not the version.
 find_path(SODIUM_INCLUDE_DIR sodium.h)
 find_library(SODIUM_LIBRARY sodium)
 if(SODIUM_INCLUDE_DIR)
@@ -7,18 +7,30 @@ if(SODIUM_INCLUDE_DIR)
 endif()
 include(FindPackageHandleStandardArgs)
 find_package_handle_standard_args(Sodium REQUIRED_VARS SODIUM_LIBRARY SODIUM_INCLUDE_DIR VERSION_VAR Sodium_VERSION)
-if(Sodium_FOUND AND Sodium_VERSION VERSION_EQUAL 1.0.18)
-  find_program(DPKG_QUERY dpkg-query)
-  find_program(DPKG dpkg)
-  if(DPKG_QUERY AND DPKG)
-    execute_process(COMMAND ${DPKG_QUERY} -W -f "\${Version}" libsodium-dev OUTPUT_VARIABLE deb ERROR_QUIET RESULT_VARIABLE rc)
-    if(rc EQUAL 0)
-      execute_process(COMMAND ${DPKG} --compare-versions "${deb}" ge "1.0.18-1+deb12u1" RESULT_VARIABLE old)
-      if(NOT old EQUAL 0)
-        message(FATAL_ERROR "libsodium-dev ${deb} lacks the fix of CVE-2025-69277. "
-          "Next: apt-get update && apt-get install libsodium-dev (1.0.18-1+deb12u1 or newer).")
-      endif()
+if(Sodium_FOUND AND NOT CMAKE_CROSSCOMPILING)
+  block()
+    include(CheckSourceRuns)
+    set(language C)
+    if(CMAKE_CXX_COMPILER_LOADED)
+      set(language CXX)
     endif()
+    set(CMAKE_REQUIRED_INCLUDES "${SODIUM_INCLUDE_DIR}")
+    set(CMAKE_REQUIRED_LIBRARIES "${SODIUM_LIBRARY}")
+    # The base point plus the point of order 2: it is on the curve, and not in the main subgroup.
+    check_source_runs(${language} "
+      #include <sodium.h>
+      #include <string.h>
+      int main(void) {
+        unsigned char point[32];
+        memset(point, 0x99, sizeof point);
+        point[0] = 0x95;
+        return sodium_init() < 0 || crypto_core_ed25519_is_valid_point(point);
+      }" SODIUM_CHECKS_SUBGROUP)
+  endblock()
+  if(NOT SODIUM_CHECKS_SUBGROUP)
+    unset(SODIUM_CHECKS_SUBGROUP CACHE)  # so that the check runs again after an update
+    message(FATAL_ERROR "${SODIUM_LIBRARY} accepts an invalid curve point (CVE-2025-69277), or a program that uses it does not run. "
+      "Next: install your distribution's security update of libsodium; on Debian: apt-get update && apt-get install libsodium-dev")
   endif()
 endif()
 if(Sodium_FOUND AND NOT TARGET Sodium::Sodium)
