@@ -239,6 +239,7 @@ class BackupOfACluster(unittest.TestCase):
         for each in cluster.members:
             each.start()
         leader = cluster.leader()
+        leader.wait_until_listening(leader.mqtt)  # a restored node leads before it accepts clients
         # Her next message follows one that is gone, and still stands with her: it goes first.
         again = cluster.signet("send", "--as", "alice", "--to", "bob", "--node", leader.url, "again")
         self.assertIn("the node does not have 1 messages that it said it had taken", again.stderr)
