@@ -97,6 +97,9 @@ endif()
 
 # A node that lies, and every client that ships: a slice of the table; test_lies.py --all is the whole.
 signet_python_test(trust lies 240)
+add_executable(cpp_client_driver cpp_client/programs/driver/main.cpp)
+target_include_directories(cpp_client_driver PRIVATE "${PROJECT_SOURCE_DIR}/clients/cpp")
+target_link_libraries(cpp_client_driver PRIVATE signet_client signet_flags)
 set_tests_properties(system_lies PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
 # What earlier releases have stored.

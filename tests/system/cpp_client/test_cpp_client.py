@@ -13,6 +13,7 @@ import unittest.mock
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from altering_relay import AlteringRelay
 from cluster import Cluster, wait_for
+from cpp_driver import Driver
 from node import SOURCE, Node, make_certificate
 
 WORK = tempfile.TemporaryDirectory(prefix="signet-client-")
@@ -38,44 +39,11 @@ def first_words(lines: list[list[str]]) -> list[str]:
     return [line[0] for line in lines]
 
 
-class Driver:
-    """A process of programs/driver, with the home of this node or cluster."""
-
-    def __init__(self, place: Node | Cluster, name: str, privacy: str, urls: list[str]) -> None:
-        self.process = subprocess.Popen(
-            [BUILD / "driver", name, privacy, *urls],
-            env=place.environment(),
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            text=True,
-        )
-        greeting = self.answer()
-        assert len(greeting) == 1 and len(greeting[0]) == 1, greeting
-        self.id = greeting[0][0]
-
-    def answer(self) -> list[list[str]]:
-        lines = []
-        while words := self.process.stdout.readline().split():
-            lines.append(words)
-        return lines
-
-    def tell(self, *words: object) -> None:
-        print(*words, file=self.process.stdin, flush=True)
-
-    def ask(self, *words: object) -> list[list[str]]:
-        self.tell(*words)
-        return self.answer()
-
-    def kill(self) -> None:
-        if self.process.returncode is None:
-            self.process.kill()
-            self.process.communicate()
-
-
 class ClientTest(unittest.TestCase):
     def start(self, place: Node | Cluster, name: str, *urls: str, privacy: str = "required") -> Driver:
-        driver = Driver(place, name, privacy, list(urls) or [place.url])
+        driver = Driver(BUILD / "driver", place.environment(), name, privacy, list(urls) or [place.url])
         self.addCleanup(driver.kill)
+        self.assertIsNotNone(driver.id, driver.greeting)
         return driver
 
     def send(self, author: Driver, reader: Driver, *bodies: str) -> list[str]:

@@ -9,6 +9,7 @@ import tempfile
 import threading
 import time
 
+from cpp_driver import Driver
 from node import binary
 from signet_client import capnp, envelope
 from signet_client.client import ROLES, Client
@@ -266,4 +267,69 @@ class Command:
         return first
 
 
-CLIENTS = [InJavaScript(), Command(), InPython()]
+class InCpp:
+    """The C++ library, in a program that repeats a call after an error."""
+
+    name = "cpp"
+    steps = dict(challenge=1, login=1, subscribe=3, request=1, send=2, read=2, acknowledge=2, look_up=1)
+    attempts = 4
+
+    def run(self, world, cells):
+        with concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
+            return dict(zip(cells, pool.map(lambda cell: self.live(world.friend, cell), cells.values())))
+
+    def live(self, friend, cell):
+        program = pathlib.Path(binary()).parent / "tests/system/cpp_client_driver"
+        errors = []
+        with tempfile.TemporaryDirectory() as home:
+            for _ in range(self.attempts):
+                me = Driver(program, {**os.environ, "SIGNET_HOME": home}, "me", "off", [cell.url])
+                try:
+                    if me.id:
+                        wrong = self.converse(me, friend, errors)
+                        break
+                    errors.append(me.greeting[1])
+                finally:
+                    me.kill()
+            else:
+                wrong = ["it never logs in"]
+        named = [code for code in errors if code not in DELAYS]
+        return (named or ["delay" if errors else "truth"])[0], wrong
+
+    def converse(self, me, friend, errors):
+        who, read, accepted, wrong = bytes.fromhex(me.id), [], [], []
+        for texts, reply in ((["m1"], "s1"), (["m2", "m3"], "s2")):
+            friend.write(who, *texts)
+            accepted += [reply] if self.send(me, friend, reply, errors) else []
+            read += self.receive(me, len(texts), errors)
+            expect(wrong, "acknowledge", me.ask("acknowledge", len(read) - 1) if read else [], [])
+        expect(wrong, "read", read, ["m1", "m2", "m3"])
+        arrived = friend.texts_from(who, len(accepted))
+        # A node can say that it refused a message that it has, so more may arrive than was accepted.
+        expect(wrong, "arrived", [text for text in arrived if text in accepted], accepted)
+        expect(wrong, "arrived twice", sorted(set(arrived)), sorted(arrived))
+        return wrong
+
+    def send(self, me, friend, text, errors):
+        """Whether the library reports the message as accepted."""
+        command = ["send", friend.permalink.hex(), text]
+        for _ in range(self.attempts):
+            status, *details = me.ask(*command)[-1]
+            if status == "accepted":
+                return True
+            errors.append(details[0] if status == "error" else status)
+            if status == "refused":
+                break
+            command = ["flush"] if status == "queued" else command
+        return False
+
+    def receive(self, me, count, errors):
+        texts = []
+        for _ in range(self.attempts):
+            lines = me.ask("receive", max(0, count - len(texts)))
+            errors += [line[1] for line in lines if line[0] == "error"]
+            texts += [line[0] for line in lines if line[0] != "error"]
+        return texts
+
+
+CLIENTS = [InJavaScript(), Command(), InPython(), InCpp()]
