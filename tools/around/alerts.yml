@@ -79,7 +79,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not follow the clock of its machine"
           next: "signet clock"
-      # Also when there never was one, and so no age.
       - alert: SignetFilesMissing
         expr: signet_files_missing > 0
         for: 30m
@@ -87,6 +86,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} lacks files and has not been able to fetch them"
           next: "signet cluster files"
+      # Also when there never was one, and so no age.
       - alert: SignetNoBackup
         expr: signet_ready unless signet_backup_age_seconds < 2 * 86400
         labels: {severity: warning}
