@@ -7,21 +7,21 @@
 namespace signet::admin::retention {
 
 struct state {
-  std::map<std::string, std::uint32_t> lives_s{}; ///< by the names in life_fields; 0 means forever
+  std::map<std::string, std::uint32_t> lives_s{}; ///< by the names in ttl_fields; 0 means forever
   std::uint64_t sure_ms{}, waits_for_clock_s{}, erased_up_to{}, records_to_search{}, folded_up_to{};
   std::vector<advice> leftovers{}; ///< places on this node that still hold deleted contents
   SIGNET_JSON_FIELDS(lives_s, sure_ms, waits_for_clock_s, erased_up_to, records_to_search, folded_up_to, leftovers)
 };
 
 struct set_request {
-  /// In the order of life_fields. A rule without a value stays as it is.
-  std::array<std::optional<std::uint32_t>, life_fields.size()> seconds{};
+  /// In the order of ttl_fields. A rule without a value stays as it is.
+  std::array<std::optional<std::uint32_t>, ttl_fields.size()> seconds{};
   bool yes{}; ///< apply the change although there are doubts
 
   template <class Visitor>
   void visit_json_fields(Visitor& visit) {
     for (std::size_t i = 0; i < seconds.size(); ++i)
-      visit(life_fields[i].first, seconds[i]);
+      visit(ttl_fields[i].first, seconds[i]);
     visit("yes", yes);
   }
 };
