@@ -68,11 +68,12 @@ result<permalink> find_actor(const bot_flags& flags) {
 
 void add_actor_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<bot_flags>();
-  auto* actor = app.add_subcommand("actor", "look into the keyed actors of a bot, and stop one")->require_subcommand(1);
+  auto* actor =
+      app.add_subcommand("actor", "Inspect, stop and resume the keyed actors of a bot")->require_subcommand(1);
   const auto of_bot = [&](const char* name, const char* help, const std::string& more, std::function<int()> run) {
     auto* out = of_bots::add_subcommand(*actor, *flags, call, name, help,
                                         std::string{"signet actor "} + name + " clinic " + more, std::move(run));
-    out->add_option("BOT", flags->bot, "the bot")->required();
+    out->add_option("BOT", flags->bot, "Name of the bot")->required();
     return out;
   };
   const auto of_one = [&](const char* name, const char* help, auto run) {
@@ -80,20 +81,21 @@ void add_actor_commands(CLI::App& app, invocation& call) {
       const auto who = find_actor(*flags);
       return who ? run(*flags, *who, call.flags) : report(who.error(), call.flags);
     });
-    out->add_option("ACTOR", flags->user, "KIND/KEY, as list prints it")->required();
+    out->add_option("ACTOR", flags->user, "The actor as KIND/KEY, as printed by signet actor list")->required();
     return out;
   };
-  of_bot("list", "all actors that were spoken to", "day", [=, &call] {
+  of_bot("list", "List the actors of a bot that have received a message", "day", [=, &call] {
     return list_actors(*flags, call.flags);
-  })->add_option("KIND", flags->user, "of this kind alone");
-  auto* state = of_one("state", "what an actor remembers, whom it has called, and what waits", of_bots::show_one);
-  state->add_option("--table", flags->table, "with 20 rows of this table")->option_text("NAME");
-  state->add_option("--after", flags->after, "those behind this key")->option_text("KEY");
-  auto* tail = of_one("tail", "the failures of an actor, and how it stands", tail_actor);
-  tail->add_flag("-f,--follow", flags->follow, "again after each change, until interrupted");
-  of_one("stop", "begin no turn of this actor; its mail waits",
+  })->add_option("KIND", flags->user, "List only actors of this kind");
+  auto* state =
+      of_one("state", "Show an actor's state, timers, pending call and number of waiting messages", of_bots::show_one);
+  state->add_option("--table", flags->table, "Also print up to 20 rows of this table")->option_text("NAME");
+  state->add_option("--after", flags->after, "Start the rows of --table after this key")->option_text("KEY");
+  auto* tail = of_one("tail", "Print an actor's failures and its current state", tail_actor);
+  tail->add_flag("-f,--follow", flags->follow, "Print again after each change, until interrupted");
+  of_one("stop", "Stop an actor from starting new turns; its messages wait",
          order_actor(admin::bots::pause, "stopped: what has begun ends, mail waits"));
-  of_one("resume", "let it go on", order_actor(admin::bots::resume, "it goes on"));
+  of_one("resume", "Resume a stopped actor", order_actor(admin::bots::resume, "it goes on"));
 }
 
 } // namespace signet::cli

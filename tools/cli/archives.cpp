@@ -159,21 +159,24 @@ status visit_archives(const std::vector<fs::path>& files, const decltype(storage
 void add_archive_command(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<archive_flags>();
   auto* command = app.add_subcommand(
-      "archive", "keep log records before they are folded, in files that signet verify and signet log read for ever");
-  command->add_option("DIRECTORY", flags->directory, "gets one more file, with all that is sealed and not there yet")
+      "archive", "Archive log records before they are pruned, in files that signet verify and signet log can read");
+  command
+      ->add_option("DIRECTORY", flags->directory,
+                   "Existing directory; each run adds one file with the sealed records not yet archived")
       ->required();
-  command->add_option("--data", flags->data, "the node's data directory; it may run")
+  command->add_option("--data", flags->data, "Data directory of the node, which may be running")
       ->capture_default_str()
       ->option_text("DIR");
   command->add_flag("--contents", flags->contents,
-                    "with messages, profiles, memories of bots and addresses: no erasure reaches them there");
+                    "Include messages, profiles, bot state and network addresses; erasure does not affect archives");
   command
-      ->add_option("--passphrase-file", flags->passphrase_file, "lock it with this; else it is locked as the node is")
+      ->add_option("--passphrase-file", flags->passphrase_file,
+                   "Encrypt the archive with the passphrase in this file (default: the node's key, if it is encrypted)")
       ->check(not_empty())
       ->option_text("FILE");
   add_key_file(*command, call);
   add_json(*command, call);
-  example(*command, "signet archive /var/archives/signet --data signet-data");
+  example(*command, "mkdir -p archives && signet archive archives --data signet-data");
   command->callback([flags, &call] {
     const auto done = archive(*flags, call.flags);
     call.code = done ? exit_good : report(done.error(), call.flags);

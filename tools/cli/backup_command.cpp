@@ -149,17 +149,19 @@ int backup(const backup_flags& flags, const common_flags& common) {
 void add_backup_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<backup_flags>();
 
-  auto* taken = app.add_subcommand("backup", "copy the log of a node, which may run, into one file that can be checked and restored");
-  taken->add_option("TO", flags->file, "a file that does not exist, or a directory")->required();
-  taken->add_option("--data", flags->data, "the node's data directory")->capture_default_str()->option_text("DIR");
-  taken->add_flag("--without-files", flags->without_files, "leave out the files that messages name");
-  taken->add_flag("--with-keys", flags->with_keys, "with the node's secret keys; then it is always locked");
-  taken->add_option("--passphrase-file", flags->passphrase_file, "lock all of it with the first line of this file, or with a key file; - asks")->check(not_empty())
+  auto* taken = app.add_subcommand("backup", "Back up a running or stopped node to a single file");
+  taken->add_option("TO", flags->file, "New file to create, or an existing directory in which to create a timestamped file")->required();
+  taken->add_option("--data", flags->data, "Data directory of the node")->capture_default_str()->option_text("DIR");
+  taken->add_flag("--without-files", flags->without_files, "Omit file attachments");
+  taken->add_flag("--with-keys", flags->with_keys, "Include the node's secret keys; the backup is then always encrypted");
+  taken->add_option("--passphrase-file", flags->passphrase_file,
+                    "Encrypt the backup with this key file or passphrase file; - prompts for a passphrase")->check(not_empty())
     ->option_text("FILE");
-  taken->add_flag("--clear", flags->clear, "of an encrypted node: do not lock it; else what opens the node opens the backup");
+  taken->add_flag("--plaintext,--clear", flags->clear,
+                  "Write an unencrypted backup of an encrypted node, instead of encrypting it with the node's key");
   add_key_file(*taken, call);
   add_json(*taken, call);
-  example(*taken, "signet backup /var/backups/signet --data signet-data");
+  example(*taken, "signet backup node.backup --data signet-data");
   taken->callback([flags, &call] { call.code = backup(*flags, call.flags); });
 }
 

@@ -176,27 +176,36 @@ int bench(bench_flags& flags, const common_flags& common) {
 void add_bench_command(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<bench_flags>();
   auto& plan = flags->plan;
-  auto* command = app.add_subcommand("bench", "generate load, check every message that comes back, and print throughput and latency");
-  command->add_option("--target", flags->target, "signet: signed batches, verifying readers; mqtt: plain QoS 1 on any broker")
+  auto* command = app.add_subcommand("bench", "Generate load, verify every delivered message, and report throughput and latency");
+  command->add_option("--target", flags->target,
+                      "signet sends signed batches and verifies them; mqtt sends plain QoS 1 messages to any broker")
     ->capture_default_str()->option_text("signet|mqtt");
-  command->add_option("--mqtt-version", flags->mqtt_version, "for --target mqtt")->check(CLI::IsMember({"3.1.1", "5"}))->capture_default_str();
-  command->add_option("--pairs", plan.pairs, "publishers")->check(CLI::Range(1, 10'000))->capture_default_str();
-  command->add_option("--fan-out", plan.fan_out, "readers of each publisher")->check(CLI::Range(1, 1'000))->capture_default_str();
-  command->add_option("--size", plan.size_bytes, "bytes of a message's content")->check(CLI::Range(24, 190'000))->capture_default_str();
-  command->add_option("--batch", plan.batch, "messages per signed batch; with --target mqtt so many publishes fall due together")
+  command->add_option("--mqtt-version", flags->mqtt_version, "MQTT protocol version for --target mqtt")
+    ->check(CLI::IsMember({"3.1.1", "5"}))->capture_default_str();
+  command->add_option("--pairs", plan.pairs, "Number of publishers")->check(CLI::Range(1, 10'000))->capture_default_str();
+  command->add_option("--fan-out", plan.fan_out, "Number of subscribers per publisher")->check(CLI::Range(1, 1'000))->capture_default_str();
+  command->add_option("--size", plan.size_bytes, "Payload size of each message, in bytes")
+    ->check(CLI::Range(24, 190'000))->capture_default_str();
+  command->add_option("--batch", plan.batch, "Messages per signed batch; with --target mqtt, the number of publishes scheduled together")
     ->check(CLI::Range(1, 1'024))->capture_default_str();
-  command->add_option("--window", plan.window, "publishes in flight, for each publisher; Signet allows 32")
+  command->add_option("--window", plan.window, "Maximum unacknowledged publishes per publisher; Signet allows up to 32")
     ->check(CLI::Range(1, 60'000))->capture_default_str();
-  command->add_option("--seconds", plan.seconds, "how long to measure")->check(CLI::Range(0.1, 86'400.0))->capture_default_str();
-  command->add_option("--warmup", plan.warmup_s, "seconds of load before that")->check(CLI::Range(0.0, 3'600.0))->capture_default_str();
-  command->add_option("--messages", plan.messages, "of each publisher, instead of a time")->option_text("N");
-  command->add_flag("--presign", plan.presign, "sign everything before the clock starts; needs --messages");
-  command->add_option("--rate", plan.rate, "messages a second, of all publishers together, on a fixed schedule; latency counts from the "
-                                           "time on the schedule; 0: as fast as the window allows")->capture_default_str();
-  command->add_option("--logins", plan.logins_max, "logins under way at the same time")->check(CLI::Range(1, 4'000))->capture_default_str();
-  command->add_option("--idle", plan.idle, "only attach so many idle sessions and look at the node's memory (--pid)")->option_text("N");
-  command->add_option("--timeout,--patience", plan.patience_s, "seconds without any progress before it gives up")->capture_default_str();
-  command->add_option("--pid", plan.pid, "process of the node on this machine, for its CPU and memory")->option_text("PID");
+  command->add_option("--seconds", plan.seconds, "Duration of the measurement, in seconds")
+    ->check(CLI::Range(0.1, 86'400.0))->capture_default_str();
+  command->add_option("--warmup", plan.warmup_s, "Duration of the warm-up before the measurement, in seconds")
+    ->check(CLI::Range(0.0, 3'600.0))->capture_default_str();
+  command->add_option("--messages", plan.messages, "Send this many messages per publisher, instead of running for --seconds")
+    ->option_text("N");
+  command->add_flag("--presign", plan.presign, "Sign all messages before the measurement starts; requires --messages");
+  command->add_option("--rate", plan.rate,
+                      "Total messages per second, with latency measured from the scheduled send time; 0 sends as fast as --window "
+                      "allows")->capture_default_str();
+  command->add_option("--logins", plan.logins_max, "Maximum number of concurrent logins")
+    ->check(CLI::Range(1, 4'000))->capture_default_str();
+  command->add_option("--idle", plan.idle, "Open this many idle sessions instead of sending; with --pid, report the memory per session")
+    ->option_text("N");
+  command->add_option("--timeout,--patience", plan.patience_s, "Give up after this many seconds without progress")->capture_default_str();
+  command->add_option("--pid", plan.pid, "Process ID of the node on this machine, to report its CPU time and memory")->option_text("PID");
   add_node(*command, call);
   add_json(*command, call);
   example(*command, "signet bench --pairs 50 --batch 64 --seconds 10\n"

@@ -20,7 +20,7 @@ int control(const bot_flags& flags, const common_flags& common, const admin::bot
 CLI::App* add_subcommand(CLI::App& to, bot_flags& flags, invocation& call, const char* name, const char* help,
                          const std::string& shown, std::function<int()> run) {
   auto* out = to.add_subcommand(name, help);
-  out->add_option("--data", flags.data, "data directory of a running node of this machine")
+  out->add_option("--data", flags.data, "Data directory of a node that is running on this machine")
       ->capture_default_str()
       ->option_text("DIR");
   add_json(*out, call);

@@ -371,73 +371,83 @@ status print_bot_log(const std::filesystem::path& data, const std::string& bot, 
 
 void add_bot_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<bot_flags>();
-  auto* bot = app.add_subcommand("bot", "deploy bots, look into them, and deal with what they could not handle");
+  auto* bot = app.add_subcommand("bot", "Deploy, inspect and operate bots");
   bot->require_subcommand(1);
   const auto subcommand = [&](const char* name, const char* help, const std::string& shown, std::function<int()> run) {
     return add_subcommand(*bot, *flags, call, name, help, shown, std::move(run));
   };
-  const auto named = [&](CLI::App* command) { command->add_option("NAME", flags->bot, "the bot")->required(); return command; };
+  const auto named = [&](CLI::App* command) { command->add_option("NAME", flags->bot, "Name of the bot")->required(); return command; };
   const auto for_letter = [&](CLI::App* command) {
-    named(command)->add_option("LETTER", flags->letter, "its number, as dead-letters prints it");
-    command->add_flag("--all", flags->all, "all dead letters of this bot");
+    named(command)->add_option("LETTER", flags->letter, "Number of the dead letter, as printed by signet bot dead-letters");
+    command->add_flag("--all", flags->all, "Apply to all dead letters of the bot");
   };
   const auto for_user = [&](CLI::App* command, bool required) {
-    command->add_option("--user", flags->user, "a name that this home knows, or a permalink")->check(not_empty())->required(required)->option_text("WHO");
+    command->add_option("--user", flags->user, "Identity name, alias or permalink of the person")
+      ->check(not_empty())->required(required)->option_text("WHO");
     add_home(*command, call);
   };
 
-  auto* deployed = subcommand("deploy", "run this program as a bot, in place of the one of its name; no message is lost or doubled",
-                              "signet bot deploy build/greeter --as alice", [=, &call] { return deploy(*flags, call.flags); });
+  auto* deployed = subcommand("deploy",
+                              "Deploy a program as a bot, replacing the release of the same name without losing or duplicating "
+                              "messages",
+                              "signet bot deploy build/greeter", [=, &call] { return deploy(*flags, call.flags); });
   add_bot_run(*bot, call);
   add_bot_config(*bot, call);
   add_bot_lifecycle(*bot, call);
   add_actor_commands(app, call);
-  deployed->add_option("FILE", flags->file, "an executable that was built with the SDK, or a script that speaks its protocol")->required();
+  deployed->add_option("FILE", flags->file, "Executable built with the SDK, or a script that implements the bot protocol")->required();
   const auto signed_as = [&](CLI::App* command) {
-    command->add_option("--as", flags->as, "as this identity, which owns the bot; without: as those who run the cluster")->option_text("NAME");
+    command->add_option("--as", flags->as, "Sign as this local identity, the bot's owner (default: act as the cluster operator)")
+      ->option_text("NAME");
     add_home(*command, call);
   };
   signed_as(deployed);
-  deployed->add_flag("--changed-fields", flags->changed_fields, "although a field of what it remembers has another name or type now");
-  deployed->add_flag("--allow-network", flags->allow_network, "let it use sockets, if it asks for them");
+  deployed->add_flag("--changed-fields", flags->changed_fields, "Deploy even if a field of the stored state has changed its name or type");
+  deployed->add_flag("--allow-network", flags->allow_network, "Allow the bot to open network sockets, if it requests that permission");
 
-  auto* back = named(subcommand("rollback", "run an earlier release again", "signet bot rollback greeter",
+  auto* back = named(subcommand("rollback", "Roll a bot back to an earlier release", "signet bot rollback greeter",
                                 [=, &call] { return rollback(*flags, call.flags); }));
-  back->add_option("--release", flags->release, "which; without: the one before")->option_text("N");
+  back->add_option("--release", flags->release, "Release to run, as listed by signet bot releases (default: the previous one)")
+    ->option_text("N");
   signed_as(back);
-  auto* given = named(subcommand("hand-over", "let somebody else say what a bot runs; for those who run the cluster",
+  auto* given = named(subcommand("hand-over", "Transfer the ownership of a bot, as the cluster operator",
                                  "signet bot hand-over greeter --to bob",
                                  [=, &call] { return order(*flags, call.flags, admin::bots::hand_over, flags->bot + " has another owner"); }));
-  given->add_option("--to", flags->user, "a name that this home knows, or a permalink; without: those who run the cluster")->check(not_empty())->check(not_empty())
+  given->add_option("--to", flags->user, "Identity name, alias or permalink of the new owner (default: the cluster operator)")
+    ->check(not_empty())->check(not_empty())
     ->option_text("WHO");
   add_home(*given, call);
-  named(subcommand("releases", "what was deployed under this name, what runs, and which invocations are pinned", "signet bot releases greeter",
+  named(subcommand("releases", "List the releases of a bot and the invocations that are pinned to each", "signet bot releases greeter",
                    [=, &call] { return print_answer(ask(*flags, admin::bots::releases), call.flags, show_releases); }));
-  subcommand("list", "all bots of the cluster", "signet bot list", [=, &call] {
+  subcommand("list", "List the bots in the cluster", "signet bot list", [=, &call] {
     return print_answer(ask(*flags, admin::bots::list), call.flags, [](const auto& all) { std::for_each(all.begin(), all.end(), show_line); });
   });
-  named(subcommand("stats", "how a bot stands, and what it has done", "signet bot stats greeter",
+  named(subcommand("stats", "Show a bot's status and counters", "signet bot stats greeter",
                    [=, &call] { return print_answer(ask(*flags, admin::bots::show), call.flags, show_bot); }));
-  auto* state = named(subcommand("state", "what a bot remembers of a user, and what waits there", "signet bot state greeter --user alice",
+  auto* state = named(subcommand("state",
+                                 "Show a bot's state, timers and number of waiting messages for one user",
+                                 "signet bot state greeter --user alice",
                                  [=, &call] { return show_user(*flags, call.flags); }));
   for_user(state, true);
   add_key_file(*state, call);  // not needed; scripts may give it
-  named(subcommand("tail", "failures of a bot, and what it has written to its standard error", "signet bot tail greeter --follow",
+  named(subcommand("tail", "Print a bot's log: its failures and its standard error output", "signet bot tail greeter --follow",
                    [=, &call] { return tail(*flags, call.flags); }))
-    ->add_flag("-f,--follow", flags->follow, "go on until interrupted");
+    ->add_flag("-f,--follow", flags->follow, "Keep printing new lines until interrupted");
 
-  named(subcommand("dead-letters", "what a bot could not handle after all its attempts: cause, error, trace",
+  named(subcommand("dead-letters", "List a bot's dead letters (work that failed every attempt) with cause, error and stack trace",
                    "signet bot dead-letters greeter",
                    [=, &call] { return print_answer(ask(*flags, admin::bots::dead_letters, {.from = flags->letter}), call.flags, show_letters); }))
-    ->add_option("--from", flags->letter, "from this number on; 100 at a time")->option_text("N");
-  for_letter(subcommand("retry", "resume a dead letter where it stopped, on the release that runs", "signet bot retry greeter 3",
+    ->add_option("--from", flags->letter, "Start at this dead letter number; at most 100 are listed")->option_text("N");
+  for_letter(subcommand("retry", "Retry a dead letter on the current release, resuming where it stopped", "signet bot retry greeter 3",
                         [=, &call] { return order_letters(*flags, call.flags, admin::bots::retry, "it is tried again; look at signet bot dead-letters " + flags->bot); }));
-  for_letter(subcommand("drop", "give a dead letter up; its conversation goes on", "signet bot drop greeter 3",
+  for_letter(subcommand("drop", "Discard a dead letter, so that its conversation continues", "signet bot drop greeter 3",
                         [=, &call] { return order_letters(*flags, call.flags, admin::bots::drop, "dropped; the conversation goes on"); }));
-  for_user(named(subcommand("pause", "begin nothing new, and let messages wait: of one user, or of all",  "signet bot pause greeter --user alice",
+  for_user(named(subcommand("pause",
+                            "Pause a bot, or only its conversation with --user; running turns finish and messages wait",
+                            "signet bot pause greeter --user alice",
                             [=, &call] { return order(*flags, call.flags, admin::bots::pause, "paused: what has begun ends, messages wait"); })),
            false);
-  for_user(named(subcommand("resume", "go on after a pause", "signet bot resume greeter --user alice",
+  for_user(named(subcommand("resume", "Resume a paused bot, or only its conversation with --user", "signet bot resume greeter --user alice",
                             [=, &call] { return order(*flags, call.flags, admin::bots::resume, flags->user.empty() ? "it goes on, except for paused users" : "it goes on, unless the whole bot is paused"); })),
            false);
 }

@@ -59,18 +59,21 @@ int configure_bot(const bot_config_flags& flags, const common_flags& common) {
 void add_bot_config(CLI::App& bot, invocation& call) {
   auto flags = std::make_shared<bot_config_flags>();
   auto* config = of_bots::add_subcommand(
-      bot, *flags, call, "config", "show or change the settings of a bot, and the hosts that it may ask",
+      bot, *flags, call, "config", "Show or change a bot's settings, secrets and allowed HTTP hosts",
       "signet bot config rates currency=EUR --secret token=- --allow-host api.example.com",
       [=, &call] { return configure_bot(*flags, call.flags); });
-  config->add_option("NAME", flags->bot, "the bot")->required();
-  config->add_option("SETTINGS", flags->set, "KEY=VALUE, for c.config(KEY)");
+  config->add_option("NAME", flags->bot, "Name of the bot")->required();
+  config->add_option("SETTINGS", flags->set,
+                     "Settings to store, each as KEY=VALUE; the bot reads them with c.config(KEY)");
   const auto many = [&](const char* name, std::vector<std::string>& into, const char* shown, const char* help) {
     config->add_option(name, into, help)->option_text(shown)->allow_extra_args(false);
   };
-  many("--secret", flags->secrets, "KEY=-", "from standard input, or KEY=@FILE; encrypted in the log, and never shown");
-  many("--allow-host", flags->hosts, "HOST", "c.http may ask this NAME or NAME:PORT");
-  many("--allow-address", flags->addresses, "IP", "a granted host may be at this private address");
-  many("--unset", flags->unset, "WHAT", "take a setting, host or address away");
+  many("--secret", flags->secrets, "KEY=-",
+       "Set a secret from standard input, or from a file with KEY=@FILE; it is stored encrypted and never shown");
+  many("--allow-host", flags->hosts, "HOST",
+       "Allow the bot to send HTTP requests to this host, given as NAME or NAME:PORT");
+  many("--allow-address", flags->addresses, "IP", "Permit an allowed host to resolve to this private IP address");
+  many("--unset", flags->unset, "WHAT", "Remove this setting, secret, host or address");
 }
 
 } // namespace signet::cli

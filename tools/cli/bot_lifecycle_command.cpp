@@ -91,26 +91,27 @@ int remove_deployed_bot(const lifecycle_flags& flags, const common_flags& common
 void add_bot_lifecycle(CLI::App& bot, invocation& call) {
   auto flags = std::make_shared<lifecycle_flags>();
   auto* move = of_bots::add_subcommand(
-      bot, flags->bot, call, "move", "let invocations that are pinned to a release continue on another one",
+      bot, flags->bot, call, "move", "Move pinned invocations to another release of the bot",
       "signet bot move bank --actor teller/7", [=, &call] { return move_invocations(*flags, call.flags); });
-  move->add_option("NAME", flags->bot.bot, "the bot")->required();
-  move->add_option("--actor", flags->actor, "the invocation of this actor")
+  move->add_option("NAME", flags->bot.bot, "Name of the bot")->required();
+  move->add_option("--actor", flags->actor, "Move the invocation of this actor")
       ->check(not_empty())
       ->option_text("KIND/KEY");
-  move->add_option("--user", flags->bot.user, "that of this conversation: a name that this home knows, or a permalink")
+  move->add_option("--user", flags->bot.user,
+                   "Move the invocation of this user's conversation (identity name, alias or permalink)")
       ->check(not_empty())
       ->option_text("WHO");
-  move->add_flag("--all", flags->bot.all, "all pinned invocations");
-  move->add_option("--from", flags->from, "only those that are pinned to this release")->option_text("N");
-  move->add_option("--release", flags->bot.release, "the release to move them to; without it, the one that runs")
+  move->add_flag("--all", flags->bot.all, "Move all pinned invocations");
+  move->add_option("--from", flags->from, "Move only invocations that are pinned to this release")->option_text("N");
+  move->add_option("--release", flags->bot.release, "Release to move them to (default: the current release)")
       ->option_text("N");
   add_home(*move, call);
 
   auto* remove = of_bots::add_subcommand(
-      bot, flags->bot, call, "remove", "delete a bot with its state, its waiting work and its releases",
+      bot, flags->bot, call, "remove", "Permanently delete a bot with its state, pending work and releases",
       "signet bot remove greeter", [=, &call] { return remove_deployed_bot(*flags, call.flags); });
-  remove->add_option("NAME", flags->bot.bot, "the bot")->required();
-  remove->add_flag("--yes", flags->yes, "do not ask for confirmation");
+  remove->add_option("NAME", flags->bot.bot, "Name of the bot")->required();
+  remove->add_flag("--yes", flags->yes, "Do not ask for confirmation");
 }
 
 } // namespace signet::cli

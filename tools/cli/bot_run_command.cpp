@@ -220,11 +220,12 @@ int run_bot(const run_flags& flags, const common_flags& common) {
 
 void add_bot_run(CLI::App& bot, invocation& call) {
   auto flags = std::make_shared<run_flags>();
-  auto* run = bot.add_subcommand("run", "try a bot here: starts a node for yourself, deploys, shows the bot's log, and again when the file changes");
-  run->add_option("FILE", flags->file, "one source of C++ or Python, or a program that something else builds")->required();
-  run->add_option("--data", flags->data, "data directory of the node; one that runs there is used")->capture_default_str()->option_text("DIR");
-  run->add_option("--mqtt", flags->mqtt, "MQTT port of the node")->capture_default_str()->option_text("PORT");
-  run->add_option("--as", flags->as, "sign the deployments with this identity")->option_text("NAME");
+  auto* run = bot.add_subcommand("run", "Run a bot on a local development node, print its log, and redeploy it whenever the file changes");
+  run->add_option("FILE", flags->file, "A single C++ or Python source file, or a compiled bot")->required();
+  run->add_option("--data", flags->data, "Data directory of the node; a node that is already running there is reused")
+    ->capture_default_str()->option_text("DIR");
+  run->add_option("--mqtt", flags->mqtt, "MQTT port of the node, if this command starts one")->capture_default_str()->option_text("PORT");
+  run->add_option("--as", flags->as, "Sign the deployments as this local identity")->option_text("NAME");
   add_home(*run, call);
   example(*run, "signet bot run echo.cpp");
   run->callback([flags, &call] { call.code = run_bot(*flags, call.flags); });
@@ -232,10 +233,10 @@ void add_bot_run(CLI::App& bot, invocation& call) {
 
 void add_new_commands(CLI::App& app, invocation& call) {
   auto name = std::make_shared<std::string>();
-  auto* made = app.add_subcommand("new", "start something of your own");
+  auto* made = app.add_subcommand("new", "Create a project from a template");
   made->require_subcommand(1);
-  auto* bot = made->add_subcommand("bot", "a directory with a bot, its test, and how to build both");
-  bot->add_option("NAME", *name, "a-z 0-9 _")->required();
+  auto* bot = made->add_subcommand("bot", "Create a directory with a C++ bot, its test and a CMake project");
+  bot->add_option("NAME", *name, "Name of the bot and its directory: a-z, 0-9 and _, starting with a letter")->required();
   add_json(*bot, call);
   example(*bot, "signet new bot greeter");
   bot->callback([name, &call] { call.code = new_bot(*name, call.flags); });

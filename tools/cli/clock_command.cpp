@@ -46,18 +46,19 @@ int accept(const std::string& data, const common_flags& common) {
 void add_clock_commands(CLI::App& app, invocation& call) {
   const auto data = std::make_shared<std::string>("signet-data");
   const auto add_data = [&](CLI::App& command) {
-    command.add_option("--data", *data, "the node's data directory")->capture_default_str()->option_text("DIR");
+    command.add_option("--data", *data, "Data directory of the node")->capture_default_str()->option_text("DIR");
     add_json(command, call);
   };
-  auto* clock = app.add_subcommand("clock", "by which time the node goes; it does not follow a clock that jumps");
+  auto* clock = app.add_subcommand(
+      "clock", "Compare cluster time, which does not follow clock jumps at once, with this machine's clock");
   add_data(*clock);
   example(*clock, "signet clock --data signet-data");
   clock->callback([=, &call] {
     if (clock->get_subcommands().empty())
       call.code = show(*data, call.flags);
   });
-  auto* accepted =
-      clock->add_subcommand("accept", "say that the clock of this machine is right, however far it has jumped");
+  auto* accepted = clock->add_subcommand(
+      "accept", "Confirm that this machine's clock is correct after a jump, so that the node follows it");
   add_data(*accepted);
   example(*accepted, "signet clock accept --data signet-data");
   accepted->callback([=, &call] { call.code = accept(*data, call.flags); });

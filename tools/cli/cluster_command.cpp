@@ -233,45 +233,47 @@ int transfer(const cluster_flags& flags, const common_flags& common) {
 
 void add_cluster_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<cluster_flags>();
-  auto* cluster = app.add_subcommand("cluster", "the nodes of the cluster: how they stand, and who belongs to it");
+  auto* cluster = app.add_subcommand("cluster", "Show the cluster's status, add and remove nodes, and transfer leadership");
   cluster->require_subcommand(1);
   const auto common = [&](CLI::App& command) {
-    command.add_option("--data", flags->data, "data directory of a running node of this machine")->capture_default_str()->option_text("DIR");
+    command.add_option("--data", flags->data, "Data directory of a node that is running on this machine")
+      ->capture_default_str()->option_text("DIR");
     add_json(command, call);
   };
   const auto patient = [&](CLI::App& command) {
-    command.add_option("--wait", flags->wait_s, "seconds to wait until it is done")->capture_default_str()->option_text("S");
+    command.add_option("--wait", flags->wait_s, "Seconds to wait for the change to complete")->capture_default_str()->option_text("S");
   };
 
   const auto may_lose_files = [&](CLI::App& command) {
-    command.add_option("--accept-file-loss", flags->accepted_loss, "go on although files would lack a majority; the refusal names them and prints the token")
+    command.add_option("--accept-file-loss", flags->accepted_loss,
+                       "Proceed even if some files would not be on a majority of the voters; the refusal lists them and prints TOKEN")
       ->option_text("TOKEN");
   };
 
-  auto* status = cluster->add_subcommand("status", "members, who leads, how far each is behind, what may fail");
+  auto* status = cluster->add_subcommand("status", "Show the nodes, the leader, replication lag and fault tolerance");
   common(*status);
   example(*status, "signet cluster status --data signet-data");
   status->callback([flags, &call] { call.code = show(*flags, call.flags); });
 
-  auto* added = cluster->add_subcommand("add", "take a node in that runs with an empty store; it votes when it has caught up");
-  added->add_option("NAME", flags->node, "its name in cluster.conf")->required();
-  added->add_flag("--standby", flags->standby, "without a vote");
+  auto* added = cluster->add_subcommand("add", "Add a node that is running with an empty store; it becomes a voter once it has caught up");
+  added->add_option("NAME", flags->node, "Name of the node in cluster.conf")->required();
+  added->add_flag("--standby", flags->standby, "Add the node as a standby, which replicates the log but does not vote");
   common(*added);
   patient(*added);
   may_lose_files(*added);
   example(*added, "signet cluster add node-4");
   added->callback([flags, &call] { call.code = add(*flags, call.flags); });
 
-  auto* removed = cluster->add_subcommand("remove", "take a node out; if it leads, another one leads first");
-  removed->add_option("NAME", flags->node, "its name in cluster.conf")->required();
+  auto* removed = cluster->add_subcommand("remove", "Remove a node from the cluster, transferring leadership first if it is the leader");
+  removed->add_option("NAME", flags->node, "Name of the node in cluster.conf")->required();
   common(*removed);
   patient(*removed);
   may_lose_files(*removed);
   example(*removed, "signet cluster remove node-2");
   removed->callback([flags, &call] { call.code = remove(*flags, call.flags); });
 
-  auto* transferred = cluster->add_subcommand("transfer", "hand leadership over, to NAME or to whoever is furthest");
-  transferred->add_option("NAME", flags->node, "a voter");
+  auto* transferred = cluster->add_subcommand("transfer", "Transfer leadership to another voter");
+  transferred->add_option("NAME", flags->node, "Name of the new leader (default: the most up-to-date voter)");
   common(*transferred);
   patient(*transferred);
   example(*transferred, "signet cluster transfer node-1");

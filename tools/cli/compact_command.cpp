@@ -93,9 +93,8 @@ int compact(const std::string& data, const common_flags& common) {
 void add_compact_command(CLI::App& app, invocation& call) {
   const auto data = std::make_shared<std::string>("signet-data");
   auto* command = app.add_subcommand(
-      "compact",
-      "give the free space in the store of a node, which may run, back to the disk; broken off, the old store stands");
-  command->add_option("--data", *data, "the node's data directory")->capture_default_str()->option_text("DIR");
+      "compact", "Shrink the store of a running or stopped node; if interrupted, the old store is left unchanged");
+  command->add_option("--data", *data, "Data directory of the node")->capture_default_str()->option_text("DIR");
   add_key_file(*command, call);
   add_json(*command, call);
   example(*command, "signet compact --data signet-data");

@@ -97,26 +97,29 @@ int reload_config(const config_flags& flags, const common_flags& common) {
 
 void add_config_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<config_flags>();
-  auto* config = app.add_subcommand("config", "settings of a node: check, show, reload");
+  auto* config = app.add_subcommand("config", "Check, show and reload a node's configuration");
   config->require_subcommand(1);
   const auto add = [&](const std::string& name, const char* what,
                        int (*run)(const config_flags&, const common_flags&)) {
     auto* command = config->add_subcommand(name, what);
-    auto* file = command->add_option("FILE,--config", flags->file, "a cluster.conf");
-    command->add_option("--name", flags->name, "as this node")->capture_default_str()->option_text("NODE");
+    auto* file =
+        command->add_option("FILE,--config", flags->file, "Path to the cluster configuration file (cluster.conf)");
+    command->add_option("--name", flags->name, "Name of the node in the configuration file")
+        ->capture_default_str()
+        ->option_text("NODE");
     if (run == check_config)
       file->required();
     else
-      command->add_option("--data", flags->data, "instead of FILE: the data directory of a running node")
+      command->add_option("--data", flags->data, "Data directory of a running node, to use instead of FILE")
           ->option_text("DIR")
           ->excludes(file);
     add_json(*command, call);
     example(*command, "signet config " + name + " cluster.conf --name node-1");
     command->callback([flags, run, &call] { call.code = run(*flags, call.flags); });
   };
-  add("check", "read FILE as the node would; every mistake is listed", check_config);
-  add("show", "every setting, and where it comes from: as FILE says, or as a running node has them", show_config);
-  add("reload", "let a running node read certificates, log level, limits and node table again, as SIGHUP does",
+  add("check", "Validate a configuration file and list every error", check_config);
+  add("show", "Show the value and source of every setting, from a file or from a running node", show_config);
+  add("reload", "Make a running node reload its certificates, log level, limits and node table, like SIGHUP",
       reload_config);
 }
 

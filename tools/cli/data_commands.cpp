@@ -183,29 +183,36 @@ result<tree_head> read_kept_head(const std::string& file) {
 void add_data_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<data_flags>();
 
-  auto* logged = app.add_subcommand("log", "print the event log of a data directory, also of a running node; read-only");
-  logged->add_option("DATA", flags->data, "the data directory; or an archive, or a directory of them")->capture_default_str();
-  logged->add_option("--from", flags->from, "first index")->capture_default_str()->option_text("N");
-  logged->add_option("--limit", flags->limit, "at most so many entries; 0: all")->capture_default_str()->option_text("N");
-  logged->add_flag("--contents", flags->contents, "with message contents");
+  auto* logged = app.add_subcommand("log", "Print the event log of a running or stopped node, or of an archive");
+  logged->add_option("DATA", flags->data, "Data directory, archive file, or directory of archives")->capture_default_str();
+  logged->add_option("--from", flags->from, "Log index of the first entry to print")->capture_default_str()->option_text("N");
+  logged->add_option("--limit", flags->limit, "Maximum number of entries to print; 0 means no limit")
+    ->capture_default_str()->option_text("N");
+  logged->add_flag("--contents", flags->contents, "Include message contents");
   add_key_file(*logged, call);
   add_json(*logged, call);
   example(*logged, "signet log signet-data --json --from 10 --limit 5");
   logged->callback([flags, &call] { call.code = log(*flags, call.flags); });
 
-  auto* verified = app.add_subcommand("verify", "recompute everything from the log: chain, signatures, views; the node must be stopped");
-  verified->add_option("DATA", flags->data, "the data directory; or an archive, or a directory of them")->capture_default_str();
-  verified->add_flag("--without-files", flags->without_files, "do not read the files that messages name");
-  verified->add_option("--head", flags->heads, "a head that must still stand: INDEX:HASH; repeatable")->option_text("HEAD");
-  verified->add_option("--checkpoint", flags->checkpoints, "a tree head or a seal that somebody kept; repeatable")->option_text("FILE");
+  auto* verified = app.add_subcommand("verify",
+                                      "Check the hash chain, signatures and views of a stopped node's store, or check an archive");
+  verified->add_option("DATA", flags->data, "Data directory, archive file, or directory of archives")->capture_default_str();
+  verified->add_flag("--without-files", flags->without_files, "Do not check file attachments");
+  verified->add_option("--head", flags->heads,
+                       "Require the log to contain this INDEX:HASH, as printed by an earlier verify or backup; repeatable")
+    ->option_text("HEAD");
+  verified->add_option("--checkpoint", flags->checkpoints,
+                       "Require the log to be consistent with this saved tree head or seal; repeatable")->option_text("FILE");
   add_key_file(*verified, call);
   add_json(*verified, call);
-  verified->footer("Exit codes: 0 clean, 1 repairable, 2 damaged, 3 evidence of tampering, 71 cannot read it.\nExample:\n  signet verify signet-data");
+  verified->footer("Exit codes: 0 intact, 1 repairable, 2 damaged, 3 evidence of tampering, 71 unreadable.\n"
+                   "Example:\n"
+                   "  signet verify signet-data");
   verified->callback([flags, &call] { call.code = verify(*flags, call.flags); });
-  auto* shown = app.add_subcommand("status", "what a running node on this machine is doing");
-  shown->add_option("--data", flags->data, "its data directory")->capture_default_str()->option_text("DIR");
-  shown->add_flag("--ready", flags->ready, "only whether clients are served: exit code 0 or 1");
-  shown->add_flag("--tree", flags->tree, "with the supervision tree");
+  auto* shown = app.add_subcommand("status", "Show the state and the problems of a node that is running on this machine");
+  shown->add_option("--data", flags->data, "Data directory of the node")->capture_default_str()->option_text("DIR");
+  shown->add_flag("--ready", flags->ready, "Check only whether the node serves clients; exit with 0 if it does");
+  shown->add_flag("--tree", flags->tree, "Include the supervision tree");
   add_json(*shown, call);
   example(*shown, "signet status --data signet-data --tree");
   shown->callback([flags, &call] { call.code = print_status(*flags, call.flags); });

@@ -89,12 +89,14 @@ int examine_machine(node_settings settings, const doctor_flags& flags, const com
 
 void add_doctor_command(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<doctor_flags>();
-  auto* doctor = app.add_subcommand("doctor", "what is wrong with this machine for a node, and what to do first; before it starts or while it runs");
-  doctor->add_option("--config", flags->config, "the node's configuration file; else as for signet dev")->option_text("FILE");
-  doctor->add_option("--name", flags->name, "which of its nodes this is")->capture_default_str()->option_text("NODE");
+  auto* doctor = app.add_subcommand("doctor", "Check this machine for problems that affect a node, before it starts or while it runs");
+  doctor->add_option("--config", flags->config, "Path to the cluster configuration file (default: check the settings of signet dev)")
+    ->option_text("FILE");
+  doctor->add_option("--name", flags->name, "Name of this node in the configuration file")->capture_default_str()->option_text("NODE");
   add_json(*doctor, call);
-  doctor->footer("Exit codes: 0 no problem, perhaps warnings; 1 a problem; 73 the file makes no sense.\n"
-                 "Example:\n  signet doctor --config cluster.conf --name node-1");
+  doctor->footer("Exit codes: 0 no problems (warnings are possible), 1 problems found, 73 invalid configuration.\n"
+                 "Example:\n"
+                 "  signet doctor --config cluster.conf --name node-1");
   doctor->callback([flags, &call] {
     node_settings for_yourself;
     for_yourself.listen.ws = "127.0.0.1:8083";

@@ -103,7 +103,7 @@ int make_key(const encryption_flags& flags, const common_flags& common) {
 
 void add_encryption_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<encryption_flags>();
-  auto* encryption = app.add_subcommand("encryption", "encrypt what a node keeps on its disk, or change what opens it");
+  auto* encryption = app.add_subcommand("encryption", "Turn encryption at rest on or off, and manage its key");
   encryption->require_subcommand(1);
   const auto subcommand = [&](const char* name, const char* help, const char* shown, int (*run)(const encryption_flags&, const common_flags&)) {
     auto* out = encryption->add_subcommand(name, help);
@@ -113,19 +113,21 @@ void add_encryption_commands(CLI::App& app, invocation& call) {
     return out;
   };
   const auto of_data = [&](CLI::App* command) {
-    command->add_option("--data", flags->data, "the node's data directory")->capture_default_str()->option_text("DIR");
+    command->add_option("--data", flags->data, "Data directory of the node")->capture_default_str()->option_text("DIR");
     add_key_file(*command, call);
     return command;
   };
-  subcommand("new-key", "make a key file; overwrites none", "signet encryption new-key /mnt/key/signet/disk.key", make_key)
-    ->add_option("FILE", flags->file, "where; not on the disk that it protects")->required();
-  of_data(subcommand("on", "encrypt the store and the keys of a stopped node; broken off, the same command goes on",
+  subcommand("new-key",
+             "Generate a key file; an existing file is never overwritten", "signet encryption new-key /mnt/key/signet/disk.key", make_key)
+    ->add_option("FILE", flags->file, "Path of the new key file, which should be on a different disk from the data")->required();
+  of_data(subcommand("on", "Encrypt the store and keys of a stopped node; if interrupted, run it again to continue",
                      "signet encryption on --data signet-data --key-file /mnt/key/signet/disk.key", encrypt));
-  of_data(subcommand("off", "write them in the clear again; broken off, the same command goes on",
+  of_data(subcommand("off", "Decrypt the store and keys of a stopped node; if interrupted, run it again to continue",
                      "signet encryption off --data signet-data --key-file /mnt/key/signet/disk.key", decrypt));
-  of_data(subcommand("change-key", "another key file or passphrase, also while the node runs; nothing is encrypted again",
+  of_data(subcommand("change-key", "Rotate the key file or passphrase without re-encrypting the data; the node may be running",
                      "signet encryption change-key --data signet-data --key-file old.key --new-key-file new.key", change_key))
-    ->add_option("--new-key-file", flags->new_key_file, "what opens it from now on; - asks for a passphrase")->required()->option_text("FILE");
+    ->add_option("--new-key-file", flags->new_key_file, "New key file or passphrase file; - prompts for a passphrase")
+      ->required()->option_text("FILE");
 }
 
 } // namespace signet::cli

@@ -29,9 +29,8 @@ int print_erasures(const std::string& data, const common_flags& common) {
 void add_erasures_command(CLI::App& retention, invocation& call) {
   const auto data = std::make_shared<std::string>("signet-data");
   auto* command = retention.add_subcommand(
-      "erasures",
-      "print what people and operators have erased, for signet restore --erasures; the node may be stopped");
-  command->add_option("--data", *data, "the node's data directory")->capture_default_str()->option_text("DIR");
+      "erasures", "Export the erasure list of a running or stopped node, for signet restore --erasures");
+  command->add_option("--data", *data, "Data directory of the node")->capture_default_str()->option_text("DIR");
   add_key_file(*command, call);
   add_json(*command, call);
   example(*command, "signet retention erasures --data signet-data > erasures.json");

@@ -86,13 +86,13 @@ int check_files(const files_flags& flags, const common_flags& common) {
 void add_files_command(CLI::App& cluster, invocation& call) {
   const auto flags = std::make_shared<files_flags>();
   auto* command = cluster.add_subcommand(
-      "files", "have every node verify its files; exits with 1 unless each is on a majority of the voters");
-  command->add_option("--data", flags->data, "data directory of a running node of this machine")
+      "files", "Verify the file attachments on every node; exit with 1 unless each is on a majority of the voters");
+  command->add_option("--data", flags->data, "Data directory of a node that is running on this machine")
       ->capture_default_str()
       ->option_text("DIR");
   command
       ->add_option("--accept-file-loss", flags->token,
-                   "record that the files without any copy are lost; this command prints the token")
+                   "Record the files that have no good copy as lost; a run without this option prints TOKEN")
       ->option_text("TOKEN");
   add_json(*command, call);
   example(*command, "signet cluster files --data signet-data");

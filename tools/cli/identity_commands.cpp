@@ -277,29 +277,31 @@ int token(const identity_flags& flags, const common_flags& common) {
 void add_identity_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<identity_flags>();
   auto trust = [flags](CLI::App& command) {
-    command.add_option("--ca", flags->ca, "PEM file of the authority that signed the node's certificate")->option_text("FILE");
-    command.add_flag("--insecure", flags->insecure, "accept any TLS certificate; the node still proves its own key");
+    command.add_option("--ca", flags->ca, "PEM file of the certificate authority that signed the node's TLS certificate")
+      ->option_text("FILE");
+    command.add_flag("--insecure", flags->insecure, "Skip TLS certificate verification; the node must still prove its node key");
   };
   auto for_newcomers = [flags, &call](CLI::App* command, int (*run)(const identity_flags&, const common_flags&)) {
-    command->add_option("--invitation", flags->invitation, "the word or the link that lets a newcomer in")->option_text("WORD|LINK");
+    command->add_option("--invitation", flags->invitation, "Invitation word or link, for joining a cluster that requires one")
+      ->option_text("WORD|LINK");
     command->callback([flags, command, run, &call] {
       const auto followed = follow_invitation(*flags, call.flags, command->count("--node") > 0);
       call.code = followed ? run(*flags, call.flags) : report(followed.error(), call.flags);
     });
   };
-  auto* id = app.add_subcommand("id", "identities of yours: new, show, publish, rotate, alias");
+  auto* id = app.add_subcommand("id", "Create, show, publish and rotate identities, and define aliases");
   id->require_subcommand(1);
 
-  auto* made = id->add_subcommand("new", "make keys and a first version; nothing leaves this machine");
-  made->add_option("NAME", flags->name, "what you call it here")->required();
+  auto* made = id->add_subcommand("new", "Create an identity and its keys on this machine, without contacting a node");
+  made->add_option("NAME", flags->name, "Local name for the new identity")->required();
   add_home(*made, call);
   add_json(*made, call);
   example(*made, "signet id new alice");
   made->callback([flags, &call] { call.code = id_new(*flags, call.flags); });
 
-  auto* shown = id->add_subcommand("show", "show an identity; somebody else's is fetched from the node and checked");
-  shown->add_option("NAME", flags->name, "a name here, or a permalink; without: all of yours");
-  shown->add_flag("--permalink", flags->permalink_only, "print only the permalink");
+  auto* shown = id->add_subcommand("show", "Show an identity; another person's identity is fetched from the node and verified");
+  shown->add_option("NAME", flags->name, "Identity name, alias or permalink (default: all local identities)");
+  shown->add_flag("--permalink", flags->permalink_only, "Print only the permalink of NAME");
   add_home(*shown, call);
   add_node(*shown, call);
   trust(*shown);
@@ -307,9 +309,10 @@ void add_identity_commands(CLI::App& app, invocation& call) {
   example(*shown, "signet id show alice --permalink");
   shown->callback([flags, &call] { call.code = id_show(*flags, call.flags); });
 
-  auto* published = id->add_subcommand("publish", "publish an identity to a node; again is harmless");
-  published->add_option("NAME", flags->name, "a name here")->required();
-  add_privacy(*published, flags->privacy, "off: ask to be written to in the clear; preferred: announce a reading key");
+  auto* published = id->add_subcommand("publish", "Publish an identity to the cluster; it is safe to repeat");
+  published->add_option("NAME", flags->name, "Name of a local identity")->required();
+  add_privacy(*published, flags->privacy,
+              "preferred or required announces an encryption key; off withdraws it, so that senders use plaintext");
   add_home(*published, call);
   add_node(*published, call);
   trust(*published);
@@ -317,8 +320,8 @@ void add_identity_commands(CLI::App& app, invocation& call) {
   example(*published, "signet id publish alice --node mqtt://127.0.0.1:1883");
   for_newcomers(published, id_publish);
 
-  auto* rotated = id->add_subcommand("rotate", "new keys: the next version, signed by the old update key; old keys are revoked");
-  rotated->add_option("NAME", flags->name, "a name here")->required();
+  auto* rotated = id->add_subcommand("rotate", "Replace an identity's keys with new ones, publish the change, and revoke the old keys");
+  rotated->add_option("NAME", flags->name, "Name of a local identity")->required();
   add_home(*rotated, call);
   add_node(*rotated, call);
   trust(*rotated);
@@ -326,11 +329,11 @@ void add_identity_commands(CLI::App& app, invocation& call) {
   example(*rotated, "signet id rotate alice");
   rotated->callback([flags, &call] { call.code = id_rotate(*flags, call.flags); });
 
-  auto* alias = id->add_subcommand("alias", "call somebody else's permalink by a name, for --to");
-  alias->add_option("NAME", flags->name, "what you call them here")->required();
-  alias->add_option("PERMALINK", flags->permalink, "64 hexadecimal digits")->required();
+  auto* alias = id->add_subcommand("alias", "Define a local name for another person's permalink, for use with options such as --to");
+  alias->add_option("NAME", flags->name, "The alias to define")->required();
+  alias->add_option("PERMALINK", flags->permalink, "Permalink that the alias stands for (64 hexadecimal digits)")->required();
   add_home(*alias, call);
-  example(*alias, "signet id alias bob 3b1f…");
+  example(*alias, "signet id alias dave 3b1f6c0a9d2e47f8b5a1c3e7d9024f6881ace0b2d4f61357a9c8e0b1d2f3a4c5");
   alias->callback([flags, &call] {
     auto who = permalink::parse(flags->permalink);
     auto set = who ? home::find(call.flags.home).set_alias(flags->name, *who)
@@ -338,13 +341,20 @@ void add_identity_commands(CLI::App& app, invocation& call) {
     call.code = set ? exit_good : report(set.error(), call.flags);
   });
 
-  auto* tokens = app.add_subcommand("token", "a connect token, the password of a stock MQTT client (its user name is the permalink)");
-  tokens->add_option("--as", flags->as, "which identity of yours")->required()->option_text("NAME");
-  tokens->add_option("--client-id", flags->client_id, "the client identifier it is bound to; else one is drawn")->option_text("ID");
-  tokens->add_option("--life", flags->life_s, "seconds: at most 300, reusable at most 43200")->capture_default_str()->option_text("S");
-  tokens->add_flag("--reusable", flags->reusable, "for clients that reconnect by themselves; only over TLS or loopback");
-  tokens->add_flag("--options", flags->options, "print -i, -u and -P for mosquitto_pub and mosquitto_sub; above a life of 300 s use --save");
-  tokens->add_option("--save", flags->save, "write these options into a file that only you can read: mosquitto_sub reads XDG_CONFIG_HOME/mosquitto_sub")->check(not_empty())
+  auto* tokens = app.add_subcommand("token",
+                                    "Create a connect token: the password for a standard MQTT client, whose user name is the "
+                                    "permalink");
+  tokens->add_option("--as", flags->as, "Name of the local identity to use")->required()->option_text("NAME");
+  tokens->add_option("--client-id", flags->client_id, "MQTT client identifier that the token is bound to (default: a random one)")
+    ->option_text("ID");
+  tokens->add_option("--ttl,--life", flags->life_s, "Lifetime of the token in seconds: at most 300, or 43200 with --reusable")
+    ->capture_default_str()->option_text("S");
+  tokens->add_flag("--reusable", flags->reusable,
+                   "Allow repeated logins, for clients that reconnect automatically; requires TLS or loopback");
+  tokens->add_flag("--options", flags->options,
+                   "Print the -i, -u and -P options for mosquitto_pub and mosquitto_sub; prefer --save if --ttl exceeds 300");
+  tokens->add_option("--save", flags->save,
+                     "Write those options to a file that only you can read, such as $XDG_CONFIG_HOME/mosquitto_sub")->check(not_empty())
     ->option_text("FILE");
   add_home(*tokens, call);
   add_node(*tokens, call);

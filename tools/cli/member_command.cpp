@@ -207,12 +207,12 @@ struct member_run {
 void add_member_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<member_flags>();
   auto* member =
-      app.add_subcommand("member", "the people of a cluster, on any of its nodes: list, invite, ban, erase, quotas");
+      app.add_subcommand("member", "Manage the people in a cluster: admission, invitations, bans, quotas and erasure");
   member->require_subcommand(1);
   const auto add = [&](const std::string& name, const char* what, const char* arguments,
                        status (member_run::*run)() const) {
     auto* command = member->add_subcommand(name, what);
-    command->add_option("--data", flags->data, "data directory of a running node")
+    command->add_option("--data", flags->data, "Data directory of a node that is running on this machine")
         ->capture_default_str()
         ->option_text("DIR");
     add_json(*command, call);
@@ -225,41 +225,59 @@ void add_member_commands(CLI::App& app, invocation& call) {
   };
   const auto about_somebody = [&](CLI::App* command) {
     add_home(*command, call);
-    return command->add_option("PERMALINK", flags->who, "who; or a name of your identity home")->check(not_empty());
+    return command->add_option("PERMALINK", flags->who, "Permalink of the person, or a local identity name or alias")
+        ->check(not_empty());
   };
-  add("list", "who is in, and what each one stores", "", &member_run::list);
-  add("admission", "who may join; without RULE: as it is", " invitation", &member_run::admission)
-      ->add_option("RULE", flags->rule, "who is in stays, whichever it is")
+  add("list", "List the members and their storage usage", "", &member_run::list);
+  add("admission", "Show or set the admission policy, which decides who can join", " invitation",
+      &member_run::admission)
+      ->add_option("RULE", flags->rule,
+                   "New policy; existing members are not affected (default: show the current policy)")
       ->check(CLI::IsMember(std::vector<std::string>(admission_names.begin(), admission_names.end())));
   auto* invite =
-      add("invite", "make a word and a link with which newcomers join", " --uses 30 --days 14", &member_run::invite);
-  invite->add_option("--uses", flags->uses, "how many may join with it")
+      add("invite", "Create an invitation, and print its word and link", " --uses 30 --days 14", &member_run::invite);
+  invite->add_option("--uses", flags->uses, "Number of people who can join with the invitation")
       ->check(CLI::Range(1, 1'000'000))
       ->option_text("N");
-  invite->add_option("--days", flags->days, "how long it is valid, such as 0.5")
+  invite->add_option("--days", flags->days, "Days until the invitation expires; fractions such as 0.5 are allowed")
       ->check(CLI::Range(0.00001, 3660.0))
       ->option_text("DAYS");
-  invite->add_option("--word", flags->word, "one of your own, that nobody guesses; else one is drawn")
+  invite
+      ->add_option("--word", flags->word,
+                   "Invitation word of 10 to 64 letters and digits; it must be hard to guess (default: a random one)")
       ->option_text("WORD");
-  invite->add_option("--url", flags->url, "for the link: where people reach this node; else where it listens")
+  invite
+      ->add_option("--url", flags->url,
+                   "Public URL of this node, to put in the link (default: the address that it listens on)")
       ->option_text("URL");
-  add("invitations", "those that can still be used", "", &member_run::invitations);
-  add("withdraw", "end an invitation; who has joined with it stays", " 41", &member_run::withdraw)
-      ->add_option("NUMBER", flags->number, "as invite and invitations print it")
+  add("invitations", "List the invitations that can still be used", "", &member_run::invitations);
+  add("withdraw", "Revoke an invitation; people who have already joined remain members", " 41", &member_run::withdraw)
+      ->add_option("NUMBER", flags->number, "Number of the invitation, as printed by signet member invitations")
       ->required();
-  about_somebody(
-      add("add", "let this identity join without an invitation, also a closed cluster", " 3b1f…", &member_run::add))
+  about_somebody(add("add", "Allow an identity to join without an invitation, even if the cluster is closed", " bob",
+                     &member_run::add))
       ->required();
-  about_somebody(add("ban", "close its sessions, refuse its logins and messages; what it has said stays", " 3b1f…",
+  about_somebody(add("ban", "Ban a person: close their sessions and refuse their logins and new messages", " bob",
                      &member_run::ban))
       ->required();
-  about_somebody(add("unban", "let it in again; its inbox has waited", " 3b1f…", &member_run::unban))->required();
-  auto* quota = add("quota", "show or set the limits of one person, or of everybody: a number, unlimited, or default",
+  about_somebody(add("unban", "Lift a ban; messages that arrived in the meantime are still in the inbox", " bob",
+                     &member_run::unban))
+      ->required();
+  auto* quota = add("quota", "Show or set the quotas of one person, or of everybody if PERMALINK is omitted",
                     " --bytes-per-day 50MB", &member_run::quota);
   about_somebody(quota);
-  quota->add_option("--messages-per-day", flags->limits["messages_per_day"], "sent in a day of UTC")->option_text("N");
-  quota->add_option("--bytes-per-day", flags->limits["bytes_per_day"], "likewise")->option_text("SIZE");
-  quota->add_option("--inbox-bytes", flags->limits["inbox_bytes"], "that wait unread")->option_text("SIZE");
+  quota
+      ->add_option("--messages-per-day", flags->limits["messages_per_day"],
+                   "Messages that a person can send per UTC day: a number, \"unlimited\" or \"default\"")
+      ->option_text("N");
+  quota
+      ->add_option("--bytes-per-day", flags->limits["bytes_per_day"],
+                   "Bytes that a person can send per UTC day: a size such as 50MB, \"unlimited\" or \"default\"")
+      ->option_text("SIZE");
+  quota
+      ->add_option("--inbox-bytes", flags->limits["inbox_bytes"],
+                   "Unacknowledged bytes that an inbox can hold: a size such as 1GiB, \"unlimited\" or \"default\"")
+      ->option_text("SIZE");
 }
 
 } // namespace signet::cli

@@ -198,12 +198,14 @@ int serve(const monitor_flags& flags, const common_flags& common) {
 
 void add_monitor_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<monitor_flags>();
-  auto* monitor = app.add_subcommand("monitor", "status and metrics of a node elsewhere, for whoever was allowed to watch; no people, no orders");
+  auto* monitor = app.add_subcommand("monitor", "Show the status or metrics of a remote node over MQTT; read-only, and requires a grant");
   monitor->require_subcommand(0, 1);
-  monitor->add_option("--as", flags->as, "which identity of yours")->option_text("NAME");
-  auto* metrics = monitor->add_flag("--metrics", flags->metrics, "in Prometheus' text format");
-  auto* tree = monitor->add_flag("--tree", flags->tree, "with the supervision tree");
-  monitor->add_option("--listen", flags->listen, "go on, and serve the web console, /status and /metrics there over HTTP, without a login: keep it on loopback")
+  monitor->add_option("--as", flags->as, "Name of the local identity to use")->option_text("NAME");
+  auto* metrics = monitor->add_flag("--metrics", flags->metrics, "Print the metrics in the Prometheus text format instead of the status");
+  auto* tree = monitor->add_flag("--tree", flags->tree, "Include the supervision tree");
+  monitor->add_option("--listen", flags->listen,
+                      "Keep running, and serve the web console, /status and /metrics over HTTP; there is no authentication, so use a "
+                      "loopback address")
     ->option_text("HOST:PORT")->excludes(metrics)->excludes(tree);
   add_network(*monitor, call, flags->trust);
   add_json(*monitor, call);
@@ -212,18 +214,19 @@ void add_monitor_commands(CLI::App& app, invocation& call) {
 
   const auto at_node = [&](const char* name, const char* about, const std::string& shown) {
     auto* command = monitor->add_subcommand(name, about);
-    command->add_option("--data", flags->data, "data directory of a running node of this machine")->capture_default_str()->option_text("DIR");
+    command->add_option("--data", flags->data, "Data directory of a node that is running on this machine")
+      ->capture_default_str()->option_text("DIR");
     add_home(*command, call);
     add_json(*command, call);
     example(*command, shown);
     return command;
   };
-  auto* granted = at_node("grant", "let somebody watch all nodes; for those who run the cluster", "signet monitor grant carol --days 14");
-  granted->add_option("WHO", flags->who, "a name that this home knows, or a permalink")->required();
-  granted->add_option("--days", flags->days, "ends by itself after so many")->capture_default_str()->option_text("N");
-  auto* revoked = at_node("revoke", "from now on no longer, also on connections that are open", "signet monitor revoke carol");
-  revoked->add_option("WHO", flags->who, "a name that this home knows, or a permalink")->required();
-  auto* listed = at_node("list", "who may watch, and who might once", "signet monitor list");
+  auto* granted = at_node("grant", "Allow an identity to monitor all nodes remotely", "signet monitor grant carol --days 14");
+  granted->add_option("WHO", flags->who, "Identity name, alias or permalink of the person")->required();
+  granted->add_option("--days", flags->days, "Days until the grant expires")->capture_default_str()->option_text("N");
+  auto* revoked = at_node("revoke", "Revoke a monitoring grant immediately, including on open connections", "signet monitor revoke carol");
+  revoked->add_option("WHO", flags->who, "Identity name, alias or permalink of the person")->required();
+  auto* listed = at_node("list", "List current and past monitoring grants", "signet monitor list");
 
   monitor->callback([=, &call] {
     if (granted->parsed())

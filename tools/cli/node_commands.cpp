@@ -201,16 +201,19 @@ std::string loopback_port(std::uint16_t port) { return "127.0.0.1:" + std::to_st
 void add_node_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<node_flags>();
 
-  auto* dev = app.add_subcommand("dev", "start a node for yourself: no configuration, loopback only, with an echo bot");
-  dev->add_option("--data", flags->data, "its data directory, made if absent")->capture_default_str()->option_text("DIR");
-  dev->add_option("--mqtt", flags->mqtt, "MQTT port; 0: a free one")->capture_default_str()->option_text("PORT");
-  dev->add_option("--ws", flags->ws, "MQTT over WebSocket port; 0: a free one")->capture_default_str()->option_text("PORT");
-  dev->add_option("--console", flags->console, "port of the web console; 0: a free one; off unless given")->option_text("PORT");
-  dev->add_flag("--no-echo", flags->no_echo, "without the echo bot");
+  auto* dev = app.add_subcommand("dev",
+                                 "Start a local development node with an echo bot; it needs no configuration and listens on loopback");
+  dev->add_option("--data", flags->data, "Data directory of the node; it is created if it does not exist")
+    ->capture_default_str()->option_text("DIR");
+  dev->add_option("--mqtt", flags->mqtt, "MQTT port; 0 selects a free port")->capture_default_str()->option_text("PORT");
+  dev->add_option("--ws", flags->ws, "MQTT over WebSocket port; 0 selects a free port")->capture_default_str()->option_text("PORT");
+  dev->add_option("--console", flags->console,
+                  "Serve the web console and metrics on this port; 0 selects a free port (default: disabled)")->option_text("PORT");
+  dev->add_flag("--no-echo", flags->no_echo, "Do not start the echo bot");
   add_key_file(*dev, call);
   add_home(*dev, call);
   add_json(*dev, call);
-  example(*dev, "signet dev --data /tmp/signet-demo --mqtt 1883");
+  example(*dev, "signet dev --data signet-data --console 9100");
   dev->callback([flags, dev, &call] {
     node_settings settings;
     settings.data = flags->data;
@@ -242,30 +245,35 @@ void add_node_commands(CLI::App& app, invocation& call) {
     call.code = unlocked ? run_node(settings, {.found_if_absent = true, .config = {}}, call.flags, true) : report(unlocked.error(), call.flags);
   });
 
-  auto* node_command = app.add_subcommand("node", "run a node as cluster.conf says");
+  auto* node_command = app.add_subcommand("node", "Run a node from a configuration file");
   node_command->require_subcommand(0, 1);
-  node_command->add_option("--config", flags->config, "the configuration file")->option_text("FILE");
-  node_command->add_option("--name", flags->name, "which of its nodes this is")->capture_default_str()->option_text("NODE");
+  node_command->add_option("--config", flags->config, "Path to the cluster configuration file (cluster.conf)")->option_text("FILE");
+  node_command->add_option("--name", flags->name, "Name of this node in the configuration file")
+    ->capture_default_str()->option_text("NODE");
   add_json(*node_command, call);
   example(*node_command, "signet node --config cluster.conf --name node-1");
 
-  auto* init = node_command->add_subcommand("init", "make a node's keys, print its lines for cluster.conf, found its store when the file is complete; touches nothing that stands");
-  init->add_option("--config", flags->config, "the configuration file")->required()->option_text("FILE");
-  init->add_option("--name", flags->name, "which of its nodes this is")->capture_default_str()->option_text("NODE");
+  auto* init = node_command->add_subcommand("init",
+                                            "Create a node's keys, print its lines for cluster.conf, and create its store once that "
+                                            "file is complete; existing data is never overwritten");
+  init->add_option("--config", flags->config, "Path to the cluster configuration file (cluster.conf)")->required()->option_text("FILE");
+  init->add_option("--name", flags->name, "Name of this node in the configuration file")->capture_default_str()->option_text("NODE");
   add_json(*init, call);
   example(*init, "signet node init --config cluster.conf --name node-1");
 
-  auto* grow = node_command->add_subcommand("grow", "from a cluster of one to one of three or five: on its stopped only voter, when the "
-                                                    "others have been added as standbys");
-  grow->add_option("--config", flags->config, "the configuration file")->required()->option_text("FILE");
-  grow->add_option("--name", flags->name, "which of its nodes this is")->capture_default_str()->option_text("NODE");
+  auto* grow = node_command->add_subcommand("grow",
+                                            "Grow a single-node cluster to three or five voters; add the others as standbys, stop the "
+                                            "voter, and run this there");
+  grow->add_option("--config", flags->config, "Path to the cluster configuration file (cluster.conf)")->required()->option_text("FILE");
+  grow->add_option("--name", flags->name, "Name of this node in the configuration file")->capture_default_str()->option_text("NODE");
   add_json(*grow, call);
   example(*grow, "signet node grow --config cluster.conf --name node-1");
 
-  auto* recover = app.add_subcommand("recover", "a node whose store was lost, damaged or fenced: put the old store aside and let the "
-                                                "other nodes bring a new one up to date");
-  recover->add_option("--config", flags->config, "the configuration file")->required()->option_text("FILE");
-  recover->add_option("--name", flags->name, "which of its nodes this is")->required()->option_text("NODE");
+  auto* recover = app.add_subcommand("recover",
+                                     "Recover a node whose store is lost, damaged or fenced: set the store aside, so that the node "
+                                     "resynchronises from the others");
+  recover->add_option("--config", flags->config, "Path to the cluster configuration file (cluster.conf)")->required()->option_text("FILE");
+  recover->add_option("--name", flags->name, "Name of this node in the configuration file")->required()->option_text("NODE");
   add_json(*recover, call);
   example(*recover, "signet recover --config cluster.conf --name node-2");
   recover->callback([flags, &call] {

@@ -333,25 +333,29 @@ int capture(const replay_flags& flags, const common_flags& common) {
 void add_replay_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<replay_flags>();
   const auto common = [&](CLI::App& command) {
-    command.add_option("--bot", flags->bot, "the bot")->required()->option_text("NAME");
-    command.add_option("--user,--actor", flags->user, "a name that this home knows, a permalink, or KIND/KEY")->required()->option_text("WHO");
-    command.add_option("--until", flags->until, "no turn after this one")->option_text("N");
-    command.add_option("--data", flags->data, "the data directory, also of a running node")->capture_default_str()->option_text("DIR");
+    command.add_option("--bot", flags->bot, "Name of the bot")->required()->option_text("NAME");
+    command.add_option("--user,--actor", flags->user, "The user (identity name, alias or permalink), or the actor (KIND/KEY)")
+      ->required()->option_text("WHO");
+    command.add_option("--until", flags->until, "Stop after this turn number")->option_text("N");
+    command.add_option("--data", flags->data, "Data directory of the node, which may be running")
+      ->capture_default_str()->option_text("DIR");
     add_key_file(command, call);
     add_home(command, call);
     add_json(command, call);
   };
-  auto* replayed = app.add_subcommand("replay", "run a bot's conversation again from the log, and compare: nothing is sent or changed");
+  auto* replayed = app.add_subcommand("replay",
+                                      "Replay a bot's conversation from the log and report differences; nothing is sent or changed");
   common(*replayed);
-  replayed->add_option("--program", flags->program, "this program in place of the one that ran: what would it have done?")->check(not_empty())->option_text("FILE");
-  replayed->add_flag("--gdb", flags->gdb, "the last of these turns in a debugger");
-  example(*replayed, "signet replay --bot counter --user alice --until 12 --gdb");
+  replayed->add_option("--program", flags->program, "Replay with this program instead of the release that originally ran")
+    ->check(not_empty())->option_text("FILE");
+  replayed->add_flag("--gdb", flags->gdb, "Open the last selected turn in gdb");
+  example(*replayed, "signet replay --bot counter --user alice\n  signet replay --bot counter --user alice --until 12 --gdb");
   replayed->callback([flags, &call] { call.code = guarded(call.flags, [&] { return replay(*flags, call.flags); }); });
 
-  auto* captured = app.add_subcommand("capture", "write a bot's conversation to a file, for signet::testing::check_capture");
+  auto* captured = app.add_subcommand("capture", "Export a bot's conversation as a regression test for signet::testing::check_capture");
   common(*captured);
-  captured->add_option("FILE", flags->out, "a new file; without: standard output");
-  example(*captured, "signet capture --bot counter --user alice tests/alice.jsonl");
+  captured->add_option("FILE", flags->out, "New file to write (default: standard output)");
+  example(*captured, "signet capture --bot counter --user alice alice.jsonl");
   captured->callback([flags, &call] { call.code = guarded(call.flags, [&] { return capture(*flags, call.flags); }); });
 }
 

@@ -205,31 +205,35 @@ int restore(const restore_flags& flags, const common_flags& common) {
 
 void add_restore_command(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<restore_flags>();
-  auto* restored = app.add_subcommand(
-      "restore", "make a data directory from a backup, which is checked before the store gets its name");
-  restored->add_option("BACKUP", flags->file, "a file made by signet backup")->required();
-  restored->add_option("--data", flags->data, "an empty directory, or one that holds only keys/ and files/")
+  auto* restored = app.add_subcommand("restore", "Verify a backup and restore it into a new data directory");
+  restored->add_option("BACKUP", flags->file, "Backup file created by signet backup")->required();
+  restored
+      ->add_option("--data", flags->data,
+                   "Directory to restore into; it must be new, empty, or contain only keys/ and files/")
       ->required()
       ->option_text("DIR");
-  restored->add_option("--name", flags->node, "whose store it shall be, when all nodes of a cluster are lost")
+  restored->add_option("--name", flags->node, "Name of the node to restore; required if the cluster has several nodes")
       ->option_text("NODE");
-  restored->add_option("--head", flags->heads, "a head that must stand in it: INDEX:HASH; repeatable")
+  restored
+      ->add_option("--head", flags->heads,
+                   "Require the log to contain this INDEX:HASH, as printed by an earlier verify or backup; repeatable")
       ->option_text("HEAD");
   restored
       ->add_option("--erasures", flags->erasures,
-                   "a list from signet retention erasures, to be applied before the node serves; repeatable")
+                   "Erasure list from signet retention erasures, applied before the node serves clients; repeatable")
       ->allow_extra_args(false)
       ->option_text("FILE");
   restored
       ->add_option("--passphrase-file", flags->passphrase_file,
-                   "what the backup was locked with, if not with --key-file; - asks")
+                   "Key file or passphrase file that decrypts the backup, if it differs from --key-file; - prompts")
       ->option_text("FILE");
-  restored->add_flag("--clear", flags->clear,
-                     "leave the new store in the clear, although that of the backup was encrypted");
+  restored->add_flag("--plaintext,--clear", flags->clear,
+                     "Leave the restored store unencrypted, even if the original store was encrypted");
   add_key_file(*restored, call);
-  restored->add_flag("--new-keys", flags->new_keys, "the node's keys are lost: make others");
+  restored->add_flag("--new-keys", flags->new_keys, "Generate new node keys because the original keys are lost");
   add_json(*restored, call);
-  example(*restored, "signet restore signet-2026-11-22T160000Z.backup --data restored");
+  example(*restored,
+          "mkdir -m 700 restored && cp -a signet-data/keys restored/\n  signet restore node.backup --data restored");
   restored->callback([flags, &call] { call.code = restore(*flags, call.flags); });
 }
 

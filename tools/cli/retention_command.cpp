@@ -24,12 +24,12 @@ struct retention_flags {
 };
 
 constexpr std::array<const char*, ttl_fields.size()> ttl_meanings{
-    "a message, after all devices of its recipient have acknowledged it",
-    "a message that they have not, from when it was accepted",
-    "security events; until this is set, logins go with the records",
-    "finished turns of bots",
-    "backups in the directory that signet backup writes to",
-    "log records that nobody needs: logins, acknowledgements, tree heads, what is left of contents that went"};
+    "TTL of a message after every device of its recipient has acknowledged it",
+    "TTL of an unacknowledged message, counted from when it was accepted",
+    "TTL of security events; until it is set, logins are pruned under the records rule",
+    "TTL of finished bot turns",
+    "TTL of backups in the directory that signet backup writes to",
+    "TTL of obsolete log records: logins, acknowledgements, tree heads and redacted records"};
 
 struct retention_run {
   const retention_flags& flags;
@@ -117,29 +117,32 @@ void add_retention_commands(CLI::App& app, invocation& call) {
       const auto done = (retention_run{*flags, call.flags}.*run)();
       call.code = done ? exit_good : report(done.error(), call.flags);
     });
-    command->add_option("--data", flags->data, "the node's data directory")->capture_default_str()->option_text("DIR");
+    command->add_option("--data", flags->data, "Data directory of the node")->capture_default_str()->option_text("DIR");
     add_json(*command, call);
     example(*command, "signet " + to->get_name() + " " + name + arguments + " --data signet-data");
     return command;
   };
-  auto* retention = app.add_subcommand("retention", "how long the cluster keeps contents, on any of its nodes")
-                        ->require_subcommand(1);
-  add(retention, "show", "the rules in force", "", &retention_run::show);
-  auto* set = add(retention, "set", "change rules, also for what is stored: 90s, 12h, 30d, 2y, forever",
-                  " --read 30d --events 90d", &retention_run::set);
+  auto* retention =
+      app.add_subcommand("retention", "Show and set how long the cluster keeps data, and export the erasure list")
+          ->require_subcommand(1);
+  add(retention, "show", "Show the current retention rules", "", &retention_run::show);
+  auto* set = add(
+      retention, "set",
+      "Set retention rules, which also apply to stored data; SPAN is a duration such as 90s, 12h, 30d, 2y or forever",
+      " --read 30d --events 90d", &retention_run::set);
   for (std::size_t i = 0; i < ttl_fields.size(); ++i) {
     const std::string name{ttl_fields[i].first};
     set->add_option_function<std::string>(
            "--" + name, [=](const std::string& text) { flags->spans[name] = text; }, ttl_meanings[i])
         ->option_text("SPAN");
   }
-  set->add_flag("--yes", flags->yes, "although unread messages go, or the rules contradict each other");
+  set->add_flag("--yes", flags->yes, "Apply the rules even if they delete unread messages or contradict each other");
   add_erasures_command(*retention, call);
   auto* erase = add(app.get_subcommand("member"), "erase",
-                    "forget a person for good: messages from and to them, profile, what bots remember", " 3b1f…",
-                    &retention_run::erase);
+                    "Permanently erase a person: the messages from and to them, their profile, and their state in bots",
+                    " bob", &retention_run::erase);
   add_home(*erase, call);
-  erase->add_option("PERMALINK", flags->who, "who; or a name of your identity home")->required();
+  erase->add_option("PERMALINK", flags->who, "Permalink of the person, or a local identity name or alias")->required();
 }
 
 } // namespace signet::cli

@@ -11,24 +11,27 @@
 
 namespace signet::cli {
 
-void add_json(CLI::App& command, invocation& call) { command.add_flag("--json", call.flags.json, "print JSON, an object a line"); }
+void add_json(CLI::App& command, invocation& call) { command.add_flag("--json", call.flags.json, "Print JSON, one object per line"); }
 void add_home(CLI::App& command, invocation& call) {
-  command.add_option("--home", call.flags.home, "identity home; else SIGNET_HOME, else ~/.signet")->option_text("DIR");
+  command.add_option("--home", call.flags.home,
+                     "Directory that holds your identities and aliases (default: SIGNET_HOME, or else ~/.signet)")->option_text("DIR");
 }
 void add_node(CLI::App& command, invocation& call) {
   // Not CLI11's envname(): all commands share the variable, so what the environment says to the others would win over the flag.
-  command.add_option("--node", call.flags.node, "mqtt://, mqtts://, ws:// or wss:// address of a node; else SIGNET_NODE, else mqtt://127.0.0.1:1883")
+  command.add_option("--node", call.flags.node, "URL of a node (mqtt://, mqtts://, ws:// or wss://); overrides SIGNET_NODE")
     ->option_text("URL");
 }
 void add_network(CLI::App& command, invocation& call, tls_trust& trust) {
-  command.add_option("--ca", trust.ca_file, "PEM file of the authority that signed the node's certificate")->option_text("FILE");
-  command.add_flag("--insecure", trust.insecure, "accept any TLS certificate; the node still proves its own key");
+  command.add_option("--ca", trust.ca_file, "PEM file of the certificate authority that signed the node's TLS certificate")
+    ->option_text("FILE");
+  command.add_flag("--insecure", trust.insecure, "Skip TLS certificate verification; the node must still prove its node key");
   add_home(command, call);
   add_node(command, call);
 }
 void add_key_file(CLI::App& command, invocation& call) {
-  command.add_option("--key-file", call.flags.key_file, "what opens an encrypted data directory: a key file, or one that holds a passphrase; - asks; else "
-                                                        "SIGNET_STORAGE_KEY_FILE")
+  command.add_option("--key-file", call.flags.key_file,
+                     "Key file or passphrase file of an encrypted data directory; - prompts for a passphrase (default: "
+                     "SIGNET_STORAGE_KEY_FILE)")
     ->option_text("FILE");
 }
 const CLI::Validator& not_empty() {
@@ -65,12 +68,12 @@ int run(int argc, char** argv) {
   app.set_version_flag("--version", std::string("signet ") + SIGNET_VERSION);
   app.require_subcommand(1);
   app.footer("First steps:\n"
-             "  signet dev                      start a node for yourself, with an echo bot\n"
-             "  signet id new alice             make an identity\n"
+             "  signet dev                      start a local node with an echo bot\n"
+             "  signet id new alice             create an identity\n"
              "  signet send --as alice --to echo \"hello\"\n"
-             "  signet inbox --as alice         read the answer\n"
-             "  signet COMMAND --help           every command shows an example\n"
-             "Exit codes: 0 done, 1 refused, 70 internal error, 71 I/O error, 72 fenced, 73 invalid argument or configuration.");
+             "  signet inbox --as alice         read the reply\n"
+             "  signet COMMAND --help           show the options and an example\n"
+             "Exit codes: 0 success, 1 refused, 70 internal error, 71 I/O error, 72 fenced, 73 invalid argument or configuration.");
   add_node_commands(app, call);
   add_config_commands(app, call);
   add_doctor_command(app, call);

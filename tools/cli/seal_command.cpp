@@ -284,41 +284,50 @@ int verify(const seal_flags& flags, const common_flags& common) {
 
 void add_seal_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<seal_flags>();
-  auto* sealed = app.add_subcommand("seal", "the proof that a message was accepted, which anybody can check offline");
+  auto* sealed = app.add_subcommand("seal",
+                                    "Print a message's seal: a proof that the cluster accepted it, which anybody can verify offline");
   sealed->require_subcommand(0, 1);
-  sealed->add_option("MESSAGE", flags->what, "its link, or the index that its receipt names");
-  sealed->add_option("--index", flags->index, "that index, beside the link: then nothing is searched")->option_text("N");
-  auto* leaf = sealed->add_option("--leaf", flags->leaf, "which message of that entry, from 0")->option_text("N");
-  sealed->add_option("--data", flags->data, "the data directory, also of a running node")->capture_default_str()->option_text("DIR");
+  sealed->add_option("MESSAGE", flags->what, "Link (hash) of the message, or the log index in its receipt");
+  sealed->add_option("--index", flags->index,
+                     "Log index of the message when MESSAGE is a link; it avoids a search, and --as requires it")->option_text("N");
+  auto* leaf = sealed->add_option("--leaf", flags->leaf, "Position of the message in its log entry, counted from 0")->option_text("N");
+  sealed->add_option("--data", flags->data, "Data directory of the node, which may be running")->capture_default_str()->option_text("DIR");
   const auto over_mqtt = [flags, &call](CLI::App& command) {
-    auto* as = command.add_option("--as", flags->as, "ask a node instead, as this identity of yours")->option_text("NAME");
+    auto* as = command.add_option("--as", flags->as, "Query a node over MQTT as this local identity, instead of reading --data")
+      ->option_text("NAME");
     add_network(command, call, flags->trust);
     return as;
   };
   over_mqtt(*sealed)->excludes(leaf);
-  sealed->add_option("--wait", flags->wait_s, "for a message that has just been sent")->capture_default_str()->option_text("SECONDS");
+  sealed->add_option("--wait", flags->wait_s, "Seconds to wait for a recent message to be sealed")
+    ->capture_default_str()->option_text("SECONDS");
   add_key_file(*sealed, call);
   add_json(*sealed, call);
   example(*sealed, "signet seal 41 --as alice >message.seal\n  signet seal verify message.seal");
 
-  auto* checked = sealed->add_subcommand("verify", "check a seal; needs no node");
-  checked->add_option("FILE", flags->file, "a seal; with --since a tree head")->required();
-  checked->add_option("--since", flags->since, "a tree head kept earlier: is this still the same log?")->check(not_empty())->option_text("FILE");
-  checked->add_option("--key", flags->keys, "a sealing key of the cluster, or the key of one of its nodes; repeatable. Else the nodes count that "
-                                            "you have logged in to")->option_text("KEY");
+  auto* checked = sealed->add_subcommand("verify", "Verify a seal, or the consistency of two tree heads, without contacting a node");
+  checked->add_option("FILE", flags->file, "File that holds the seal or, with --since, the newer tree head")->required();
+  checked->add_option("--since", flags->since, "Earlier tree head; verify that the log in FILE extends it")
+    ->check(not_empty())->option_text("FILE");
+  checked->add_option("--key", flags->keys,
+                      "Sealing key or node key to trust; repeatable (default: the keys of the nodes that you have logged in to)")
+    ->option_text("KEY");
   add_home(*checked, call);
   add_json(*checked, call);
-  example(*checked, "signet seal verify message.seal --key KEY");
+  example(*checked, "signet seal verify message.seal");
 
-  auto* newest = sealed->add_subcommand("head", "the newest tree head: keep it, and signet verify --checkpoint finds whatever is changed before it");
-  newest->add_option("--data", flags->data, "the data directory, also of a running node")->capture_default_str()->option_text("DIR");
+  auto* newest = sealed->add_subcommand("head",
+                                        "Print the latest signed tree head; save it to detect a rewritten log later with signet "
+                                        "verify --checkpoint");
+  newest->add_option("--data", flags->data, "Data directory of the node, which may be running")->capture_default_str()->option_text("DIR");
   add_key_file(*newest, call);
   add_json(*newest, call);
-  newest->add_option("--since", flags->since, "a tree head kept earlier, from which the log must go on")->check(not_empty())->needs(over_mqtt(*newest))->option_text("FILE");
+  newest->add_option("--since", flags->since, "Earlier tree head; verify that the current log extends it (requires --as)")
+    ->check(not_empty())->needs(over_mqtt(*newest))->option_text("FILE");
   example(*newest, "signet seal head --as alice >monday.head\n  signet seal head --as alice --since monday.head >tuesday.head");
 
-  auto* listed = sealed->add_subcommand("keys", "the keys that seal for this cluster");
-  listed->add_option("--data", flags->data, "the data directory, also of a running node")->capture_default_str()->option_text("DIR");
+  auto* listed = sealed->add_subcommand("keys", "List the cluster's sealing keys");
+  listed->add_option("--data", flags->data, "Data directory of the node, which may be running")->capture_default_str()->option_text("DIR");
   add_key_file(*listed, call);
   add_json(*listed, call);
   example(*listed, "signet seal keys");
