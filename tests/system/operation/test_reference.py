@@ -1,0 +1,117 @@
+"""The pages of tools/reference are complete, their examples are valid, and no released name has disappeared."""
+import json
+import pathlib
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+import unittest
+import urllib.request
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from commands import Workspace, binary
+from node import SOURCE, Node
+
+UNKNOWN_FLAG = "--not-a-flag"
+
+
+def rows(text):
+    """The cells of all table rows that begin with a name."""
+    lines = re.findall(r"^\| (`.*) \|$", text, re.M)
+    return [[cell.strip() for cell in re.split(r"(?<!\\)\|", line)] for line in lines]
+
+
+def names(text):
+    return {name for row in rows(text) for name in re.findall(r"`(.*?)`", row[0])}
+
+
+def invocations(section):
+    """The words of each signet command in the examples, including those in pipelines and substitutions."""
+    script = "".join(re.findall(r"```sh\n(.*?)```", section, re.S))
+    return [shlex.split(command) for command in re.findall(r"(?:^|[(|&] ?)(signet [^\n|&<>)]*)", script, re.M)]
+
+
+def released_names():
+    lines = (SOURCE / "tests/system/released/names.txt").read_text().splitlines()
+    return [(owner, rest.split()) for owner, _, rest in (line.partition(":") for line in lines if line[0] != "#")]
+
+
+class Reference(unittest.TestCase, Workspace):
+    @classmethod
+    def setUpClass(cls):
+        cls.directory = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        subprocess.run([SOURCE / "tools/reference", binary(), cls.directory / "pages"], check=True)
+        cls.pages = {page.stem: page.read_text(encoding="utf-8") for page in (cls.directory / "pages").iterdir()}
+        cls.commands = dict(section.split("\n\n", 1) for section in cls.pages["cli"].split("\n## ")[1:])
+
+    def test_every_command_and_option_has_a_description(self):
+        for command, section in self.commands.items():
+            with self.subTest(command):
+                self.assertRegex(section, r"^\w")
+                self.assertEqual([name for name, description in rows(section) if not description], [])
+
+    def test_every_command_has_an_example_of_itself(self):
+        for command, section in self.commands.items():
+            only_groups_others = re.search(r" SUBCOMMAND\n```", section)
+            if not only_groups_others:
+                with self.subTest(command):
+                    path = command.split()
+                    self.assertIn(path, [words[: len(path)] for words in invocations(section)])
+
+    def parse_only(self, *arguments):
+        """The parser reports an unknown flag after all its other checks, and before the command runs."""
+        return self.signet(*arguments, UNKNOWN_FLAG, check=False).stderr
+
+    def test_the_program_accepts_every_example(self):
+        accepted = f"argument was not expected: {UNKNOWN_FLAG}\n"
+        for section in self.commands.values():
+            for words in invocations(section):
+                with self.subTest(shlex.join(words)):
+                    self.assertIn(accepted, self.parse_only(*words[1:]))
+        for wrong in ("status --tre", "status extra", "bot lists", "inbox", "log --limit many"):
+            with self.subTest(wrong):
+                self.assertNotIn(accepted, self.parse_only(*wrong.split()))
+
+    def test_every_configuration_key_is_described(self):
+        shown = self.signet("config", "show", SOURCE / "cluster.conf", "--json").stdout.splitlines()
+        keys = {json.loads(line)["key"].replace("node-1", "NAME") for line in shown}
+        self.assertIn("listen.mqtt", keys)
+        self.assertEqual(keys - names(self.pages["configuration"]), set())
+        self.assertEqual([key for key, _, description in rows(self.pages["configuration"]) if not description], [])
+
+    def test_every_metric_is_described(self):
+        listed = {name.strip("`"): rest for name, *rest in rows(self.pages["metrics"])}
+        defined = re.findall(r'"((?:signet|process)_\w+)"', (SOURCE / "actors/admin/metrics.cpp").read_text())
+        self.assertEqual(set(listed), set(defined))
+        self.assertEqual([name for name, (_, _, description) in listed.items() if not description], [])
+        with Node({"admin.listen": "127.0.0.1:0"}, echo=True) as node:
+            without_proxy = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with without_proxy.open(node.ready["console"] + "metrics", timeout=30) as response:
+                served = response.read().decode()
+        self.assertIn("# TYPE signet_ready gauge", served)
+        for name, kind in re.findall(r"^# TYPE (\w+) (\w+)$", served, re.M):
+            label = re.search(rf"^{name}\{{(\w+)=", served, re.M)
+            self.assertEqual(listed[name][:2], [kind, f"`{label[1]}`" if label else ""], name)
+
+    def test_every_error_code_and_exit_code_is_listed(self):
+        page = self.pages["errors"]
+        enum = re.search(r"enum class ec\b.*?\};", (SOURCE / "messages/errors.hpp").read_text(), re.S)[0]
+        self.assertEqual(names(page), set(re.findall(r"^  (\w+)(?: = \d+)?,", enum, re.M)))
+        exit_code_of = {name.strip("`"): int(number) for name, _, number in rows(page)}
+        listed = {int(number) for number in re.findall(r"^\| (\d+) \|", page, re.M)}
+        self.assertLessEqual({2, 3, 72, *exit_code_of.values()}, listed)
+        for arguments in (("status",), ("id", "new", "not a name")):
+            failed = self.signet(*arguments, "--json", check=False)
+            self.assertEqual(exit_code_of[json.loads(failed.stdout)["error"]], failed.returncode)
+
+    def test_every_released_name_is_still_listed(self):
+        for owner, released in released_names():
+            with self.subTest(owner):
+                listed = names(self.pages["configuration"] if owner == "cluster.conf" else self.commands[owner])
+                spellings = {spelling for name in listed for spelling in name.split()[0].split(",")}
+                self.assertEqual(set(released) - spellings, set())
+
+
+if __name__ == "__main__":
+    unittest.main()
