@@ -41,7 +41,7 @@ fs::path place_of(const std::string& named) {
 /// What a backup is locked with; nothing: it is in the clear. That of an encrypted node, which `own` opens, is so only if somebody says so.
 result<std::optional<operator_key>> choose_lock(const backup_flags& flags, std::optional<operator_key> own) {
   if (flags.clear && (flags.with_keys || !flags.passphrase_file.empty()))
-    return fail(ec::configuration, "--clear does not go with --with-keys or --passphrase-file");
+    return fail(ec::configuration, "--plaintext (--clear) cannot be used with --with-keys or --passphrase-file");
   if (flags.clear)
     return std::nullopt;
   if (flags.passphrase_file.empty() && (own || !flags.with_keys))

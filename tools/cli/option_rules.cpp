@@ -48,15 +48,19 @@ bool selects_something(const CLI::Option& option) {
          std::ranges::count(placeholders, option.get_name()) > 0;
 }
 
-/// CLI11 prints no default beside a placeholder. Zero usually means "not given", so it is shown only where a command
-/// asks for that.
+/// CLI11 prints neither a default nor REQUIRED beside a placeholder. Zero usually means "not given", so it is shown
+/// only where a command asks for that.
 void show_default(CLI::Option& option) {
   const auto asked_for = option.get_default_str();
   const auto value = option.capture_default_str()->get_default_str();
   option.default_str(asked_for);
   const bool is_unset = value == "0" || value == "[]" || value == "{}" || value == std::to_string(UINT64_MAX);
   const auto shown = is_unset ? asked_for : value;
-  if (!shown.empty() && !option.get_required() && !option.get_option_text().empty())
+  if (option.get_option_text().empty())
+    return;
+  if (option.get_required())
+    option.option_text(option.get_option_text() + " REQUIRED");
+  else if (!shown.empty())
     option.option_text(option.get_option_text() + "=" + shown);
 }
 
