@@ -121,7 +121,13 @@ signet_python_test(cluster damage 200)
 signet_python_test(cluster sessions 400)
 signet_python_test(cluster cluster_watching 200)
 
-# The shipped cluster.conf, and the commands of the README as they stand.
+# The README and the tutorials, as written. An SDK that was built with sanitizers does not link into a reader's bot.
+signet_python_test(operation tutorials 600)
+set_tests_properties(system_tutorials PROPERTIES FIXTURES_REQUIRED javascript_packages)
+if(NOT SIGNET_SANITIZE)
+  set_property(TEST system_tutorials APPEND PROPERTY ENVIRONMENT "SIGNET_BUILD=${PROJECT_BINARY_DIR}")
+endif()
+# The shipped cluster.conf.
 signet_python_test(operation operation 240)
 # What an operator reads over HTTP, and how he changes the members of a cluster.
 signet_python_test(operation admin 120)

@@ -1,11 +1,9 @@
-"""What an operator and a newcomer do first: the shipped cluster.conf, and the commands of the README."""
+"""What an operator does first: the shipped cluster.conf."""
 import json
 import os
 import pathlib
 import re
 import shutil
-import signal
-import socket
 import subprocess
 import sys
 import unittest
@@ -130,44 +128,6 @@ class DataFileCutShort(unittest.TestCase):
         node.start()
         self.assertEqual(node.stop(), 0)
         self.assertEqual(node.verify(), "verify OK")
-
-
-class Readme(unittest.TestCase):
-    def test_the_commands_of_the_readme_work_as_they_stand(self):
-        blocks = re.findall(r"^```sh\n(.*?)^```", (SOURCE / "README.md").read_text(), re.S | re.M)
-        by_hand = next(block for block in blocks if "$(tools/build)" in block)
-        stock = next(block for block in blocks if "mosquitto_sub" in block and "$signet decode" in block)
-        folder = Node()
-        self.addCleanup(folder.__exit__, None, None, None)
-        with socket.socket() as free:  # the commands name the default port: here a free one
-            free.bind(("127.0.0.1", 0))
-            port = free.getsockname()[1]
-        script = by_hand.replace("$(tools/build)", binary()).replace("/tmp/try", str(folder.data))
-        moved = script.replace("signet dev --data", f"signet dev --mqtt {port} --ws 0 --data")
-        self.assertNotEqual(moved, script)
-        # The stock clients join before the node is stopped; they, too, are told the port.
-        stock = re.sub(r"(mosquitto_(?:sub|pub)) ", rf"\1 -p {port} ", stock) + "\nwait $!\n"  # bash forgets the number of a job that has ended
-        before, stop, after = moved.partition("kill %1; wait")
-        self.assertTrue(stop)
-        script = f"set -e\n{before}\necho STOCK\n{stock}\n{stop} || true\n{after}"
-        env = {**folder.environment(), "SIGNET_NODE": f"mqtt://127.0.0.1:{port}"}
-        run = subprocess.Popen(["bash", "-c", script], env=env, cwd=SOURCE, stdout=subprocess.PIPE,
-                               stderr=subprocess.STDOUT, text=True, start_new_session=True)
-        try:
-            said, _ = run.communicate(timeout=120)
-        except subprocess.TimeoutExpired:
-            os.killpg(run.pid, signal.SIGKILL)  # the session that this test has just started
-            said, _ = run.communicate()
-            self.fail("the commands do not end:\n" + said)
-        self.assertEqual(run.returncode, 0, said)
-        # What the comments of the block promise is what was printed.
-        promised = [line.partition("#")[2].strip() for line in by_hand.splitlines() if "verified" in line]
-        self.assertEqual(len(promised), 2)
-        lines = [" ".join(line.split()) for line in said.splitlines()]
-        for line in promised:
-            self.assertIn(" ".join(line.split()), lines)
-        self.assertIn("verified hello", " ".join(lines[lines.index("STOCK"):]))
-        self.assertEqual(lines[-1], "verify OK")
 
 
 if __name__ == "__main__":
