@@ -88,6 +88,7 @@ endif()
 add_test(NAME gates COMMAND ${PYTHON3} ${CMAKE_CURRENT_SOURCE_DIR}/gates/gates.py ${PROJECT_SOURCE_DIR}
   ${gated_binary})
 add_test(NAME layers COMMAND ${PYTHON3} ${CMAKE_CURRENT_SOURCE_DIR}/gates/layers.py ${PROJECT_SOURCE_DIR})
+add_test(NAME links COMMAND ${PYTHON3} ${CMAKE_CURRENT_SOURCE_DIR}/gates/links.py ${PROJECT_SOURCE_DIR})
 if(NOT SIGNET_SANITIZE)
   add_test(NAME lint COMMAND ${PROJECT_SOURCE_DIR}/tools/lint ${PROJECT_BINARY_DIR} --recent)
   set_tests_properties(lint PROPERTIES FIXTURES_REQUIRED javascript_packages SKIP_RETURN_CODE 77 LABELS system COST 1000 TIMEOUT 3000)
