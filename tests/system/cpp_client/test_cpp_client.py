@@ -203,7 +203,7 @@ class OneNode(ClientTest):
     def test_a_thousand_identities_share_one_thread(self) -> None:
         # On a disk, most of the time would be spent syncing the files of new identities.
         memory = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
-        self.node.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(dir=memory)))
+        self.node.home.symlink_to(self.enterContext(tempfile.TemporaryDirectory(dir=memory)))
         printed = run(BUILD / "many_identities", self.node.url, 1000, env=self.node.environment())
         self.assertEqual(printed, "1000 identities, 5000 messages acknowledged, 1 thread\n")
         device = self.start(self.node, "device7")
