@@ -9,6 +9,7 @@
 #include "actors/session/stored_reads.hpp"
 #include "actors/session/untimely.hpp"
 #include "actors/supervision/guard.hpp"
+#include "messages/admin/service_status.hpp"
 #include "messages/security_events.hpp"
 #include "storage/views/read.hpp"
 
@@ -16,7 +17,6 @@
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
 #include <deque>
-#include <nlohmann/json.hpp>
 #include <unordered_map>
 
 namespace signet {
@@ -536,26 +536,26 @@ void registry_state::report(security_kind kind, const permalink& who, const publ
 }
 
 std::string registry_state::status() const {
-  nlohmann::json out{{"attached", names_.size()},
-                     {"inbox_readers", inboxes_.readers()},
-                     {"parked", parked_->size()},
-                     {"idle", idle_.size()},
-                     {"waking", wakes_.size()},
-                     {"closings_waiting", closings_.size()},
-                     {"closings_dropped", closings_dropped_},
-                     {"attached_total", attached_total_},
-                     {"takeovers", takeovers_},
-                     {"stale", stale_},
-                     {"batches_waiting", services_.counts->batches_waiting.load()},
-                     {"delivered", services_.counts->delivered.load()},
-                     {"unacknowledged", services_.counts->unacknowledged.load()}};
+  admin::sessions_status out{.attached = names_.size(),
+                             .inbox_readers = inboxes_.readers(),
+                             .parked = parked_->size(),
+                             .idle = idle_.size(),
+                             .waking = wakes_.size(),
+                             .closings_waiting = closings_.size(),
+                             .closings_dropped = closings_dropped_,
+                             .attached_total = attached_total_,
+                             .takeovers = takeovers_,
+                             .batches_waiting = services_.counts->batches_waiting.load(),
+                             .delivered = services_.counts->delivered.load(),
+                             .unacknowledged = services_.counts->unacknowledged.load(),
+                             .stale = stale_};
   if (services_.gate) {
-    out["connections"] = services_.gate->connections();
-    out["unauthenticated"] = services_.gate->unauthenticated();
-    out["verifications_waiting"] = services_.gate->verifications_waiting();
-    out["verifications_refused"] = services_.gate->verifications_refused();
+    out.connections = services_.gate->connections();
+    out.unauthenticated = services_.gate->unauthenticated();
+    out.verifications_waiting = services_.gate->verifications_waiting();
+    out.verifications_refused = services_.gate->verifications_refused();
   }
-  return out.dump();
+  return to_json_text(out);
 }
 
 session_registry_actor::behavior_type
