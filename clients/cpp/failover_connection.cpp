@@ -5,6 +5,13 @@
 
 namespace signet::client_core {
 
+namespace {
+
+/// The general sentence of a code tells a caller to log in or send again, which this class does itself.
+std::string cause_of(const error& problem) { return problem.context.empty() ? render(problem) : problem.context; }
+
+} // namespace
+
 failover_connection::failover_connection(const home& where, const own_identity& who, std::vector<std::string> urls,
                                          client_options options, warning_handler warn)
     : where_{where}, who_{who}, urls_{std::move(urls)}, options_{std::move(options)}, warn_{std::move(warn)} {
@@ -32,7 +39,7 @@ result<std::unique_ptr<client>> failover_connection::connect_any() {
     if (failure.code == ec::not_authorized && !is_login_denied(failure))
       failure.code = ec::not_leader;
     if (urls_.size() > 1)
-      warn_("cannot use " + options_.url + ": " + render(failure));
+      warn_("cannot use " + options_.url + ": " + cause_of(failure));
     // One misconfigured node must not end the retries while another one may recover.
     if (tried == 0 || is_transient(failure.code))
       problem = std::move(failure);
@@ -71,7 +78,7 @@ status failover_connection::run(const std::function<status(client&)>& work) {
     if (gives_up_at) {
       std::this_thread::sleep_for(pause);
     } else {
-      warn_("reconnecting: " + render(done.error()));
+      warn_("reconnecting: " + cause_of(done.error()));
       gives_up_at = in(timeout());
     }
   }

@@ -135,6 +135,8 @@ result<bool> lane_delivery::repair_lane(client& node, const outcome& said) {
 lane_delivery::stop lane_delivery::refuse_first(const receipt::line& line) {
   const auto code = line.outcome.code;
   notify(0, line);
+  if (code == outcome_code::gap && !went_back_ && line.outcome.expected < lane_.waiting.front().n)
+    return lane_blocked{code, line.outcome.expected};
   if (code == outcome_code::gap || code == outcome_code::fork || code == outcome_code::rate_limited)
     return lane_blocked{code};
   if (!is_about_contents(code)) { // It holds for the whole lane. Messages of earlier calls stay queued.
@@ -151,6 +153,11 @@ lane_delivery::stop lane_delivery::refuse_first(const receipt::line& line) {
     return renumbered.error();
   count_off(lane_.waiting.size(), counted_.refused);
   return std::nullopt;
+}
+
+status lane_delivery::refuse_waiting() {
+  lane_.refuse(lane_.waiting.size());
+  return sign_or_undo({}).map([&] { count_off(0, counted_.refused); });
 }
 
 status lane_delivery::sign_or_undo(std::span<const lane_file::pending> messages) {

@@ -36,6 +36,8 @@ struct batch_refused {
 /// The first waiting message was refused for a reason that holds for those behind it too.
 struct lane_blocked {
   outcome_code code;
+  /// For a gap: neither the node nor this home has the accepted message with this number. 0: there is none.
+  lane_number lost_from{};
 };
 /// Why a lane cannot continue now.
 using delivery_stop = std::variant<error, outcome_unknown, batch_not_taken, batch_refused, lane_blocked>;
@@ -61,6 +63,9 @@ public:
   };
   /// Sends all waiting messages. `node` is subscribed to receipts. It may be called again with another connection.
   delivery_result deliver(client& node);
+
+  /// Takes all waiting messages out of the lane, as refused.
+  status refuse_waiting();
 
   /// Of the messages that append() was given.
   struct counts {

@@ -150,7 +150,7 @@ result<std::vector<clients::receipt>> outbox::store_and_deliver(const correspond
   // A message counts as refused unless a node accepts it or it is still in the lane at the end.
   for (const auto& each : lane.waiting().last(messages.size()))
     out.push_back(receipt_for(each, between.recipient, send_status::refused));
-  const auto reason = reason_of(deliver(lane));
+  const auto reason = reason_of(deliver(lane, between.recipient));
   const auto queued = lane.waiting().last(std::min(lane.counted().kept, lane.waiting().size()));
   std::ranges::transform(queued, out.end() - std::ssize(queued), [&](const lane_file::pending& each) {
     return receipt_for(each, between.recipient, send_status::queued);
@@ -161,7 +161,20 @@ result<std::vector<clients::receipt>> outbox::store_and_deliver(const correspond
   return out;
 }
 
-result<std::string> outbox::deliver(lane_delivery& lane) {
+std::string outbox::give_up(lane_delivery& lane, const permalink& recipient, lane_number lost_from) {
+  const auto reason = "gap: the cluster has lost the accepted messages to this recipient from number " +
+                      to_string(lost_from) + " on, probably in a restore. To continue, run: signet id rotate " +
+                      who_.name;
+  warn_(reason);
+  std::vector<clients::receipt> earlier;
+  for (const auto& each : lane.waiting().first(lane.waiting().size() - lane.counted().kept))
+    earlier.push_back(receipt_for(each, recipient, send_status::refused, reason));
+  if (lane.refuse_waiting())
+    std::ranges::move(earlier, std::back_inserter(settled_));
+  return reason;
+}
+
+result<std::string> outbox::deliver(lane_delivery& lane, const permalink& recipient) {
   std::string reason;
   const auto done = run([&](client& node) -> status {
     const auto ended = lane.deliver(node);
@@ -169,6 +182,10 @@ result<std::string> outbox::deliver(lane_delivery& lane) {
       warn_("the outbox cannot be updated, so accepted messages will be offered again: " + render(ended.saved.error()));
     if (!ended.stopped)
       return {};
+    if (const auto* blocked = std::get_if<lane_blocked>(&*ended.stopped); blocked && value(blocked->lost_from) != 0) {
+      reason = give_up(lane, recipient, blocked->lost_from);
+      return {};
+    }
     return std::visit(stop_classifier{}, *ended.stopped).map([&](std::string why) { reason = std::move(why); });
   });
   return done.map([&] { return reason; });
@@ -195,7 +212,7 @@ result<std::vector<clients::receipt>> outbox::flush() {
       return tl::make_unexpected(loaded.error());
     // If no node could be used for one lane, the others do not wait for the timeout again.
     if (!lane.waiting().empty() && (stopped || !is_transient(stopped.error().code)))
-      stopped = deliver(lane);
+      stopped = deliver(lane, recipient);
     for (const auto& each : lane.waiting())
       queued.push_back(receipt_for(each, recipient, send_status::queued, reason_of(stopped)));
   }

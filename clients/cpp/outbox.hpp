@@ -31,7 +31,10 @@ private:
                                                           std::span<const unsigned_message> messages,
                                                           std::span<const reading_key> readers);
   /// Why the lane has stopped; empty if nothing waits any more. An error means that no node could be used.
-  result<std::string> deliver(lane_delivery& lane);
+  result<std::string> deliver(lane_delivery& lane, const permalink& recipient);
+  /// No later attempt can succeed under this key, and a key rotation would discard what waits. So the application gets
+  /// all of it back as refused. Returns the reason.
+  std::string give_up(lane_delivery& lane, const permalink& recipient, lane_number lost_from);
 
   const home& where_;
   const own_identity& who_;

@@ -16,7 +16,9 @@ namespace {
 namespace core = client_core;
 
 [[noreturn]] void throw_error(const signet::error& problem) {
-  throw error{std::string{name(problem.code)}, render(problem)};
+  // This code also stands for a wrong argument, so its general sentence would mislead.
+  const bool is_argument = problem.code == ec::configuration && !problem.context.empty();
+  throw error{std::string{name(problem.code)}, is_argument ? problem.context : render(problem)};
 }
 
 template <class T>

@@ -154,6 +154,26 @@ class OneNode(ClientTest):
         self.send(alice, bob, "c")
         self.assertEqual(first_words(bob.ask("receive", 3)), ["a", "b", "c"])
 
+    def test_a_gap_that_cannot_be_filled_returns_the_messages_and_names_the_remedy(self) -> None:
+        alice, bob = self.start(self.node, "alice", privacy="off"), self.start(self.node, "bob")
+        self.send(alice, bob, "a")
+        self.node.kill()
+        older = shutil.copytree(self.node.data, self.node.directory / "older", ignore=shutil.ignore_patterns("*.sock"))
+        self.node.start()
+        self.send(alice, bob, *map(str, range(300)))  # more than the 256 that a client keeps
+        self.node.kill()
+        shutil.rmtree(self.node.data)
+        older.rename(self.node.data)
+        self.node.start()
+        [receipt] = alice.ask("send", bob.id, "b")
+        self.assertEqual(receipt[0], "refused")
+        self.assertRegex(" ".join(receipt), "from number 2 on.*signet id rotate alice")
+        self.assertEqual(alice.ask("flush"), [])
+        alice.kill()
+        self.node.signet("id", "rotate", "alice", "--node", self.node.url)
+        self.send(self.start(self.node, "alice", privacy="off"), bob, "b")
+        self.assertEqual(first_words(bob.ask("receive", 2)), ["a", "b"])
+
     def test_what_cannot_be_sent_is_reported_and_blocks_nothing(self) -> None:
         alice, bob = self.start(self.node, "alice"), self.start(self.node, "bob")
         careless, nobody = self.start(self.node, "careless", privacy="off"), "ab" * 32
