@@ -183,6 +183,9 @@ struct member_run {
     admin::roster::quota_request request;
     for (std::size_t i = 0; i < quota_fields.size(); ++i) {
       const auto& text = flags.limits.at(std::string{quota_fields[i].first});
+      if (quota_fields[i].first.starts_with("messages") && (text.ends_with('B') || text.ends_with('b')))
+        return fail(ec::configuration,
+                    "--messages-per-day takes a number of messages; for a size, use --bytes-per-day");
       if (const auto amount = read_quota(text))
         request.limits[i] = *amount;
       else if (!text.empty())

@@ -22,7 +22,11 @@ class TypedInput(unittest.TestCase):
 
     @classmethod
     def signet(cls, *words, stdin=b""):
-        environment = {"SIGNET_HOME": str(cls.home), "SIGNET_NODE": "mqtt://%s:%d" % cls.node.address}
+        environment = {
+            "PATH": "/usr/bin:/bin",
+            "SIGNET_HOME": str(cls.home),
+            "SIGNET_NODE": "mqtt://%s:%d" % cls.node.address,
+        }
         return subprocess.run([binary(), *map(str, words)], input=stdin, env=environment, capture_output=True)
 
     def refusal(self, *words, **more):
@@ -40,6 +44,7 @@ class TypedInput(unittest.TestCase):
         self.assertIn("empty", self.refusal("member", "quota", "--inbox-bytes", "", "--data", self.node.data))
         self.assertIn("whole number", self.refusal("inbox", "--as", "bob", "--limit", ""))
         self.assertIn("negative", self.refusal("inbox", "--as", "bob", "--from=-1"))
+        self.assertIn("--bytes-per-day", self.refusal("member", "quota", "--messages-per-day", "20MB"))
         self.assertIn("ambiguous", self.refusal("retention", "set", "--read", "1.095d", "--data", self.node.data))
 
     def test_arguments_are_checked_before_a_file_is_uploaded(self):
@@ -53,6 +58,13 @@ class TypedInput(unittest.TestCase):
         self.assertIn('unknown command "stauts"; did you mean "status"?', self.refusal("stauts"))
         self.assertIn('did you mean "deploy"?', self.refusal("bot", "delpoy", "x"))
         self.assertIn("signet bot --help", self.refusal("bot", "xxxxxxxxxx"))
+
+    def test_a_syntax_error_in_a_bot_is_shown_without_its_encoded_source(self):
+        file = self.home / "broken.py"
+        file.write_text("import signet_bot\ndef handler(c)\n    pass\n")
+        said = self.refusal("bot", "deploy", file, "--data", self.node.data)
+        self.assertIn("SyntaxError", said)
+        self.assertNotIn("fromhex", said)
 
     def test_the_help_shows_defaults(self):
         self.assertRegex(self.signet("dev", "--help").stdout.decode(), r"--ws PORT=8083")
