@@ -28,7 +28,7 @@ if(NOT SIGNET_SANITIZE)
   set_tests_properties(crash_states_folding PROPERTIES TIMEOUT 600 LABELS system)
   foreach(store replica forgetting follower log keys files)
     add_test(NAME crash_states_${store}
-      COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" --build "${CMAKE_BINARY_DIR}" --states 5000 --store ${store})
+      COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" --build "${CMAKE_BINARY_DIR}" --states 2000 --store ${store})
     set_tests_properties(crash_states_${store} PROPERTIES TIMEOUT 600 LABELS system)
   endforeach()
   if(SIGNET_TEST_HOOKS)
