@@ -21,7 +21,7 @@ if(NOT SIGNET_SANITIZE)
   signet_system_test(chaos 600 COMMAND "${SIGNET_TEST_PYTHON}" "${PROJECT_SOURCE_DIR}/tools/chaos/run" --cycles 16 --seed 1 --retention 3s --records 10s
     --people 2 --quiet --faults kills isolate_leader split_leader_in_minority pause full_disk clock_step lost_disk
     rolled_back_disk diverge)
-  set_tests_properties(system_chaos PROPERTIES PROCESSORS 2 COST 200)
+  set_tests_properties(system_chaos PROPERTIES PROCESSORS 2)
   set_property(TEST system_chaos APPEND PROPERTY ENVIRONMENT "SIGNET_SPOIL=$<TARGET_FILE:chaos_spoil>")
 endif()
 # Bits flip in the stores of running nodes, which heal by themselves. The long form: --cycles 70.
