@@ -43,7 +43,7 @@ CLI::Validator decimal_number() {
 
 /// Whether an empty value would mean "all", "none" or "as before", as an unset shell variable must not.
 bool selects_something(const CLI::Option& option) {
-  constexpr std::array placeholders{"WHO", "LINK", "SIZE", "SPAN", "KIND/KEY", "KIND", "HEAD", "WORD", "--file"};
+  constexpr std::array placeholders{"WHO", "SIZE", "SPAN", "KIND/KEY", "KIND", "HEAD", "--link", "--file"};
   return std::ranges::count(placeholders, option.get_option_text()) > 0 ||
          std::ranges::count(placeholders, option.get_name()) > 0;
 }

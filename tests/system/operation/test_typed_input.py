@@ -47,6 +47,10 @@ class TypedInput(unittest.TestCase):
         self.assertIn("--bytes-per-day", self.refusal("member", "quota", "--messages-per-day", "20MB"))
         self.assertIn("ambiguous", self.refusal("retention", "set", "--read", "1.095d", "--data", self.node.data))
 
+    def test_an_empty_value_that_selects_nothing_is_still_accepted(self):
+        self.signet("send", "--as", "bob", "--to", "alice", "--reply-to", "", "text").check_returncode()
+        self.signet("member", "invite", "--word", "", "--data", self.node.data).check_returncode()
+
     def test_arguments_are_checked_before_a_file_is_uploaded(self):
         photo = self.home / "photo"
         photo.write_bytes(b"x" * 1000)
