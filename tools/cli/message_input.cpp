@@ -45,7 +45,15 @@ result<std::vector<std::string>> lines_of(const std::string& input, bool is_text
     return fail(ec::configuration,
                 "standard input mixes UTF-8 with another encoding; save it as UTF-8. Nothing was sent");
   const bool is_binary = !is_text && !is_marked_utf16(saved) && (is_legacy || input.find('\0') != std::string::npos);
-  std::istringstream lines{is_binary ? input : with_unix_line_ends(as_text(as_utf8(saved).view()))};
+  const auto text = is_binary ? input : with_unix_line_ends(as_text(as_utf8(saved).view()));
+  // as_utf8 leaves what it cannot convert as it is, ignores half a UTF-16 unit, and reads UTF-32 as UTF-16.
+  const bool is_broken_utf16 =
+      is_marked_utf16(saved) &&
+      (saved.size() % 2 != 0 || text.find('\0') != std::string::npos || is_marked_utf16(as_bytes(text)));
+  if (is_broken_utf16 || (!is_binary && needs_legacy_encoding(as_bytes(text))))
+    return fail(ec::configuration, "the encoding of standard input is not valid UTF-8, UTF-16 or Windows-1252; save it "
+                                   "as UTF-8. Nothing was sent");
+  std::istringstream lines{text};
   std::vector<std::string> out;
   for (std::string line; std::getline(lines, line);)
     out.push_back(line);

@@ -73,9 +73,9 @@ void apply_option_rules(CLI::App& app) {
     const auto type = option->get_type_name();
     if (type.starts_with("UINT") || type.starts_with("INT"))
       option->transform(whole_number(type.starts_with("INT")));
-    else if (type.starts_with("FLOAT"))
+    else if (option->get_name() == "--days") // the other decimals are seconds, which scripts write as 1.250
       option->transform(decimal_number());
-    else if (selects_something(*option))
+    else if (type.starts_with("FLOAT") || selects_something(*option))
       option->check(not_empty());
     show_default(*option);
   }

@@ -51,6 +51,10 @@ class TypedInput(unittest.TestCase):
         self.signet("send", "--as", "bob", "--to", "alice", "--reply-to", "", "text").check_returncode()
         self.signet("member", "invite", "--word", "", "--data", self.node.data).check_returncode()
 
+    def test_seconds_may_have_three_decimals_and_days_may_not(self):
+        self.signet("send", "--as", "bob", "--to", "alice", "--patience", "30.250", "text").check_returncode()
+        self.assertIn("ambiguous", self.refusal("member", "invite", "--days", "1.095", "--data", self.node.data))
+
     def test_arguments_are_checked_before_a_file_is_uploaded(self):
         photo = self.home / "photo"
         photo.write_bytes(b"x" * 1000)
@@ -81,6 +85,8 @@ class TypedInput(unittest.TestCase):
             for end in ("\n", "\r\n", "\r")
         ]
         self.assertIn("mixes UTF-8", self.refusal(*send, stdin="é\n".encode() + "é\n".encode("cp1252")))
+        for broken in ("a\n".encode("utf-32"), "a\n".encode("utf-16") + b"b", b"\xff\xfe\x01\xd8a\x00", b"\x81\x40\n"):
+            self.assertIn("encoding", self.refusal(*send, stdin=broken), broken)
         for each in saved:
             self.signet(*send, stdin=each).check_returncode()
         inbox = self.signet("inbox", "--as", "bob", "--json", "--limit", 2 * len(saved), "--wait", 60).stdout
