@@ -15,10 +15,28 @@ export class History {
   /** @param {import('../device.js').Device} device */
   constructor(device) {
     this.#device = device
+  }
+
+  async load() {
     this.#sweep()
   }
 
-  end() {
+  async *all() {
+    for (const [, stored] of this.#device.state.under('history/')) yield stored
+  }
+
+  async page(chat, { before = undefined, limit = 50 } = {}) {
+    const all = this.of(chat)
+    return (before ? all.slice(0, all.findIndex(({ link }) => link === before.link)) : all).slice(-limit)
+  }
+
+  async chats() {
+    const unread = new Map()
+    for (const { chat, isRead } of this.of()) unread.set(chat, (unread.get(chat) ?? 0) + Number(!isRead))
+    return [...unread].map(([chat, unread]) => ({ chat, unread }))
+  }
+
+  async close() {
     clearTimeout(this.#timer)
   }
 
@@ -77,6 +95,7 @@ export class History {
 
   #delete(/** @type {Facts} */ { link, chat }, reason) {
     this.#device.state.shred({ [`history/${link}`]: null, [`aside/${link}`]: null })
+    this.#device.messenger?.heldFiles?.release(link)
     this.#device.emit('deleted', { link, chat, reason })
   }
 
