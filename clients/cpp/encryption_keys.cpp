@@ -21,14 +21,34 @@ std::map<std::uint64_t, std::filesystem::path> reading_key_files(const own_ident
 
 std::filesystem::path end_note_of(const std::filesystem::path& key) { return key.string() + ".ended"; }
 
+/// When a key was replaced, by both clocks. A note of 0.2.0 has the local time only.
+struct key_end {
+  std::uint64_t local_ms = 0, cluster_ms = 0;
+};
+
+std::optional<key_end> read_key_end(const std::filesystem::path& key) {
+  const auto raw = read_file(end_note_of(key), 16).value_or(bytes{});
+  return raw.size() == 16 ? std::optional{key_end{read_u64(raw.data()), read_u64(raw.data() + 8)}} : std::nullopt;
+}
+
+/// A note from the future was written while a clock was wrong, and would keep the key for too long.
+void note_key_end(const std::filesystem::path& key, key_end now) {
+  const auto noted = read_key_end(key).value_or(now);
+  bytes raw;
+  append_u64(raw, std::min(noted.local_ms, now.local_ms));
+  append_u64(raw, std::min(noted.cluster_ms, now.cluster_ms));
+  if (read_file(end_note_of(key), 16).value_or(bytes{}) != raw)
+    (void)write_file(end_note_of(key), raw, false); // without the note the key is kept
+}
+
 /// The newest one, unless it is old, or older than what the cluster shows: then this home was restored from a backup.
 result<reading_key> current_reading_key(const own_identity& who, const cluster_id& cluster,
-                                        const reader_record& standing) {
+                                        const reader_record& standing, std::uint64_t now) {
   const auto files = reading_key_files(who, cluster);
   const auto keys = load_reading_keys(who, cluster);
   if (!keys)
     return tl::make_unexpected(keys.error());
-  const auto now = value(system_clock().wall()), made = files.empty() ? 0 : files.rbegin()->first;
+  const auto made = files.empty() ? 0 : files.rbegin()->first;
   if (!keys->empty() && now < made + reading_key_life_ms &&
       (keys->back().key == standing.key || made > value(standing.time)))
     return keys->back().key;
@@ -66,20 +86,22 @@ status announce_reading_key(const home& where, const own_identity& who, client& 
     return found.map([](const readers_found&) {});
   const auto known = std::ranges::find(found->records, device->public_half(), &reader_record::device);
   auto record = known != found->records.end() ? *known : reader_record{};
-  const auto key = reads ? current_reading_key(who, cluster, record) : reading_key{};
+  const auto local_ms = value(system_clock().wall());
+  const wall_ms now{found->cluster_time_ms != 0 ? found->cluster_time_ms : local_ms};
+  const auto key = reads ? current_reading_key(who, cluster, record, value(now)) : reading_key{};
   if (!key)
     return tl::make_unexpected(key.error());
-  const auto now = system_clock().wall();
   if (record.step == 0 || record.key != *key)
     record = signed_by(
         *device, cluster,
         {who.who(), device->public_half(), record.step + 1, now, reads ? reader_record::reads_boxes : 0, *key});
   if (std::ranges::count(found->shown, record) == 0)
-    return node.ask_json("readers", {{"publish", to_base64url(encode(record))}}).map([](const client::json_answer&) {});
+    if (const auto published = node.ask_json("readers", {{"publish", to_base64url(encode(record))}}); !published)
+      return tl::make_unexpected(published.error());
   const auto files = reading_key_files(who, cluster);
   for (const auto& [made, file] : files)
-    if (made != files.rbegin()->first && !std::filesystem::exists(end_note_of(file)))
-      (void)write_file(end_note_of(file), big_endian(value(now)), false);
+    if (made != files.rbegin()->first && found->cluster_time_ms != 0)
+      note_key_end(file, {local_ms, found->cluster_time_ms});
   return {};
 }
 
@@ -92,12 +114,14 @@ bool try_announce_reading_key(const home& where, const own_identity& who, client
 
 void delete_old_reading_keys(const home& where, const own_identity& who, client& node, inbox_position read_up_to) {
   for (const auto& [made, file] : reading_key_files(who, node.node().cluster)) {
-    const auto ended = read_file(end_note_of(file), 8).value_or(bytes{});
-    if (ended.size() != 8 || value(system_clock().wall()) < read_u64(ended.data()) + reading_key_grace_ms)
+    const auto ended = read_key_end(file);
+    if (!ended || value(system_clock().wall()) < ended->local_ms + reading_key_grace_ms)
       continue;
-    if (const auto found = find_readers(where, node, who.who());
-        !found || !found->is_offered || found->inbox_end > read_up_to)
+    const auto found = find_readers(where, node, who.who());
+    if (!found || found->cluster_time_ms == 0 || found->inbox_end > std::max(read_up_to, found->acknowledged))
       return;
+    if (found->cluster_time_ms < ended->cluster_ms + reading_key_grace_ms)
+      continue;
     std::error_code next_time;
     if (std::filesystem::remove(file, next_time))
       std::filesystem::remove(end_note_of(file), next_time);

@@ -81,7 +81,8 @@ void inbox_reader::maintain_keys(inbox_position read_up_to) {
   if (std::chrono::steady_clock::now() <= next_maintenance_)
     return;
   announce_key();
-  delete_old_reading_keys(where_, who_, node_, value(how_.from) > 0 ? inbox_position{} : read_up_to);
+  if (value(how_.from) == 0)
+    delete_old_reading_keys(where_, who_, node_, read_up_to);
 }
 
 } // namespace signet::client_core

@@ -18,6 +18,8 @@ status ask_for_readers(const home& where, client& node, const permalink& whose, 
     return out.is_offered ? tl::make_unexpected(answer.error()) : status{};
   const auto& person = answer->fields.at("people").at(0);
   out.inbox_end = inbox_position{answer->fields.at("inbox_end").get<std::uint64_t>()};
+  out.acknowledged = inbox_position{answer->fields.value("acknowledged", std::uint64_t{0})};
+  out.cluster_time_ms = answer->fields.value("time_ms", std::uint64_t{0});
   out.is_bot = person.at("bot") == true;
   for (const auto& raw : octets_in(person.at("records")))
     if (const auto record = parse_reader(raw); record && record->who == whose && verify(*record, node.node().cluster))

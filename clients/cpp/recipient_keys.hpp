@@ -14,8 +14,10 @@ struct readers_found {
   std::vector<reader_record> shown;   ///< those of them that this node has
   std::size_t devices = 0;            ///< 0: nobody is published under this permalink
   bool was_private = false, is_bot = false, has_new_device = false;
-  bool is_offered = true;     ///< false: a node runs an older release
-  inbox_position inbox_end{}; ///< of who asks
+  bool is_offered = true;            ///< false: a node runs an older release
+  inbox_position inbox_end{};        ///< of who asks
+  inbox_position acknowledged{};     ///< by the device that asks
+  std::uint64_t cluster_time_ms = 0; ///< 0: the node runs 0.2.0, which does not tell it
 };
 /// Asks the node. What was seen before counts, whatever it says.
 result<readers_found> find_readers(const home& where, client& node, const permalink& whose);
