@@ -43,6 +43,7 @@ struct entry_result {
   ///   forgetting: see storage/retention/erasure.hpp
   ///   reader_named: see storage/views/readers.hpp
   ///   file_changed: see storage/views/files.hpp
+  ///   account_saved: see storage/views/accounts.hpp
   ///   node_vouched       bad_signature
   ///   level_raised       version_conflict (a higher level stands)
   ec code = ec::malformed;

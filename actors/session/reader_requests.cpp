@@ -2,6 +2,7 @@
 
 #include "actors/session/request_context.hpp"
 #include "actors/supervision/guard.hpp"
+#include "storage/views/erased.hpp"
 #include "storage/views/readers.hpp"
 
 #include <caf/event_based_actor.hpp>
@@ -21,9 +22,24 @@ client_request::json show_reader(const storage::read_txn& txn, const permalink& 
   return out;
 }
 
-client_request::json show_readers(const storage::read_txn& txn, const client_request& request) {
+/// The highest position that any device of this person, past or present, has acknowledged.
+inbox_position furthest_cursor(const storage::read_txn& txn, const permalink& who) {
+  inbox_position out{};
+  storage::scan<storage::table::cursors>(txn, who.view(), [&](const auto& key, const auto& row) {
+    if (key.identity == who)
+      out = std::max(out, row.position);
+    return key.identity == who;
+  });
+  return out;
+}
+
+client_request::json show_readers(const storage::read_txn& txn, const client_request& request, wall_ms now) {
   client_request::json out{{"index", value(storage::read_applied(txn).index)},
                            {"inbox_end", value(storage::read_inbox_head(txn, request.who))}};
+  out["time_ms"] = value(now);
+  out["acknowledged"] = value(storage::read_cursor(txn, request.who, request.device));
+  out["inbox_read"] = value(furthest_cursor(txn, request.who));
+  out["read_ttl_s"] = storage::read_retention(txn).rules.read;
   if (request.has("since")) {
     const auto changed = storage::readers_changed(txn, log_index{request.number("since")});
     out["changed"] = changed ? client_request::json(*changed) : client_request::json("all");
@@ -70,7 +86,7 @@ void handle_readers_request(request_context& context, const client_request& requ
     return announce_key(context, request);
   const auto cost = 1 + 4 * request.people("people").size() + request.people("lanes").size();
   if (context.admit(context.lookups, request, cost))
-    request.answer(show_readers(context.services.disk->read(), request));
+    request.answer(show_readers(context.services.disk->read(), request, context.services.clock->wall()));
 }
 
 } // namespace signet

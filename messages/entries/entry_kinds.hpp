@@ -50,6 +50,14 @@ struct level_content {
   std::uint32_t level = 0;
 };
 struct clock_content {};
+struct account_content {
+  permalink who;
+  public_key device;
+  digest file;
+  std::uint64_t revision = 0, replaces = 0;
+  std::uint32_t identity_version = 0;
+};
+bytes account_saved_entry(const account_content& what);
 struct committed_content {
   permalink bot;
   std::uint64_t epoch = 0;
@@ -124,6 +132,8 @@ struct committed_content {
     read_copies_found, apply_copies_found, describe_copies_found)                                                      \
   X(erasures_restored, ErasuresRestored, std::vector<erasure>, 3, normal, none, prune_after_backups,                   \
     read_erasures_restored, apply_erasures_restored, describe_erasures_restored)                                       \
+  X(account_saved, AccountSaved, account_content, 3, normal, none, always_prune,                                       \
+    read_account_saved, apply_account_saved, describe_account_saved)                                                   \
   /* Add new kinds above this line. */
 // clang-format on
 

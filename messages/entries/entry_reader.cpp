@@ -306,6 +306,12 @@ reader_record read_reader_named(field_reader& fields, capnp::Data::Reader in) {
   return fields.need(parse_reader(view_of(in)));
 }
 
+account_content read_account_saved(field_reader& fields, schema::AccountSaved::Reader in) {
+  fields.good = in.getRevision() > in.getReplaces();
+  return {fields.as<permalink>(in.getWho()), fields.as<public_key>(in.getDeviceKey()), fields.as<digest>(in.getFile()),
+          in.getRevision(), in.getReplaces(), in.getIdentityVersion()};
+}
+
 result<entry_content> read_content(schema::LogEntry::Reader in) {
   const auto number = static_cast<unsigned>(in.which());
   if (!is_known_kind(number))

@@ -39,6 +39,7 @@ struct IdentityBody {
   recovery @8 :Data;           # With `equals`: the sign key on paper, and the update key, locked for it. Or empty.
   retired @9 :Data;            # Reading keys, 32 bytes each, that were given to another device: never seal to them again.
   leaving @10 :UInt8;          # With `equals`, if it is odd: the last of `keys` signs this version and does not stay.
+  cutoff @11 :Data;            # Opaque to nodes: what a removed device had sent, see docs/protocol.md, 2.6. Or empty.
 }
 
 struct IdentityVersion {

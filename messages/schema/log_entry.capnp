@@ -36,6 +36,7 @@ struct LogEntry {
     fileChanged @25 :FileChanged;
     copiesFound @26 :CopiesFound;      # This and the following kinds need feature level 3.
     erasuresRestored @27 :List(Erasure);
+    accountSaved @28 :AccountSaved;
   }
 }
 
@@ -396,4 +397,14 @@ struct Erasure {
   place @3 :UInt64;          # message: its log index. inbox: the last position.
   timeMs @4 :UInt64;         # Of the original erasure.
   enum What { person @0; inbox @1; message @2; }
+}
+
+struct AccountSaved {
+  # A stored file becomes the account snapshot of its owner. See docs/protocol.md, section 20.
+  who @0 :Identity.Permalink;
+  deviceKey @1 :Identity.PublicKey;
+  file @2 :Data;               # Its id.
+  revision @3 :UInt64;
+  replaces @4 :UInt64;         # The revision that the device has read. 0: there was none.
+  identityVersion @5 :UInt32;  # The version for whose devices the file is encrypted.
 }

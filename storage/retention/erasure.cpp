@@ -7,6 +7,7 @@
 #include "storage/retention/sweep.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
 #include "storage/tables/precondition.hpp"
+#include "storage/views/accounts.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/bots.hpp"
 #include "storage/views/level.hpp"
@@ -99,6 +100,7 @@ void erase_person(applying& at, const permalink& who) {
     forget_user(at.txn, each.bot, who);
   forget_about(at.txn, who);
   forget_readers(at.txn, at.index, who);
+  erase_account(at.txn, who);
   at.earlier.let_go(table::conversations::ref, {},
                     [who](const row& found) { return decode_key<table::conversations>(found).user == who; });
   at.earlier.let_go(table::bot_timers::ref, {},

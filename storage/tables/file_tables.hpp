@@ -78,6 +78,13 @@ struct carriers {
   using value = carrier_row;
 };
 
+/// Person → revision u64 ‖ id of the file with their account snapshot, from level 3 on. Erased with the person.
+struct accounts {
+  static constexpr stored_table ref{75, "accounts", table_scope::replicated, table_data::metadata};
+  using key = id_key<permalink>;
+  using value = raw_value;
+};
+
 /// Index ‖ leaf → where that message stands in `carriers`.
 struct attachments {
   static constexpr stored_table ref{68, "cargo", table_scope::replicated, table_data::metadata};

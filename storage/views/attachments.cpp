@@ -119,11 +119,7 @@ void attachment_plan::write(write_txn& txn, log_index index) const {
     put<table::attachments>(txn, {index, leaf}, what);
     if (what.version != 0)
       put<table::carriers>(txn, {what.object, what.version, {index, leaf}}, between);
-    if (auto file = find_file(txn, what.file)) {
-      put<table::carriers>(txn, {what.file, 0, {index, leaf}}, between);
-      file->until = {};
-      put<table::files>(txn, {what.file}, *file);
-    }
+    hold_file(txn, what.file, {index, leaf}, between);
   }
 }
 
@@ -144,12 +140,23 @@ void drop_attachments(write_txn& txn, log_index index, const std::set<std::uint1
     if (erase<table::carriers>(txn, {what->object, what->version, {index, leaf}}) &&
         highest_carried(txn, what->object) == 0)
       erase<table::objects>(txn, {what->object});
-    auto of_file = to_bytes(what->file.view());
-    append_u32(of_file, 0);
-    if (erase<table::carriers>(txn, {what->file, 0, {index, leaf}}) &&
-        !txn.last_with_prefix(table::carriers::ref, of_file))
-      erase<table::files>(txn, {what->file});
+    release_file(txn, what->file, {index, leaf});
   }
+}
+
+void hold_file(write_txn& txn, const digest& id, const event_key& holder, const carrier_row& between) {
+  if (auto file = find_file(txn, id)) {
+    put<table::carriers>(txn, {id, 0, holder}, between);
+    file->until = {};
+    put<table::files>(txn, {id}, *file);
+  }
+}
+
+void release_file(write_txn& txn, const digest& id, const event_key& holder) {
+  auto of_file = to_bytes(id.view());
+  append_u32(of_file, 0);
+  if (erase<table::carriers>(txn, {id, 0, holder}) && !txn.last_with_prefix(table::carriers::ref, of_file))
+    erase<table::files>(txn, {id});
 }
 
 } // namespace signet::storage

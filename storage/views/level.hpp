@@ -19,7 +19,7 @@
 //   3       the release after c218285      deletion reaches copies and quotas; restored erasures; lost files; a pruned
 //                                          number is no proof of a duplicate;
 //                                          journals and pinned releases of invocations; removal of bots; objects stay
-//                                          writable after erasure
+//                                          writable after erasure; account snapshots
 //
 // A store whose log is at level n has format n + 1 (tables.hpp), so an older program refuses it, and its backups, by
 // name.

@@ -157,6 +157,10 @@ struct sample {
     world.apply(batch_entry(world.batch(alice, bob.id(), 4).serialised));
     // Rows of feature level 3.
     world.apply(level_raised_entry(3));
+    const file_name snapshot{alice.id(), random_id<digest>(world.random), 5};
+    for (const auto what : {file_change::kind::announced, file_change::kind::stored})
+      world.apply(file_changed_entry({what, snapshot, 60}));
+    world.apply(account_saved_entry({alice.id(), alice.device(), snapshot.id(), 1, 0, find_identity(world.txn(), alice.id())->version}));
     const auto two = world.batch(alice, bob.id(), 2);
     const auto at = world.apply(batch_entry(two.serialised)).index;
     world.apply(copies_found_entry({at, {{.index = at, .original = at, .link = two.links[1], .author = alice.id()}}}));
