@@ -1,18 +1,12 @@
 // A store in IndexedDB. Whoever opened it last owns it: a page that is open in two tabs must not send different messages
 // under one number. Every write looks whether it is still the owner, in its own transaction. The owner holds a Web Lock of its
 // name, by which other tabs learn of its end.
+import { putText, withBlobTexts } from './browser-blobs.js'
+import { browserIndex } from './browser-index.js'
 import { hex, random } from './crypto.js'
 import { SignetError } from './errors.js'
-
-const settled = (request) => new Promise((resolve, reject) => {
-  request.onsuccess = () => resolve(request.result)
-  request.onerror = () => reject(request.error)
-})
-
-const finished = (transaction) => new Promise((resolve, reject) => {
-  transaction.oncomplete = () => resolve()
-  transaction.onabort = () => reject(transaction.error ?? new SignetError('taken_over', 'Another tab has opened this store'))
-})
+import { mayHoldExpiringText } from './expiring-text.js'
+import { finished, settled } from './indexed-db.js'
 
 export function browserStore (name) {
   let owner
@@ -41,6 +35,26 @@ export function browserStore (name) {
     }
   }
   const begin = () => database.transaction('values', 'readwrite', { durability: 'strict' })
+  async function write (changes, keyOf, mayUseBlobs = true) {
+    const transaction = begin()
+    const values = transaction.objectStore('values')
+    const asked = values.get('owner')
+    let hasBlobs = false
+    asked.onsuccess = () => {
+      if (asked.result !== owner) return transaction.abort()
+      for (const [key, text] of Object.entries(changes)) {
+        const asBlob = mayUseBlobs && text !== null && mayHoldExpiringText(key, text)
+        hasBlobs ||= asBlob
+        putText(values, keyOf(key), text, asBlob)
+      }
+    }
+    try {
+      await finished(transaction)
+    } catch (error) {
+      if (!hasBlobs) throw error
+      await write(changes, keyOf, false)  // some browsers refuse blobs in private windows
+    }
+  }
   return {
     async load () {
       owner = hex(random(16))
@@ -49,19 +63,13 @@ export function browserStore (name) {
       const transaction = begin()
       const values = transaction.objectStore('values')
       values.put(owner, 'owner')
-      const [keys, texts] = await Promise.all([settled(values.getAllKeys()), settled(values.getAll()), finished(transaction)])
-      return Object.fromEntries(keys.map((key, i) => [key, texts[i]]).filter(([key]) => key !== 'owner'))
+      const named = IDBKeyRange.upperBound([], true)  // array keys belong to the history index and to blobs
+      const [keys, texts] = await Promise.all([settled(values.getAllKeys(named)), settled(values.getAll(named)), finished(transaction)])
+      const whole = await withBlobTexts(database, keys, texts)
+      return Object.fromEntries(keys.map((key, i) => [key, whole[i]]).filter(([key]) => key !== 'owner'))
     },
-    async write (changes) {
-      const transaction = begin()
-      const values = transaction.objectStore('values')
-      const asked = values.get('owner')
-      asked.onsuccess = () => {
-        if (asked.result !== owner) return transaction.abort()
-        for (const [key, text] of Object.entries(changes)) text === null ? values.delete(key) : values.put(text, key)
-      }
-      await finished(transaction)
-    },
+    write: (changes) => write(changes, (key) => key),
+    openIndex: async () => browserIndex(database, write),
     keepFile: (id, file) => withFiles((files) => files.put(file, id)),
     findFile: (id) => withFiles((files) => files.get(id)),
     dropFile: (id) => withFiles((files) => files.delete(id)),

@@ -4,9 +4,10 @@ import * as fs from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SignetError } from './errors.js'
+import { openFileIndex } from './file-index.js'
 import { findFile } from './files/on-disk.js'
 
-const growthBytesMin = 16 * 1024 * 1024
+const growthBytesMin = 2 * 1024 * 1024
 
 /** Tells a process from a later one with the same number. Empty where the system does not say. */
 const birth = async (pid) => (await fs.readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '')).split(') ').at(-1).split(' ')[19] ?? ''
@@ -108,6 +109,7 @@ export function fileStore (path) {
       await file.appendFile(line)
       await file.datasync()
     },
+    openIndex: () => openFileIndex(`${path}.history`),
     keepFile: async (_, file) => file.place,
     findFile,
 

@@ -1,4 +1,9 @@
 import { SignetError } from './errors.js'
+import { expiryOfText } from './expiring-text.js'
+
+const timerMsMax = 86400000
+/** The key up to and including its first slash, or '' if it has none. */
+const sectionOf = (key) => key.slice(0, key.indexOf('/') + 1)
 
 /**
  * What a client remembers: a map of texts in memory, and the same in a store.
@@ -9,7 +14,12 @@ import { SignetError } from './errors.js'
  */
 export class State {
   #store
-  #values
+  /** Section → key → text, so that `under` does not scan the rest of the store. */
+  #sections = new Map()
+  /** The earliest expiry of a disappearing message whose row was replaced or deleted, but may still be in the store's file. */
+  #shredAt = Infinity
+  #shredTimer
+  #toShred = new Set()
   #waiting = null
   #writing = Promise.resolve()
   #failure = null
@@ -21,20 +31,40 @@ export class State {
   static async open (store) {
     const state = new State()
     state.#store = store
-    state.#values = new Map(Object.entries(await store.load()))
+    for (const [key, text] of Object.entries(await store.load())) state.#put(key, text)
     return state
   }
 
   /** The value, or undefined. */
   get (key) {
-    const text = this.#values.get(key)
+    const text = this.#sections.get(sectionOf(key))?.get(key)
     return text === undefined ? undefined : JSON.parse(text)
   }
 
   /** [rest of the key, value] of all keys that begin so, in order of the keys. */
   under (prefix) {
-    return [...this.#values.keys()].filter((key) => key.startsWith(prefix)).sort()
-      .map((key) => [key.slice(prefix.length), this.get(key)])
+    return this.keysUnder(prefix).sort().map((key) => [key.slice(prefix.length), this.get(key)])
+  }
+
+  /** The whole keys that begin with the prefix, unsorted. */
+  keysUnder (prefix) {
+    const sections = prefix.includes('/') ? [this.#sections.get(sectionOf(prefix)) ?? new Map()] : [...this.#sections.values()]
+    return sections.flatMap((section) => [...section.keys()].filter((key) => key.startsWith(prefix)))
+  }
+
+  #put (key, text) {
+    const name = sectionOf(key)
+    if (!this.#sections.has(name)) this.#sections.set(name, new Map())
+    const section = this.#sections.get(name)
+    this.#shredLater(expiryOfText(section.get(key)))
+    text === null ? section.delete(key) : section.set(key, text)
+  }
+
+  #shredLater (time) {
+    if (!(time < this.#shredAt)) return
+    this.#shredAt = time
+    clearTimeout(this.#shredTimer)
+    this.#shredTimer = setTimeout(() => this.shred({}), Math.max(0, Math.min(time - Date.now(), timerMsMax)))
   }
 
   /** changes: {key: value, or null to forget it}. All of them become durable, or none. */
@@ -42,7 +72,7 @@ export class State {
     if (this.#failure) throw this.#failure
     if (this.#isClosed) throw new SignetError('closed', 'The store is closed')
     const texts = Object.entries(changes).map(([key, value]) => [key, value === null ? null : JSON.stringify(value)])
-    for (const [key, text] of texts) text === null ? this.#values.delete(key) : this.#values.set(key, text)
+    for (const [key, text] of texts) this.#put(key, text)
     if (!this.#waiting) {
       const group = { changes: {}, done: null, shred: false }
       this.#waiting = group
@@ -50,6 +80,7 @@ export class State {
       this.#writing = group.done.catch(() => {})
     }
     Object.assign(this.#waiting.changes, Object.fromEntries(texts))
+    for (const [key, text] of texts) if (text === null && this.#toShred.delete(key)) this.#waiting.shred = true
     await this.#waiting.done
   }
 
@@ -64,11 +95,20 @@ export class State {
     if (this.#waiting) this.#waiting.shred = true
   }
 
+  /** Makes the write that deletes one of these keys shred. */
+  shredOnDelete (keys) {
+    for (const key of keys) this.#toShred.add(key)
+  }
+
   async #write (group) {
     this.#waiting = null
+    if (group.shred) {
+      this.#shredAt = Infinity
+      clearTimeout(this.#shredTimer)
+    }
     try {
       if (this.#failure) throw this.#failure
-      if (Object.keys(group.changes).length > 0) await this.#store.write(group.changes, { shred: group.shred })
+      if (group.shred || Object.keys(group.changes).length > 0) await this.#store.write(group.changes, { shred: group.shred })
     } catch (cause) {
       this.#failure ??= cause instanceof SignetError
         ? cause
@@ -80,6 +120,8 @@ export class State {
 
   /** Waits for what is being written. */
   async close () {
+    if (this.#shredAt < Infinity) this.shred({})  // a closed client cannot do it at the expiry
+    clearTimeout(this.#shredTimer)
     this.#isClosed = true
     await this.#writing
     await this.#store.close()

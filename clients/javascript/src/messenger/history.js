@@ -1,16 +1,23 @@
+import { SignetError } from '../errors.js'
 import { Message, fromStored, toStored } from '../message.js'
-import { dayMs } from '../values.js'
+import { dayMs, isHexId, wrong } from '../values.js'
+import { isExpired, orderOf } from './history-order.js'
+import { IndexedRows } from './indexed-rows.js'
+import { MemoryRows } from './memory-rows.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
-/** So long it is remembered that a message was taken back: a handover may still bring it. */
+/** An unsend is remembered for this long, because a handover may still bring the message. */
 const rememberedMs = 30 * dayMs
 
-/** The messages that this device keeps, under `history/LINK`, until they end or are taken back. */
+/** The messages that this device keeps until they expire or are unsent. */
 export class History {
   #device
+  /** @type {MemoryRows | IndexedRows} */
+  #rows
   #timer
-  #nextEnd = Infinity
+  #nextExpiry = Infinity
+  #isClosed = false
 
   /** @param {import('../device.js').Device} device */
   constructor(device) {
@@ -18,103 +25,149 @@ export class History {
   }
 
   async load() {
-    this.#sweep()
-  }
-
-  async *all() {
-    for (const [, stored] of this.#device.state.under('history/')) yield stored
-  }
-
-  async page(chat, { before = undefined, limit = 50 } = {}) {
-    const all = this.of(chat)
-    return (before ? all.slice(0, all.findIndex(({ link }) => link === before.link)) : all).slice(-limit)
-  }
-
-  async chats() {
-    const unread = new Map()
-    for (const { chat, isRead } of this.of()) unread.set(chat, (unread.get(chat) ?? 0) + Number(!isRead))
-    return [...unread].map(([chat, unread]) => ({ chat, unread }))
+    const { state, options } = this.#device
+    const { openIndex } = /** @type {any} */ (this.#device.store)
+    const isPaged = state.get('historyIndex') !== undefined
+    if (isPaged && !options.pagedHistory)
+      throw wrong('This store has a paged history; open it with pagedHistory: true and use historyPage()')
+    if (isPaged && !openIndex)
+      throw new SignetError('store_damaged', 'This is a copy of a paged store that lacks its history index')
+    if (options.pagedHistory && openIndex) {
+      const rows = new IndexedRows(state, await openIndex(), (error) => this.#device.stop(error))
+      this.#rows = rows
+      if (this.#isClosed) await rows.close() // The client stopped while the index was opening, so `load` rejects.
+      await rows.load()
+    } else this.#rows = new MemoryRows(state)
+    await this.#sweep()
   }
 
   async close() {
+    this.#isClosed = true
     clearTimeout(this.#timer)
+    if (this.#rows instanceof IndexedRows) await this.#rows.close()
   }
 
-  /** As it is stored. @param {string} link @returns {Facts | undefined} */
+  /** Returns the message as it is stored. @param {string} link @returns {Promise<Facts | undefined>} */
   find(link) {
-    return this.#device.state.get(`history/${link}`)
+    return this.withRow(link, (stored) => stored)
   }
 
-  /** @param {Facts} stored */
+  /**
+   * Calls `work` with the stored message, or with undefined. Nothing else changes the history in between.
+   * @type {<T>(link: string, work: (stored?: Facts) => T) => Promise<T>}
+   */
+  withRow(link, work) {
+    return this.#rows.withRow(link, work)
+  }
+
+  /** Only for callbacks of `withRow`. @param {Facts} stored */
   put(stored) {
-    this.#device.state.set({ [`history/${stored.link}`]: stored })
+    this.#rows.put(stored)
   }
 
-  /** Returns it as it is kept, or undefined if it is over already. @param {Facts} facts @returns {Facts | undefined} */
+  /**
+   * Returns the message as it is kept, or undefined if it has expired or was unsent. Any later write of the state makes it durable.
+   * @param {Facts} facts
+   * @returns {Promise<Facts | undefined>}
+   */
   add(facts) {
     const { state, self } = this.#device
-    if (state.get(`back/${facts.link}${facts.from}`)) return void this.#eraseAtNodes(facts)
-    if (facts.expires <= Date.now()) return undefined
-    const chat = facts.group ?? (facts.from === self.permalink ? facts.to : facts.from)
-    const { marks = [] } = state.get(`early/${facts.link}`) ?? {}
-    const stored = {
-      marks: marks.filter(({ from }) => from === chat),
-      ...toStored(facts),
-      chat,
-      ...this.find(facts.link)
-    }
-    this.put(stored)
-    this.#wakeAt(facts.expires)
-    return { ...stored, bytes: facts.bytes }
+    return this.withRow(facts.link, (known) => {
+      if (state.get(`back/${facts.link}${facts.from}`)) return void this.#eraseAtNodes(facts)
+      if (isExpired(facts)) return undefined
+      const chat = facts.group ?? (facts.from === self.permalink ? facts.to : facts.from)
+      const { marks = [] } = state.get(`early/${facts.link}`) ?? {}
+      const stored = { marks: marks.filter(({ from }) => from === chat), ...toStored(facts), chat, ...known }
+      this.put(stored)
+      this.#wakeAt(facts.expires)
+      return { ...stored, bytes: facts.bytes }
+    })
+  }
+
+  /** Yields the stored messages, oldest first. @returns {AsyncIterable<Facts>} */
+  all() {
+    return this.#rows.all()
   }
 
   /** In the order of the cluster. @param {string} [chat] @returns {any[]} */
   of(chat) {
-    return this.#device.state
-      .under('history/')
-      .map(([, stored]) => stored)
-      .filter((each) => (chat ?? each.chat) === each.chat && !(each.expires <= Date.now()))
-      .sort((a, b) => a.index - b.index || (a.number ?? a.n) - (b.number ?? b.n))
-      .map((each) => new Message(this.#device, fromStored(each)))
+    if (this.#device.options.pagedHistory || this.#rows instanceof IndexedRows)
+      throw wrong('history() is not available with pagedHistory; use await historyPage()')
+    return this.#toMessages(this.#rows.of(chat))
+  }
+
+  /**
+   * The newest `limit` messages before `before`, oldest first.
+   * @param {string} [chat]
+   * @param {{ before?: Facts, limit?: number }} [range]
+   */
+  async page(chat, { before, limit = 50 } = {}) {
+    if (!Number.isSafeInteger(limit) || limit < 1) throw wrong(`limit is a positive integer, not ${limit}`)
+    if (before !== undefined && !(isHexId(before?.link) && Number.isSafeInteger(before.index)))
+      throw wrong('before is a message that historyPage() has returned')
+    // The stored row is preferred, because the result of send() lacks the number of a post.
+    const order = before && orderOf((await this.find(before.link)) ?? before)
+    return this.#toMessages(await this.#rows.page(chat ?? undefined, order, limit))
+  }
+
+  /** @returns {Promise<{ chat: string, unread: number }[]>} */
+  async chats() {
+    if (this.#nextExpiry <= Date.now()) await this.#sweep()
+    return this.#rows.chats()
+  }
+
+  /** @param {Facts[]} rows @returns {any[]} */
+  #toMessages(rows) {
+    return rows.map((stored) => new Message(this.#device, fromStored(stored)))
   }
 
   /** @param {string} from @param {string} link */
   takeBack(from, link) {
-    this.#device.state.set({ [`back/${link}${from}`]: { expires: Date.now() + rememberedMs } })
-    const stored = this.find(link)
-    if (stored?.from !== from) return
-    this.#delete(stored, 'taken_back')
-    this.#eraseAtNodes(stored)
+    const { state, self } = this.#device
+    return this.withRow(link, (stored) => {
+      state.set({ [`back/${link}${from}`]: { expires: Date.now() + rememberedMs } })
+      if (stored?.from !== from) return
+      this.#delete(stored, 'taken_back')
+      this.#eraseAtNodes(stored)
+      if (from === self.permalink) this.#shredOutboxCopies(stored)
+    })
   }
 
-  /** What our own inbox holds of it. If that fails, the box stays until the rules of retention take it. */
+  /** The outbox keeps a message, and the note about it for our other devices, until the cluster has proved that it stored them. */
+  #shredOutboxCopies(/** @type {Facts} */ { time }) {
+    const { state } = this.#device
+    const ids = ['out/', 'answered/'].flatMap((prefix) => state.under(prefix)).filter(([, row]) => row.time >= time)
+    state.shredOnDelete(ids.map(([id]) => `answered/${id}`))
+  }
+
+  /** Erases the copy in our own inbox. If that fails, the ciphertext stays until retention deletes it. */
   #eraseAtNodes(/** @type {any} */ facts) {
     const place = facts.to === this.#device.self.permalink ? facts : facts.copy
     if (place) this.#device.client.erase(place).catch(() => {})
   }
 
-  #delete(/** @type {Facts} */ { link, chat }, reason) {
-    this.#device.state.shred({ [`history/${link}`]: null, [`aside/${link}`]: null })
+  #delete(/** @type {Facts} */ stored, /** @type {string} */ reason) {
+    const { link, chat } = stored
+    this.#rows.delete(stored)
+    this.#device.state.shred({ [`aside/${link}`]: null })
     this.#device.messenger?.heldFiles?.release(link)
     this.#device.emit('deleted', { link, chat, reason })
   }
 
-  #wakeAt(time) {
-    if (!(time < this.#nextEnd) || this.#device.closed) return
-    this.#nextEnd = time
+  #wakeAt(/** @type {number} */ time) {
+    if (!(time < this.#nextExpiry) || this.#isClosed) return
+    this.#nextExpiry = time
     clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => this.#sweep(), Math.max(0, Math.min(time - Date.now(), dayMs)))
+    const sweep = () => this.#sweep().catch((error) => this.#device.closed || this.#device.report(error))
+    this.#timer = setTimeout(sweep, Math.max(0, Math.min(time - Date.now(), dayMs)))
   }
 
-  #sweep() {
+  async #sweep() {
     const { state } = this.#device
-    this.#nextEnd = Infinity
+    this.#nextExpiry = Infinity
     this.#wakeAt(Date.now() + dayMs)
-    for (const [, stored] of state.under('history/'))
-      stored.expires <= Date.now() ? this.#delete(stored, 'expired') : this.#wakeAt(stored.expires)
-    for (const prefix of ['back/', 'early/']) {
-      for (const [key, { expires }] of state.under(prefix))
-        if (expires <= Date.now()) state.set({ [prefix + key]: null })
-    }
+    for (const key of [...state.keysUnder('back/'), ...state.keysUnder('early/')])
+      if (isExpired(state.get(key))) state.set({ [key]: null })
+    this.#wakeAt(await this.#rows.sweep((stored) => this.#delete(stored, 'expired')))
   }
 }

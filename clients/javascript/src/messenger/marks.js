@@ -29,11 +29,13 @@ export class Marks {
       messenger: { history },
       self
     } = this.#device
-    const stored = history.find(link)
-    if (!stored || stored.isRead) return
-    history.put({ ...stored, isRead: true })
-    this.note(stored, 'read')
-    this.#gather(self.permalink, 'read', link)
+    const marking = history.withRow(link, (stored) => {
+      if (!stored || stored.isRead) return
+      history.put({ ...stored, isRead: true })
+      this.note(stored, 'read')
+      this.#gather(self.permalink, 'read', link)
+    })
+    marking.catch((error) => this.#device.closed || this.#device.report(error))
   }
 
   /** For its author. @param {Facts} message @param {string} kind */
@@ -48,6 +50,7 @@ export class Marks {
 
   #gather(to, kind, link) {
     this.#device.state.set({ [`mark/${to}/${kind}/${link}`]: true })
+    if (this.#device.closed) return
     this.#timer ??= setTimeout(() => this.flush(), gatherMs)
   }
 
@@ -89,19 +92,20 @@ export class Marks {
   }
 
   /** @param {any} note @param {Facts} by */
-  take(note, { from, device }) {
+  async take(note, { from, device }) {
+    const { history } = this.#device.messenger
     for (const kind of kinds) {
-      for (const link of [note[kind]].flat().filter(isHexId)) this.#takeOne(link, { from, device, kind })
+      for (const link of [note[kind]].flat().filter(isHexId))
+        await history.withRow(link, (stored) => this.#takeOne(link, stored, { from, device, kind }))
     }
   }
 
-  #takeOne(link, mark) {
+  #takeOne(link, stored, mark) {
     const {
       state,
       self,
       messenger: { history, groups }
     } = this.#device
-    const stored = history.find(link)
     if (!stored) {
       // it may have overtaken the outcome, or the note of the device that sent it
       if (++this.#early < earlyMax)
