@@ -1,0 +1,82 @@
+// Checks what must survive every device: the device list, contacts, groups, objects and files.
+import { circumstancesOf } from './delivery.js'
+import { fileContentsOf } from './message-steps.js'
+import { lacksSnapshot } from './mixed.js'
+import { mayBeDeleted, mustOpenFile } from './rules.js'
+
+/**
+ * @typedef {import('./world.js').World} World
+ * @typedef {import('./model.js').Device} Device
+ * @typedef {import('./model.js').Message} Message
+ */
+
+const listOf = (/** @type {string[]} */ texts) => `[${[...texts].sort().join(', ')}]`
+
+/** @param {World} world @param {Device} device */
+export function checkContacts(world, { name, person, app, marks }) {
+  const nameOf = (permalink) => world.model.people.find((each) => each.permalink === permalink)?.name
+  const shown = listOf(app.use((client) => client.contacts).map((each) => `${nameOf(each.permalink)}: ${each.name}`))
+  const expected = listOf([...person.contacts].map(([other, text]) => `${other.name}: ${text}`))
+  if (shown !== expected) world.report('contacts-differ', marks, `${name} has ${shown} instead of ${expected}`)
+}
+
+/** @param {World} world @param {Device} device */
+export function checkGroups(world, device) {
+  const { model } = world
+  const { name, person, app, marks } = device
+  for (const group of model.livingGroups) {
+    const shown = app.use((client) => client.groups).find(({ id }) => id === group.id)
+    const members = model.membersOf(group)
+    if (!members.includes(person)) {
+      if (shown) world.report('group-kept', marks, `${name} still shows ${group.name}`)
+    } else if (!shown) {
+      const code = group.owner === person ? 'ownership-lost' : 'group-lost'
+      world.report(code, marks, `${name} does not have ${group.name}`)
+    } else {
+      const names = listOf(
+        model.livingPeople.filter((each) => shown.members.includes(each.permalink)).map((each) => each.name)
+      )
+      const expected = listOf(members.map((each) => each.name))
+      if (names === expected && shown.owner === group.owner.permalink) continue
+      world.report('members-differ', marks, `${name} has ${names} in ${group.name} instead of ${expected}`)
+    }
+  }
+}
+
+/** @param {World} world @param {Device} device */
+export async function checkDeviceList(world, { name, person, app, marks }) {
+  const { devices } = await app.use((client) => client.lookup(person.permalink))
+  const expected = world.model.devicesOf(person).filter(({ state }) => state !== 'removed')
+  if (listOf(devices) === listOf(expected.map(({ key }) => key))) return
+  world.report('devices-differ', marks, `${name} lists other devices than ${listOf(expected.map((each) => each.name))}`)
+}
+
+/** @param {World} world @param {Device} device */
+export async function checkObjects(world, device) {
+  const { model } = world
+  if (lacksSnapshot(model, device)) return
+  for (const message of model.objects.flat()) {
+    if (![message.recipient, message.sender.person].includes(device.person)) continue
+    const { permalink, number } = message.version
+    const found = await device.app.use((client) => client.version(permalink, number)).catch((error) => error)
+    world.count('object reads')
+    if (found ? found.text === message.text : mayBeDeleted(model, message)) continue
+    const why = found?.code ?? (found ? 'wrong contents' : 'not found')
+    world.report('object-unreadable', device.marks, `${device.name} cannot read the version ${message.text} (${why})`)
+  }
+}
+
+/** Opens each file once, on the day that was chosen for it. @param {World} world @param {Device} device @param {Map<Message, any>} held */
+export async function checkFiles(world, device, held) {
+  const { model } = world
+  for (const [message, shown] of held) {
+    if (!(message.openDay <= world.day) || device.opened.has(message)) continue
+    device.opened.add(message)
+    const contents = await device.app.use(async () => (await shown.file.blob()).text()).catch((error) => error)
+    world.count('file reads')
+    if (contents === fileContentsOf(message)) continue
+    if (contents.code === 'not_found' && !mustOpenFile(model, device, message)) continue
+    const detail = `${device.name} cannot open ${message.text} (${contents.code ?? 'wrong contents'})`
+    world.report('file-unreadable', circumstancesOf(model, device, message), detail)
+  }
+}

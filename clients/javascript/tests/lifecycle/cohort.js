@@ -1,0 +1,51 @@
+// A child process of run.js. It takes several seeds through the calendar in lock step, on one node.
+import { once } from 'node:events'
+import { days, retentionOf } from './calendar.js'
+import { instrumentGlobals, loadClient } from './instruments.js'
+import { containsPlaintext } from './secrecy.js'
+import { Server } from './server.js'
+import { World } from './world.js'
+import { Year } from './year.js'
+
+/**
+ * @typedef {{ seeds: number[], binary: string, client: string, oldClient?: string, oldShare: number }} Job
+ * @typedef {{ seed: number, findings: import('./world.js').Finding[], steps: { day: number, text: string }[],
+ *   counts: Record<string, number> }} Result
+ */
+
+/** More would not be faster, and the bot would rarely be idle. */
+const seedsAtOnce = 4
+
+/** @param {Job} job @returns {Promise<Result[]>} */
+async function runCohort({ seeds, binary, client, oldClient, oldShare }) {
+  instrumentGlobals()
+  const libraries = { current: await loadClient(client), old: oldClient && (await loadClient(oldClient)), oldShare }
+  const server = new Server(binary)
+  process.on('exit', () => server.stop())
+  await server.start(retentionOf(seeds[0]))
+  const worlds = seeds.map((seed) => new World(seed, server, libraries))
+  const years = worlds.map((world) => new Year(world))
+  for (const day of days) {
+    await server.advanceTo(day)
+    const waiting = [...years]
+    const work = async () => {
+      while (waiting.length > 0) await waiting.shift().runDay()
+    }
+    await Promise.all(Array.from({ length: seedsAtOnce }, work))
+  }
+  for await (const [name, bytes] of server.contents()) {
+    if (!containsPlaintext(bytes)) continue
+    for (const world of worlds)
+      world.report('plaintext-on-node', [], `${name} has a private text of a seed on this node`)
+  }
+  return worlds.map(({ seed, findings, model, counts }) => ({
+    seed,
+    findings: [...findings.values()],
+    steps: model.steps,
+    counts
+  }))
+}
+
+for (const event of ['SIGINT', 'SIGTERM', 'disconnect']) process.on(event, () => process.exit(2))
+const [job] = await once(process, 'message')
+process.send(await runCohort(job), () => process.exit(0))

@@ -1,0 +1,145 @@
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { get } from 'node:http'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { json } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { promisify } from 'node:util'
+import { dayMs } from './calendar.js'
+
+const realNow = Date.now
+/** The node looks for expired data twice a second. */
+const retentionRoundMs = 600
+const limits = [
+  'UNAUTHENTICATED_LOOPBACK',
+  'VERIFICATIONS_LOOPBACK',
+  'VERIFICATIONS_TOTAL',
+  'IDENTITIES_PER_SECOND',
+  'IDENTITIES_LOOPBACK',
+  'BATCHES_PER_SECOND'
+]
+
+function findFaketime() {
+  const paths = ['', ...readdirSync('/usr/lib')].map((name) => join('/usr/lib', name, 'faketime/libfaketimeMT.so.1'))
+  const path = paths.find((each) => existsSync(each))
+  if (!path) throw new Error('cannot find libfaketimeMT.so.1 under /usr/lib; install the package libfaketime')
+  return path
+}
+
+/** A development node with the room bot, whose clock the simulation sets. */
+export class Server {
+  day = 0
+  url = ''
+  #binary
+  #directory = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'signet-lifecycle-'))
+  #data = join(this.#directory, 'data')
+  #environment = { ...process.env, SIGNET_HOME: join(this.#directory, 'home') }
+  #process
+
+  /** @param {string} binary */
+  constructor(binary) {
+    this.#binary = binary
+  }
+
+  /** @param {{ read: number, unread: number } | undefined} retention */
+  async start(retention) {
+    this.#writeClock()
+    const env = {
+      ...this.#environment,
+      ...Object.fromEntries(limits.map((name) => [`SIGNET_LIMITS_${name}`, '100000'])),
+      LD_PRELOAD: findFaketime(),
+      DONT_FAKE_MONOTONIC: '1',
+      FAKETIME_CACHE_DURATION: '1',
+      FAKETIME_DONT_RESET: '1',
+      FAKETIME_TIMESTAMP_FILE: join(this.#directory, 'clock')
+    }
+    const args = ['dev', '--json', '--no-echo', '--data', this.#data, '--mqtt', '0', '--ws', '0']
+    this.#process = spawn(this.#binary, args, { env, stdio: ['ignore', 'pipe', 'ignore'] })
+    const lines = createInterface(this.#process.stdout)
+    const [line] = await Promise.race([once(lines, 'line'), once(this.#process, 'exit')])
+    if (typeof line !== 'string') throw new Error(`${this.#binary} dev exited with ${line} before it was ready`)
+    this.url = JSON.parse(line).listening.find((url) => url.startsWith('mqtt:'))
+    await this.#run('bot', 'deploy', join(this.#binary, '../bots/bot_room'))
+    if (!retention) return
+    const [read, unread] = [retention.read, retention.unread].map((ttl) => `${ttl * 24}h`)
+    await this.#run('retention', 'set', '--read', read, '--unread', unread, '--yes')
+  }
+
+  /** Synchronous, so that it can run when the process exits. */
+  stop() {
+    this.#process?.kill('SIGKILL')
+    rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 })
+  }
+
+  /** The cluster time in ms. */
+  now() {
+    return realNow() + this.day * dayMs
+  }
+
+  /** @param {number} day */
+  async advanceTo(day) {
+    if (day === this.day) return
+    this.day = day
+    this.#writeClock()
+    while (!(await this.status()).clock.asks) await sleep(100)
+    await this.#run('clock', 'accept')
+    // Deletion should happen before devices return. No check relies on this: the model permits it at any later time.
+    for (let before, index; (index = await this.index()) !== before; before = index) await sleep(retentionRoundMs)
+  }
+
+  /** @returns {Promise<any>} */
+  async status() {
+    const [response] = await once(get({ socketPath: join(this.#data, 'admin.sock'), path: '/status' }), 'response')
+    return json(response)
+  }
+
+  /** The index of the newest log entry. @returns {Promise<number>} */
+  async index() {
+    return (await this.status()).replica.applied_index
+  }
+
+  /** Resolves when the room bot has handled everything that was accepted before the call. */
+  async botIdle() {
+    for (let waitMs = 4; ; waitMs = Math.min(2 * waitMs, 100)) {
+      const { rows } = await this.status()
+      if (rows.bot_queue + rows.mail + rows.bot_timers === 0) return
+      await sleep(waitMs)
+    }
+  }
+
+  /** @param {string} permalink */
+  async erase(permalink) {
+    await this.#run('member', 'erase', permalink)
+  }
+
+  /** What an operator can read: each file, and the decoded log. @returns {AsyncGenerator<[string, Buffer]>} */
+  async *contents() {
+    for (const entry of readdirSync(this.#data, { recursive: true, withFileTypes: true })) {
+      if (!entry.isFile()) continue
+      try {
+        yield [entry.name, readFileSync(join(entry.parentPath ?? entry.path, entry.name))]
+      } catch (error) {
+        if (error.code !== 'ENOENT') throw error // The running node has just deleted it.
+      }
+    }
+    yield ['the log', await this.#signet(['log', this.#data, '--json', '--contents'])]
+  }
+
+  #writeClock() {
+    const path = join(this.#directory, 'clock')
+    writeFileSync(`${path}.new`, `+${(this.day * dayMs) / 1000}`)
+    renameSync(`${path}.new`, path)
+  }
+
+  #run(...args) {
+    return this.#signet([...args, '--data', this.#data])
+  }
+
+  async #signet(args) {
+    const options = { env: this.#environment, encoding: /** @type {'buffer'} */ ('buffer'), maxBuffer: 2 ** 30 }
+    return (await promisify(execFile)(this.#binary, args, options)).stdout
+  }
+}

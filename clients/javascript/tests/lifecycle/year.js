@@ -1,0 +1,129 @@
+import { checkContacts, checkDeviceList, checkFiles, checkGroups, checkObjects } from './account.js'
+import { available, wake } from './actors.js'
+import { days } from './calendar.js'
+import { checkDelivery } from './delivery.js'
+import * as devices from './device-steps.js'
+import * as messages from './message-steps.js'
+import { KeySearch } from './secrecy.js'
+
+/** @typedef {(world: import('./world.js').World) => Promise<boolean | void>} Step */
+
+const names = ['ann', 'bob', 'cat', 'dan']
+const stepsEachDay = 3
+/** A day takes about a second. The limit only turns a client that never finishes into a finding. */
+const dayMsMax = 180000
+
+/** @type {[number, Step][]} */
+const weightedSteps = [
+  [24, messages.sendText],
+  [4, messages.sendExpiring],
+  [4, messages.sendFile],
+  [3, messages.writeObject],
+  [7, messages.crashWhileSending],
+  [4, messages.setContact],
+  [1, messages.createGroup],
+  [7, messages.changeGroup],
+  [2, messages.leaveGroup],
+  [4, devices.makeRecoveryKey],
+  [6, devices.invite],
+  [4, devices.lose],
+  [4, devices.removeDevice],
+  [1, devices.signOut],
+  [8, devices.recover],
+  [0.2, devices.recoverWithFullList],
+  [3, devices.backUp],
+  [3, devices.restore],
+  [3, devices.goAway],
+  [3, devices.setWrongClock],
+  [0.6, devices.erasePerson]
+]
+
+/** The simulated year of one seed, a day at a time. */
+export class Year {
+  #keySearch
+  #isAborted = false
+
+  /** @param {import('./world.js').World} world */
+  constructor(world) {
+    this.world = world
+    this.#keySearch = new KeySearch(world)
+  }
+
+  /** After a step has failed, the model no longer describes the clients, so the remaining days are skipped. */
+  async runDay() {
+    if (this.#isAborted) return
+    const { world } = this
+    let timer
+    const limit = new Promise((resolve, reject) => {
+      timer = setTimeout(() => reject(Object.assign(new Error('the step never finished'), { code: 'stuck' })), dayMsMax)
+    })
+    try {
+      await Promise.race([this.#live(), limit])
+    } catch (error) {
+      this.#isAborted = true
+      world.report('step-failed', [error.code ?? error.name], error.what ?? error.stack)
+    }
+    clearTimeout(timer)
+    await world.closeAll()
+    if (this.#isAborted || world.day === days.at(-1)) this.#keySearch.checkStores()
+  }
+
+  async #live() {
+    const { world } = this
+    const isFinal = world.day === days.at(-1)
+    if (world.day === 0) await this.#begin()
+    if (isFinal) await this.#bringEverybodyBack()
+    else
+      await wake(
+        world,
+        available(world).filter(() => world.random.chance(0.2))
+      )
+    await devices.useInvitations(world)
+    for (let taken = 0, tries = 0; !isFinal && taken < stepsEachDay && tries < 10 * stepsEachDay; ++tries) {
+      if (await this.#take(world.random.weighted(weightedSteps))) ++taken
+    }
+    for (const device of world.online) await this.#check(device, isFinal)
+  }
+
+  async #begin() {
+    await devices.createPeople(this.world, names)
+    const { createGroup, setContact } = messages
+    for (const step of [createGroup, setContact, devices.makeRecoveryKey, devices.makeRecoveryKey])
+      await this.#take(step)
+  }
+
+  async #bringEverybodyBack() {
+    const { world } = this
+    for (const device of world.model.devices) Object.assign(device, { awayUntil: 0, skewUntil: 0 })
+    await wake(world, available(world))
+    while (await this.#take(devices.recover));
+  }
+
+  /** Returns whether the step was possible. @param {Step} step */
+  async #take(step) {
+    if ((await step(this.world)) === false) return false
+    this.world.count(step.name)
+    // A device may go offline in the next step, and what it may lack depends on the day on which it read its inbox.
+    for (const device of this.world.online) checkDelivery(this.world, device, false)
+    return true
+  }
+
+  /** @param {import('./model.js').Device} device @param {boolean} isFinal */
+  async #check(device, isFinal) {
+    const { world } = this
+    const held = checkDelivery(world, device, isFinal)
+    if (!device.isDegraded) {
+      checkContacts(world, device)
+      checkGroups(world, device)
+    }
+    // A device that holds back its acknowledgement for a file has not read its inbox as far as the node knows.
+    const holdsFile =
+      world.model.retention && [...held.keys()].some((each) => each.openDay >= 0 && !device.opened.has(each))
+    if (!holdsFile) this.#keySearch.checkKeysDeleted(device)
+    await checkFiles(world, device, held)
+    const isNew = world.model.dayOf(Math.max(device.joinedAt, device.restoredAt)) === world.day
+    if (isFinal || isNew || days.indexOf(world.day) % 4 === 0) await checkObjects(world, device)
+    if (isFinal || (isNew && device.origin === 'recovered')) await checkDeviceList(world, device)
+    await world.settle()
+  }
+}
