@@ -1,13 +1,76 @@
 """clients/javascript/examples/messenger as three people use it, each in a Chromium of their own; and tabs that share a store."""
+import base64
 import json
 import os
 import pathlib
+import shutil
+import socket
 import sys
+import tempfile
+import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 import browser  # noqa: E402
 from node import SOURCE, Node, binary  # noqa: E402
+
+CLIENT = SOURCE / "clients/javascript"
+
+# Runs another identity in the page of a person. It is not a messenger, and it stores nothing in the profile.
+STRANGER = """(async () => {
+  const { Signet, memoryStore } = await import('signet-client')
+  const stranger = await Signet.open({ url: '%s', store: memoryStore() })
+  const to = document.getElementById('%s').textContent
+  await Promise.all(Array.from({ length: %d }, (_, i) => stranger.send(to, `[${i + 1}]`)))
+  await stranger.close()
+})()"""
+
+PAIR = """(async () => {
+  const { Signet } = await import('signet-client')
+  const open = (store) => Signet.open({ url: '%s', store, messenger: true, pagedHistory: %s })
+  window.reopen = async () => {
+    await Promise.all(window.pair?.map((each) => each.close()) ?? [])
+    window.pair = await Promise.all(['author', 'recipient'].map(open))
+    for (const each of pair) each.on('message', () => {})
+  }
+  window.texts = async () => (await Promise.all(pair.map((each) => each.historyPage()))).flat().map(({ text }) => text)
+  await reopen()
+})()"""
+
+# Replaces the device's encryption key in a copy of the page's store. The store itself then lacks that key, as a restored backup does.
+MISSING = """(async () => {
+  const { Signet, memoryStore } = await import('signet-client')
+  const url = '%s'
+  const copy = memoryStore()
+  const original = Signet.namedStore('messenger')
+  await copy.write(await original.load())
+  const later = await Signet.open({ url, store: copy })
+  await later.renewKey()
+  await later.close()
+  const stranger = await Signet.open({ url, store: memoryStore() })
+  await stranger.send(later.permalink, 'for the newer key')
+  await stranger.close()
+})()"""
+
+# Both releases kept their rows as strings in this database.
+RELEASED = """(async (name, rows) => {
+  const opening = indexedDB.open(`signet ${name}`, 1)
+  opening.onupgradeneeded = () => {
+    const values = opening.result.createObjectStore('values')
+    for (const [key, text] of Object.entries(rows)) if (text !== null) values.put(text, key)
+  }
+  await new Promise((resolve) => { opening.onsuccess = () => resolve(opening.result.close()) })
+  const { Signet } = await import('signet-client')
+  const views = []
+  for (const pagedHistory of [false, true, true]) {
+    const me = await Signet.open({ url: '%s', store: name, messenger: true, pagedHistory, timeoutMs: 0 })
+    const { permalink, device, pending, groups } = me
+    const history = (await me.historyPage()).map(({ text, link, chat, isRead, marks }) => ({ text, link, chat, isRead, marks }))
+    views.push({ permalink, device, pending, groups, history, contacts: me.contacts.map(({ name }) => name) })
+    await me.close()
+  }
+  return views
+})(%s, %s)"""
 
 TABS = """(async () => {
   const { Signet } = await import('signet-client')
@@ -62,6 +125,19 @@ class Person(browser.Page):
             60,
         )
 
+    def has_on_disk(self, text):
+        """Whether a file of the profile contains the text, as it is or in the encoding of stored messages."""
+        forms = text.encode(), base64.urlsafe_b64encode(text.encode())[3:-3]
+        for directory, _, names in os.walk(self.directory.name):
+            for path in (pathlib.Path(directory, name) for name in names):
+                try:
+                    content = path.read_bytes() if path.is_file() else b""
+                except FileNotFoundError:
+                    continue
+                if any(form in content for form in forms):
+                    return True
+        return False
+
 
 class Messenger(unittest.TestCase):
     def setUp(self):
@@ -79,9 +155,20 @@ class Messenger(unittest.TestCase):
 
     def test_three_people_and_a_second_device(self):
         self.assertLess(
-            len((SOURCE / "clients/javascript/examples/messenger/index.html").read_text().splitlines()), 300
+            len(
+                (SOURCE / "clients/javascript/examples/messenger/index.html")
+                .read_text()
+                .splitlines()
+            ),
+            300,
         )
-        self.node.signet("bot", "deploy", pathlib.Path(binary()).parent / "bots/bot_room", "--data", self.node.data)
+        self.node.signet(
+            "bot",
+            "deploy",
+            pathlib.Path(binary()).parent / "bots/bot_room",
+            "--data",
+            self.node.data,
+        )
         people = {name: self.person(profile=name) for name in ("Alice", "Bob", "Carol")}
         alice, bob, carol = people.values()
         for page in people.values():
@@ -96,7 +183,9 @@ class Messenger(unittest.TestCase):
         bob.sees("<b>Only</b> for you")
         alice.sees("read")
         alice.save_picture(photo := self.node.directory / "photo.png")
-        field = alice.ask("Runtime.evaluate", expression="document.getElementById('file')")["result"]["objectId"]
+        field = alice.ask(
+            "Runtime.evaluate", expression="document.getElementById('file')"
+        )["result"]["objectId"]
         alice.ask("DOM.setFileInputFiles", objectId=field, files=[str(photo)])
         bob.wait("document.querySelector('#messages img')?.naturalWidth === 900", 60)
 
@@ -130,7 +219,9 @@ class Messenger(unittest.TestCase):
         for each in people.values():
             each.sees("From the laptop")
         bob.sees("Alice has a new device", "#notice")
-        self.assertEqual([each.complaints for each in (alice, bob, carol, laptop)], [[]] * 4)
+        self.assertEqual(
+            [each.complaints for each in (alice, bob, carol, laptop)], [[]] * 4
+        )
         laptop.click("#own summary")
         laptop.click("#devices button", "Remove")
         alice.sees("This device was removed", "#notice")
@@ -142,9 +233,160 @@ class Messenger(unittest.TestCase):
         bob.fill("write", text="The first tab again")
         laptop.sees("The first tab again")
 
+    def test_the_owner_of_a_group_loses_the_only_device_recovers_and_changes_the_members(
+        self,
+    ):
+        self.node.signet(
+            "bot",
+            "deploy",
+            pathlib.Path(binary()).parent / "bots/bot_room",
+            "--data",
+            self.node.data,
+        )
+        bob, carol = self.person(profile="Bob"), self.person(profile="Carol")
+        with Person(self.url) as lost:
+            lost.fill("welcome", profile="Alice")
+            lost.click("#own summary")
+            lost.click("#paper")
+            recovery_key = lost.text("#secret")
+            for name, other in (("Bob", bob), ("Carol", carol)):
+                lost.fill("contact", called=name, address=other.text("#address"))
+            lost.click("#choice label", "Bob")
+            lost.fill("group", called="Choir")
+            for page in (lost, bob):
+                page.click("#chats button", "Choir")
+            lost.fill("write", text="Before the loss")
+            bob.sees("Before the loss")
+
+        alice = self.person(code=recovery_key)
+        alice.click("#chats button", "Choir")
+        alice.click("#roster button", "Add Carol")
+        carol.click("#chats button", "Choir")
+        for page, text in (
+            (alice, "I am back"),
+            (bob, "Welcome back"),
+            (carol, "Thank you for adding me"),
+        ):
+            page.fill("write", text=text)
+            for each in (alice, bob, carol):
+                each.sees(text)
+        alice.sees("Before the loss", really=False)
+        alice.click("#roster button", "Remove Bob")
+        alice.sees("Add Bob", "#roster")
+        alice.fill("write", text="Without Bob")
+        carol.sees("Without Bob")
+        bob.sees("Without Bob", really=False)
+        self.assertEqual([each.complaints for each in (alice, bob, carol)], [[]] * 3)
+
+    def test_older_messages_are_loaded_on_request(self):
+        page = self.person(profile="Alice")
+        page.text("#address")
+        page.run(STRANGER % (self.node.ws, "address", 120))
+        page.click("#chats button", "(120)")
+        for count, oldest in ((50, "[71]"), (100, "[21]"), (120, "[1]")):
+            page.sees(oldest)
+            self.assertEqual(
+                page.run("[messages.children.length, older.hidden]"),
+                [count, count == 120],
+            )
+            page.click("#older")
+        self.assertEqual(page.complaints, [])
+
+    def test_a_message_that_cannot_be_decrypted_is_shown_as_missing(self):
+        page = self.person(profile="Alice")
+        page.text("#address")
+        page.run(MISSING % self.node.ws)
+        page.ask("Page.reload")
+        page.click("#chats button")
+        page.sees("is missing: this device has no key for it")
+
+    def test_a_disappearing_message_leaves_no_text_in_the_profile(self):
+        staying, disappearing = "Wd5gFu3eNa6o", "Qx7vLp2mZk9w"
+        for paged in (False, True):
+            with self.subTest(paged=paged), Person(self.url) as page:
+                page.wait("document.forms.welcome?.hidden === false", 60)
+                page.run(PAIR % (self.node.ws, json.dumps(paged)))
+                page.run(f"pair[0].send(pair[1].permalink, '{staying}')")
+                page.run(
+                    f"pair[0].send(pair[1].permalink, '{disappearing}', {{ expires: Date.now() + 3600000 }})"
+                )
+                page.wait("texts().then((all) => all.length === 4)", 60)
+                page.run("reopen()")
+                self.assertEqual(page.run("texts()"), [staying, disappearing] * 2)
+                self.assertTrue(page.has_on_disk(disappearing))
+                page.run("{ const now = Date.now; Date.now = () => now() + 3600000 }")
+                page.run("Promise.all(pair.map((each) => each.chats()))")
+                deadline = time.monotonic() + 60
+                while page.has_on_disk(disappearing):
+                    self.assertLess(
+                        time.monotonic(), deadline, "the text is still in the profile"
+                    )
+                    time.sleep(0.2)
+                self.assertTrue(page.has_on_disk(staying))
+                self.assertEqual(page.run("texts()"), [staying] * 2)
+
+    def test_stores_of_both_releases_open_whole(self):
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        page = self.enterContext(Person(self.url))
+        page.wait("document.forms.welcome?.hidden === false", 60)
+        for release, expected in json.loads(
+            (CLIENT / "tests/stores/expected.json").read_text()
+        ).items():
+            rows = {}
+            for line in (
+                (CLIENT / f"tests/stores/{release}.store").read_text().splitlines()
+            ):
+                rows.update(json.loads(line))
+            url = f"ws://127.0.0.1:{silent.getsockname()[1]}"
+            self.assertEqual(
+                page.run(RELEASED % (url, json.dumps(release), json.dumps(rows))),
+                [expected] * 3,
+            )
+
+    def test_the_examples_start_where_npm_installs_them(self):
+        for package in (
+            "node_modules/signet-client",
+            "node_modules/signet-client/clients/javascript",
+        ):
+            with self.subTest(package), tempfile.TemporaryDirectory() as project:
+                for name in ("src", "examples"):
+                    shutil.copytree(CLIENT / name, pathlib.Path(project, package, name))
+                for name in ("mqtt", "libsodium", "libsodium-wrappers"):
+                    pathlib.Path(project, "node_modules", name).symlink_to(
+                        CLIENT / "node_modules" / name
+                    )
+                with browser.serving(project) as site:
+                    with Person(
+                        f"{site}/{package}/examples/messenger/?url={self.node.ws}"
+                    ) as page:
+                        page.fill("welcome", profile="Alice")
+                        self.assertRegex(page.text("#address"), "^[0-9a-f]{64}$")
+                        page.ask(
+                            "Page.navigate",
+                            url=f"{site}/{package}/examples/chat.html?url={self.node.ws}",
+                        )
+                        page.wait(
+                            "document.querySelector('code')?.textContent.length === 64",
+                            60,
+                        )
+
+    def test_the_chat_page_shows_a_message_that_it_handled_on_an_earlier_visit(self):
+        url = self.url.replace("messenger/", "chat.html")
+        page = self.enterContext(Person(url))
+        page.wait("document.querySelector('code')?.textContent.length === 64", 60)
+        page.run(STRANGER % (self.node.ws, "me", 1))
+        page.sees("[1]")
+        page.run("window.isEarlierVisit = true")
+        page.ask("Page.navigate", url=url + "&again")
+        page.wait(
+            "!window.isEarlierVisit && document.body?.innerText.includes('[1]')", 60
+        )
+
     def test_an_upload_outlives_its_page_and_the_picture_is_shown_by_its_address(self):
         page = self.person(profile="Alice")
-        self.assertRegex(page.run(UPLOAD % self.node.ws), r"^321 http://127.0.0.1:\d+/files/")
+        self.assertRegex(
+            page.run(UPLOAD % self.node.ws), r"^321 http://127.0.0.1:\d+/files/"
+        )
 
     def test_of_two_that_open_a_store_together_one_lives_and_then_the_other(self):
         page = self.person(profile="Alice")
