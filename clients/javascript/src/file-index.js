@@ -1,9 +1,21 @@
 // The history index in Node.js: a LevelDB directory beside the store's file. The lock of that file covers it.
 import { mkdir } from 'node:fs/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { SignetError } from './errors.js'
 
 /** Each compaction rewrites whole files, so more keys than this are compacted as one range. */
 const separateCompactionsMax = 4
+const settlePollMs = 20
+const settlePollsMax = 500
+
+/** LevelDB compacts level 0 when it has 4 files, and level N when it has 10^N MiB. @param {string} tables `leveldb.sstables` */
+function isCompactionDue(tables) {
+  const levels = tables.split(/^--- level \d+ ---$/m).slice(1)
+  return levels.some((listing, depth) => {
+    const sizes = [...listing.matchAll(/^ \d+:(\d+)\[/gm)].map(([, size]) => Number(size))
+    return depth === 0 ? sizes.length >= 4 : sizes.reduce((sum, size) => sum + size, 0) >= 10 ** depth * 1024 * 1024
+  })
+}
 
 async function loadLevel() {
   try {
@@ -26,6 +38,16 @@ export async function openFileIndex(path) {
     throw new SignetError(code, `Cannot open ${path} (${cause.message})`, { cause })
   })
 
+  let hasWritten = false
+  const flushWriteBuffer = () => level.compactRange('\0', '\0') // No key is in this range.
+
+  /** Closing abandons a compaction. The next start would repeat it and map up to 50 MB of files into memory. */
+  async function settle() {
+    await flushWriteBuffer()
+    for (let polls = 0; polls < settlePollsMax && isCompactionDue(level.getProperty('leveldb.sstables')); ++polls)
+      await sleep(settlePollMs)
+  }
+
   /** @param {string[]} keys */
   async function compact(keys) {
     const sorted = [...keys].sort()
@@ -42,9 +64,9 @@ export async function openFileIndex(path) {
     range: (range) => level.iterator(range).all(),
 
     async write(changes, shredded = []) {
-      // Compacting an empty range flushes the write buffer. A value and its deletion must not be flushed into the same file,
-      // because a manual compaction does not rewrite the deepest file on its own.
-      if (shredded.length > 0) await level.compactRange('\0', '\0')
+      hasWritten = true
+      // A value and its deletion must not be flushed into one file, because a manual compaction may never rewrite that file.
+      if (shredded.length > 0) await flushWriteBuffer()
       const batch = level.batch()
       for (const [key, text] of Object.entries(changes)) {
         if (text === null) batch.del(key)
@@ -54,6 +76,9 @@ export async function openFileIndex(path) {
       await compact(shredded)
     },
 
-    close: () => level.close()
+    async close() {
+      if (hasWritten) await settle()
+      await level.close()
+    }
   }
 }
