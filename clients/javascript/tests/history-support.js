@@ -5,6 +5,7 @@ import { mkdtempSync, readFileSync, readdirSync, rmSync, statSync } from 'node:f
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Clock } from '../src/clock.js'
 import { ready } from '../src/crypto.js'
 import { History } from '../src/messenger/history.js'
 import { State } from '../src/state.js'
@@ -72,6 +73,7 @@ export async function openHistory(store, options = {}) {
     state,
     store,
     options,
+    clock: new Clock(),
     self: { permalink: idOf('me') },
     client: { erase: async () => {} },
     emit: (name, value) => events.push({ name, ...value }),
@@ -81,5 +83,5 @@ export async function openHistory(store, options = {}) {
   const history = new History(device)
   const close = () => history.close().then(() => state.close())
   await history.load().catch((error) => close().then(() => Promise.reject(error)))
-  return { history, state, events, close }
+  return { history, state, clock: device.clock, events, close }
 }

@@ -78,6 +78,18 @@ for (const options of [{}, paged]) {
     })
   }
 
+  test(`${mode}: a local clock that is ahead of the cluster's does not expire a message`, async (t) => {
+    await using(fileStore(join(temporaryDirectory(t), 'store')), options, async ({ history, clock }) => {
+      const expires = Date.now() - 3600000
+      clock.hear(expires - 3600000)
+      await history.add(received(1, { expires }))
+      assert.equal((await history.chats()).length, 1)
+      assert.equal((await history.page()).length, 1)
+      clock.hear(expires)
+      assert.deepEqual([await history.page(), await history.chats(), await history.find(idOf(1))], [[], [], undefined])
+    })
+  })
+
   for (const others of [0, 3000]) {
     test(`${mode}: expired and unsent text leaves the files of a store with ${others} messages`, limits, async (t) => {
       const directory = temporaryDirectory(t)

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { after, before, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { Clock } from '../src/clock.js'
 import { isOnDisk } from './history-support.js'
 import { Node, next, peopleAt, until } from './support.js'
 
@@ -88,8 +89,7 @@ for (const pagedHistory of [false, true]) {
       const expires = Date.now() + 3600000
       await deliver(recipient.permalink, 'Qx7vLp2mZk9w', { expires })
       await deliver(group.id, 'Tc0yMi6rEv2b', { expires })
-      const now = Date.now
-      t.mock.method(Date, 'now', () => now() + 3600000)
+      t.mock.getter(Clock.prototype, 'reached', () => expires)
       await Promise.all([author.chats(), recipient.chats()])
       await until(() => !isOnDisk(directory, 'Qx7vLp2mZk9w') && !isOnDisk(directory, 'Tc0yMi6rEv2b'))
       assert.ok(isOnDisk(directory, 'Wd5gFu3eNa6o'))

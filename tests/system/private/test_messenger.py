@@ -37,6 +37,10 @@ PAIR = """(async () => {
   await reopen()
 })()"""
 
+AN_HOUR_LATER = """import('/src/clock.js').then(({ Clock }) => {
+  Object.defineProperty(Clock.prototype, 'reached', { get: () => Date.now() + 3600000 })
+})"""
+
 # Replaces the device's encryption key in a copy of the page's store. The store itself then lacks that key, as a restored backup does.
 MISSING = """(async () => {
   const { Signet, memoryStore } = await import('signet-client')
@@ -314,7 +318,7 @@ class Messenger(unittest.TestCase):
                 page.run("reopen()")
                 self.assertEqual(page.run("texts()"), [staying, disappearing] * 2)
                 self.assertTrue(page.has_on_disk(disappearing))
-                page.run("{ const now = Date.now; Date.now = () => now() + 3600000 }")
+                page.run(AN_HOUR_LATER)
                 page.run("Promise.all(pair.map((each) => each.chats()))")
                 deadline = time.monotonic() + 60
                 while page.has_on_disk(disappearing):

@@ -1,5 +1,5 @@
 import { SignetError } from '../errors.js'
-import { orderOf, sortable } from './history-order.js'
+import { orderOf, padded } from './history-order.js'
 
 /**
  * @typedef {import('../message.js').Facts} Facts
@@ -31,7 +31,7 @@ function entriesOf(row) {
     [`link/${row.link}`, order],
     [`chat/${quoted(row.chat)}${order}`, order]
   ]
-  if (Number.isFinite(row.expires)) entries.push([`expiry/${sortable(Math.ceil(row.expires))}${row.link}`, ''])
+  if (Number.isFinite(row.expires)) entries.push([`expiry/${padded(Math.ceil(row.expires))}${row.link}`, ''])
   return entries
 }
 

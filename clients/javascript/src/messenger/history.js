@@ -10,7 +10,10 @@ import { MemoryRows } from './memory-rows.js'
 /** An unsend is remembered for this long, because a handover may still bring the message. */
 const rememberedMs = 30 * dayMs
 
-/** The messages that this device keeps until they expire or are unsent. */
+/**
+ * The messages that this device keeps until they expire or are unsent. A message expires when both the local clock and the cluster's
+ * have reached its expiry. Until a node has told the time, the local clock decides, so that messages also disappear offline.
+ */
 export class History {
   #device
   /** @type {MemoryRows | IndexedRows} */
@@ -25,7 +28,7 @@ export class History {
   }
 
   async load() {
-    const { state, options } = this.#device
+    const { state, clock, options } = this.#device
     const { openIndex } = /** @type {any} */ (this.#device.store)
     const isPaged = state.get('historyIndex') !== undefined
     if (isPaged && !options.pagedHistory)
@@ -33,11 +36,11 @@ export class History {
     if (isPaged && !openIndex)
       throw new SignetError('store_damaged', 'This is a copy of a paged store that lacks its history index')
     if (options.pagedHistory && openIndex) {
-      const rows = new IndexedRows(state, await openIndex(), (error) => this.#device.stop(error))
+      const rows = new IndexedRows(state, clock, await openIndex(), (error) => this.#device.stop(error))
       this.#rows = rows
       if (this.#isClosed) await rows.close() // The client stopped while the index was opening, so `load` rejects.
       await rows.load()
-    } else this.#rows = new MemoryRows(state)
+    } else this.#rows = new MemoryRows(state, clock)
     await this.#sweep()
   }
 
@@ -74,7 +77,7 @@ export class History {
     const { state, self } = this.#device
     return this.withRow(facts.link, (known) => {
       if (state.get(`back/${facts.link}${facts.from}`)) return void this.#eraseAtNodes(facts)
-      if (isExpired(facts)) return undefined
+      if (isExpired(facts, this.#device.clock)) return undefined
       const chat = facts.group ?? (facts.from === self.permalink ? facts.to : facts.from)
       const { marks = [] } = state.get(`early/${facts.link}`) ?? {}
       const stored = { marks: marks.filter(({ from }) => from === chat), ...toStored(facts), chat, ...known }
@@ -112,7 +115,7 @@ export class History {
 
   /** @returns {Promise<{ chat: string, unread: number }[]>} */
   async chats() {
-    if (this.#nextExpiry <= Date.now()) await this.#sweep()
+    if (this.#nextExpiry <= this.#device.clock.reached) await this.#sweep()
     return this.#rows.chats()
   }
 
@@ -159,15 +162,15 @@ export class History {
     this.#nextExpiry = time
     clearTimeout(this.#timer)
     const sweep = () => this.#sweep().catch((error) => this.#device.closed || this.#device.report(error))
-    this.#timer = setTimeout(sweep, Math.max(0, Math.min(time - Date.now(), dayMs)))
+    this.#timer = setTimeout(sweep, Math.max(0, Math.min(time - this.#device.clock.reached, dayMs)))
   }
 
   async #sweep() {
-    const { state } = this.#device
+    const { state, clock } = this.#device
     this.#nextExpiry = Infinity
-    this.#wakeAt(Date.now() + dayMs)
+    this.#wakeAt(clock.reached + dayMs)
     for (const key of [...state.keysUnder('back/'), ...state.keysUnder('early/')])
-      if (isExpired(state.get(key))) state.set({ [key]: null })
+      if (isExpired(state.get(key), clock)) state.set({ [key]: null })
     this.#wakeAt(await this.#rows.sweep((stored) => this.#delete(stored, 'expired')))
   }
 }

@@ -24,6 +24,7 @@ const readRowsMax = 64
  */
 export class IndexedRows {
   #state
+  #clock
   #index
   #inTurn = inTurn()
   /** Keys of the state that have not moved to the index yet. @type {Set<string>} */
@@ -34,11 +35,13 @@ export class IndexedRows {
 
   /**
    * @param {import('../state.js').State} state
+   * @param {import('../clock.js').Clock} clock
    * @param {import('./history-index.js').OrderedStore} store
    * @param {(error: SignetError) => void} fail is told when the index cannot be read or written
    */
-  constructor(state, store, fail) {
+  constructor(state, clock, store, fail) {
     this.#state = state
+    this.#clock = clock
     this.#index = new HistoryIndex(store, fail)
     this.#waiting = new Set(state.keysUnder('history/'))
   }
@@ -135,7 +138,7 @@ export class IndexedRows {
     return this.#read(async () => {
       for (;;) {
         const first = await this.#index.expiries(batchRowsMax)
-        const links = first.filter(isExpired).map(({ link }) => link)
+        const links = first.filter((each) => isExpired(each, this.#clock)).map(({ link }) => link)
         if (links.length === 0) return first[0]?.expires ?? Infinity
         for (const row of await this.#index.find(links)) expire(row)
         if (this.#waiting.size === 0)
@@ -151,7 +154,7 @@ export class IndexedRows {
       const rows = await this.#read(() => this.#index.after(after, readRowsMax))
       if (rows.length === 0) return
       after = orderOf(rows.at(-1))
-      yield* rows.filter((row) => !isExpired(row))
+      yield* rows.filter((row) => !isExpired(row, this.#clock))
     }
   }
 
@@ -163,7 +166,7 @@ export class IndexedRows {
         const rows = await this.#index.before(chat, before, Math.min(limit - newestFirst.length, batchRowsMax))
         if (rows.length === 0) break
         before = orderOf(rows.at(-1))
-        newestFirst = newestFirst.concat(rows.filter((row) => !isExpired(row)))
+        newestFirst = newestFirst.concat(rows.filter((row) => !isExpired(row, this.#clock)))
       }
       return newestFirst.reverse()
     })

@@ -5,11 +5,13 @@ import { isExpired, orderOf } from './history-order.js'
 /** The messages of a history without an index. They stay in the state, under `history/LINK`, and therefore in memory. */
 export class MemoryRows {
   #state
+  #clock
   /** Link → expiry of each disappearing message, so that an expiry does not scan the history. @type {Map<string, number>} */
   #expiries = new Map()
 
-  /** @param {import('../state.js').State} state */
-  constructor(state) {
+  /** @param {import('../state.js').State} state @param {import('../clock.js').Clock} clock */
+  constructor(state, clock) {
+    this.#clock = clock
     this.#state = state
     for (const key of state.keysUnder('history/')) this.#noteExpiry(state.get(key))
   }
@@ -39,7 +41,7 @@ export class MemoryRows {
   async sweep(expire) {
     let next = Infinity
     for (const [link, expires] of this.#expiries) {
-      if (isExpired({ expires })) expire(this.#state.get(`history/${link}`))
+      if (isExpired({ expires }, this.#clock)) expire(this.#state.get(`history/${link}`))
       else next = Math.min(next, expires)
     }
     return next
@@ -50,7 +52,7 @@ export class MemoryRows {
     return this.#state
       .keysUnder('history/')
       .map((key) => this.#state.get(key))
-      .filter((row) => (chat ?? row.chat) === row.chat && !isExpired(row))
+      .filter((row) => (chat ?? row.chat) === row.chat && !isExpired(row, this.#clock))
       .map((row) => ({ row, order: orderOf(row) }))
       .sort((a, b) => (a.order < b.order ? -1 : 1))
       .map(({ row }) => row)
