@@ -66,7 +66,12 @@ export async function checkObjects(world, device) {
   }
 }
 
-/** Opens each file once, on the day that was chosen for it. @param {World} world @param {Device} device @param {Map<Message, any>} held */
+/**
+ * Opens each file once, on the day that was chosen for it.
+ * @param {World} world
+ * @param {Device} device
+ * @param {Map<Message, any>} held
+ */
 export async function checkFiles(world, device, held) {
   const { model } = world
   for (const [message, shown] of held) {

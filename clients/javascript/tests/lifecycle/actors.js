@@ -9,7 +9,11 @@
 export const available = ({ model, day }) =>
   model.devices.filter(({ state, awayUntil }) => state === 'usable' && awayUntil <= day)
 
-/** Prefers a device that is online, which saves a login. @param {World} world @param {(device: Device) => unknown} [fits] */
+/**
+ * Prefers a device that is online, which saves a login.
+ * @param {World} world
+ * @param {(device: Device) => unknown} [fits]
+ */
 export function pickDevice(world, fits = () => true) {
   const all = available(world).filter(fits)
   const online = all.filter(({ app }) => app.isRunning)
@@ -41,7 +45,12 @@ export async function act(world, device, text, action, { mayHurry = false } = {}
   })
 }
 
-/** Waits until a device that has just connected knows the group. @param {World} world @param {any} client @param {string} id */
+/**
+ * Waits until a device that has just connected knows the group.
+ * @param {World} world
+ * @param {any} client
+ * @param {string} id
+ */
 export async function awaitGroup(world, client, id) {
   if (!client.groups.some((group) => group.id === id)) await world.settle()
 }

@@ -1,6 +1,8 @@
 import { dayMs } from './calendar.js'
 import { currentApp } from './instruments.js'
 
+const refusalsMax = 3
+
 /** The app on one device: the real client, its store and its clock, and a record of what the client has told it. */
 export class App {
   /** The open client. @type {any} */
@@ -17,7 +19,10 @@ export class App {
   failure
   /** Sends a request on the client's connection. @type {(topic: string, fields: object) => Promise<any>} */
   askNode
-  /** The encryption keys that this device has announced, oldest first. @type {{ key: string, day: number, localDay: number }[]} */
+  /**
+   * The encryption keys that this device has announced, oldest first.
+   * @type {{ key: string, day: number, localDay: number }[]}
+   */
   announced = []
   #world
   #library
@@ -63,8 +68,11 @@ export class App {
     client.on('gone', (gone) => this.gone.push(gone))
     client.on('error', (error) => this.errors.push(error))
     client.on('outcome', (outcome) => this.#world.model.noteOutcome(outcome))
+    let refusals = 0
     client.on('state', (state, reason) => {
-      if (state === 'closed' && client === this.client) this.failure = reason
+      // The client would retry a refused login or identity change forever.
+      const isRefused = state === 'connecting' && reason && reason.code !== 'disconnected' && ++refusals >= refusalsMax
+      if ((state === 'closed' || isRefused) && client === this.client) this.failure = reason
       this.#world.activity.note()
     })
   }
@@ -126,8 +134,13 @@ export class App {
   }
 
   get isIdle() {
-    if (this.#work.size > 0 || !this.client.isConnected) return false
-    return ![...this.stored.keys()].some((key) => key.startsWith('out/') || key.startsWith('wish/'))
+    return this.#work.size === 0 && this.client.isConnected && this.queued.length === 0
+  }
+
+  /** The stored messages that have no outcome yet. */
+  get queued() {
+    const keys = [...this.stored.keys()].filter((key) => key.startsWith('out/') || key.startsWith('wish/'))
+    return keys.map((key) => this.stored.get(key))
   }
 
   /** The inbox position up to which the client has handled everything. */

@@ -1,4 +1,5 @@
-// The calendar and the retention rules are the same in every run, so a seed takes the same steps alone as beside others.
+// The calendar and the retention rules are the same in every run, so a seed takes the same steps alone as beside
+// others.
 
 export const dayMs = 86400000
 

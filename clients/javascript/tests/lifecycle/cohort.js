@@ -1,7 +1,7 @@
 // A child process of run.js. It takes several seeds through the calendar in lock step, on one node.
 import { once } from 'node:events'
 import { days, retentionOf } from './calendar.js'
-import { instrumentGlobals, loadClient } from './instruments.js'
+import { instrumentGlobals, loadClient, memoiseSodium } from './instruments.js'
 import { containsPlaintext } from './secrecy.js'
 import { Server } from './server.js'
 import { World } from './world.js'
@@ -19,6 +19,7 @@ const seedsAtOnce = 4
 /** @param {Job} job @returns {Promise<Result[]>} */
 async function runCohort({ seeds, binary, client, oldClient, oldShare }) {
   instrumentGlobals()
+  await memoiseSodium()
   const libraries = { current: await loadClient(client), old: oldClient && (await loadClient(oldClient)), oldShare }
   const server = new Server(binary)
   process.on('exit', () => server.stop())

@@ -9,7 +9,13 @@ import { entitlement, isByMember, mayRead, permittedLosses } from './rules.js'
  * @typedef {import('./model.js').Message} Message
  */
 
-/** The model's messages in the history of an online device, each with the client's view of it. @param {World} world @param {Device} device */
+const unknownLink = 'f'.repeat(64)
+
+/**
+ * The model's messages in the history of an online device, each with the client's view of it.
+ * @param {World} world
+ * @param {Device} device
+ */
 export function heldBy(world, device) {
   /** @type {Map<Message, any>} */
   const held = new Map()
@@ -19,19 +25,25 @@ export function heldBy(world, device) {
     if (held.has(message)) world.report('shown-twice', device.marks, `${device.name} has ${message.text} twice`)
     held.set(message, shown)
     // After a crash, a reader may be the first to show that the message was accepted.
-    message.index ??= shown.index
-    message.link ??= shown.link
+    world.model.noteAccepted(message, shown)
+    // The sender may have stored the outcome and crashed before reporting it.
+    if (message.sender === device) message.outcomeAt = Math.min(message.outcomeAt, world.model.now)
   }
   return held
 }
 
-/** What may explain a finding about this device and message. @param {Model} model @param {Device} device @param {Message} message */
+/**
+ * What may explain a finding about this device and message.
+ * @param {Model} model
+ * @param {Device} device
+ * @param {Message} message
+ */
 export function circumstancesOf(model, device, message) {
   const { sender, group } = message
   const hasLeft = ({ person, leftAt }) =>
     person === sender.person && model.acceptedAt(message) < leftAt && leftAt < Infinity
   const flags = {
-    'sender-crashed': message.isInterrupted,
+    'sender-crashed': message.interruptedAt,
     'sender-removed': sender.state === 'removed',
     'author-left': group?.memberships.some(hasLeft),
     'own-copy': sender.person === device.person,
@@ -45,8 +57,8 @@ function noticesOf(model, { app, person }, message) {
   const { link, group, sender } = message
   const isCopy = !group && sender.person === person
   // A post and a copy for the author arrive inside other messages, whose links the sender never learns.
-  const steps = [model.acceptedAt(message), message.outcomeAt]
-  const isCarrier = ({ index }) => index >= message.index && steps.includes(model.stepOf(index))
+  const lastStep = isCopy ? message.outcomeAt : model.acceptedAt(message)
+  const isCarrier = ({ index }) => model.acceptedAt(message) <= model.stepOf(index) && model.stepOf(index) <= lastStep
   const errors = (code) => app.errors.filter((error) => error.code === code)
   // Release 0.2.0 has no list of missing messages. It reports an error, which for a post names only the group.
   const missing = app.use((client) => client.missing) ?? errors('unreadable')
@@ -54,13 +66,13 @@ function noticesOf(model, { app, person }, message) {
     entry.link === link ||
     (isCopy && entry.from === person.permalink && isCarrier(entry)) ||
     (group && !entry.link && entry.group === group.id)
-  // A pruned record has no link any more.
-  const isGone = (entry) => entry.link === link || !/[^0]/.test(entry.link) || ((group || isCopy) && isCarrier(entry))
+  // docs/protocol.md, 9.1: the reference to a pruned record has index 0, and its link may be unknown.
+  const isGone = (entry) =>
+    entry.link === link || entry.link === unknownLink || ((group || isCopy) && (entry.index === 0 || isCarrier(entry)))
   return {
     'no-key': missing.some(isListed),
     deleted: app.gone.some(isGone) || Boolean(group && errors('withheld').some((error) => error.group === group.id)),
-    'incomplete-handover':
-      errors('withheld').some((error) => !error.group) || (app.gone.length > 0 && !!person.recoveryKey)
+    'incomplete-handover': errors('withheld').some((error) => !error.group)
   }
 }
 
@@ -81,7 +93,10 @@ function checkAbsent(world, device, message, isFinal) {
   const notices = noticesOf(model, device, message)
   const losses = permittedLosses(model, device, message)
   const mayHaveDisappeared = hasExpired ? reason === 'handover' || device.marks.has('wrong-clock') : hasExpiredLocally
-  if (mayHaveDisappeared || losses.some((loss) => notices[loss])) {
+  // Recovery brings back history only as far as the nodes still hold it.
+  const needsNotice = device.origin !== 'recovered' || reason === 'device'
+  const isPermitted = (loss) => notices[loss] || (!needsNotice && loss !== 'no-key')
+  if (mayHaveDisappeared || losses.some(isPermitted)) {
     world.count('permitted losses')
     return void device.excused.add(message)
   }

@@ -127,6 +127,9 @@ export async function signOut(world) {
     await device.app.close()
     world.model.remove(device)
   })
+  // Without any encryption key in the identity, messages to the person would be refused.
+  const { person } = device
+  if (listed(world, person).length === 0 && !person.recoveryKey.hasHistory) await recoverPerson(world, person)
 }
 
 /** @param {World} world @param {Person} person */

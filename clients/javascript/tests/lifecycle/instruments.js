@@ -1,7 +1,9 @@
-// Everything that reaches below the client's public API: the clock, timers and connection of each app, and the wire format.
+// Everything that reaches below the client's public API: the clock, timers and connection of each app, and the
+// wire format.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import sodium from 'libsodium-wrappers'
 
 /** The app on whose behalf the current code runs. @type {AsyncLocalStorage<import('./app.js').App>} */
 export const currentApp = new AsyncLocalStorage()
@@ -31,6 +33,26 @@ export function instrumentGlobals() {
     clearTimeout(timer)
   }
   Object.assign(globalThis, { setTimeout: setCountedTimeout, clearTimeout: clearCountedTimeout })
+}
+
+/** All devices verify the same signatures at every login. Remembering these pure functions halves the CPU time. */
+export async function memoiseSodium() {
+  await sodium.ready
+  const names = [
+    'crypto_sign_verify_detached',
+    'crypto_sign_ed25519_pk_to_curve25519',
+    'crypto_sign_seed_keypair',
+    'crypto_scalarmult_base'
+  ]
+  for (const name of names) {
+    const original = sodium[name]
+    const results = new Map()
+    sodium[name] = (...values) => {
+      const key = values.map((bytes) => Buffer.from(bytes).toString('base64')).join()
+      if (!results.has(key)) results.set(key, original(...values))
+      return results.get(key)
+    }
+  }
 }
 
 function instrumentConnection({ prototype }) {

@@ -27,7 +27,13 @@ function pickRoute(world, fits = () => true) {
 /** @param {Message} message */
 const describe = ({ text, group, recipient }) => `${text} to ${(group ?? recipient).name}`
 
-/** @param {World} world @param {Message} message @param {string} kind @param {any} [content] @param {object} [options] */
+/**
+ * @param {World} world
+ * @param {Message} message
+ * @param {string} kind
+ * @param {any} [content]
+ * @param {object} [options]
+ */
 function send(world, message, kind, content = message.text, options = {}) {
   const { sender, group, recipient, text } = message
   const action = async (client) => {
@@ -85,7 +91,7 @@ export async function crashWhileSending(world) {
   const { model, random } = world
   const route = pickRoute(world, ({ isOld }) => !isOld)
   if (!route) return false
-  const message = model.addMessage({ ...route, isInterrupted: true })
+  const message = model.addMessage(route)
   const { sender, group, recipient, text } = message
   const [writes, isDurable, daysAway] = [
     random.pick([0, 1, 1, 2, 2, 3]),
@@ -97,6 +103,7 @@ export async function crashWhileSending(world) {
   await world.step(
     `${sender.name} sends ${describe(message)}, crashes ${when}, and is away for ${daysAway} days`,
     async () => {
+      message.interruptedAt = model.now
       sender.app.crashAfter(writes, isDurable)
       const sending = sender.app.use((client) => client.send(group?.id ?? recipient.permalink, text, { tag: text }))
       await sending.catch((error) => {
@@ -107,7 +114,7 @@ export async function crashWhileSending(world) {
     }
   )
   const encoded = Buffer.from(text).toString('base64url')
-  message.isQueued = [...sender.app.stored.values()].some((value) => value.includes(encoded))
+  message.isQueued = sender.app.queued.some((value) => value.includes(encoded))
   sender.awayUntil = world.day + daysAway
 }
 

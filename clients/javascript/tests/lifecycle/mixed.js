@@ -9,11 +9,15 @@
  * @typedef {import('./model.js').Message} Message
  */
 
-/** 0.2.0 writes no account snapshot, so nothing restores what it has changed. @param {Model} model @param {Device} device */
+/**
+ * 0.2.0 writes no account snapshot, so nothing restores what it has changed.
+ * @param {Model} model
+ * @param {Device} device
+ */
 export const lacksSnapshot = (model, device) => model.devicesOf(device.person).some(({ isOld }) => isOld)
 
 /**
- * 0.2.0 ignores control messages from devices and members that have since been removed, and cannot replace deleted ones.
+ * 0.2.0 ignores control messages from devices that have since been removed, and cannot replace deleted ones.
  * @param {Model} model @param {Device} device one that is about to connect
  */
 export function hasMissedControlMessages(model, device) {

@@ -54,7 +54,7 @@
  * @property {number} [index] its log index, once it is known to be accepted
  * @property {string} [link]
  * @property {number} outcomeAt when the sender learned the outcome
- * @property {boolean} [isInterrupted] the sender crashed while sending it
+ * @property {number} [interruptedAt] when the sender crashed while sending it
  * @property {boolean} [isQueued] it was in the store after that crash
  */
 
@@ -154,9 +154,14 @@ export class Model {
     const message = this.messages.get(tag)
     if (!message) return
     message.outcomeAt = Math.min(message.outcomeAt, this.now)
-    if (status === 'refused') return
-    message.index ??= index
-    message.link = link
+    if (status !== 'refused') this.noteAccepted(message, { index, link })
+  }
+
+  /** @param {Message} message @param {{ index: number, link: string }} place */
+  noteAccepted(message, { index, link }) {
+    // A message that is sent again after its record was pruned has index 0. It was accepted before the crash.
+    message.index ??= index || this.steps[message.interruptedAt].endIndex
+    message.link ??= link
   }
 
   /** @param {Device} device */

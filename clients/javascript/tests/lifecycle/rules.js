@@ -30,7 +30,12 @@ export const isByMember = (model, message) => isAddressed(model, message, messag
 export const isLateInvitation = (model, device) =>
   device.origin === 'invited' && model.dayOf(device.joinedAt) - model.dayOf(device.addedAt) >= invitationDays
 
-/** Whether the device may be able to read an accepted message. @param {Model} model @param {Device} device @param {Message} message */
+/**
+ * Whether the device may be able to read an accepted message.
+ * @param {Model} model
+ * @param {Device} device
+ * @param {Message} message
+ */
 export function mayRead(model, device, message) {
   const at = model.acceptedAt(message)
   const isAuthor = device.person === message.sender.person
@@ -57,7 +62,7 @@ export function entitlement(model, device, message) {
   if (![device.person, sender.person].every((person) => isAddressed(model, message, person, 'certainly')))
     return undefined
   if (!group && device.person === sender.person) {
-    // Only the sender can give its own identity a copy. It cannot before it knows the outcome, or after losing its store.
+    // Only the sender can give its identity a copy, and not before it knows the outcome or after losing its store.
     if (message.outcomeAt === Infinity || (device === sender && at < device.restoredAt)) return undefined
   }
   if (device.addedAt < at) return 'device'
@@ -97,7 +102,12 @@ export function mayBeDeleted(model, message) {
   return isErased(message) || age > (model.retention?.read ?? Infinity)
 }
 
-/** Whether a device that has not opened a file must still be able to. @param {Model} model @param {Device} device @param {Message} message */
+/**
+ * Whether a device that has not opened a file must still be able to.
+ * @param {Model} model
+ * @param {Device} device
+ * @param {Message} message
+ */
 export function mustOpenFile(model, device, message) {
   if (!mayBeDeleted(model, message)) return true
   const at = model.acceptedAt(message)

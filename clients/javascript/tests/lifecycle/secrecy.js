@@ -1,4 +1,5 @@
 // Checks that do not rely on what a client chooses to show: they use the bytes in stores and on the wire.
+import { createHash } from 'node:crypto'
 import { secretPrefix } from './model.js'
 import { isByMember, mayRead } from './rules.js'
 
@@ -25,7 +26,9 @@ function candidatesIn(text) {
   return values.map((value) => (value.length === 64 ? value : Buffer.from(value, 'base64url').toString('hex')))
 }
 
-/** Tries the values in stores as keys. It remembers results, since the stores of one seed have many values in common. */
+/**
+ * Tries the values in stores as keys. It remembers results, since the stores of one seed have many values in common.
+ */
 export class KeySearch {
   #world
   #pairs = new Map()
@@ -116,6 +119,10 @@ export class KeySearch {
   /** Everything that the keys in a store decrypt, including the keys that they reveal. */
   #decryptAll(/** @type {Map<string, string>} */ stored, boxes) {
     const secrets = this.#candidatesOf(stored)
+    // The seed of a signing key also yields an encryption key.
+    for (const seed of candidatesIn(stored.get('identity') ?? '')) {
+      secrets.add(createHash('sha512').update(seed, 'hex').digest('hex').slice(0, 64))
+    }
     const texts = []
     // Iteration over a set also visits what is added meanwhile.
     for (const secret of secrets) {
@@ -148,9 +155,14 @@ export class KeySearch {
         )
         if (isDecrypted) world.count('decrypted from stores')
         if (isAllowed || !isDecrypted) continue
+        const isErased = device.person.erasedAt < model.acceptedAt(message)
         const code = device.removedAt < model.acceptedAt(message) ? 'removed-device-decrypts' : 'outsider-decrypts'
-        const circumstances = [message.group ? 'post' : 'message', ...(message.isInterrupted ? ['sender-crashed'] : [])]
-        world.report(code, circumstances, `the keys in the store of ${device.name} decrypt ${message.text}`)
+        const circumstances = [message.group ? 'post' : 'message', ...(message.interruptedAt ? ['sender-crashed'] : [])]
+        world.report(
+          isErased ? 'erased-device-decrypts' : code,
+          circumstances,
+          `the keys in the store of ${device.name} decrypt ${message.text}`
+        )
       }
     }
   }

@@ -22,7 +22,7 @@ const limits = [
   'BATCHES_PER_SECOND'
 ]
 
-function findFaketime() {
+export function findFaketime() {
   const paths = ['', ...readdirSync('/usr/lib')].map((name) => join('/usr/lib', name, 'faketime/libfaketimeMT.so.1'))
   const path = paths.find((each) => existsSync(each))
   if (!path) throw new Error('cannot find libfaketimeMT.so.1 under /usr/lib; install the package libfaketime')

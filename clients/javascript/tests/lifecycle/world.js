@@ -73,7 +73,11 @@ export class World {
     return this.model.addDevice({ person, origin, app: new App(this, isOld ? old : current), ...fields, isOld })
   }
 
-  /** Starts the app unless it is running. It has not read its inbox yet when this resolves. @param {Device} device @param {object} [options] */
+  /**
+   * Starts the app unless it is running. It has not read its inbox yet when this resolves.
+   * @param {Device} device
+   * @param {object} [options]
+   */
   async open(device, options) {
     const { app } = device
     if (app.client) return
@@ -86,7 +90,11 @@ export class World {
     this.count('connections')
   }
 
-  /** Records a step, performs it, and waits until it has had all its effects. @param {string} text @param {() => unknown} action */
+  /**
+   * Records a step, performs it, and waits until it has had all its effects.
+   * @param {string} text
+   * @param {() => unknown} action
+   */
   async step(text, action) {
     const { model } = this
     const step = { day: this.day, text, endIndex: Infinity }
