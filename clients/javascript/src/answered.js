@@ -68,6 +68,11 @@ export class Answered {
     return this.#drop(this.#find((each) => each.to === to && each.n <= n))
   }
 
+  /** A lane is sent again without gaps, so the messages before an expired one go with it. Returns what to store. */
+  dropExpired(now) {
+    return Object.assign({}, ...this.#find(({ expires }) => expires <= now).map(({ to, n }) => this.forget(to, n)))
+  }
+
   /** The newest accepted message of a lane that it is time to ask about. */
   unproven(now) {
     const newest = new Map(this.#find(({ outcome }) => outcome === 'accepted').map((each) => [each.to, each]))

@@ -170,7 +170,7 @@ export class Attachment {
     let late
     const giveUp = () => {
       const cause = this.#lastError
-      const what = `Nobody lets us in at ${this.#device.options.urls.join(', ')}: ${cause?.what ?? 'no answer yet'}`
+      const what = `Cannot log in at ${this.#device.options.urls.join(', ')}: ${cause?.what ?? 'no answer yet'}`
       waiter.reject(new SignetError('unreachable', what, { cause }))
     }
     try {

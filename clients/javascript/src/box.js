@@ -24,7 +24,7 @@ const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** @type {(reason: string) => never} */
 const refuse = (reason) => {
-  throw new SignetError('unreadable', `A private message does not open (${reason})`, { reason })
+  throw new SignetError('unreadable', `A private message cannot be decrypted (${reason})`, { reason })
 }
 
 /** @type {(device: import('./self.js').Pair, cluster: Uint8Array, who: string, reader: Reader) => Uint8Array} */
@@ -65,9 +65,11 @@ export const placeBytes = ({ clusterId, author, recipient, signingKey, n = 0, pr
     number(expiresMs, 8)
   )
 
-/** A key of small order harms only who has published it: its slot holds nothing. @type {(readingKeys: string[]) => BoxKey} */
-export function keyForDevices(readingKeys) {
-  const secret = random(32)
+/**
+ * A key of small order harms only who has published it: its slot holds nothing.
+ * @type {(readingKeys: string[], secret?: Uint8Array) => BoxKey}
+ */
+export function keyForDevices(readingKeys, secret = random(32)) {
   const slots = readingKeys
     .map(unhex)
     .map((key) => join(key.subarray(0, 4), attempt(() => seal(secret, key)) ?? new Uint8Array(80)))
@@ -109,11 +111,18 @@ export function readContents(padded) {
   return { type: text(), contentType: text(), thread: link(), replyTo: link(), bytes: padded.slice(at, end) }
 }
 
-/** @type {(head: Uint8Array, pairs: import('./reading-keys.js').ReadingPair[]) => Uint8Array} */
-function unseal(head, pairs) {
+/** @type {(box: Uint8Array) => Uint8Array[]} */
+const slotsOf = (box) => inParts(box.subarray(2, 2 + box[1] * slotBytes), slotBytes)
+/** @type {(slot: Uint8Array, publicKey: Uint8Array) => boolean} */
+const isSlotOf = (slot, publicKey) => equal(publicKey.subarray(0, 4), slot.subarray(0, 4))
+/** Whether a box for devices names this encryption key. @type {(box: Uint8Array, publicKey: Uint8Array) => boolean} */
+export const isEncryptedTo = (box, publicKey) => slotsOf(box).some((slot) => isSlotOf(slot, publicKey))
+
+/** The key of a box for devices. @type {(box: Uint8Array, pairs: import('./reading-keys.js').ReadingPair[]) => Uint8Array} */
+export function unseal(box, pairs) {
   let problem = 'not_for_this_device'
-  for (const slot of inParts(head.subarray(2), slotBytes)) {
-    for (const pair of pairs.filter(({ publicKey }) => equal(publicKey.subarray(0, 4), slot.subarray(0, 4)))) {
+  for (const slot of slotsOf(box)) {
+    for (const pair of pairs.filter(({ publicKey }) => isSlotOf(slot, publicKey))) {
       const secret = pair.unseal(slot.subarray(4))
       if (secret) return secret
       problem = 'bad_key'
@@ -124,16 +133,19 @@ function unseal(head, pairs) {
 
 /**
  * Throws `unreadable`, whose `reason` names what is wrong.
- * @type {(box: Uint8Array, place: Place, keys: { pairs?: import('./reading-keys.js').ReadingPair[], ofGroup?: Uint8Array }) => Contents}
+ * @type {(box: Uint8Array, place: Place, keys: { pairs?: import('./reading-keys.js').ReadingPair[], ofGroup?: Uint8Array, ofObject?: Uint8Array[] }) => Contents}
  */
-export function openBox(box, place, { pairs = [], ofGroup }) {
+export function openBox(box, place, { pairs = [], ofGroup, ofObject = [] }) {
   const isOfGroup = box[0] === forGroup
   if (box.length > 0 && box[0] !== forDevices && !isOfGroup) refuse('unknown_format')
   if (isOfGroup && !(ofGroup && nameOfKey(ofGroup) === keyNamedIn(box))) refuse('not_for_this_device')
   const headBytes = isOfGroup ? 33 : 2 + box[1] * slotBytes
   if (!(isOfGroup || (box[1] >= 1 && box[1] <= 32)) || box.length < headBytes + frameBytes) refuse('truncated')
   const head = box.subarray(0, headBytes)
-  const bound = join(isOfGroup ? ofGroup : unseal(head, pairs), placeBytes(place), head)
-  if (!equal(box.subarray(headBytes, headBytes + 32), hash('private-check', bound))) refuse('moved')
-  return readContents(unlock(hash('private-key', bound), box.subarray(headBytes + 32)) ?? refuse('damaged'))
+  const bound = (/** @type {Uint8Array} */ secret) => join(secret, placeBytes(place), head)
+  const fits = (/** @type {Uint8Array} */ secret) =>
+    equal(box.subarray(headBytes, headBytes + 32), hash('private-check', bound(secret)))
+  const secret = isOfGroup ? ofGroup : (ofObject.find(fits) ?? unseal(head, pairs))
+  if (!fits(secret)) refuse('moved')
+  return readContents(unlock(hash('private-key', bound(secret)), box.subarray(headBytes + 32)) ?? refuse('damaged'))
 }

@@ -12,7 +12,7 @@ import { isHexId, permalinkOf, textOf, wrong } from './values.js'
 
 /** @param {import('signet-client').Place} message */
 function placeOf (message) {
-  if (!isHexId(message?.link) || !Number.isSafeInteger(message.index)) throw wrong('Name a message that came, or what send() resolved to: { index, link }')
+  if (!isHexId(message?.link) || !Number.isSafeInteger(message.index)) throw wrong('Pass a received message or the result of send(): { index, link }')
   return message
 }
 
@@ -34,10 +34,11 @@ export class Signet {
     const invited = readInvitation(invitation)
     const urls = [url ?? invited.url].flat()
     const nodeKeys = [nodeKey].flat()
-    if (urls.length === 0 || !urls.every((each) => URL.canParse(each))) throw wrong(`${url} is no URL`)
-    if (!nodeKeys.every(isHexId)) throw wrong('A nodeKey is 64 hexadecimal digits')
-    if (!store) throw wrong('There is no store: give it a name, or memoryStore() to forget the identity at the end')
+    if (urls.length === 0 || !urls.every((each) => URL.canParse(each))) throw wrong(`${url} is not a URL`)
+    if (!nodeKeys.every(isHexId)) throw wrong('nodeKey must be 64 hexadecimal digits')
+    if (!store) throw wrong('store is missing; pass a name, or memoryStore() for a temporary identity')
     checkPrivacy(privacy)
+    if (!((others.holdFilesMs ?? 0) >= 0)) throw wrong(`holdFilesMs must be a number of milliseconds, not ${others.holdFilesMs}`)
     privacy ??= messenger ? 'required' : 'preferred'
     attempts ??= messenger ? 3 : Infinity
     await ready()
@@ -120,6 +121,7 @@ export class Signet {
   get inFront () { return this.#device.attachment.inFront }
   set inFront (value) { this.#device.attachment.inFront = value }
   get setAside () { return this.#device.receiver.setAside }
+  get missing () { return this.#device.missing.all }
 
   // ---- identity -----------------------------------------------------------------------------------------------------
 
@@ -157,8 +159,8 @@ export class Signet {
   async send (to, content, options = {}) {
     const device = this.#open
     const group = isGroup(to) ? to : undefined
-    if (group && options.version) throw wrong('Versions go to people and bots, not to groups')
-    const draft = (body, more) => ({ ...draftOf(group ? this.#messenger.groups.joined(to).bot : to, body, { ...options, ...more }), group })
+    if (group && options.version) throw wrong('Versions can be sent to people and bots, but not to groups')
+    const draft = (body, more) => ({ ...draftOf(group ? this.#messenger.groups.rosters.joined(to).bot : to, body, { ...options, ...more }), group })
     const ofFile = { type: fileType, contentType: options.contentType ?? content?.type }
     if (content instanceof ReceivedFile) {
       const card = { ...ReceivedFile.cardOf(content), name: options.name ?? content.name, text: options.text }
@@ -209,10 +211,10 @@ export class Signet {
 
   async takeBack (sent) {
     const { messenger, readers } = this.#open
-    if ((sent.from ?? this.permalink) !== this.permalink) throw wrong('Only its author takes a message back')
+    if ((sent.from ?? this.permalink) !== this.permalink) throw wrong('Only its author can unsend a message')
     placeOf(sent)
     const connection = await this.#attached()
-    messenger?.takeBack(sent)
+    await messenger?.takeBack(sent)
     if (sent.group) {
       // Members delete their own copies when asked. Those on the nodes can be erased by the device that has sent the post.
       await this.erase(sent).catch((error) => { if (!['acknowledged', 'not_found'].includes(error.code)) throw error })
@@ -232,8 +234,10 @@ export class Signet {
   // ---- of messengers ------------------------------------------------------------------------------------------------
 
   get contacts () { return this.#messenger.contacts.all }
-  get groups () { return this.#messenger.groups.all }
+  get groups () { return this.#messenger.groups.rosters.all }
   history (chat = undefined) { return this.#messenger.history.of(chat) }
+  async historyPage (chat = undefined, page = {}) { return this.#messenger.history.page(chat, page) }
+  async chats () { return this.#messenger.history.chats() }
   markRead (message) { this.#messenger.marks.read(message.link) }
   async setContact (permalink, name) { await this.#messenger.contacts.set(permalinkOf(permalink), name) }
   async createGroup (name, members = []) { return this.#messenger.groups.create(name, members) }

@@ -9,7 +9,7 @@ import { readLine } from './values.js'
 import { Watch, silenceMsMax } from './watch.js'
 
 /** The topics that speak JSON. */
-const desks = ['readers', 'signal', 'file', 'object']
+const desks = ['readers', 'signal', 'file', 'object', 'account']
 /** All that an application in the background sends. */
 const keepAliveS = 240
 const busyMs = 200
@@ -66,7 +66,7 @@ export class Connection {
     this.url = url
     this.#on = on
     const channel = channels[login.channel ?? new URL(url).protocol.slice(0, -1)]
-    if (!channel) throw new SignetError('invalid_argument', `${url} begins with none of ws, wss, mqtt, mqtts`)
+    if (!channel) throw new SignetError('invalid_argument', `${url} must begin with ws, wss, mqtt or mqtts`)
     this.#login = { ...login, nonce: random(32), channel }
     const userProperties = { 'known-nodes': known.join() || 'none', offers: '?', pulse: '1' }
     const client = connect(url, {
@@ -91,7 +91,7 @@ export class Connection {
           this.isProven = true
           if (!this.nodeKey) isTrusted(nodeKey, cluster, vouchedBy(known, cluster, packet).includes(hex(nodeKey)))
           else if (!equal(this.nodeKey, nodeKey) || !equal(this.cluster, cluster)) {
-            throw new SignetError('untrue', 'Another node renews the login than the one that gave it')
+            throw new SignetError('untrue', 'A different node answered the renewal of the login')
           }
           Object.assign(this, { nodeKey, cluster })
         }, identity)
@@ -106,7 +106,7 @@ export class Connection {
       }
     }
     client.on('packetreceive', (packet) => {
-      if (packet.cmd === 'connack' && packet.properties?.reasonString === 'not_invited') this.#over(new SignetError('not_invited', 'The cluster does not let us join'))
+      if (packet.cmd === 'connack' && packet.properties?.reasonString === 'not_invited') this.#over(new SignetError('not_invited', 'The cluster refused to admit this identity'))
     })
     client.on('error', (/** @type {any} */ problem) => this.#over(this.#explain(problem.code, problem.message || problem.code, problem)))
     client.on('disconnect', ({ reasonCode, properties }) => {
@@ -124,10 +124,10 @@ export class Connection {
       new Promise((resolve) => client.on('connect', resolve)),
       this.ended.then((error) => { throw error })
     ])
-    if (!this.nodeKey) throw this.#over(new SignetError('untrue', `What answers at ${url} lets us in without proving that it is a node`))
+    if (!this.nodeKey) throw this.#over(new SignetError('untrue', `The server at ${url} accepted the login without proving that it is a node`))
     this.vouched = vouchedBy([hex(this.nodeKey)], this.cluster, connack)
     this.packetBytesMax = connack.properties?.maximumPacketSize ?? packetBytesMin
-    if (this.packetBytesMax < packetBytesMin) throw this.#over(new SignetError('untrue', 'The node says that it takes no messages of any size'))
+    if (this.packetBytesMax < packetBytesMin) throw this.#over(new SignetError('untrue', 'The node reports a maximum packet size below the minimum of the protocol'))
     const onDead = () => this.#over(new SignetError('disconnected', 'The node does not answer'))
     this.watch = new Watch({ isInFront, ping: () => client.sendPing(), onDead })
     client.on('packetsend', () => this.watch.spoke())
@@ -143,7 +143,7 @@ export class Connection {
   }
 
   #explain (code, what, cause) {
-    return new SignetError(codes[code] ?? 'disconnected', `The connection is over (${what})`, { cause })
+    return new SignetError(codes[code] ?? 'disconnected', `The connection has ended (${what})`, { cause })
   }
 
   get isOver () {
@@ -154,7 +154,7 @@ export class Connection {
   #over (error) {
     this.#error ??= error instanceof SignetError
       ? error
-      : new SignetError('untrue', `The node sends what cannot be read (${error.message})`, { cause: error })
+      : new SignetError('untrue', `The node sent data that cannot be read (${error.message})`, { cause: error })
     this.#end(this.#error)
     this.watch?.end()
     this.#client?.end(true)
@@ -180,7 +180,7 @@ export class Connection {
 
   #take (name, payload) {
     if (this.isOver) return
-    if (!this.#topics.has(name)) throw new SignetError('untrue', `The node sends what was not asked for (${name})`)
+    if (!this.#topics.has(name)) throw new SignetError('untrue', `The node sent a message on a topic that was not subscribed to (${name})`)
     if (desks.includes(name)) {
       const { fields, bytes } = readLine(payload)
       return (this.#questions.get(fields.id) ?? this.#on[name])?.({ ...fields, bytes })

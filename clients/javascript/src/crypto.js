@@ -43,7 +43,8 @@ export function keyPair (seed = random(32)) {
   return {
     seed,
     publicKey,
-    sign: (label, ...parts) => sodium.crypto_sign_detached(labelled(label, parts), privateKey)
+    sign: (label, ...parts) => sodium.crypto_sign_detached(labelled(label, parts), privateKey),
+    asReadingPair: () => readingPair(sodium.crypto_sign_ed25519_sk_to_curve25519(privateKey))
   }
 }
 
@@ -66,6 +67,12 @@ export function readingPair (secret = random(32)) {
   const publicKey = sodium.crypto_scalarmult_base(secret)
   return { secret, publicKey, unseal: (/** @type {Uint8Array} */ sealed) => attempt(() => sodium.crypto_box_seal_open(sealed, publicKey, secret)) }
 }
+
+/** The X25519 form of a device's signing key. @type {(device: string) => Uint8Array} */
+export const asReadingKey = (device) => sodium.crypto_sign_ed25519_pk_to_curve25519(unhex(device))
+
+/** The key that two X25519 pairs have in common. @type {(publicKey: Uint8Array, secret: Uint8Array) => Uint8Array} */
+export const sharedKey = (publicKey, secret) => sodium.crypto_box_beforenm(publicKey, secret)
 
 /** @type {(bytes: Uint8Array, publicKey: Uint8Array) => Uint8Array} */
 export const seal = (bytes, publicKey) => sodium.crypto_box_seal(bytes, publicKey)

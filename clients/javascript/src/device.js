@@ -1,13 +1,19 @@
+import { Account } from './account/account.js'
+import { ObjectKeys } from './account/object-keys.js'
 import { Attachment } from './attachment.js'
+import { Clock } from './clock.js'
 import { unhex } from './crypto.js'
 import { Directory } from './directory.js'
+import { Encryption } from './encryption.js'
 import { SignetError } from './errors.js'
 import { Uploads } from './files/uploads.js'
 import { Inbox } from './inbox.js'
 import { Messenger } from './messenger/messenger.js'
+import { Missing } from './missing.js'
 import { Readers } from './readers.js'
 import { ReadingKeys } from './reading-keys.js'
 import { Receiver } from './receiver.js'
+import { Removals } from './removals.js'
 import { Self } from './self.js'
 import { Sender } from './sender.js'
 import { Signals } from './signals.js'
@@ -40,7 +46,13 @@ export class Device {
     this.store = store
     this.options = options
     this.#onEnd = onEnd
+    this.clock = new Clock()
     this.self = new Self(this)
+    this.account = new Account(this)
+    this.objectKeys = new ObjectKeys(this)
+    this.encryption = new Encryption(this)
+    this.removals = new Removals(this)
+    this.missing = new Missing(this)
     this.attachment = new Attachment(this)
     this.readers = new Readers(this)
     this.receiver = new Receiver(this)
@@ -58,11 +70,16 @@ export class Device {
     this.sender = new Sender(this)
     this.messenger = this.options.messenger ? new Messenger(this) : undefined
     this.inbox = new Inbox(this.state, unhex(this.self.permalink), this.directory, {
-      handle: (entry) => this.receiver.take(entry).then(() => this.#forget(entry.position)),
-      tellGone: (gone) => this.emit('gone', gone),
+      handle: (entry) => this.receiver.take(entry).then(() => this.#forget()),
+      tellGone: (gone) => {
+        this.emit('gone', gone)
+        this.#forget()
+      },
+      acknowledgeMax: () => this.messenger?.heldFiles.acknowledgeMax ?? Infinity,
       report: (error) => this.report(error),
       isFirstDevice: this.self.isFirstDevice
     })
+    await this.messenger?.history.load()
   }
 
   /** Who takes what comes on each topic. */
@@ -101,22 +118,27 @@ export class Device {
     clearTimeout(this.#timer)
     await this.onTheSide(connection, this.keys.announce(connection))
     await this.onTheSide(connection, this.self.settle(connection))
+    // Before the inbox is read, because posts need their rosters.
+    if (this.account.isUsed) await this.onTheSide(connection, this.account.load(connection))
     if (connection.isOver) return
+    if (this.account.isUsed) this.account.changed()
     this.#timer = setTimeout(() => this.prepare(connection), tendingMs)
-    this.#goal = this.readers.isOffered ? { position: this.readers.inboxEnd, time: Date.now() } : null
-    this.#forget(this.inbox.handled)
+    this.#goal = this.readers.isOffered ? { position: this.readers.inboxEnd, time: this.clock.times } : null
+    this.#forget()
     this.uploads.forgetKeys()
+    this.sender.dropExpired()
   }
 
-  #forget(position) {
-    if (!this.#goal || position < this.#goal.position) return
-    const { time } = this.#goal
-    this.#goal = null
+  /** Does what has to wait until the inbox is read to where it ended at the last `prepare`. */
+  #forget() {
+    const goal = this.#goal
+    if (!goal || this.inbox.begun < goal.position) return
     // Not before the position is stored, or a crash would bring back a message without its key.
     setTimeout(() => {
-      if (this.closed) return
-      this.keys.forget(time)
-      this.messenger?.groups.keys.forget(time)
+      if (this.closed || this.#goal !== goal || this.inbox.handled < goal.position) return
+      this.#goal = null
+      if (goal.time) this.keys.forget(goal.time)
+      this.messenger?.caughtUp(goal.time)
     })
   }
 
@@ -131,6 +153,7 @@ export class Device {
   read() {
     const { connection } = this.attachment
     this.receiver.wake()
+    this.messenger?.backlog.resume()
     if (!connection || connection === this.#readsOn || !(this.messenger || this.events.has('message'))) return
     this.#readsOn = connection
     this.inbox.attach(connection).catch((error) => connection.drop(error))
@@ -141,6 +164,8 @@ export class Device {
     if (!this.closed) {
       this.#interrupt()
       await Promise.all([this.inbox.stop(closingMsMax), this.messenger?.contacts.sayGoodbye()])
+      const late = this.attachment.pause(closingMsMax)
+      await Promise.race([this.account.flush(), late])
       await this.attachment.connection?.close(error)
     }
     await this.stop(error)
@@ -163,8 +188,9 @@ export class Device {
     this.closed = error
     this.#interrupt()
     clearTimeout(this.#timer)
-    for (const part of [this.attachment, this.sender, this.messenger]) part?.end(error)
+    for (const part of [this.attachment, this.sender, this.messenger, this.account]) part?.end(error)
     this.inbox?.halt()
+    await this.messenger?.history.close()
     await this.state?.close()
     this.#onEnd(error, isHeard)
   }

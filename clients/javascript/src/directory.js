@@ -94,6 +94,11 @@ export class Directory {
     return versions
   }
 
+  /** The versions of an identity that were checked last, in this run. */
+  versions (/** @type {string} */ who) {
+    return this.#chains.get(who) ?? []
+  }
+
   /** May this key sign for this author? Asks again when it is not in what is known. */
   async isSignKey (connection, author, key) {
     const holds = (versions) => versions.some(({ keys }) => keys.some((each) => each.purpose === 'sign' && equal(each.publicKey, key)))

@@ -25,7 +25,7 @@ export function makeBody (fields) {
 
 /** Reads a MessageBody and checks it as section 3.2 says. */
 export function readBody (body) {
-  if (body.length > bodyBytesMax) refuse('too_large', 'A message body is above its limit')
+  if (body.length > bodyBytesMax) refuse('too_large', 'A message body exceeds the size limit')
   if (!isCanonical(body)) refuse('not_canonical', 'A message body is not canonical')
   const message = attempt(() => decodeBody(schema.laterMessageBody, body)) ?? decodeBody(schema.messageBody, body)
   const { object } = message
@@ -48,7 +48,7 @@ export function rebuildRoot (count, links, proof) {
   if (count < 1 || count > batchMessagesMax || leaves.length === 0 || leaves.at(-1)[0] >= count) {
     refuse('malformed', 'Leaves are out of range')
   }
-  if (proof.some((each) => each.length !== 32)) refuse('malformed', 'A proof holds something else than hashes')
+  if (proof.some((each) => each.length !== 32)) refuse('malformed', 'A proof contains data that is not a hash')
   let taken = 0
   let used = 0
   const rebuild = (lo, hi) => {
@@ -90,7 +90,7 @@ export function isAbout (receipt, { root, messages }) {
 function readBundle ({ index, signingKey, signature, leafCount, messages, proof }) {
   const links = new Map()
   const entries = messages.map(({ position, leaf, body }) => {
-    if (links.size > 0 && leaf <= [...links.keys()].at(-1)) refuse('malformed', 'Leaves do not rise')
+    if (links.size > 0 && leaf <= [...links.keys()].at(-1)) refuse('malformed', 'Leaves are not in ascending order')
     const link = hash('message', body)
     links.set(leaf, link)
     return { position, index, signingKey, link, ...readBody(body) }
@@ -110,7 +110,7 @@ export function readDelivery (bytes) {
   const entries = decode(schema.delivery, bytes).items.flatMap((item) => {
     if (item.which === 'bundle') return readBundle(item.bundle)
     if (item.which === 'reference' && item.reference.toMany?.leafCount > 0) return readBundle(item.reference.toMany)
-    return item.which === 'reference' ? [{ ...item.reference, isReference: true }] : refuse('malformed', 'An item of unknown kind')
+    return item.which === 'reference' ? [{ ...item.reference, isReference: true }] : refuse('malformed', 'A delivery has an item of an unknown kind')
   })
   if (entries.length === 0 || entries.some((each, i) => each.position !== entries[0].position + i)) {
     refuse('malformed', 'Positions of a delivery do not follow each other')

@@ -3,6 +3,7 @@ import { wrong } from './values.js'
 const names = [
   'message',
   'gone',
+  'missing',
   'outcome',
   'state',
   'error',
@@ -67,7 +68,7 @@ export class Events {
   tellClear(what) {
     if (this.has('clear')) return this.emit('clear', what)
     if (!this.#warnedOf.has(what.to))
-      console.warn(`signet: messages to ${what.to} go in the clear: ${clearBecause[what.reason]}`)
+      console.warn(`signet: messages to ${what.to} are sent as plaintext: ${clearBecause[what.reason]}`)
     this.#warnedOf.add(what.to)
   }
 }

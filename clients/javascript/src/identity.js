@@ -12,7 +12,7 @@ const refuse = (code, what) => { throw new SignetError(code, what) }
  * keys: [{purpose, pair}] in the order in which they shall stand. previous: the version before, as checkVersion gives it;
  * updateKey: the pair that signs the succession. Returns the serialised IdentityVersion and its link.
  * @param {{ keys: any[], profile?: Uint8Array, previous?: any, updateKey?: any, equals?: boolean, leaving?: boolean,
- *   absent?: Uint8Array, recovery?: Uint8Array, retired?: Uint8Array }} version
+ *   absent?: Uint8Array, recovery?: Uint8Array, retired?: Uint8Array, cutoff?: Uint8Array }} version
  */
 export function makeVersion ({ keys, profile = new Uint8Array(0), previous, updateKey, ...later }) {
   const body = encodeBody(schema.laterIdentityBody, {
@@ -37,7 +37,7 @@ export function makeVersion ({ keys, profile = new Uint8Array(0), previous, upda
  * @returns {any}
  */
 export function checkVersion (bytes) {
-  if (bytes.length > 8192) refuse('too_large', 'An identity version is above 8192 bytes')
+  if (bytes.length > 8192) refuse('too_large', 'An identity version exceeds 8192 bytes')
   const outer = decode(schema.identityVersion, bytes)
   if (!isCanonical(outer.body)) refuse('not_canonical', 'An identity is not canonical')
   const body = decodeBody(schema.identityBody, outer.body)
@@ -48,20 +48,20 @@ export function checkVersion (bytes) {
   if (keys.length > 16) refuse('too_large', 'An identity has more than 16 keys')
   if (!has('update') || !has('sign') || keys.some((key) => key.purpose === undefined || !isValidKey(key.publicKey)) ||
       new Set(keys.map((key) => hex(key.publicKey))).size !== keys.length) {
-    refuse('malformed', 'The keys of an identity are not as they must be')
+    refuse('malformed', 'The keys of an identity are invalid')
   }
   if (body.version === 0 || ![body.permalink, body.previous].every((id) => isFirst ? id.length === 0 : isId(id)) ||
       (outer.updateSignature.length === 0) !== isFirst || !(body.nextUpdateKey.length === 0 || isId(body.nextUpdateKey))) {
-    refuse('malformed', 'A version of an identity holds what it must not, or lacks something')
+    refuse('malformed', 'A version of an identity has a missing or unexpected field')
   }
   if (outer.possession.length !== keys.length ||
       !keys.every((key, i) => verifies(key.publicKey, 'possession', outer.possession[i], link, number(i, 4)))) {
     refuse('no_possession', 'A key of an identity does not prove its possession')
   }
-  const { absent = [], recovery = new Uint8Array(0), retired = [] } = attempt(() => decodeBody(schema.laterIdentityBody, outer.body)) ?? {}
+  const { absent = [], recovery = new Uint8Array(0), retired = [], cutoff } = attempt(() => decodeBody(schema.laterIdentityBody, outer.body)) ?? {}
   const signers = keys.filter((key) => key.purpose === 'sign').map((key) => hex(key.publicKey))
   const devices = body.equals ? [...body.leaving ? signers.slice(0, -1) : signers, ...inParts(absent, 32).map(hex)] : signers
-  const later = { signers, devices, recovery, paper: body.equals ? hex(recovery.subarray(0, 32)) : '', retired: inParts(retired, 32).map(hex) }
+  const later = { signers, devices, recovery, cutoff, paper: body.equals ? hex(recovery.subarray(0, 32)) : '', retired: inParts(retired, 32).map(hex) }
   return { ...body, ...later, permalink: isFirst ? link : body.permalink, keys, link, updateSignature: outer.updateSignature }
 }
 
@@ -72,11 +72,11 @@ function checkEquals (previous, next) {
   if (next.equals && (keys[0].purpose !== 'update' || signers.length !== keys.length - 1 || next.nextUpdateKey.length > 0 ||
       new Set(devices).size !== devices.length || devices.length > 15 || !devices.every((each) => stood(each) || signers.includes(each)) ||
       (recovery.length > 0 && (recovery.length !== 80 || !devices.includes(next.paper))))) {
-    refuse('malformed', 'The keys of equal devices are not as they must be')
+    refuse('malformed', 'The device keys of an identity are invalid')
   }
   if (previous?.equals && (!next.equals || !equal(keys[0].publicKey, previous.keys[0].publicKey) || !signers.some(stood) ||
       (previous.paper && !equal(recovery, previous.recovery) && !signers.includes(previous.paper)))) {
-    refuse('bad_signature', 'A version of an identity is not signed by a device that may')
+    refuse('bad_signature', 'A version of an identity is not signed by an authorised device')
   }
 }
 
@@ -91,7 +91,7 @@ export function checkSuccession (previous, next) {
     ? updateKeys(previous)
     : [...updateKeys(previous), ...updateKeys(next)].filter((key) => equal(hash('commitment', key), commitment))
   if (!may.some((key) => verifies(key, 'version', next.updateSignature, next.link))) {
-    refuse('bad_signature', 'A version of an identity is not signed by a key that may')
+    refuse('bad_signature', 'A version of an identity is not signed by an authorised key')
   }
 }
 

@@ -33,6 +33,7 @@ export class Inbox {
   #handle
   #report
   #tellGone
+  #acknowledgeMax
   #lanes
   #connection = null
   #payloads = []
@@ -61,8 +62,10 @@ export class Inbox {
   /**
    * handle(message) resolves when the application is done with it. report(error) tells of what goes on by itself.
    * isFirstDevice: nobody else can have read for this device, so its inbox begins at 1, whatever a node says.
+   * acknowledgeMax() is the highest position of which the node may be told.
    */
-  constructor (state, self, directory, { handle, report, tellGone, isFirstDevice = false }) {
+  constructor (state, self, directory, { handle, report, tellGone, isFirstDevice = false, acknowledgeMax = () => Infinity }) {
+    this.#acknowledgeMax = acknowledgeMax
     this.#state = state
     this.#self = self
     this.#directory = directory
@@ -176,7 +179,7 @@ export class Inbox {
     try {
       entries = readDelivery(payload)
     } catch (cause) {
-      throw new SignetError('bad_delivery', `A delivery does not hold (${cause.code})`, { cause })
+      throw new SignetError('bad_delivery', `A delivery is invalid (${cause.code})`, { cause })
     }
     if (this.#isUnconfirmed) this.#confirm(entries)
     entries = entries.filter((each) => this.#begun === undefined || each.position > this.#begun)
@@ -186,7 +189,7 @@ export class Inbox {
     if (entries.length > 0 && this.#begun === undefined) this.#start = entries[0].position - 1
     for (const entry of entries) {
       if (!entry.isReference && !(isAddressed(entry, connection.cluster, this.#self) && await this.#isByItsAuthor(entry, connection))) {
-        throw new SignetError('bad_delivery', `Position ${entry.position} of the inbox is not for us, or not signed by its author`)
+        throw new SignetError('bad_delivery', `Position ${entry.position} of the inbox is not for this identity, or is not signed by its author`)
       }
     }
     return entries
@@ -214,7 +217,7 @@ export class Inbox {
       return await this.#directory.isSignKey(connection, entry.author, entry.signingKey)
     } catch (cause) {
       if (connection.isOver) throw cause
-      throw new SignetError('bad_delivery', `Who wrote position ${entry.position} of the inbox, the node does not prove (${cause.code})`, { cause })
+      throw new SignetError('bad_delivery', `The node does not prove who wrote position ${entry.position} of the inbox (${cause.code})`, { cause })
     }
   }
 
@@ -273,12 +276,18 @@ export class Inbox {
     this.#state.set({ inbox: this.#start, start: this.#start, given: this.#given, gone: 0, last: null })
   }
 
+  /** acknowledgeMax() has risen. */
+  acknowledgeMore () {
+    this.#acknowledge()
+  }
+
   /** Tells the node how far we are: one at a time, so that many messages cost one. */
   async #acknowledge () {
     const connection = this.#connection
-    if (this.#isAcknowledging || this.#isUnconfirmed || !connection || !(this.#handled > this.#acknowledged)) return
+    if (this.#isAcknowledging || this.#isUnconfirmed || !connection) return
+    const position = Math.min(this.#handled, this.#acknowledgeMax())
+    if (!(position > this.#acknowledged)) return
     this.#isAcknowledging = true
-    const position = this.#handled
     // Without an answer the connection is over. The next one begins with an acknowledgement.
     const isTaken = await connection.publish('ack', encode(schema.position, { position })).then(() => true, () => false)
     this.#isAcknowledging = false

@@ -19,7 +19,7 @@ const transcript = ({ permalink, device, nonce, channel, clientId }, challenge) 
  */
 export function answerChallenge (login, challenge, isTrusted, identity = new Uint8Array(0)) {
   if (challenge.length !== 146 || !equal(challenge.subarray(0, 2), version)) {
-    throw new SignetError('protocol_error', 'The challenge of the node is of another version')
+    throw new SignetError('protocol_error', 'The login challenge of the node has an unsupported version')
   }
   const cluster = challenge.slice(2, 18)
   const nodeKey = challenge.slice(18, 50)
@@ -47,6 +47,6 @@ export function readInvitation (text) {
   if (!url.includes('://')) return { word: url }
   const named = new URLSearchParams(fields)
   const link = { url, word: named.get('invitation'), nodeKey: named.get('node') }
-  if (!link.word || link.nodeKey?.length !== 64) throw new SignetError('invalid_argument', 'The link of the invitation is not whole')
+  if (!link.word || link.nodeKey?.length !== 64) throw new SignetError('invalid_argument', 'The invitation link is incomplete')
   return link
 }

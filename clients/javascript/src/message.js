@@ -17,7 +17,7 @@ import { isHexId, textOf, wrong } from './values.js'
 /** @param {string | undefined} privacy */
 export function checkPrivacy(privacy) {
   if (![undefined, 'required', 'preferred', 'off'].includes(privacy))
-    throw wrong(`privacy is 'required', 'preferred' or 'off', not ${privacy}`)
+    throw wrong(`privacy must be 'required', 'preferred' or 'off', not ${privacy}`)
 }
 
 /** @type {(to: string, content: unknown, options?: import('signet-client').SendOptions) => Draft} */
@@ -26,14 +26,14 @@ export function draftOf(
   content,
   { type, contentType = '', thread = '', replyTo = '', tag = '', expires, privacy, version } = {}
 ) {
-  if (!isHexId(to)) throw wrong(`The recipient is a permalink of 64 hexadecimal digits, not ${to}`)
+  if (!isHexId(to)) throw wrong(`The recipient must be a permalink of 64 hexadecimal digits, not ${to}`)
   if (![thread, replyTo].every((link) => link === '' || isHexId(link)))
-    throw wrong('thread and replyTo are links of messages')
+    throw wrong('thread and replyTo must be links of messages')
   const end = expires === undefined ? undefined : Math.round(Number(expires))
   if (end !== undefined && !(Number.isSafeInteger(end) && end > Date.now()))
-    throw wrong('expires is a Date, or ms since 1970, in the future')
+    throw wrong('expires must be a Date, or ms since 1970, in the future')
   const isText = typeof content === 'string'
-  if (!isText && !(content instanceof Uint8Array)) throw wrong('The content is a string, a Uint8Array or a file')
+  if (!isText && !(content instanceof Uint8Array)) throw wrong('The content must be a string, a Uint8Array or a file')
   type ??= isText ? 'text' : 'data'
   checkPrivacy(privacy)
   if (
@@ -44,7 +44,7 @@ export function draftOf(
       version.number === version.number >>> 0
     )
   ) {
-    throw wrong('A version is what me.nextVersion() gives')
+    throw wrong('version must be a value that me.nextVersion() has returned')
   }
   return {
     to,
@@ -105,7 +105,9 @@ export class Message {
     this.#facts = facts
     Object.assign(this, facts, { time: new Date(facts.time) })
     this.#card = facts.type === fileType ? readCard(facts.bytes) : undefined
-    this.file = this.#card && new ReceivedFile(this.#card, facts.contentType, () => options.present().attachment)
+    const onOpened = () => options.present().messenger?.heldFiles.release(facts.link)
+    this.file =
+      this.#card && new ReceivedFile(this.#card, facts.contentType, () => options.present().attachment, onOpened)
   }
 
   get text() {

@@ -1,8 +1,8 @@
 // docs/protocol.md, section 19: objects with versions.
 import { base64, hex, random } from './crypto.js'
 import { SignetError } from './errors.js'
-import { Message } from './message.js'
-import { permalinkOf, wrong } from './values.js'
+import { Message, fromStored } from './message.js'
+import { attempt, permalinkOf, wrong } from './values.js'
 
 const behindMsMax = 20000
 
@@ -15,13 +15,24 @@ export const nextVersion = (before = { permalink: hex(random(32)), number: 0, li
 })
 
 /**
+ * Another device may have the key. A messenger's history also has the versions that it read before it kept their keys.
+ * @param {import('./device.js').Device} device @param {any} entry @returns {Promise<import('./message.js').Facts>}
+ */
+async function openVersion({ account, attachment, messenger, receiver }, entry) {
+  const open = () => attempt(() => receiver.open(entry))
+  const facts = open() ?? (await account.load(await attachment.attached()).then(open))
+  const stored = facts ? undefined : await messenger?.history.find(hex(entry.link))
+  return facts ?? (stored ? fromStored(stored) : receiver.open(entry))
+}
+
+/**
  * The message with the highest version that is from us or to us, checked and opened; or undefined.
  * @param {import('./device.js').Device} device @param {string} permalink @param {{ upTo?: number, index?: number }} how @returns {Promise<any>}
  */
 export async function findVersion(device, permalink, { upTo, index }) {
   const { attachment, receiver, self } = device
   if (![upTo ?? 0, index ?? 0].every((each) => Number.isSafeInteger(each) && each >= 0))
-    throw wrong('A version and an index are whole numbers')
+    throw wrong('A version and an index must be non-negative integers')
   const request = { permalink: permalinkOf(permalink), up_to: upTo, index }
   for (let waitedMs = 1; ; waitedMs *= 2) {
     const answer = await (await attachment.attached()).ask('object', request).catch((error) => error)
@@ -31,13 +42,13 @@ export async function findVersion(device, permalink, { upTo, index }) {
       continue
     }
     if (answer instanceof Error) throw answer
-    const facts = receiver.open(await receiver.check(base64(answer.bytes)))
+    const facts = await openVersion(device, await receiver.check(base64(answer.bytes)))
     if (
       facts.version?.permalink !== permalink ||
       facts.version.number > upTo ||
       !(facts.toMany || [facts.from, facts.to].includes(self.permalink))
     ) {
-      throw new SignetError('untrue', 'The node answers with something else than this object')
+      throw new SignetError('untrue', 'The node returned a message that is not a version of this object')
     }
     return new Message(device, {
       ...facts,

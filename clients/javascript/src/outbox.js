@@ -3,7 +3,6 @@ import { makeBox, privateType } from './box.js'
 import { base64, hash, hex, join, unbase64, unhex } from './crypto.js'
 import { batchMessagesMax, bodyBytesMax, isTooLong, makeBatch, makeBody } from './envelope.js'
 import { SignetError } from './errors.js'
-import { dayMs } from './values.js'
 
 /** To a node of an older version a recipient may be unknown once, if it was published at another node a moment ago. */
 const secondTryMs = 500
@@ -12,7 +11,10 @@ const temporary = ['rate_limited', 'overloaded', 'disk_full', 'no_quorum', 'not_
 /** However long a node asks us to wait: the next one may be another. */
 const delayMsMax = 30000
 
-const isSealedLongAgo = ({ sealed, outcome, group }, now) => !outcome && !group && now - sealed?.at > dayMs
+/** After this time the keys of a waiting message are compared with the recipients' devices again. */
+const keysMsMax = 5000
+
+export const hasOldKeys = ({ sealed, outcome }, now) => Boolean(sealed) && !outcome && !(Math.abs(now - sealed.at) < keysMsMax)
 
 /**
  * Messages on their way, and the lanes on which they leave. Decides; the caller stores, publishes and reads the clock.
@@ -25,6 +27,8 @@ const isSealedLongAgo = ({ sealed, outcome, group }, now) => !outcome && !group 
  * they leave again, in the same order and hence with the same bytes: none is lost, and none counts twice.
  *
  * A message with `isOpen` has never left: whether it is private, and for which keys, is decided when its turn comes.
+ * One that may have left is encrypted again if its recipients change. The cluster may still accept the bytes that left before, so
+ * their keys are kept in `earlier`, newest first, and the end of the lane tells which version it was.
  */
 export class Outbox {
   #author
@@ -139,11 +143,11 @@ export class Outbox {
     return { id, changes: { [`out/${id}`]: message } }
   }
 
-  /** The next messages about which something is to be decided. Keys that were chosen long ago may be forgotten by now. */
+  /** The next messages about which something is to be decided. */
   undecided (now) {
     const all = [...this.#messages.values()]
     const held = new Set(all.filter(({ notBefore }) => notBefore > now).map(({ to }) => to))
-    return all.filter((each) => (each.isOpen || isSealedLongAgo(each, now)) && !held.has(each.to)).slice(0, batchMessagesMax)
+    return all.filter((each) => (each.isOpen || hasOldKeys(each, now)) && !held.has(each.to)).slice(0, batchMessagesMax)
   }
 
   /** Returns what to store. */
@@ -163,14 +167,37 @@ export class Outbox {
    * Undefined: messages under way have to be answered first. With `from`, the lane has moved from there; `doubtful` may have been sent.
    * @returns {{ from?: number, doubtful?: any[] } | undefined}
    */
-  meet (to, tail, floor, now) {
+  meet (to, tail, floor) {
     const from = this.#lanes.get(to)?.n ?? 0
     const messages = [...this.#messages.values()].filter((each) => each.to === to)
-    if (tail.n === from) for (const each of messages) each.isOpen ||= isSealedLongAgo(each, now)
     if (tail.n === from || (tail.n < from && !(tail.n >= floor)) || this.#answered.isRefused(tail.link)) return {}
     if (messages.some(({ isOpen }) => !isOpen)) return undefined
     this.#lanes.set(to, { n: tail.n, link: unhex(tail.link) })
     return { from, doubtful: tail.n > from ? messages.filter(({ isOfEarlierRun }) => isOfEarlierRun) : [] }
+  }
+
+  /** The keys of these waiting messages are compared with their recipients' devices before they leave. */
+  doubtKeys (to = undefined) {
+    for (const message of this.#messages.values()) if (message.sealed && (to ?? message.to) === message.to) message.sealed.at = 0
+  }
+
+  /** The waiting messages that the node's lane holds already, each with the key under which it was accepted: Map of message → key. */
+  findAccepted (to, tail, cluster) {
+    const start = this.#lanes.get(to) ?? { n: 0, link: new Uint8Array(0) }
+    const messages = [...this.#messages.values()].filter((each) => each.to === to).slice(0, Math.max(0, tail.n - start.n))
+    const versions = start.n + messages.length === tail.n ? 1 + Math.max(-1, ...messages.map(({ earlier = [] }) => earlier.length)) : 0
+    for (let age = 0; age < versions; ++age) {
+      const keys = new Map(messages.map((each) => [each, [each.sealed, ...each.earlier ?? []].slice(0, age + 1).at(-1)]))
+      let lane = start
+      for (const [message, sealed] of keys) lane = { n: lane.n + 1, link: this.#makeBody({ ...message, sealed }, cluster, lane).link }
+      if (hex(lane.link) === tail.link) return keys
+    }
+    return new Map()
+  }
+
+  /** Gives up the copies of expired messages that wait for proof. Returns what to store. */
+  dropExpired (now) {
+    return this.#answered.dropExpired(now)
   }
 
   #makeBody (message, clusterId, lane) {
@@ -194,7 +221,7 @@ export class Outbox {
     const made = []
     let bytes = 1024
     for (const message of this.#messages.values()) {
-      if (held.has(message.to) || message.isOpen || message.notBefore > now) {
+      if (held.has(message.to) || message.isOpen || message.notBefore > now || (message.sealed?.at === 0 && !message.outcome)) {
         held.add(message.to)  // later ones of the lane wait with it
         continue
       }
@@ -242,9 +269,9 @@ export class Outbox {
     const end = ({ message, n, previous, link }, how) => {
       this.#messages.delete(message.id)
       changes[`out/${message.id}`] = null
-      Object.assign(changes, this.#answered.add({ ...message, n, previous: hex(previous), link: hex(link) }, how))
+      Object.assign(changes, this.#answered.add({ ...message, earlier: undefined, n, previous: hex(previous), link: hex(link) }, how))
       if (message.outcome === 'refused' && !how.error) {
-        untrue.push(new SignetError('untrue', `The message to ${message.to} that was said to be refused stands at n = ${n}`,
+        untrue.push(new SignetError('untrue', `The message to ${message.to} was reported as refused, but the cluster has it as n = ${n}`,
           { to: message.to, tag: message.tag, link: hex(link) }))
       }
       // What has had its outcome has none again, unless it was accepted, and is not after all.
@@ -266,13 +293,19 @@ export class Outbox {
         const lane = this.#goBack(message.to, expected)
         if (lane) {
           this.#heldUntil = now + secondTryMs
-          untrue.push(new SignetError('untrue', `The node does not have n = ${expected} to ${message.to}, which was said to be accepted`, { to: message.to }))
+          untrue.push(new SignetError('untrue', `The node does not have n = ${expected} to ${message.to}, which was reported as accepted`, { to: message.to }))
           return Object.assign(changes, lane)
         }
         if (mayResume && expected < n) {
           this.#heldUntil = now + secondTryMs
           return behind.push(message.to)
         }
+      }
+      if (code === 'fork' && message.earlier && !message.hasForked) {
+        message.hasForked = true
+        this.#heldUntil = now + secondTryMs
+        this.#wentBack.add(message.to)
+        return this.doubtKeys(message.to)
       }
       if (code === 'fork' && this.#before.has(message.to)) {
         this.#heldUntil = now + secondTryMs

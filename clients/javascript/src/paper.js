@@ -39,7 +39,7 @@ export function readPaper(text) {
       .replace(/O/g, '0')
       .replace(/[IL]/g, '1')
   ].map((each) => digits.indexOf(each))
-  if (values.length !== 88) throw wrong(`A recovery key has 88 letters and digits, this one has ${values.length}`)
+  if (values.length !== 88) throw wrong(`A recovery key has 88 letters and digits, but this one has ${values.length}`)
   if (values.includes(-1)) throw wrong(`Group ${(values.indexOf(-1) >> 2) + 1} of the recovery key is mistyped`)
   const raw = unhex(
     values
@@ -48,6 +48,7 @@ export function readPaper(text) {
       .padStart(110, '0')
   )
   const keys = keysOf(raw.subarray(0, 52))
-  if (!equal(keys.check, raw.subarray(52))) throw wrong('The recovery key is mistyped: compare it with the paper')
+  if (!equal(keys.check, raw.subarray(52)))
+    throw wrong('The recovery key is mistyped; compare it with your written copy')
   return keys
 }

@@ -79,7 +79,7 @@ export class Prover {
       this.#report(
         new SignetError(
           'untrue',
-          `The message to ${message.to} that was said to be accepted is not there. It is sent again`,
+          `The message to ${message.to} was reported as accepted, but the cluster does not have it. It is sent again`,
           { to: message.to, tag: message.tag, link: message.link }
         )
       )
@@ -94,11 +94,9 @@ export class Prover {
       return true
     } catch (cause) {
       if (cause.code === 'not_authorized') return false // by another node of the cluster, maybe: no proof for us, and no lie
-      throw new SignetError(
-        'untrue',
-        `The node answers with a seal that does not hold (${cause.what ?? cause.message})`,
-        { cause }
-      )
+      throw new SignetError('untrue', `The node answers with an invalid seal (${cause.what ?? cause.message})`, {
+        cause
+      })
     }
   }
 }

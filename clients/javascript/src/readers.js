@@ -13,6 +13,12 @@ export class Readers {
   /** Whether the cluster keeps reader records, and where our inbox ends: as of the last refresh. */
   isOffered = false
   inboxEnd = 0
+  /** How far the node has applied the log, and how far any device of ours has read. A node of 0.2.0 does not tell the latter. */
+  index = 0
+  /** @type {number | undefined} */
+  inboxRead
+  /** Whether the cluster deletes messages that have been acknowledged. */
+  deletesRead = false
 
   /** @param {import('./device.js').Device} device */
   constructor(device) {
@@ -78,7 +84,7 @@ export class Readers {
           throw connection.drop(
             new SignetError(
               'untrue',
-              `What the node says of reading keys does not hold (${cause.code ?? cause.message})`,
+              `The answer of the node about encryption keys is invalid (${cause.code ?? cause.message})`,
               { cause }
             )
           )
@@ -87,11 +93,13 @@ export class Readers {
     })
   }
 
-  #take(connection, asked, { index, changed, people = [], lanes, inbox_end: end }, unasked, tails) {
-    const { state } = this.#device
+  #take(connection, asked, answer, unasked, tails) {
+    const { index, changed, people = [], lanes, inbox_end: end } = answer
+    const { state, clock } = this.#device
     if (![index, end].every(Number.isSafeInteger) || (people.length === 0) !== (asked.people.length === 0))
       throw new Error('something is missing')
-    this.inboxEnd = end
+    Object.assign(this, { index, inboxEnd: end, inboxRead: answer.inbox_read, deletesRead: answer.read_ttl_s > 0 })
+    clock.hear(answer.time_ms)
     for (const [who, known] of changed.length > 0 ? state.under('readers/') : []) {
       if (changed === 'all' || changed.includes(who.slice(0, 8))) state.set({ [`readers/${who}`]: { ...known, at: 0 } })
     }

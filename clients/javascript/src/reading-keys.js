@@ -1,4 +1,5 @@
 import { makeReader, readsBoxes, readsNotes } from './box.js'
+import { earliest, hasPassed } from './clock.js'
 import { base64, hex, readingPair, unhex } from './crypto.js'
 import { dayMs, inTurn } from './values.js'
 
@@ -8,7 +9,10 @@ const lifeMs = 30 * dayMs
 /** For what was sealed to a key before its sender heard of the next one. */
 export const graceMs = 7 * dayMs
 
-/** The secret keys with which this device reads. What is durable: `reading`, the newest last: [{secret, made, step, ended}]. */
+/**
+ * The secret keys with which this device reads. What is durable: `reading`, the newest last: [{secret, made, step, ended, since}].
+ * `since` is when the key was first seen in its present state, in use or ended, by both clocks.
+ */
 export class ReadingKeys {
   #device
   #inTurn = inTurn()
@@ -54,7 +58,7 @@ export class ReadingKeys {
   /** Makes the node show a key that we have and that is young. @param {import('./connection.js').Connection} connection */
   announce(connection, { isRenewed = false } = {}) {
     return this.#inTurn(async () => {
-      const { state, readers, self } = this.#device
+      const { state, readers, self, clock } = this.#device
       await readers.refresh(connection, [self.permalink])
       const {
         records: { [self.key]: standing },
@@ -65,7 +69,8 @@ export class ReadingKeys {
       // A record that this store does not know was made after its backup.
       const isOurs =
         newest?.step > (standing?.step ?? 0) || (newest && standing?.key === hex(this.pairs.at(-1).publicKey))
-      if (isRenewed || !isOurs || newest.ended || newest.reads !== this.reads || Date.now() - newest.made > lifeMs) {
+      const isOld = Date.now() - newest?.made > lifeMs || clock.times?.cluster - newest?.since?.cluster > lifeMs
+      if (isRenewed || !isOurs || newest.ended || newest.reads !== this.reads || isOld) {
         newest = {
           secret: hex(readingPair().secret),
           made: Date.now(),
@@ -77,15 +82,18 @@ export class ReadingKeys {
       }
       if (shown[self.key] !== newest.step)
         await this.publish(connection, self.pair, this.pairs.at(-1), newest.step, newest.made)
-      const older = this.#all.slice(0, -1)
-      if (older.some(({ ended }) => !ended))
-        await state.save({ reading: [...older.map((each) => ({ ended: Date.now(), ...each })), newest] })
+      const older = this.#all
+        .slice(0, -1)
+        .map((key) => (key.ended ? key : { ...key, ended: Date.now(), since: undefined }))
+      const now = clock.times
+      const stamped = [...older, newest].map((key) => (now ? { ...key, since: earliest(key.since, now) } : key))
+      if (JSON.stringify(stamped) !== JSON.stringify(this.#all)) await state.save({ reading: stamped })
     })
   }
 
-  /** All that was in the inbox at this time has been read. @param {number} time */
+  /** All that was in the inbox at this time has been read. @param {import('./clock.js').Times} time */
   forget(time) {
-    const kept = this.#all.filter(({ ended, isOnPaper }) => !isOnPaper && !(ended + graceMs < time))
+    const kept = this.#all.filter(({ ended, since }) => !(ended && hasPassed(since, graceMs, time)))
     if (kept.length === this.#all.length) return
     this.#device.state.shred({ reading: kept })
     this.#load()

@@ -1,9 +1,9 @@
-import { noteType, openBox, privateType } from './box.js'
+import { noteType, openBox, privateType, unseal } from './box.js'
 import { equal, unbase64 } from './crypto.js'
 import { readDelivery } from './envelope.js'
 import { SignetError } from './errors.js'
 import { Message, factsOf, fromStored, toStored } from './message.js'
-import { attempt, textOf, wrong } from './values.js'
+import { attempt, isGroupId, textOf, wrong } from './values.js'
 
 const handlerRetryMs = [500, 60000]
 
@@ -26,17 +26,40 @@ export class Receiver {
 
   /** Throws `unreadable`. @param {any} entry @param {Uint8Array} [box] @param {Uint8Array} [ofGroup] @returns {import('./message.js').Facts} */
   open(entry, box = entry.object.type === privateType ? entry.object.body : undefined, ofGroup = undefined) {
+    const { directory, keys, objectKeys } = this.#device
     const facts = factsOf(entry)
-    facts.fromRemovedDevice = !this.#device.directory.known(facts.from).devices.includes(facts.device)
-    return box
-      ? { ...facts, ...openBox(box, entry, { pairs: this.#device.keys.pairs, ofGroup }), private: true }
-      : facts
+    facts.fromRemovedDevice = !directory.known(facts.from).devices.includes(facts.device)
+    if (!box) return facts
+    const object = ofGroup ? undefined : facts.version?.permalink
+    const contents = openBox(box, entry, { pairs: keys.pairs, ofGroup, ofObject: object && objectKeys.of(object) })
+    const secret = object && attempt(() => unseal(box, keys.pairs))
+    if (secret) objectKeys.keep(object, secret)
+    return { ...facts, ...contents, private: true }
+  }
+
+  /**
+   * Tells the application of a message that it does not get. What arrived before this device joined is no error, and is listed
+   * only if no device has read it.
+   * @param {import('./message.js').Facts} facts @param {string} reason @param {string} what
+   */
+  refuse(facts, reason, what) {
+    const { missing, self } = this.#device
+    const { from, position, index, link, group } = facts
+    const { old = 0, read = old } = self.stored.joined ?? {}
+    if (position > old) {
+      missing.add(facts, reason)
+      this.#device.report(
+        new SignetError('unreadable', `${what} (${reason})`, { reason, from, position, index, link, group })
+      )
+    } else if (position > read) {
+      missing.add(facts, 'sent_before_joining')
+    }
   }
 
   /** The entry of a message that somebody passes on, if its author has signed it. @param {string} signed */
   async check(signed) {
     const raw = attempt(() => unbase64(signed))
-    if (!raw) throw wrong('A signed message is a text in base64url')
+    if (!raw) throw wrong('A signed message must be a base64url string')
     const [entry] = readDelivery(raw)
     const connection = await this.#device.attachment.attached()
     if (
@@ -51,25 +74,21 @@ export class Receiver {
 
   /** @param {any} entry */
   async take(entry) {
-    const {
-      messenger,
-      self: {
-        stored: { joined }
-      }
-    } = this.#device
-    if (messenger && entry.position <= joined?.handed) return
+    const { messenger, removals, self } = this.#device
+    if (messenger && entry.position <= self.stored.joined?.handed) return
+    const outside = factsOf(entry)
+    const standing = removals.standingOf(outside)
+    if (standing === 'after')
+      return this.refuse(outside, 'sent_after_removal', 'A message was signed by a device after its removal')
     let facts
     try {
       facts = this.open(entry)
     } catch (error) {
-      const { from, position, index, link } = factsOf(entry)
-      if (!(position <= joined?.old)) this.#device.report(Object.assign(error, { from, position, index, link }))
-      return
+      return this.refuse(outside, error.reason ?? 'damaged', 'A private message cannot be decrypted')
     }
     const said = facts.toMany && facts.type === 'Said' && attempt(() => JSON.parse(textOf(facts.bytes)))
-    if (typeof said?.room === 'string' && /^[0-9a-f]{64}\/[0-9a-f]{32}$/.test(said.room))
-      await messenger?.groups.takeSaid(said, facts)
-    else if (messenger) await messenger.take(facts)
+    if (isGroupId(said?.room)) await messenger?.posts.take(said, facts)
+    else if (messenger) await messenger.take(facts, standing)
     else if (!(facts.private && facts.type === noteType)) await this.hand(facts)
   }
 
@@ -88,7 +107,8 @@ export class Receiver {
       })
     this.heldSince = Date.now()
     for (let attempts = 0; ; ) {
-      if (this.#device.isClosing) throw new SignetError('closed', 'The message was not handled, and comes again')
+      if (this.#device.isClosing)
+        throw new SignetError('closed', 'The message was not handled, and will be delivered again')
       if (!events.has('message')) {
         await woken()
         continue
@@ -98,7 +118,7 @@ export class Receiver {
         if (!this.#device.closed) break
       } catch (cause) {
         isGivenUp ||= ++attempts >= options.attempts
-        const what = `The handler of messages threw: ${cause?.message ?? cause}`
+        const what = `The message handler threw: ${cause?.message ?? cause}`
         events.report(
           new SignetError(isGivenUp ? 'set_aside' : 'handler_failed', what, {
             cause,

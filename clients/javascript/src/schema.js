@@ -50,7 +50,7 @@ export const identityBody = layout({
 })
 /** The first release takes a version whatever stands in these. */
 export const laterIdentityBody = layout({
-  ...identityBody.fields, absent: ['data', 5], recovery: ['data', 6], retired: ['data', 7]
+  ...identityBody.fields, absent: ['data', 5], recovery: ['data', 6], retired: ['data', 7], cutoff: ['data', 8]
 })
 export const identityVersion = layout({ body: ['data', 0], possession: ['datas', 1], updateSignature: ['data', 2] })
 export const identityRequest = layout(

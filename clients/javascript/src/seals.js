@@ -59,7 +59,7 @@ function checkHead({ head, sealing_key: claim }, trusted) {
     !verifies(key, 'sealing-key', unhex(claim.key_signature), cluster, key, node) ||
     !verifies(node, 'sealing-key', unhex(claim.node_signature), cluster, key, node)
   ) {
-    refuse('not_authorized', 'Nobody whom we know has signed a seal')
+    refuse('not_authorized', 'A seal is not signed by a trusted node')
   }
 }
 
@@ -70,8 +70,9 @@ export function checkSeal(seal, trusted) {
   const [signer, signature, accepted] = [batch.signing_key, batch.signature, log.accepted].map(unhex)
   if (!verifies(signer, 'batch', signature, root, number(batch.leaf_count, 8)))
     refuse('bad_signature', 'The batch of a seal is not signed')
-  if (!isAccepted(accepted, batch.leaf)) refuse('malformed', 'A seal is of a message that was not accepted')
-  if (!(log.index >= 1 && log.index <= head.size)) refuse('malformed', 'A seal is of no entry of its log')
+  if (!isAccepted(accepted, batch.leaf)) refuse('malformed', 'A seal refers to a message that was not accepted')
+  if (!(log.index >= 1 && log.index <= head.size))
+    refuse('malformed', 'A seal refers to an entry that is not in its log')
   const leaf = hash('log-leaf', unhex(log.record), signer, signature, accepted)
   if (!equal(logRoot(log.index - 1, head.size, leaf, log.path.map(unhex)), unhex(head.root))) {
     refuse('malformed', 'A seal does not lead to its tree head')

@@ -11,6 +11,9 @@ import { attempt, inTurn, isHexId, textOf, wrong } from './values.js'
 
 const devicesMax = 15
 const profileBytesMax = 7000
+const versionBytesMax = 8192
+/** A message handler that holds up the inbox for longer may be the one that removes the device. */
+const heldMsMax = 5000
 const pairOf = (/** @type {string} */ seed) => keyPair(unhex(seed))
 
 /**
@@ -20,7 +23,8 @@ const pairOf = (/** @type {string} */ seed) => keyPair(unhex(seed))
  *   update       the seed of the update key, if this device has it
  *   mayBeEqual   this release has made the identity
  *   entry        the seed of an invitation or a recovery key, which logs in until this device's own key is published; then `spent` is removed
- *   joined       of a later device: {as: the key that it came by, handed: position up to which history is handed over, old: end of the inbox then}
+ *   joined       of a later device: {as: the key that it came by, handed: position up to which history is handed over, old: end of the inbox then,
+ *                read: how far other devices had read, entered: end of the inbox when its own key was published, expectsHistory}
  */
 export class Self {
   #device
@@ -53,6 +57,12 @@ export class Self {
     this.key = hex(this.pair.publicKey)
     if (given && given.identity.permalink !== this.permalink)
       throw wrong(`The store holds ${this.permalink}, the invitation is for another identity`)
+    if (standing && !isAnotherTry && recoveryKey) {
+      // A store from a backup lacks later keys. A recovery key with history opens what was sent to them.
+      const [key] = given.reading
+      const known = state.get('reading') ?? []
+      if (!known.some(({ secret }) => secret === key.secret)) state.set({ reading: [key, ...known] })
+    }
     // Only a change counts: else each start would undo what was set meanwhile.
     if (profile !== undefined && base64(join(profile)) !== state.get('profile/given')) {
       if (state.get('profile/given') !== undefined || this.isFirstDevice) this.wishProfile(profile)
@@ -108,18 +118,19 @@ export class Self {
       seed,
       update,
       keys = [],
-      handed = 0,
+      handed,
       old = 0
     } = attempt(() => JSON.parse(textOf(unbase64(invitation.trim())))) ?? {}
     if (!Array.isArray(keys) || ![permalink, seed, update ?? seed, ...keys].every(isHexId))
-      throw wrong('The identity is not an invitation as addDevice() makes them')
+      throw wrong('identity must be an invitation that addDevice() has returned')
     const as = hex(pairOf(seed).publicKey)
+    const joined = { as, handed: handed ?? 0, old, expectsHistory: handed !== undefined }
     const own =
       update && this.#device.options.messenger
         ? { seeds: [hex(random(32))], entry: seed, spent: as }
         : { seeds: [seed] }
     return {
-      identity: { permalink, ...own, update, joined: { as, handed, old }, clientId: hex(random(8)) },
+      identity: { permalink, ...own, update, joined, clientId: hex(random(8)) },
       reading: keys.map((secret) => ({ secret, ended: Date.now() }))
     }
   }
@@ -142,19 +153,39 @@ export class Self {
 
   /** Logged in with the key of an invitation or a paper: publishes this device's own. @param {Connection} connection */
   async enter(connection) {
-    const { state, readers } = this.#device
-    const { entry, lockKey, joined } = this.stored
+    const { state, readers, account, directory } = this.#device
+    const { entry, lockKey, joined, spent } = this.stored
     await readers.refresh(connection, [])
-    const { recovery, devices } = await this.#newest(connection)
+    const { recovery, devices, paper } = await this.#newest(connection)
     if (lockKey) await this.keep({ update: hex(unlock(unhex(lockKey), recovery.subarray(32))) })
-    if (!devices.includes(this.key)) await this.#change(connection, { add: this.pair, also: pairOf(entry) })
+    await account.load(connection, pairOf(entry))
+    const isFull = devices.length === devicesMax && !devices.includes(this.key)
+    if (isFull && spent) {
+      // There is no place for another key, so this device keeps that of its invitation.
+      Object.assign(this.pair, pairOf(entry))
+      this.key = spent
+      state.shred({})
+      return this.keep({ seeds: [entry], entry: undefined, spent: undefined })
+    }
+    if (!devices.includes(this.key)) {
+      const oldestFirst = directory.versions(this.permalink).flatMap((version) => version.devices)
+      const remove = isFull ? oldestFirst.find((each) => devices.includes(each) && each !== paper) : undefined
+      await this.#change(connection, { add: this.pair, also: pairOf(entry), remove })
+      if (remove) this.#device.messenger?.groups.announceRosters()
+      // Another device may have saved since, and not yet for the new key.
+      await account.load(connection, pairOf(entry))
+    }
+    await readers.refresh(connection, [])
+    const since = lockKey ? { old: readers.inboxEnd, read: readers.inboxRead } : {}
     state.shred({})
-    await this.keep({ entry: undefined, lockKey: undefined, joined: { old: readers.inboxEnd, ...joined } })
+    await this.keep({ entry: undefined, lockKey: undefined, joined: { ...since, ...joined } })
   }
 
   /** What is left to publish, on each connection. @param {Connection} connection */
   async settle(connection) {
-    const { spent } = this.stored
+    const { spent, joined } = this.stored
+    if (joined && joined.entered === undefined)
+      await this.keep({ joined: { ...joined, entered: this.#device.readers.inboxEnd } })
     if (spent) {
       if ((await this.#newest(connection)).devices.includes(spent)) await this.#change(connection, { remove: spent })
       await this.keep({ spent: undefined })
@@ -164,7 +195,7 @@ export class Self {
   }
 
   async addDevice() {
-    const { attachment, keys, readers, messenger } = this.#device
+    const { account, attachment, keys, readers, messenger } = this.#device
     const connection = await attachment.attached()
     const [device, reading] = [keyPair(), readingPair()]
     await keys.announce(connection, { isRenewed: true })
@@ -177,6 +208,7 @@ export class Self {
       equals: isPrivate && this.stored.mayBeEqual
     })
     if (isPrivate) await keys.publish(connection, device, reading)
+    await account.save(connection)
     const later = isPrivate && {
       update: equals ? this.stored.update : undefined,
       keys: [...earlier, reading].map(({ secret }) => hex(secret)),
@@ -188,17 +220,28 @@ export class Self {
 
   /** @param {string} publicKey */
   async removeDevice(publicKey) {
-    const connection = await this.#device.attachment.attached()
-    await this.#device.messenger?.catchUp(connection) // its notes count no more afterwards
+    const { account, attachment, messenger, sender } = this.#device
+    const connection = await attachment.attached()
+    await messenger?.catchUp(connection, heldMsMax)
+    if (publicKey === this.key) {
+      // No other device may be left to do this afterwards.
+      const links = await messenger?.groups.announceRosters()
+      await account.save(connection, publicKey)
+      await sender.whenIdle(heldMsMax)
+      return void (await this.#change(connection, { remove: publicKey, links }))
+    }
+    await this.#device.onTheSide(connection, account.load(connection))
     await this.#change(connection, { remove: publicKey })
+    messenger?.groups.announceRosters()
+    await account.save(connection)
   }
 
   /** @param {{ history?: boolean, replace?: string }} how */
   async makeRecoveryKey({ history = false, replace }) {
-    const { attachment, keys, readers, messenger } = this.#device
+    const { account, attachment, keys, readers, messenger } = this.#device
     const connection = await attachment.attached()
     await readers.refresh(connection, [])
-    if (!readers.isOffered) throw new SignetError('wrong_format', 'A recovery key cannot be made yet')
+    if (!readers.isOffered) throw new SignetError('wrong_format', 'This cluster does not support recovery keys yet')
     const paper = makePaper(this.permalink)
     const also = replace ? readPaper(replace).pair : undefined
     const recovery = join(paper.pair.publicKey, lock(paper.lockKey, unhex(this.stored.update ?? '')))
@@ -213,6 +256,7 @@ export class Self {
         .publish(connection, paper.pair, paper.reading)
         .then(() => messenger?.handover.give(hex(paper.pair.publicKey), true))
         .catch(unsure)
+    await account.save(connection)
     return paper.text
   }
 
@@ -225,7 +269,7 @@ export class Self {
   /** @param {string | Uint8Array} profile */
   wishProfile(profile) {
     if (typeof profile !== 'string' && !(profile instanceof Uint8Array))
-      throw wrong('A profile is a string or a Uint8Array')
+      throw wrong('A profile must be a string or a Uint8Array')
     if (join(profile).length > profileBytesMax) throw wrong(`A profile has at most ${profileBytesMax} bytes`)
     this.#device.state.set({ 'profile/wished': base64(join(profile)) })
   }
@@ -259,18 +303,18 @@ export class Self {
   }
 
   /**
-   * Publishes the next version, and returns it. `also` signs beside this device.
+   * Publishes the next version, and returns it. `also` signs beside this device. `links` are messages of the removed device that it vouches for.
    * @param {Connection} connection
-   * @param {{ add?: Pair, remove?: string, also?: Pair, equals?: boolean, profile?: Uint8Array, recovery?: Uint8Array, retired?: Uint8Array }} change
+   * @param {{ add?: Pair, remove?: string, also?: Pair, links?: string[], equals?: boolean, profile?: Uint8Array, recovery?: Uint8Array, retired?: Uint8Array }} change
    */
-  #change(connection, { add, remove, also, ...fields }) {
+  #change(connection, { add, remove, also, links = [], ...fields }) {
     return this.#inTurn(async () => {
       const previous = await this.#newest(connection)
       const { seeds, update } = this.stored
       const equals = previous.equals || Boolean(fields.equals)
       if (remove !== undefined && (!previous.devices.includes(remove) || remove === previous.paper))
-        throw wrong(`${remove} is no device of this identity`)
-      if (add && previous.devices.length === devicesMax)
+        throw wrong(`${remove} is not a device of this identity`)
+      if (add && !remove && previous.devices.length === devicesMax)
         throw new SignetError('too_large', `An identity has at most ${devicesMax} devices: remove one`)
       const devices = [...previous.devices.filter((each) => each !== remove), ...(add ? [hex(add.publicKey)] : [])]
       const pairs = new Map(
@@ -278,10 +322,7 @@ export class Self {
       )
       const absent = devices.filter((each) => !pairs.has(each))
       if (!update || (absent.length > 0 && !equals)) {
-        throw new SignetError(
-          'not_authorized',
-          'This device does not have the keys of all devices; the first device does'
-        )
+        throw new SignetError('not_authorized', 'Only the first device of this identity can change it')
       }
       if (fields.recovery && previous.paper && !pairs.has(previous.paper))
         throw wrong('There is a recovery key. To make another, pass it as `replace`')
@@ -294,17 +335,12 @@ export class Self {
         { purpose: 'update', pair: updateKey },
         ...signers.map((each) => ({ purpose: 'sign', pair: pairs.get(each) }))
       ]
-      const { bytes } = makeVersion({
-        keys,
-        previous,
-        updateKey,
-        profile: previous.profile,
-        recovery: previous.recovery,
-        ...fields,
-        equals,
-        leaving,
-        absent: unhex(absent.join(''))
-      })
+      const { profile, recovery } = previous
+      const next = { keys, previous, updateKey, profile, recovery, ...fields, equals, leaving }
+      const make = (/** @type {Uint8Array} */ cutoff) =>
+        makeVersion({ ...next, absent: unhex(absent.join('')), cutoff }).bytes
+      const bytesMax = remove && versionBytesMax - make(undefined).length - 32
+      const bytes = make(remove && (await this.#device.removals.describe(connection, remove, { links, bytesMax })))
       const newest = this.#note(await this.#device.directory.publish(connection, unhex(this.permalink), bytes))
       if (remove === this.key) return newest // the store is being closed
       this.#device.state.shred({ published: base64(bytes) })
@@ -324,7 +360,7 @@ export class Self {
       this.#device.report(
         new SignetError(
           'untrue',
-          'The newest version of this identity had not been published, although a node said so. It is now'
+          'The newest version of this identity had not been published, although a node said so; it has been published now'
         )
       )
     } catch (error) {

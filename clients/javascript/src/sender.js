@@ -1,9 +1,9 @@
-import { keyForDevices, noteType } from './box.js'
-import { base64, join, unhex } from './crypto.js'
+import { noteType } from './box.js'
+import { join, unhex } from './crypto.js'
 import { isAbout, readReceipt } from './envelope.js'
 import { SignetError } from './errors.js'
 import { draftOf } from './message.js'
-import { Outbox } from './outbox.js'
+import { Outbox, hasOldKeys } from './outbox.js'
 import { Prover } from './prover.js'
 
 const publishHeaderBytes = 32
@@ -12,9 +12,6 @@ const batchMs = 2000
 const batchBytesMin = 8192
 /** Somebody who has joined at another node a moment ago may not be here yet, or not with a key. */
 const secondLookMs = 500
-
-/** @param {import('./box.js').BoxKey} key */
-export const storedKey = ({ secret, head }) => ({ secret: base64(secret), head: base64(head), at: Date.now() })
 
 /** Takes messages from the application to their outcome: decides who can read them, and publishes what the outbox makes of them. */
 export class Sender {
@@ -100,7 +97,7 @@ export class Sender {
     await readers.refresh(connection, [to])
     if (isStranger && !readers.of(to).isPrivate)
       await attachment.pause(secondLookMs).then(() => readers.refresh(connection, [to]))
-    return Boolean(this.#choose({ to, tag, privacy }, readers.of(to), { keys: [] }).sealed)
+    return Boolean(this.#device.encryption.choose({ to, tag, privacy }).sealed)
   }
 
   /** Resolves when no message is under way, or after this time. @param {number} ms */
@@ -113,9 +110,16 @@ export class Sender {
     })
   }
 
+  /** The text of a disappearing message must not outlive it in the store. */
+  dropExpired() {
+    const changes = this.#outbox.dropExpired(this.#device.clock.reached)
+    if (Object.keys(changes).length > 0) this.#device.state.shred(changes)
+  }
+
   /** On a new connection. */
   begin() {
     this.#met.clear()
+    this.#outbox.doubtKeys()
     this.#batchBytes = batchBytesMin
     this.flush()
   }
@@ -143,65 +147,76 @@ export class Sender {
   }
 
   async #decide(connection, messages) {
-    const { readers, self, state } = this.#device
-    const people = [
-      ...new Set(messages.filter(({ privacy, group }) => privacy !== 'off' && !group).map(({ to }) => to))
-    ]
-    const lanes = [...new Set(messages.map(({ to }) => to))].filter((to) => !this.#met.has(to))
+    const { readers, self, messenger } = this.#device
+    const unique = (some, field) => [...new Set(some.map((each) => each[field]).filter(Boolean))]
+    const outdated = messages.filter((each) => hasOldKeys(each, Date.now()))
+    const mayHaveLeft = outdated.filter(({ isOpen }) => !isOpen)
+    await messenger?.groups.refresh(connection, unique(outdated, 'group'))
+    const people = unique(
+      messages.filter(({ privacy, group }) => privacy !== 'off' && !group),
+      'to'
+    )
+    const unmet = messages.filter(({ to }) => !this.#met.has(to))
+    const lanes = unique([...unmet, ...mayHaveLeft], 'to')
     const strangers = new Set(people.filter((who) => readers.of(who).versions === 0))
     const mustAsk = people.length + lanes.length > 0 || (!readers.isOffered && messages.some(({ version }) => version))
     const tails = mustAsk ? await readers.refresh(connection, [self.permalink, ...people], lanes) : new Map()
-    for (const to of lanes) this.#meet(to, tails.get(to))
-    const known = new Map([self.permalink, ...people].map((who) => [who, readers.of(who)]))
+    for (const to of unique(unmet, 'to')) this.#meet(to, tails.get(to))
+    for (const to of unique(mayHaveLeft, 'to')) {
+      const accepted = tails.has(to) ? this.#outbox.findAccepted(to, tails.get(to), connection.cluster) : new Map()
+      for (const message of mayHaveLeft.filter((each) => each.to === to)) this.#renewKey(message, accepted)
+    }
     for (const message of messages.filter(({ to, isOpen }) => isOpen && this.#met.has(to))) {
-      const theirs = known.get(message.to)
-      if (
-        readers.isOffered &&
-        strangers.has(message.to) &&
-        !theirs.isPrivate &&
-        !theirs.isBot &&
-        !message.isSecondTry
-      ) {
+      const theirs = strangers.has(message.to) && readers.of(message.to)
+      if (readers.isOffered && theirs && !theirs.isPrivate && !theirs.isBot && !message.isSecondTry)
         Object.assign(message, { isSecondTry: true, notBefore: Date.now() + secondLookMs })
-        continue
-      }
-      try {
-        if (message.version && !readers.isOffered)
-          throw new SignetError('wrong_format', 'This cluster does not keep the order of versions')
-        const how =
-          message.group || message.privacy === 'off' ? {} : this.#choose(message, theirs, known.get(self.permalink))
-        this.#outbox.check({ ...message, ...how })
-        state.set(this.#outbox.decide(message, how))
-      } catch (error) {
-        this.#refuse(message, error)
-      }
+      else this.#chooseKey(message, !message.group || outdated.includes(message))
     }
   }
 
-  /** docs/privacy.md has the table. */
-  #choose({ to, tag, privacy }, { versions, keys, unable, isPrivate, isBot }, ours) {
-    const { isOffered } = this.#device.readers
-    if (isOffered && versions === 0)
-      throw new SignetError('not_for_here', `The message to ${to} was refused (not_for_here)`, { to, tag })
-    const reason = isBot ? 'bot' : isOffered ? 'no_key' : 'older_cluster'
-    if (privacy === 'preferred' && !isPrivate) {
-      this.#device.events.tellClear({ to, tag, reason })
-      return { sealed: undefined }
+  /** For a message that has never left. A post has its key already. */
+  #chooseKey(message, needsKey) {
+    const { encryption, readers, state } = this.#device
+    try {
+      if (message.version && !readers.isOffered)
+        throw new SignetError('wrong_format', 'This cluster does not support objects with versions yet')
+      const how = needsKey ? encryption.choose(message) : {}
+      this.#outbox.check({ ...message, ...how })
+      this.#waitForGroupKey(message, how)
+      state.set(this.#outbox.decide(message, how))
+      if (message.sealed) message.sealed.at = Date.now()
+    } catch (error) {
+      this.#refuse(message, error)
     }
-    if (keys.length === 0)
-      throw new SignetError('not_private', `${to} cannot read private messages (${reason}); nothing was sent`, {
-        to,
-        tag,
-        reason
-      })
-    return { sealed: storedKey(keyForDevices([...new Set([...keys, ...ours.keys])])), unreadableOn: unable }
+  }
+
+  /** For a message that may have left. `accepted`: those of its lane that the cluster has, with their keys. */
+  #renewKey(message, accepted) {
+    const { encryption, state } = this.#device
+    const { sealed, earlier = [] } = message
+    try {
+      const how = accepted.has(message) ? { sealed: accepted.get(message) } : encryption.choose(message)
+      if (how.sealed !== sealed) {
+        this.#outbox.check({ ...message, ...how })
+        this.#waitForGroupKey(message, how)
+        state.set(this.#outbox.decide(message, { ...how, earlier: [sealed, ...earlier] }))
+      }
+      if (message.sealed) message.sealed.at = Date.now()
+    } catch (error) {
+      this.#refuse(message, error)
+    }
+  }
+
+  /** The notes with a new group key are behind the post in the outbox, and should arrive before it. */
+  #waitForGroupKey(message, /** @type {import('./encryption.js').Choice} */ { sealed }) {
+    if (message.group && sealed && sealed !== message.sealed) message.notBefore = Date.now() + secondLookMs
   }
 
   /** A store that was restored from a backup goes on where the cluster stands. */
   #meet(to, tail) {
     const { state } = this.#device
     const floor = state.get(`healed/${to}`)
-    const found = tail ? this.#outbox.meet(to, tail, floor, Date.now()) : {}
+    const found = tail ? this.#outbox.meet(to, tail, floor) : {}
     if (found) this.#met.add(to)
     if (found?.from === undefined) return
     state.set({ [`lane/${to}`]: tail, [`healed/${to}`]: floor ?? found.from })
@@ -243,7 +258,7 @@ export class Sender {
           Date.now(),
           this.#device.readers.isOffered
         )
-        if (delayed) this.#device.report(new SignetError('delayed', `The node takes no messages in (${delayed})`))
+        if (delayed) this.#device.report(new SignetError('delayed', `The node is not accepting messages (${delayed})`))
         if (receipt.quota) {
           const { quota, retryAfterMs } = receipt
           this.#device.report(
@@ -254,8 +269,11 @@ export class Sender {
           )
         }
         if (delayed === 'no_quorum') this.#device.attachment.leave(connection)
-        for (const { message, error, ...outcome } of ended)
-          if (!error) this.#device.messenger?.accepted(message, outcome)
+        // Before the outcome is stored: after a crash in between, the message is accepted again as a duplicate.
+        for (const { message, error, ...outcome } of ended) {
+          if (!error) this.#device.encryption.accepted(message)
+          if (!error && this.#device.messenger) await this.#device.messenger.accepted(message, outcome)
+        }
         await this.#device.state.save(changes)
         for (const error of untrue) this.#device.report(error)
         for (const { message, error, ...outcome } of ended) this.#finish(message, error, outcome)
@@ -300,7 +318,7 @@ export class Sender {
   takeReceipt(payload) {
     const receipt = readReceipt(payload)
     if (!this.#sent || !isAbout(receipt, this.#sent))
-      throw new SignetError('untrue', 'The node sends a receipt that is not for what we sent')
+      throw new SignetError('untrue', 'The node sends a receipt for another batch')
     this.#receipt = receipt
   }
 

@@ -6,12 +6,18 @@ const decoder = new TextDecoder()
 
 export const textOf = (/** @type {Uint8Array} */ bytes) => decoder.decode(bytes)
 export const numberOf = (/** @type {Uint8Array} */ bigEndian) => bigEndian.reduce((sum, byte) => sum * 256 + byte, 0)
+/** Of a key or a link in hex: long enough that nobody can make another one that begins alike. */
+export const fingerprintOf = (/** @type {string} */ id) => id.slice(0, 32)
+/** A number as a store key that sorts like the number. */
+export const sortable = (/** @type {number} */ count) => String(count).padStart(15, '0')
+export const isGroupId = (/** @type {unknown} */ value) =>
+  typeof value === 'string' && /^[0-9a-f]{64}\/[0-9a-f]{32}$/.test(value)
 export const isHexId = (/** @type {unknown} */ value) => typeof value === 'string' && /^[0-9a-f]{64}$/.test(value)
 export const wrong = (/** @type {string} */ what) => new SignetError('invalid_argument', what)
 
 /** @param {string} value */
 export function permalinkOf(value) {
-  if (!isHexId(value)) throw wrong(`A permalink is 64 hexadecimal digits, not ${value}`)
+  if (!isHexId(value)) throw wrong(`A permalink must be 64 hexadecimal digits, not ${value}`)
   return value
 }
 

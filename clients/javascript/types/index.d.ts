@@ -1,33 +1,40 @@
 /** A client of Signet: signed messages with a durable inbox. README.md shows how it is used. */
 
-/** docs/privacy.md. required: never in the clear. preferred: in the clear to who has never been able to read private messages. off: always. */
+/** docs/privacy.md. required: never plaintext. preferred: plaintext only to a recipient who has never been able to decrypt. off: always plaintext. */
 export type Privacy = 'required' | 'preferred' | 'off'
 
 export interface OpenOptions {
-  /** Keeps a history and contacts, which travel between devices; sends marks; takes part in groups. */
+  /** Enables history, contacts, delivery and read marks, and groups, on all devices. */
   messenger?: boolean
-  /** 'required' for messengers, else 'preferred'. With 'off' others write to this device in the clear, too. */
+  /** The default is 'required' for messengers, and otherwise 'preferred'. With 'off', others also send plaintext to this device. */
   privacy?: Privacy
   /** What makeRecoveryKey() has returned: this store becomes a device of that identity. */
   recoveryKey?: string
-  /** A message whose handler has thrown so often goes to `setAside`. 3 for messengers, else no limit. */
+  /** After this many failures of the handler, a message moves to `setAside`. The default is 3 for messengers, and otherwise unlimited. */
   attempts?: number
-  /** Of a messenger. false: authors are not told what was delivered or read. */
+  /** For a messenger. If false, authors are not told what was delivered or read. */
   marks?: boolean
-  /** Of a messenger: contacts who also say so see that this person is here. */
+  /** For a messenger: contacts who also enable it see that this person is online. */
   presence?: boolean
-  /** Name of the bot on which new groups live: 'room'. */
+  /** For a messenger: keeps the history in an indexed store instead of in memory. Read it with historyPage(). */
+  pagedHistory?: boolean
+  /**
+   * For a messenger, if the cluster deletes read messages: how long a file that has not been opened is kept from that rule.
+   * The default is 30 days. Later messages are not acknowledged meanwhile either.
+   */
+  holdFilesMs?: number
+  /** The name of the bot that hosts new groups. The default is 'room'. */
   rooms?: string
   /** ws://, wss://, mqtt:// or mqtts:// of a node; several nodes of one cluster are tried in turn. Browsers: ws and wss. */
   url?: string | string[]
   /**
-   * Where the identity, its keys and the messages on their way are kept. A name is a file in Node.js and a database in
+   * Where the identity, its keys and unsent messages are kept. A name is a file in Node.js and a database in
    * browsers. One store is one device: never use copies of it.
    */
   store: string | Store
   /** What addDevice() of another device has returned: this store becomes one more device of that identity. */
   identity?: string
-  /** What the identity says of itself, for everybody to read. At most some 7000 bytes. Another one than at the last open is published. */
+  /** The public profile, of at most 7,000 bytes. It is published if it differs from the value at the last open. */
   profile?: string | Uint8Array
   /**
    * Public keys of the nodes that are trusted, 64 hexadecimal digits each (`signet dev --json` prints it). Without it
@@ -40,7 +47,7 @@ export interface OpenOptions {
   channel?: 'mqtt' | 'mqtts' | 'ws' | 'wss'
   /** Passed on to MQTT.js, for example `ca` for a private certificate. */
   mqttOptions?: object
-  /** How long open() waits for the first login before it rejects: 20,000. 0: it does not wait, and works offline. */
+  /** How long open() waits for the first login before it rejects. The default is 20,000. With 0, it does not wait and works offline. */
   timeoutMs?: number
 }
 
@@ -52,21 +59,21 @@ export interface FileSource {
   slice (from: number, to: number): { arrayBuffer (): Promise<ArrayBuffer> }
 }
 
-/** In Node.js: a file by its path. Its upload goes on by itself after a restart. */
+/** In Node.js: a file by its path. Its upload resumes after a restart. */
 export function fileAt (path: string, options?: { type?: string }): Promise<FileSource>
 
-/** Sending it passes it on, without an upload. */
+/** Sending a received file forwards it without an upload. */
 export interface ReceivedFile {
-  /** What its author calls it: text, never a path. */
+  /** The name that its author gave it. Never use it as a path. */
   readonly name: string
   readonly size: number
   readonly type: string
   readonly private: boolean
-  /** Checked chunk by chunk. It goes on over any interruption. */
+  /** Verifies each chunk, and resumes after an interruption. */
   stream (range?: { start?: number, end?: number }): ReadableStream<Uint8Array>
-  /** All of it, in memory. A type that could run in a page is replaced. */
+  /** The whole file, in memory. A media type that could run in a page is replaced. */
   blob (): Promise<Blob>
-  /** For an img or a video. Of a private file a blob: URL, which you revoke. Else one at the node, for 10 minutes, whose bytes are the node's word. */
+  /** For an img or video element. A private file gets a blob: URL, which you must revoke. Others get a URL of the node, which lasts 10 minutes and is not verified. */
   url (): Promise<string>
 }
 
@@ -85,7 +92,7 @@ export interface SendOptions {
   version?: Version
   /** This and the next three are for files. */
   name?: string
-  /** Goes with it, as `message.text`. */
+  /** A caption, which arrives as `message.text`. */
   text?: string
   onProgress?: (progress: { sent: number, size: number }) => void
   signal?: AbortSignal
@@ -99,13 +106,13 @@ export interface SendOptions {
   thread?: string
   /** Link of the message that this one answers. */
   replyTo?: string
-  /** Nodes let its contents go then, read or not. A Date, or ms since 1970. */
+  /** When the nodes delete its content, whether or not it was read. A Date, or ms since 1970. */
   expires?: Date | number
   /** Your own name for the message; comes back in its outcome, also after a restart. Does not leave this device. */
   tag?: string
 }
 
-/** The message stands in the recipient's inbox. */
+/** The message is in the recipient's inbox. */
 export interface Accepted {
   /** duplicate: it was there already, because an earlier answer was lost. */
   status: 'accepted' | 'duplicate'
@@ -113,14 +120,14 @@ export interface Accepted {
   tag: string
   /** Its number from this device to this recipient: 1, 2, 3… */
   n: number
-  /** Names the message, for everybody and for ever. */
+  /** The permanent, global identifier of the message. */
   link: string
-  /** Where it stands in the log of the cluster. */
+  /** Its index in the log of the cluster. */
   index: number
   private: boolean
   /** Devices of the recipient that cannot open it. */
   unreadableOn: string[]
-  /** Then `to` is the bot that passes it on. */
+  /** For a post, `to` is the bot that forwards it. */
   group?: string
   version?: Version
   takeBack (): Promise<'erased' | 'asked'>
@@ -139,7 +146,7 @@ export type Outcome = Accepted | Refused
 export interface Message {
   /** Permalink of the author. */
   readonly from: string
-  /** A bot has sent it to many at once. That this reader is among them is the node's word. */
+  /** A bot has sent it to many at once. Only the node asserts that this reader is among them. */
   readonly toMany: boolean
   readonly to: string
   readonly file?: ReceivedFile
@@ -148,7 +155,7 @@ export interface Message {
   readonly newest?: Omit<Version, 'previous'>
   /** It came encrypted end to end. */
   readonly private: boolean
-  /** Its author has removed that device since. That it was written before is the node's word. */
+  /** The device that wrote or relayed it has been removed, or its author has left the group, and the message may not predate that. */
   readonly fromRemovedDevice?: boolean
   /** The id of its group, and its place in the order that all members see. */
   readonly group?: string
@@ -156,7 +163,7 @@ export interface Message {
   /** In messengers: the other person, or the group. */
   readonly chat?: string
   readonly isRead?: boolean
-  /** Of a message of yours. */
+  /** Only on your own messages. */
   readonly marks?: Mark[]
   /** In messengers: tells its author and your other devices, once. */
   markRead (): void
@@ -166,12 +173,12 @@ export interface Message {
   readonly bytes: Uint8Array
   /** The bytes as UTF-8. */
   readonly text: string
-  /** The author's clock: it orders nothing. */
+  /** By the author's clock. Do not use it for ordering. */
   readonly time: Date
   readonly link: string
   readonly thread: string
   readonly replyTo: string
-  /** The end that its author gave it, in ms since 1970. */
+  /** The expiry that its author gave it, in ms since 1970. */
   readonly expires: number | undefined
   /** Place in your inbox: 1, 2, 3… */
   readonly position: number
@@ -181,6 +188,16 @@ export interface Message {
   readonly device: string
   /** Sends an answer to the author or the group, in the same thread. */
   reply (content: Content, options?: SendOptions): Promise<Accepted>
+}
+
+/** A message that has arrived and cannot be shown. It may also be a control message, such as a read mark. */
+export interface Missing extends Place {
+  readonly from: string
+  /** The author, or the group. */
+  readonly chat: string
+  readonly time: Date
+  /** not_for_this_device, sent_before_joining, sent_after_removal, not_a_member, or the reason why its box is invalid. */
+  readonly reason: string
 }
 
 export interface Mark {
@@ -208,18 +225,18 @@ export interface Identity {
 
 export type State = 'connected' | 'connecting' | 'closed'
 
-/** Where a message stands. A `Message` and an `Accepted` both say it. */
+/** Identifies a message. Both `Message` and `Accepted` have these fields. */
 export interface Place {
   readonly index: number
   readonly link: string
 }
 
 export interface Events {
-  /** A message goes in the clear. Without a listener that is printed, once for each recipient. */
+  /** A message is sent as plaintext. Without a listener, a warning is printed, once for each recipient. */
   clear: (what: { to: string, tag: string, reason: 'bot' | 'no_key' | 'older_cluster' }) => void
   /** Somebody known, or you, has a new device or recovery key. */
   device: (news: { who: string, device: string }) => void
-  /** This store was behind what it had sent, as after a restore, and goes on from there. */
+  /** This store was behind what it had sent, as after a restore, and has caught up with the cluster. */
   healed: (lane: { to: string }) => void
   signal: (signal: { from: string, device: string, type: string, text: string }) => void
   /** This and the next six are for messengers. A message of yours, from any device, has entered the history. */
@@ -233,13 +250,15 @@ export interface Events {
   history: () => void
   /** In place of a message that has expired or was erased before it came here. */
   gone: (gone: Place & { position: number }) => void
+  /** A message was added to `missing`. */
+  missing: (missing: Missing) => void
   /** Acknowledged when all listeners have finished. One message at a time, in order; a listener that throws is called again. */
   message: (message: Message) => unknown
   /** What became of a message, also of one that an earlier run has sent. */
   outcome: (outcome: Outcome) => void
-  /** `connecting` and `closed` come with the reason. After `closed` the client does not come back by itself. */
+  /** `connecting` and `closed` come with the reason. After `closed` the client does not reconnect. */
   state: (state: State, reason?: SignetError) => void
-  /** What you should know of, though the client may go on. Without a listener it is written to the console. */
+  /** A problem that may not stop the client. Without a listener it is written to the console. */
   error: (error: SignetError) => void
 }
 
@@ -247,20 +266,22 @@ export class Signet {
   private constructor ()
   /** Loads or makes an identity, and resolves when this device is logged in. */
   static open (options: OpenOptions): Promise<Signet>
-  /** What others write to: 64 hexadecimal digits, for ever. */
+  /** The permanent address that others send to: 64 hexadecimal digits. */
   readonly permalink: string
   /** Public key of this device. */
   readonly device: string
   /** Number of messages that have no outcome yet. */
   readonly pending: number
   readonly isConnected: boolean
-  /** In front a dead network is noticed within 30 s; else the client keeps quiet. Pages follow their visibility, unless you set it. */
+  /** While true, a dead connection is detected within 30 s; otherwise the client sends no pings. In a page, it follows the visibility unless you set it. */
   inFront: boolean
   /** Public. What you assign is published as soon as there is a connection; setProfile() waits for that. */
   profile: string
   setProfile (profile: string | Uint8Array): Promise<void>
-  /** Messages that the handler has not managed, until done() is called. */
+  /** Messages on which the handler has failed, until done() is called. */
   readonly setAside: { message: Message, done (): Promise<void> }[]
+  /** The newest 1,000 messages that cannot be shown. A post leaves the list when its key arrives. */
+  readonly missing: Missing[]
   on<E extends keyof Events> (event: E, listener: Events[E]): this
   off<E extends keyof Events> (event: E, listener: Events[E]): this
   /**
@@ -268,23 +289,27 @@ export class Signet {
    * refused. Until then it is in the store, and is sent again after any interruption.
    */
   send (to: string, content: Content, options?: SendOptions): Promise<Accepted>
-  /** The one behind it; without any, the first of a new object. */
+  /** The version after `before`, or the first version of a new object. */
   nextVersion (before?: Omit<Version, 'previous'>): Version
-  /** The latest version from you or to you. `index`: of a write that the answer must know. */
+  /** The latest version from you or to you. The answer includes the write at `index`. */
   latest (permalink: string, options?: { index?: number }): Promise<Message | undefined>
   version (permalink: string, number: number, options?: { index?: number }): Promise<Message | undefined>
   /** Newest first. */
   versions (permalink: string, options?: { index?: number }): AsyncIterable<Message>
-  /** Private, for who is there now; never stored. `to` may be a group of up to 32. */
+  /** Encrypted, delivered only to connected devices, and never stored. `to` may be a group of up to 32. */
   signal (to: string, type: string, text?: string): Promise<void>
   /** erased: nobody had acknowledged it. asked: a messenger deletes it by itself, another app gets what askToErase() sends. */
   takeBack (sent: Place & { to: string, group?: string }): Promise<'erased' | 'asked'>
 
   /** From here to leaveGroup: for messengers. Without a chat, all of them. */
   history (chat?: string): Message[]
+  /** The newest `limit` (50) messages before `before`, oldest first. With `pagedHistory`, this replaces history(). */
+  historyPage (chat?: string, page?: { before?: Message, limit?: number }): Promise<Message[]>
+  /** Every chat that has a message, with its number of unread messages. */
+  chats (): Promise<{ chat: string, unread: number }[]>
   markRead (message: Pick<Place, 'link'>): void
   readonly contacts: { permalink: string, name: string, isHere: boolean }[]
-  /** A name of your own, for all your devices; null takes it away. */
+  /** A name of your own, for all your devices; null removes the contact. */
   setContact (permalink: string, name: string | null): Promise<void>
   readonly groups: Group[]
   /** Up to 1,000 people. */
@@ -299,19 +324,19 @@ export class Signet {
   askToErase (sent: Place & { to: string }): Promise<Accepted>
   /** Erases on all nodes what this device has handled; with `unread`, all of the inbox. Other devices do not get it any more. */
   emptyInbox (options?: { unread?: boolean }): Promise<void>
-  /** Checks a message of somebody else that a bot passes on. Rejects unless its author has signed it. */
+  /** Checks a message of somebody else that a bot has forwarded. Rejects unless its author has signed it. */
   openSigned (signed: string): Promise<Pick<Message, 'from' | 'type' | 'bytes' | 'text' | 'link'> & { to: string }>
   /** Asks the node for an identity, and checks all its versions. */
   lookup (permalink: string): Promise<Identity>
   /** Makes an invitation, a secret for one more device: `Signet.open({ identity: invitation, … })` there. */
   addDevice (): Promise<string>
-  /** A text to write down. With `history`, all that comes is also sealed to it. `replace`: the one that stands. */
+  /** A text to write down. With `history`, all messages are also encrypted to it. To replace an existing key, pass it as `replace`. */
   makeRecoveryKey (how?: { history?: boolean, replace?: string }): Promise<string>
-  /** A new reading key now; that happens every 30 days anyway. */
+  /** Rotates the encryption key now. Otherwise that happens every 30 days. */
   renewKey (): Promise<void>
-  /** Logs a device out for good. */
+  /** Removes a device permanently. */
   removeDevice (publicKey: string): Promise<void>
-  /** What was not sent leaves at the next open. Inside a message listener do not await it: it waits for the listener. */
+  /** Unsent messages are sent after the next open. Inside a message listener do not await it: it waits for the listener. */
   close (): Promise<void>
 }
 
@@ -335,27 +360,27 @@ export class SignetError extends Error {
   readonly retryAt?: Date
   /** With `unreadable` and `not_private`: why. */
   readonly reason?: string
-  /** With `handler_failed`: stops trying, and goes on with the next message. */
+  /** With `handler_failed`: stops trying, and continues with the next message. */
   readonly setAside?: () => void
   /** From makeRecoveryKey(): it may have been published, so keep it. */
   readonly recoveryKey?: string
 }
 
-/** A place of your own for what a client remembers. */
+/** The interface of a custom store. */
 export interface Store {
   /** Everything that was written. From now on this client owns the store: nobody else may write to it. */
   load (): Promise<Record<string, string>>
-  /** null forgets a key. All changes become durable before it resolves, or none. Never called while it works. `shred`: secrets are among what goes. */
+  /** null deletes a key. All changes become durable before it resolves, or none. Calls never overlap. With `shred`, earlier values must not remain readable. */
   write (changes: Record<string, string | null>, how?: { shred: boolean }): Promise<void>
   /** For a store that others can take: whether it is still ours; and, after close(), when it may be loaded again. */
   isOwner? (): Promise<boolean>
   whenFree? (): Promise<void>
-  /** So that an upload goes on after a restart: gives a text by which the file is found again, if it can be. */
+  /** Lets an upload resume after a restart. Returns a text by which the file is found again, if it can be. */
   keepFile? (id: string, file: FileSource): Promise<string | undefined>
   findFile? (place: string): Promise<FileSource | undefined>
   dropFile? (place: string): Promise<void>
   close (): Promise<void>
 }
 
-/** Forgets everything at the end. */
+/** A store that is lost when the process ends. */
 export function memoryStore (): Store

@@ -6,7 +6,7 @@ import { wrong } from '../values.js'
 /** What send() takes for a file. Unlike a Blob it is found again after a restart. @param {string} path */
 export async function fileAt(path, { type = 'application/octet-stream' } = {}) {
   const about = await fs.stat(path)
-  if (!about.isFile()) throw wrong(`${path} is no file that can be read twice`)
+  if (!about.isFile()) throw wrong(`${path} is not a regular file`)
   const whole = resolve(path)
   async function read(from, to) {
     const file = await fs.open(whole)

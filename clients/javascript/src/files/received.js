@@ -1,3 +1,4 @@
+import { join } from '../crypto.js'
 import { SignetError } from '../errors.js'
 import { attempt, isHexId, textOf, wrong } from '../values.js'
 import { Tree, blockOf, fileBytesMax } from './tree.js'
@@ -22,9 +23,14 @@ export function readCard(bytes) {
 export class ReceivedFile {
   #card
   #attachment
+  #onOpened
 
-  /** @param {import('./tree.js').Card} card @param {string} type @param {() => import('../attachment.js').Attachment} attachment */
-  constructor(card, type, attachment) {
+  /**
+   * @param {import('./tree.js').Card} card @param {string} type @param {() => import('../attachment.js').Attachment} attachment
+   * @param {() => void} onOpened called when the file has been read to its end
+   */
+  constructor(card, type, attachment, onOpened = () => {}) {
+    this.#onOpened = onOpened
     this.#card = card
     this.#attachment = attachment
     this.name = card.name
@@ -39,7 +45,8 @@ export class ReceivedFile {
   }
 
   stream({ start = 0, end = this.size } = {}) {
-    if (!Number.isInteger(start) || start < 0 || !Number.isInteger(end)) throw wrong('start and end count bytes')
+    if (!Number.isInteger(start) || start < 0 || !Number.isInteger(end))
+      throw wrong('start and end must be byte offsets')
     const chunks = this.#read(start, Math.min(end, this.size))
     return new ReadableStream({
       pull: (into) => chunks.next().then(({ done, value }) => (done ? into.close() : into.enqueue(value))),
@@ -86,7 +93,16 @@ export class ReceivedFile {
         await attachment.pause(0)
       }
     }
+    if (end === this.size) this.#onOpened()
   }
+}
+
+/** A whole file, on this connection only. @param {import('../connection.js').Connection} connection @param {import('./tree.js').Card} card */
+export async function download(connection, card) {
+  const tree = new Tree(card)
+  const chunks = []
+  for await (const chunk of blocksOf(connection, tree, 0, tree.blocks)) chunks.push(chunk)
+  return join(...chunks)
 }
 
 /** The plain chunks of blocks [next, end). @param {import('../connection.js').Connection} connection @param {Tree} tree @param {number} next @param {number} end */

@@ -121,7 +121,7 @@ export class Tree {
       else chunks.push(this.#key ? unlock(this.#key, content, chunkOf(block)) : content)
     }
     if (chunks.includes(undefined))
-      throw new SignetError('unreadable', 'A file does not open with the key that its author has sent', {
+      throw new SignetError('unreadable', 'A file cannot be decrypted with the key that its author sent', {
         reason: 'damaged'
       })
     return chunks

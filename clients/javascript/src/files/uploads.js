@@ -66,6 +66,17 @@ export class Uploads {
     return this.#run(id, upload, source, how, true)
   }
 
+  /** Stores bytes as a file without a message. @param {Connection} connection @param {Uint8Array} bytes */
+  async upload(connection, bytes) {
+    const source = new Blob([/** @type {Uint8Array<ArrayBuffer>} */ (bytes)])
+    const tree = await new Tree({ name: '', size: source.size, owner: this.#device.self.permalink }).grow(
+      source,
+      () => {}
+    )
+    await this.#put(connection, tree, source, {})
+    return tree
+  }
+
   /** @param {string} id @param {Upload} upload @param {Source | Promise<Source>} found @param {How} how @param {boolean} isAwaited */
   async #run(id, upload, found, how, isAwaited) {
     const { state, store, events } = this.#device
@@ -101,7 +112,7 @@ export class Uploads {
   /** @param {How} how */
   #check({ signal }) {
     if (this.#device.closed) throw this.#device.closed
-    if (signal?.aborted) throw new SignetError('aborted', 'The upload was called off')
+    if (signal?.aborted) throw new SignetError('aborted', 'The upload was cancelled')
   }
 
   /** On one connection after the other, however long that takes. */
@@ -116,7 +127,7 @@ export class Uploads {
         if (!connection.isOver && !passing.includes(error.code)) throw error
         if (error.code === 'not_leader') attachment.leave(connection)
         if (!connection.isOver)
-          this.#device.report(new SignetError('delayed', `The node takes no files in (${error.code})`))
+          this.#device.report(new SignetError('delayed', `The node is not accepting files (${error.code})`))
         await attachment.pause(connection.isOver ? 0 : Math.min(retryMs[0] * 2 ** failures++, retryMs[1]))
       }
     }
@@ -131,7 +142,7 @@ export class Uploads {
     if (card.size > limit)
       throw new SignetError(
         'too_large',
-        `${card.name} has ${card.size} bytes, and a file at most ${Math.max(limit, 0)} here`
+        `${card.name} has ${card.size} bytes, but a file can have at most ${Math.max(limit, 0)} here`
       )
     return this.#device.sender.wouldBePrivate(connection, draft)
   }
@@ -161,7 +172,7 @@ export class Uploads {
       this.#check(how)
       const { have, stored } = await connection.ask('file', { begin: root, size: tree.size })
       if (!(Number.isInteger(have) && have >= 0 && have <= tree.blocks))
-        throw connection.drop(new SignetError('untrue', 'The node has more of a file than there is'))
+        throw connection.drop(new SignetError('untrue', 'The node reports more blocks than the file has'))
       tell(have)
       if (have === tree.blocks && stored) return
       await this.#stream(connection, tree, source, have, how, tell)

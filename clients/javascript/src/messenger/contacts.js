@@ -32,7 +32,7 @@ export class Contacts {
     const { state, messenger, closed } = this.#device
     if (closed) throw closed
     if (name !== null && (typeof name !== 'string' || name.length > nameLengthMax))
-      throw wrong(`A name has at most ${nameLengthMax} characters; null takes it away`)
+      throw wrong(`A name has at most ${nameLengthMax} characters; null removes the contact`)
     const contact = { who, name, time: Math.max(Date.now(), (state.get(`contact/${who}`)?.time ?? 0) + 1) }
     this.merge(contact)
     messenger.tellOwn({ what: 'contact', ...contact })
@@ -44,6 +44,7 @@ export class Contacts {
     const { state } = this.#device
     if (!isHexId(who) || !(time > (state.get(`contact/${who}`)?.time ?? 0))) return
     state.set({ [`contact/${who}`]: { who, name, time } })
+    this.#device.account.changed()
     this.#device.emit('contact', { permalink: who, name })
     this.#say(name === null ? 'away' : 'hello', [who])
   }

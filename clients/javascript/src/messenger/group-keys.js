@@ -1,13 +1,27 @@
 import { nameOfKey } from '../box.js'
+import { earliest, hasPassed } from '../clock.js'
 import { hash, hex, number, random, unhex } from '../crypto.js'
 import { graceMs } from '../reading-keys.js'
-import { dayMs } from '../values.js'
+import { dayMs, fingerprintOf } from '../values.js'
+import { changesOf, membersOf, ownerOf } from './rosters.js'
+
+/** @typedef {import('../message.js').Facts} Facts */
 
 const lifeMs = 7 * dayMs
+/** In larger groups some device announces a key nearly every day, so a device that has lost one has to ask for it. */
+const followsAnnouncementsMax = 32
 
-/** The keys of groups (docs/protocol.md, 17.3), under `groupkey/NAME`: {group, secret, audience, changes, by, made, came, isUsed}. */
+/** @type {(one: any, other: any) => boolean} */
+const isNewer = (one, other) => ((one.position ?? 0) - (other.position ?? 0) || one.came - other.came) > 0
+
+/**
+ * The keys of groups (docs/protocol.md, 17.3), under `groupkey/NAME`:
+ * {group, secret, audience, announced, changes, by, made, came, position, isUsed, devices, superseded}.
+ * `devices` are those that it is for, if this device has posted with it.
+ */
 export class GroupKeys {
   #device
+  #asked = new Set()
 
   /** @param {import('../device.js').Device} device */
   constructor(device) {
@@ -23,56 +37,54 @@ export class GroupKeys {
     this.#device.state.set({ [`groupkey/${nameOfKey(unhex(key.secret))}`]: key })
   }
 
-  /** One that only the present devices of these members have. A new one is sent to each. @param {string} group @param {string[]} members @param {number} changes */
-  choose(group, members, changes) {
-    const { readers, state, sender, self } = this.#device
-    const all = members.map((who) => ({ who, ...readers.of(who) }))
-    const audience = hex(
-      hash(
-        'audience',
-        ...all.flatMap(({ who, versions, able }) => [
-          unhex(who),
-          number(versions, 4),
-          [able.length],
-          unhex(able.join(''))
-        ])
-      )
-    )
+  /** The present devices of these members, and the digests of them and of their encryption keys. @param {string[]} members */
+  #audienceOf(members) {
+    const all = members.map((who) => ({ who, ...this.#device.readers.of(who) }))
+    const parts = all.flatMap(({ who, versions, able }) => [
+      unhex(who),
+      number(versions, 4),
+      [able.length],
+      unhex(able.join(''))
+    ])
+    const keys = members.length > followsAnnouncementsMax ? undefined : all.flatMap((each) => each.keys)
+    return {
+      devices: all.flatMap(({ able }) => able),
+      audience: hex(hash('audience', ...parts)),
+      announced: keys && hex(hash('audience', ...keys.map(unhex)))
+    }
+  }
+
+  /** One that only the present devices of the members have. A new one is sent to each. @param {string} group @param {import('./rosters.js').Roster} roster */
+  choose(group, roster) {
+    const { state, sender, self, inbox } = this.#device
+    const members = membersOf(roster)
+    const { devices, audience, announced } = this.#audienceOf(members)
     const fits = (key) =>
       key.group === group &&
       key.audience === audience &&
+      key.announced === announced &&
       key.isUsed &&
+      !key.superseded &&
       Math.abs(Date.now() - key.made) < lifeMs &&
-      all.some(({ able }) => able.includes(key.by))
-    const standing = state.under('groupkey/').find(([, key]) => fits(key))
-    if (standing) return unhex(standing[1].secret)
+      devices.includes(key.by)
+    const standing = state.under('groupkey/').find(([, key]) => fits(key))?.[1]
+    if (standing && !standing.devices) this.#put({ ...standing, devices: devices.map(fingerprintOf) })
+    if (standing) return unhex(standing.secret)
     const secret = random(32)
-    this.#put({
-      group,
-      secret: hex(secret),
-      audience,
-      changes,
-      by: self.key,
-      made: Date.now(),
-      came: Date.now(),
-      isUsed: true
-    })
-    for (const who of members) sender.note(who, { what: 'key', group, audience, changes }, secret)
+    const said = { group, audience, announced, changes: changesOf(roster) }
+    const origin = { by: self.key, made: Date.now(), came: Date.now(), position: inbox.begun }
+    this.#put({ ...said, ...origin, secret: hex(secret), isUsed: true, devices: devices.map(fingerprintOf) })
+    for (const who of members) sender.note(who, { what: 'key', ...said }, secret)
     return secret
   }
 
-  /** @param {any} note @param {Uint8Array} secret @param {import('../message.js').Facts} facts */
-  take({ group, audience, changes }, secret, { device, time }) {
+  /** @param {any} note @param {Uint8Array} secret @param {Facts} facts */
+  take({ group, audience, announced, changes, isResent }, secret, { device, time }) {
     if (secret.length !== 32 || this.find(nameOfKey(secret))) return
-    this.#put({
-      group,
-      secret: hex(secret),
-      audience,
-      changes,
-      by: device,
-      made: Math.min(time, Date.now()),
-      came: Date.now()
-    })
+    const key = { group, secret: hex(secret), audience, announced, changes, came: Date.now() }
+    // The sender of a key that was asked for need not be its maker, so it is never used for a post.
+    if (isResent) this.#put({ ...key, made: 0, position: 0 })
+    else this.#put({ ...key, by: device, made: Math.min(time, Date.now()), position: this.#device.inbox.begun })
   }
 
   /** When its maker posts with it, all have been sent it. @param {any} key @param {string} device */
@@ -80,12 +92,50 @@ export class GroupKeys {
     if (!key.isUsed && key.by === device) this.#put({ ...key, isUsed: true })
   }
 
-  /** All that was in the inbox at this time has been read. @param {number} time */
+  /** Asks those who are likely to have it. @param {string} group @param {string} name @param {string} author of a post that needs it */
+  ask(group, name, author) {
+    const { sender, self, messenger } = this.#device
+    const note = { what: 'want', group, key: name }
+    for (const who of [author, ownerOf(group), self.permalink]) {
+      if (this.#asked.has(name + who)) continue
+      this.#asked.add(name + who)
+      if (who === self.permalink) messenger.tellOwn(note)
+      else sender.note(who, note)
+    }
+  }
+
+  /** Sends a key again to a current device of a current member, if it was made for that device or the member is this identity. @param {string} group @param {unknown} name @param {Facts} by */
+  async answer(group, name, { from, device }) {
+    const { attachment, directory, messenger, readers, sender, self } = this.#device
+    const { rosters } = messenger.groups
+    const key = this.find(String(name))
+    if (key?.group !== group || device === self.key || !rosters.isMember(group, from)) return
+    const members = membersOf(rosters.find(group))
+    await readers.refresh(await attachment.attached(), key.devices ? [from] : members)
+    const isEntitled =
+      from === self.permalink ||
+      (key.devices?.includes(fingerprintOf(device)) ?? this.#audienceOf(members).audience === key.audience)
+    if (!isEntitled || !directory.known(from).devices.includes(device)) return
+    sender.note(from, { what: 'key', group, changes: key.changes, isResent: true }, unhex(key.secret))
+  }
+
+  /**
+   * All that was in the inbox at this time has been read. A key is superseded by a newer one that is in use, or when we leave.
+   * @param {import('../clock.js').Times} time
+   */
   forget(time) {
-    const { state } = this.#device
-    for (const prefix of ['groupkey/', 'held/']) {
-      for (const [name, { came }] of state.under(prefix))
-        if (came + lifeMs + graceMs < time) state.shred({ [prefix + name]: null })
+    const { state, messenger } = this.#device
+    const all = state.under('groupkey/')
+    const newest = new Map()
+    for (const [, key] of all)
+      if (key.isUsed && (!newest.has(key.group) || isNewer(key, newest.get(key.group)))) newest.set(key.group, key)
+    const needed = new Set(messenger.posts.neededKeys)
+    for (const [name, key] of all) {
+      const isReplaced = newest.has(key.group) && isNewer(newest.get(key.group), key)
+      if (needed.has(name) || (!isReplaced && messenger.groups.rosters.isMember(key.group))) continue
+      const superseded = earliest(key.superseded, time)
+      if (hasPassed(superseded, lifeMs + graceMs, time)) state.shred({ [`groupkey/${name}`]: null })
+      else if (JSON.stringify(superseded) !== JSON.stringify(key.superseded)) this.#put({ ...key, superseded })
     }
   }
 }

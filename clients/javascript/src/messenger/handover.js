@@ -1,13 +1,25 @@
-import { base64, join, unbase64 } from '../crypto.js'
+// docs/protocol.md, section 17.4.
+import { base64, hash, hex, join, unbase64 } from '../crypto.js'
 import { SignetError } from '../errors.js'
 import { fromStored } from '../message.js'
-import { attempt, dayMs, inParts, textOf } from '../values.js'
+import { attempt, dayMs, fingerprintOf, textOf } from '../values.js'
 
-const prefixes = ['chain/', 'readers/', 'contact/', 'group/', 'groupkey/', 'post/', 'history/']
+/** @typedef {[prefix: string, key: string, value: any]} Row */
+
+const prefixes = ['chain/', 'readers/', 'contact/', 'group/', 'groupkey/', 'post/', 'held/', 'missing/']
 const partBytes = 160000
 const lifeMs = 30 * dayMs
+const lineFeed = 10
 
-/** What a new device gets from an old one, as private notes through their inbox. */
+const digestOf = (/** @type {Uint8Array} */ part) => fingerprintOf(hex(hash('handover', part)))
+
+/**
+ * What a new device gets from an old one, as private notes through their inbox. The parts form one JSON array with a row on each line,
+ * so neither side holds more than a part in memory.
+ *
+ * Durable: `handover/PART`, the beginning of an unfinished line; `handoverProgress`; `isHandedOver`; and `recoveryParts`, the digests
+ * of the parts for the recovery key, which the account snapshot carries because their sender may be removed before they are read.
+ */
 export class Handover {
   #device
 
@@ -16,66 +28,133 @@ export class Handover {
     this.#device = device
   }
 
+  /** @returns {[] | [identityVersion: number, digests: string[]]} */
+  get recoveryParts() {
+    return this.#device.state.get('recoveryParts') ?? []
+  }
+
+  /** The later ones count. @param {[] | [number, string[]]} parts */
+  mergeRecoveryParts(parts) {
+    if (parts[0] > (this.recoveryParts[0] ?? 0)) this.#device.state.set({ recoveryParts: parts })
+  }
+
+  /** @param {boolean} isForPaper @returns {AsyncGenerator<Row>} */
+  async *#rows(isForPaper) {
+    const { state, messenger } = this.#device
+    yield* prefixes.flatMap((prefix) =>
+      state.under(prefix).map(([key, value]) => /** @type {Row} */ ([prefix, key, value]))
+    )
+    for await (const stored of messenger.history.all())
+      if (!(isForPaper && stored.expires)) yield ['history/', stored.link, stored]
+  }
+
   /** Resolves with the position of the inbox that it covers. @param {string} to the key of the device, or of a paper */
   async give(to, isForPaper = false) {
-    const {
-      state,
-      sender,
-      self,
-      inbox: { handled }
-    } = this.#device
-    const values = prefixes.flatMap((prefix) =>
-      state
-        .under(prefix)
-        .filter(([, value]) => !(isForPaper && value.expires))
-        .map((each) => [prefix, ...each])
-    )
-    const parts = inParts(join(JSON.stringify(values)), partBytes)
-    const expires = isForPaper ? undefined : Date.now() + lifeMs
-    await Promise.all(
-      parts.map((bytes, part) =>
-        sender.note(self.permalink, { what: 'handover', for: to, part, parts: parts.length }, bytes, { expires })
-      )
-    )
+    const { clock, directory, inbox, sender, self } = this.#device
+    const { handled } = inbox
+    const expires = isForPaper ? undefined : Math.max(Date.now(), clock.times?.cluster ?? 0) + lifeMs
+    const digests = []
+    const send = (/** @type {Uint8Array} */ bytes, /** @type {boolean} */ isLast) => {
+      const part = digests.push(digestOf(bytes)) - 1
+      return sender.note(self.permalink, { what: 'handover', for: to, part, parts: part + (isLast ? 1 : 2) }, bytes, {
+        expires
+      })
+    }
+    let lines = [join('[\n')]
+    let size = 0
+    let separator = ''
+    for await (const row of this.#rows(isForPaper)) {
+      lines.push(join(separator + JSON.stringify(row) + '\n'))
+      separator = ','
+      for (size += lines.at(-1).length; size > partBytes; size = lines[0].length) {
+        const bytes = join(...lines)
+        lines = [bytes.subarray(partBytes)]
+        await send(bytes.subarray(0, partBytes), false)
+      }
+    }
+    await send(join(...lines, ']'), true)
+    if (isForPaper) this.mergeRecoveryParts([directory.known(self.permalink).versions, digests])
     return handled
   }
 
   /** @param {any} note @param {Uint8Array} bytes @param {import('../message.js').Facts} facts */
-  async take(note, bytes, { index, link, expires }) {
-    const { state, self, messenger, client } = this.#device
+  async take(note, bytes, { index, link, expires, fromRemovedDevice }) {
+    const { state, self, client, messenger } = this.#device
     if (note.for !== self.stored.joined?.as || state.get('isHandedOver')) return
-    state.set({ [`handover/${String(note.part).padStart(9, '0')}`]: { bytes: base64(bytes), index, link } })
-    if (note.part !== note.parts - 1) return
-    const parts = state.under('handover/')
-    const values =
-      parts.length === note.parts &&
-      attempt(() => JSON.parse(textOf(join(...parts.map(([, each]) => unbase64(each.bytes))))))
-    if (!values)
-      this.#device.report(new SignetError('withheld', 'A part of the history for this device is gone; invite it again'))
-    for (const [prefix, key, value] of values || []) this.#merge(prefix, key, value)
-    await state.save({ ...Object.fromEntries(parts.map(([key]) => [`handover/${key}`, null])), isHandedOver: true })
-    for (const [, place] of expires ? parts : []) await client.erase(place).catch(() => {}) // else it ends by itself
-    await messenger.groups.release()
-    this.#device.emit('history')
+    const pieces = state.under('handover/')
+    const before = state.get('handoverProgress') ?? { next: pieces.length, isWhole: true, isProven: true }
+    if (!(note.part >= before.next)) return
+    const isLast = note.part === note.parts - 1
+    const progress = {
+      next: note.part + 1,
+      isWhole: before.isWhole && note.part === before.next,
+      isProven: before.isProven && (!fromRemovedDevice || this.recoveryParts[1]?.[note.part] === digestOf(bytes))
+    }
+    const end = isLast ? bytes.length : bytes.lastIndexOf(lineFeed) + 1
+    const finished = end > 0 || isLast ? pieces : []
+    const text = textOf(join(...finished.map(([, piece]) => unbase64(piece.bytes)), bytes.subarray(0, end)))
+    for (const line of text.split('\n'))
+      progress.isWhole = (await this.#takeLine(line, progress.isProven)) && progress.isWhole
+    await state.save({
+      ...Object.fromEntries(finished.map(([key]) => [`handover/${key}`, null])),
+      ...(end < bytes.length && {
+        [`handover/${String(note.part).padStart(9, '0')}`]: { bytes: base64(bytes.subarray(end)) }
+      }),
+      handoverProgress: progress
+    })
+    if (isLast) this.#finish(progress.isWhole)
+    if (expires) await client.erase({ index, link }).catch(() => {}) // else it ends by itself
+    if (isLast) await messenger.posts.release()
+    if (isLast) this.#device.emit('history')
   }
 
-  #merge(prefix, key, value) {
-    const {
-      state,
-      messenger: { contacts, groups, history }
-    } = this.#device
+  /** The inbox has been read to its end, so what has not arrived has expired or was deleted. */
+  caughtUp() {
+    const { state, self } = this.#device
+    if (!state.get('isHandedOver') && (self.stored.joined?.expectsHistory || state.get('handoverProgress')))
+      this.#finish(false)
+  }
+
+  /** @param {boolean} isWhole */
+  #finish(isWhole) {
+    const { state } = this.#device
+    const pieces = state.under('handover/').map(([key]) => [`handover/${key}`, null])
+    state.set({ ...Object.fromEntries(pieces), handoverProgress: null, isHandedOver: true })
+    const what =
+      'The history for this device is incomplete, because the nodes no longer have all of it; invite the device again'
+    if (!isWhole) this.#device.report(new SignetError('withheld', what, { reason: 'history' }))
+  }
+
+  /** Returns whether it could be read. A client of 0.2.0 writes all rows on one line. @param {string} line @param {boolean} isProven */
+  async #takeLine(line, isProven) {
+    if (['', '[', ']'].includes(line)) return true
+    const value = attempt(() => JSON.parse(line.replace(/^,/, '')))
+    if (!Array.isArray(value)) return false
+    for (const row of typeof value[0] === 'string' ? [value] : value) await this.#takeRow(row, isProven)
+    return true
+  }
+
+  /** Of a removed device only what grants nothing is taken, and its messages are flagged. @param {Row} row @param {boolean} isProven */
+  async #takeRow([prefix, key, value], isProven) {
+    const { state, messenger } = this.#device
     const standing = state.get(prefix + key)
-    if (prefix === 'contact/') contacts.merge(value)
-    else if (prefix === 'group/') groups.merge(key, value)
-    else if (prefix === 'history/') history.add(fromStored(value))
-    else if (prefix === 'readers/')
-      state.set({
-        [prefix + key]: { ...(standing ?? value), wasPrivate: value.wasPrivate || standing?.wasPrivate, at: 0 }
-      })
-    else if (
-      prefixes.includes(prefix) &&
-      (standing === undefined || (prefix === 'chain/' && value.versions > standing.versions))
-    )
-      state.set({ [prefix + key]: value })
+    if (prefix === 'history/') {
+      await messenger.history.add(fromStored(isProven ? value : { ...value, fromRemovedDevice: true }))
+      this.#device.missing.remove(value)
+    } else if (prefix === 'groupkey/') {
+      state.set({ [prefix + key]: standing ?? (isProven ? value : { ...value, by: undefined, devices: [] }) })
+    } else if (!isProven) {
+      if (prefix === 'missing/') state.set({ [prefix + key]: value })
+    } else if (prefix === 'contact/') {
+      messenger.contacts.merge(value)
+    } else if (prefix === 'group/') {
+      messenger.groups.rosters.merge(key, value)
+    } else if (prefix === 'readers/') {
+      const wasPrivate = value.wasPrivate || standing?.wasPrivate
+      state.set({ [prefix + key]: { ...(standing ?? value), wasPrivate, at: 0 } })
+    } else if (prefixes.includes(prefix)) {
+      const isNewer = prefix === 'chain/' && value.versions > standing?.versions
+      if (standing === undefined || isNewer) state.set({ [prefix + key]: value })
+    }
   }
 }

@@ -1,17 +1,21 @@
 import { noteType } from '../box.js'
 import { unbase64 } from '../crypto.js'
+import { fileType } from '../files/tree.js'
 import { Message } from '../message.js'
 import { isHexId, readLine } from '../values.js'
+import { Backlog } from './backlog.js'
 import { Contacts } from './contacts.js'
 import { Groups } from './groups.js'
 import { Handover } from './handover.js'
+import { HeldFiles } from './held-files.js'
 import { History } from './history.js'
 import { Marks } from './marks.js'
+import { Posts } from './posts.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
 /** A handler that holds a message longer may be waiting for us. */
-const heldMsMax = 250
+const heldMsDefault = 250
 
 /** What `messenger: true` adds, and which of its parts takes which note (docs/protocol.md, 17.1). */
 export class Messenger {
@@ -24,7 +28,36 @@ export class Messenger {
     this.marks = new Marks(device)
     this.contacts = new Contacts(device)
     this.groups = new Groups(device)
+    this.posts = new Posts(device)
     this.handover = new Handover(device)
+    this.backlog = new Backlog(device)
+    this.heldFiles = new HeldFiles(device)
+  }
+
+  /** The sections that a messenger adds to the account snapshot. */
+  get snapshot() {
+    const { state } = this.#device
+    return {
+      contacts: state.under('contact/').map(([, contact]) => contact),
+      groups: state.under('group/'),
+      recoveryParts: this.handover.recoveryParts
+    }
+  }
+
+  /** Returns the sections that it does not know. @param {Record<string, any>} sections */
+  mergeSnapshot({ contacts = [], groups = [], recoveryParts = [], ...others }) {
+    for (const contact of contacts) this.contacts.merge(contact)
+    for (const [id, roster] of groups) this.groups.rosters.merge(id, roster)
+    this.handover.mergeRecoveryParts(recoveryParts)
+    return others
+  }
+
+  /** All that was in the inbox at this time has been read. @param {import('../clock.js').Times | undefined} time */
+  caughtUp(time) {
+    this.handover.caughtUp()
+    if (!time) return
+    this.groups.keys.forget(time)
+    this.heldFiles.expire(time)
   }
 
   /** @param {import('../connection.js').Connection} connection */
@@ -36,11 +69,11 @@ export class Messenger {
 
   /** @param {Error} error */
   end(error) {
-    for (const part of [this.history, this.marks, this.contacts, this.groups]) part.end(error)
+    for (const part of [this.marks, this.contacts, this.groups]) part.end(error)
   }
 
   /** Waits until what is in the inbox now has been read. @param {import('../connection.js').Connection} connection */
-  async catchUp(connection) {
+  async catchUp(connection, heldMsMax = heldMsDefault) {
     const { readers, inbox, receiver, attachment } = this.#device
     await readers.refresh(connection, [])
     const isBehind = (end) =>
@@ -57,7 +90,7 @@ export class Messenger {
   }
 
   /** A message of ours stands. Posts come back from their room. @param {import('../message.js').Draft} draft @param {any} outcome */
-  accepted(
+  async accepted(
     { to, type, contentType, body, thread, replyTo, time, expires, version, sealed, group, isQuiet },
     { link, index, n }
   ) {
@@ -77,47 +110,51 @@ export class Messenger {
       n,
       private: Boolean(sealed)
     }
-    this.#keepOwn({ ...message, bytes: unbase64(body), from: permalink, device: key })
+    await this.#keepOwn({ ...message, bytes: unbase64(body), from: permalink, device: key })
     try {
-      this.tellOwn({ what: 'sent', message }, unbase64(body), { expires })
+      // The end has passed if the message has waited for long, and then there is nothing to tell.
+      if (!(expires <= this.#device.clock.reached)) this.tellOwn({ what: 'sent', message }, unbase64(body), { expires })
     } catch (error) {
       this.#device.report(error) // too large with what the note adds
     }
   }
 
-  #keepOwn(facts) {
-    const isNew = !this.history.find(facts.link)
-    const kept = this.history.add({ ...facts, isRead: true })
+  async #keepOwn(facts) {
+    const isNew = !(await this.history.find(facts.link))
+    const kept = await this.history.add({ ...facts, isRead: true })
     if (kept && isNew) this.#device.emit('sent', new Message(this.#device, kept))
   }
 
   /** @param {Facts} sent */
-  takeBack({ to, link, group }) {
+  async takeBack({ to, link, group }) {
     const { sender, self } = this.#device
     const note = { what: 'back', link }
     if (group) this.groups.postNote(group, note)
     else sender.note(to, note)
     if (!group) this.tellOwn(note)
-    this.history.takeBack(self.permalink, link)
+    await this.history.takeBack(self.permalink, link)
   }
 
-  /** A message or a note, opened. @param {Facts} facts */
-  async take(facts) {
-    const { self, receiver } = this.#device
-    if (facts.private && facts.type === noteType) return this.#takeNote(facts)
+  /** A message or a note, opened. @param {Facts} facts @param {import('../cutoff.js').Standing} standing */
+  async take(facts, standing) {
+    const { self, clock } = this.#device
+    const { position, index, link } = facts
+    if (facts.private && facts.type === noteType) return this.#takeNote(facts, standing)
     if (facts.group && facts.from === self.permalink) return this.#keepOwn(facts)
-    const isOld = facts.position <= self.stored.joined?.old
-    const kept = this.history.add({ ...facts, isRead: isOld })
+    const isOld = position <= self.stored.joined?.old
+    const kept = await this.history.add({ ...facts, isRead: isOld })
+    if (!kept && facts.expires <= clock.reached) this.#device.emit('gone', { position, index, link })
     if (!kept) return
     if (!isOld) this.marks.note(kept, 'delivered')
-    await receiver.hand(kept)
+    if (!isOld && facts.type === fileType) this.heldFiles.hold(facts)
+    await this.backlog.hand(kept)
   }
 
-  async #takeNote(facts) {
+  /** @param {Facts} facts @param {import('../cutoff.js').Standing} standing */
+  async #takeNote(facts, standing) {
     const { fields: note, bytes } = readLine(facts.bytes)
     const { from, device, fromRemovedDevice, index, link } = facts
     const isOwn = from === this.#device.self.permalink
-    // A node can make up for a removed device that it wrote in time. So that one changes nothing, and what it says is marked.
     if (note.what === 'sent' && isOwn && isHexId(note.message?.link)) {
       const { to, type, contentType, thread, replyTo, time, expires, version, n } = note.message
       const place = {
@@ -126,7 +163,7 @@ export class Messenger {
         private: note.message.private,
         copy: { index, link }
       }
-      this.#keepOwn({
+      await this.#keepOwn({
         to,
         type,
         contentType,
@@ -143,11 +180,12 @@ export class Messenger {
         fromRemovedDevice
       })
     }
-    await this.groups.takeNote(note, bytes, facts)
-    if (fromRemovedDevice) return
-    if (note.what === 'marks') this.marks.take(note, facts)
-    if (note.what === 'back' && isHexId(note.link)) this.history.takeBack(from, note.link)
-    if (note.what === 'contact' && isOwn) this.contacts.merge(note)
+    await this.groups.takeNote(note, bytes, facts, standing)
     if (note.what === 'handover' && isOwn) await this.handover.take(note, bytes, facts)
+    // Only the node says that such a note precedes the removal of its device.
+    if (standing === 'unknown') return
+    if (note.what === 'marks') await this.marks.take(note, facts)
+    if (note.what === 'back' && isHexId(note.link)) await this.history.takeBack(from, note.link)
+    if (note.what === 'contact' && isOwn) this.contacts.merge(note)
   }
 }

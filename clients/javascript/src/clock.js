@@ -1,0 +1,36 @@
+// Nothing is deleted by one clock alone: a device's date can be wrong, and a node can lie about the cluster's.
+
+/** A moment according to both clocks. @typedef {{ local: number, cluster: number }} Times */
+
+/**
+ * The first stamp of something. A stamp from the future was made while a clock was wrong, and is replaced.
+ * @type {(stamp: Times | undefined, now: Times) => Times}
+ */
+export const earliest = (stamp, now) => ({
+  local: Math.min(stamp?.local ?? Infinity, now.local),
+  cluster: Math.min(stamp?.cluster ?? Infinity, now.cluster)
+})
+
+/** @type {(stamp: Times | undefined, ms: number, now: Times) => boolean} */
+export const hasPassed = (stamp, ms, now) => stamp?.local + ms < now.local && stamp.cluster + ms < now.cluster
+
+export class Clock {
+  /** The cluster time minus the monotonic time of this process. @type {number | undefined} */
+  #offset
+
+  /** @param {unknown} clusterMs what a node has just said; one of release 0.2.0 says nothing */
+  hear(clusterMs) {
+    if (Number.isSafeInteger(clusterMs)) this.#offset = Number(clusterMs) - performance.now()
+  }
+
+  /** Undefined until a node has told the time. @returns {Times | undefined} */
+  get times() {
+    if (this.#offset === undefined) return undefined
+    return { local: Date.now(), cluster: Math.round(this.#offset + performance.now()) }
+  }
+
+  /** The time that all known clocks have reached. */
+  get reached() {
+    return Math.min(Date.now(), this.times?.cluster ?? Infinity)
+  }
+}

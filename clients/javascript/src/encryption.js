@@ -1,0 +1,70 @@
+import { keyForDevices, keyForGroup } from './box.js'
+import { base64, hash, hex, unbase64 } from './crypto.js'
+import { SignetError } from './errors.js'
+
+/**
+ * The key of a waiting message. `at`: when it was last found right. `audience`: a digest of whom it is for.
+ * @typedef {{ secret: string, head: string, at: number, audience?: string, devices?: string }} StoredKey
+ * @typedef {{ sealed?: StoredKey, unreadableOn?: string[] }} Choice
+ */
+
+/** @type {(key: import('./box.js').BoxKey) => StoredKey} */
+const storedKey = ({ secret, head }) => ({ secret: base64(secret), head: base64(head), at: Date.now() })
+const digestOf = (/** @type {unknown[]} */ ...values) => hex(hash('audience', JSON.stringify(values)).subarray(0, 16))
+
+/** Chooses for whom a message is encrypted, from what `Readers` and the rosters know now. docs/privacy.md has the table. */
+export class Encryption {
+  #device
+
+  /** @param {import('./device.js').Device} device */
+  constructor(device) {
+    this.#device = device
+  }
+
+  /**
+   * Returns the message's present key if that is still right. Throws what the message is refused with.
+   * @param {any} message @returns {Choice}
+   */
+  choose(message) {
+    if (message.group) return this.#forGroup(message)
+    return message.privacy === 'off' ? {} : this.#forPerson(message)
+  }
+
+  /** @param {any} message @returns {Choice} */
+  #forGroup({ group, sealed, isLast }) {
+    const { messenger } = this.#device
+    if (sealed && (!messenger || isLast)) return { sealed }
+    const secret = messenger.groups.currentKey(group)
+    return { sealed: sealed?.secret === base64(secret) ? sealed : storedKey(keyForGroup(secret)) }
+  }
+
+  /** @param {any} message @returns {Choice} */
+  #forPerson({ to, tag, privacy, version, sealed }) {
+    const { readers, self, objectKeys, events } = this.#device
+    const { versions, keys, unable, isPrivate, isBot } = readers.of(to)
+    if (readers.isOffered && versions === 0)
+      throw new SignetError('not_for_here', `The message to ${to} was refused (not_for_here)`, { to, tag })
+    const reason = isBot ? 'bot' : readers.isOffered ? 'no_key' : 'older_cluster'
+    if (privacy === 'preferred' && !isPrivate) {
+      events.tellClear({ to, tag, reason })
+      return { sealed: undefined }
+    }
+    if (keys.length === 0) {
+      const what = `${to} cannot read private messages (${reason}); nothing was sent`
+      throw new SignetError('not_private', what, { to, tag, reason })
+    }
+    const ours = readers.of(self.permalink)
+    const audience = digestOf(keys, ours.able)
+    if (sealed?.audience === audience) return { sealed }
+    // The versions of an object share a key for as long as they go to the same devices.
+    const devices = version && digestOf(to, versions, ours.versions)
+    const secret = version && objectKeys.reusable(version.permalink, devices)
+    const key = storedKey(keyForDevices([...new Set([...keys, ...ours.keys])], secret))
+    return { sealed: { ...key, audience, devices }, unreadableOn: unable }
+  }
+
+  /** The cluster has accepted this message. @param {any} message */
+  accepted({ version, sealed }) {
+    if (version && sealed) this.#device.objectKeys.keep(version.permalink, unbase64(sealed.secret), sealed.devices)
+  }
+}

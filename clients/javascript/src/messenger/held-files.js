@@ -1,0 +1,52 @@
+import { earliest, hasPassed } from '../clock.js'
+import { dayMs } from '../values.js'
+
+const holdMsDefault = 30 * dayMs
+
+/**
+ * A rule for read messages deletes a file some time after its message was acknowledged. So the acknowledgement stops before the first
+ * file that has not been opened. Durable: `heldfile/LINK`: {position, since}.
+ */
+export class HeldFiles {
+  #device
+  /** Link → position. @type {Map<string, number>} */
+  #positions
+
+  /** @param {import('../device.js').Device} device */
+  constructor(device) {
+    this.#device = device
+    this.#positions = new Map(device.state.under('heldfile/').map(([link, { position }]) => [link, position]))
+  }
+
+  get #holdMs() {
+    return this.#device.readers.deletesRead ? (this.#device.options.holdFilesMs ?? holdMsDefault) : 0
+  }
+
+  get acknowledgeMax() {
+    let max = Infinity
+    if (this.#holdMs > 0) for (const position of this.#positions.values()) max = Math.min(max, position - 1)
+    return max
+  }
+
+  /** @param {import('../message.js').Facts} facts of a message with a file */
+  hold({ link, position }) {
+    const { state, inbox, clock } = this.#device
+    if (this.#holdMs === 0) return
+    // After a restore of the cluster, the positions that the app sees are above those of the inbox.
+    this.#positions.set(link, Math.min(position, inbox.begun))
+    state.set({ [`heldfile/${link}`]: { position: this.#positions.get(link), since: clock.times } })
+  }
+
+  /** The file was opened, or its message is deleted. @param {string} link */
+  release(link) {
+    if (!this.#positions.delete(link)) return
+    this.#device.state.set({ [`heldfile/${link}`]: null })
+    this.#device.inbox?.acknowledgeMore()
+  }
+
+  /** @param {import('../clock.js').Times} time */
+  expire(time) {
+    for (const [link, { since }] of this.#device.state.under('heldfile/'))
+      if (hasPassed(earliest(since, time), this.#holdMs, time)) this.release(link)
+  }
+}

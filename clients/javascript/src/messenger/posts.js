@@ -1,0 +1,177 @@
+// docs/protocol.md, section 17.3: reading what a room passes on.
+import { keyNamedIn, noteType } from '../box.js'
+import { unbase64, unhex } from '../crypto.js'
+import { SignetError } from '../errors.js'
+import { factsOf } from '../message.js'
+import { attempt, fingerprintOf, readLine, sortable, textOf } from '../values.js'
+import { changesOf, ownerOf } from './rosters.js'
+
+/**
+ * `wasMember`: its author was in the roster when it arrived. `key`: the name of its key.
+ * @typedef {{ id: string, signed: string, number: number, bot: string, index: number, position: number, wasMember?: boolean, key?: string }} Post
+ * @typedef {import('../message.js').Facts} Facts
+ */
+
+const heldMax = 1000
+/** So many posts of each device are remembered by their links, for the cutoff of its owner's membership. */
+const recentMax = 16
+/** A post fails for these now, and maybe not on the next connection. */
+const passing = ['rate_limited', 'overloaded', 'unreachable']
+
+/** Durable: `post/ID`, the number of the last post; `post/ID/DEVICE`, the last posts of a device; `held/…`, posts without their key or roster. */
+export class Posts {
+  #device
+  #isReleasing = false
+
+  /** @param {import('../device.js').Device} device */
+  constructor(device) {
+    this.#device = device
+  }
+
+  /** @param {any} said @param {Facts} facts of the room's message */
+  async take({ room: id, signed, number, author }, { from: bot, index, position }) {
+    const { state, self, messenger } = this.#device
+    const { rosters } = messenger.groups
+    /** @type {Post} */
+    const post = { id, signed, number: attempt(() => Number(number)), bot, index, position }
+    const roster = rosters.find(id)
+    if (roster && roster.bot !== bot) return
+    const isMember = rosters.isMember(id) && !(position <= self.stored.joined?.old)
+    const mayRejoin = author === ownerOf(id) && roster?.counts[self.permalink] > 1
+    const last = state.get(`post/${id}`)
+    if (isMember && !mayRejoin && post.number > last + 1) {
+      const what = `Post ${post.number} of a group follows post ${last}, so those in between are missing`
+      this.#device.report(new SignetError('withheld', what, { group: id }))
+    }
+    state.set({ [`post/${id}`]: post.number })
+    if (await this.#open(post, false)) return
+    const dropped = state.under('held/').slice(0, 1 - heldMax)
+    state.set({
+      ...Object.fromEntries(dropped.map(([key]) => [`held/${key}`, null])),
+      [`held/${sortable(position)}`]: post
+    })
+  }
+
+  /** Looks again at posts that came before their key or their roster. @param {string} [id] */
+  async release(id) {
+    if (this.#isReleasing) return
+    const { state, messenger } = this.#device
+    const mayOpen = (/** @type {Post} */ post) =>
+      (id ?? post.id) === post.id && (!post.key || messenger.groups.keys.find(post.key))
+    this.#isReleasing = true
+    try {
+      // A roster among them can release the posts before it.
+      for (let isAgain = true; isAgain; ) {
+        isAgain = false
+        for (const [name, post] of state.under('held/')) {
+          if (!mayOpen(post) || !(await this.#open(post, true))) continue
+          state.set({ [`held/${name}`]: null })
+          isAgain = true
+        }
+      }
+    } finally {
+      this.#isReleasing = false
+    }
+  }
+
+  /** The names of the keys that held posts need. @returns {string[]} */
+  get neededKeys() {
+    return this.#device.state.under('held/').map(([, { key }]) => key)
+  }
+
+  /** The last posts that have arrived from each device of this person. @param {string} id @param {string} who */
+  lastOf(id, who) {
+    const { state, directory } = this.#device
+    const { devices } = directory.known(who)
+    const rows = state.under(`post/${id}/`).filter(([device, { from }]) => from === who || devices.includes(device))
+    return Object.fromEntries(rows.map(([device, { n, recent }]) => [device, { n, recent }]))
+  }
+
+  /** After a crash the last post comes again, at the same position. @param {Facts} facts */
+  #noteArrival({ group, device, from, n, link, position }) {
+    const lane = `post/${group}/${device}`
+    const last = this.#device.state.get(lane)
+    if (n === last?.n && position === last.position) return
+    if (n <= last?.n) throw new SignetError('replayed', 'The post was already delivered')
+    const recent = [...(last?.recent ?? []), [n, fingerprintOf(link)]].slice(-recentMax)
+    this.#device.state.set({ [lane]: { n, position, from, recent } })
+  }
+
+  /** The checked message inside, or undefined if it is invalid. @param {Post} post @param {boolean} wasHeld */
+  async #check({ id, signed, number, bot, index, position }, wasHeld) {
+    const { receiver, attachment } = this.#device
+    const { connection } = attachment
+    try {
+      const entry = await receiver.check(signed)
+      const say = JSON.parse(textOf(entry.object.body))
+      /** @type {Facts} */
+      const outside = { ...factsOf(entry), group: id, number, index, position }
+      if (entry.object.type !== 'Say' || say.room !== id || outside.to !== bot)
+        throw new SignetError('moved', 'The post was sent to another group')
+      if (!wasHeld) this.#noteArrival(outside)
+      return { entry, outside, box: unbase64(say.text) }
+    } catch (cause) {
+      if (!connection || connection.isOver || passing.includes(cause.code)) throw cause
+      const reason = cause.reason ?? cause.code ?? 'malformed'
+      this.#device.report(
+        new SignetError('unreadable', `A post of a group is invalid (${reason})`, { cause, group: id, reason })
+      )
+    }
+  }
+
+  /** False: it has to wait for its key or its roster. @param {Post} post @param {boolean} wasHeld */
+  async #open(post, wasHeld) {
+    const { receiver, removals, messenger, missing, self } = this.#device
+    const { groups, history } = messenger
+    const { id, number, index, position } = post
+    const checked = await this.#check(post, wasHeld)
+    if (!checked) return true
+    const { entry, outside, box } = checked
+    const refuse = (/** @type {string} */ reason, /** @type {string} */ what) =>
+      void receiver.refuse(outside, reason, what)
+    const isKept = wasHeld && (await history.find(outside.link))
+    if (isKept) missing.remove(outside)
+    if (isKept) return true
+
+    const standing = removals.standingOf(outside)
+    if (standing === 'after') return !refuse('sent_after_removal', 'A post was signed by a device after its removal')
+    const wasMember = post.wasMember ? 'yes' : groups.rosters.wasMember(id, outside)
+    if (wasMember === 'no') return !refuse('not_a_member', 'A post was sent after its author had left the group')
+    post.wasMember = wasMember === 'yes'
+    post.key = keyNamedIn(box)
+    const key = groups.keys.find(post.key)
+    if (key?.group !== id) {
+      if (wasHeld) return false
+      if (!(position <= self.stored.joined?.old)) groups.keys.ask(id, post.key, outside.from)
+      if (groups.rosters.find(id)) refuse('not_for_this_device', 'A post is waiting for its key')
+      else if (!(position <= self.stored.joined?.old)) missing.add(outside, 'not_for_this_device')
+      return false
+    }
+    /** @type {Facts} */
+    let facts
+    try {
+      facts = { ...receiver.open(entry, box, unhex(key.secret)), group: id, number, index, position }
+    } catch (error) {
+      return !refuse(error.reason ?? 'damaged', 'A post cannot be decrypted')
+    }
+    const isNote = facts.type === noteType
+    const isRoster = isNote && facts.from === ownerOf(id) && readLine(facts.bytes).fields.what === 'roster'
+    if (wasMember === 'unknown' && !isRoster) {
+      groups.askOwner(id)
+      if (!isNote && !(position <= self.stored.joined?.old)) missing.add(outside, 'not_a_member')
+      return false
+    }
+    if (!isNote && key.changes > changesOf(groups.rosters.find(id)) && groups.askOwner(id)) {
+      const what = 'A member knows of a change of the group that has not arrived here, so its owner is asked'
+      this.#device.report(new SignetError('withheld', what, { group: id }))
+    }
+    missing.remove(outside)
+    groups.keys.noteUse(key, facts.device)
+    const isUnproven = wasMember === 'unproven'
+    await messenger.take(
+      { ...facts, fromRemovedDevice: facts.fromRemovedDevice || isUnproven },
+      isUnproven && ['current', 'proven'].includes(standing) ? 'before' : standing
+    )
+    return true
+  }
+}

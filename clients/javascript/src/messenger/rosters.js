@@ -1,0 +1,133 @@
+// docs/protocol.md, section 17.3: who is in a group, and what former members had posted when they left.
+import { SignetError } from '../errors.js'
+import { fingerprintOf, isGroupId, isHexId } from '../values.js'
+
+/**
+ * A count rises with each coming and going: odd is in, even is out.
+ * `cutoffs` has the last posts of each former member's devices. `isFinal`: the room has confirmed that no more precede the removal.
+ * @typedef {{ n: number, recent?: [number, string][] }} LastPosts
+ * @typedef {{ isFinal: boolean, devices: Record<string, LastPosts> }} Cutoff
+ * @typedef {{ name: string, bot: string, counts: Record<string, number>, cutoffs?: Record<string, Cutoff> }} Roster
+ */
+
+/** Even, so that whoever is in can be put out. */
+const countMax = 0xfffffffe
+
+export const isIn = (count = 0) => count % 2 === 1
+export const ownerOf = (/** @type {string} */ id) => id.slice(0, 64)
+export const membersOf = (/** @type {Roster} */ { counts }) =>
+  Object.keys(counts)
+    .filter((who) => isIn(counts[who]))
+    .sort()
+export const changesOf = (/** @type {Roster} */ { counts }) =>
+  Object.values(counts).reduce((sum, count) => sum + count, 0)
+
+/** All devices then write the same snapshot for the same roster. @type {<T>(values: Record<string, T>) => Record<string, T>} */
+const sorted = (values) => Object.fromEntries(Object.entries(values).sort(([a], [b]) => (a < b ? -1 : 1)))
+
+/** @type {(one: Cutoff | undefined, other: Cutoff) => Cutoff} */
+function joinCutoffs(one, other) {
+  const devices = { ...one?.devices }
+  for (const [device, last] of Object.entries(other.devices))
+    if (!(devices[device]?.n >= last.n)) devices[device] = last
+  return { isFinal: Boolean(one?.isFinal || other.isFinal), devices: sorted(devices) }
+}
+
+/** Durable: `group/ID`. */
+export class Rosters {
+  #device
+  /** @type {Map<string, Roster>} */
+  #rosters
+
+  /** @param {import('../device.js').Device} device */
+  constructor(device) {
+    this.#device = device
+    this.#rosters = new Map(device.state.under('group/').map(([id, roster]) => [id, roster]))
+  }
+
+  /** @param {string} id */
+  find(id) {
+    return this.#rosters.get(id)
+  }
+
+  /** @param {string} id */
+  isMember(id, who = this.#device.self.permalink) {
+    return isIn(this.#rosters.get(id)?.counts[who])
+  }
+
+  /** @param {string} id */
+  joined(id) {
+    if (!this.isMember(id)) throw new SignetError('not_a_member', `This identity is not in the group ${id}`)
+    return this.#rosters.get(id)
+  }
+
+  /** The groups that this identity is in. */
+  get all() {
+    return [...this.#rosters.keys()].filter((id) => this.isMember(id)).map((id) => this.show(id))
+  }
+
+  get bots() {
+    return [...new Set([...this.#rosters.values()].map(({ bot }) => bot))]
+  }
+
+  /** @param {string} id @returns {import('signet-client').Group} */
+  show(id) {
+    const roster = this.#rosters.get(id)
+    return { id, name: roster.name, owner: ownerOf(id), members: membersOf(roster), isMember: this.isMember(id) }
+  }
+
+  /**
+   * Takes counts from a note, or from a change that this device makes. Notes arrive behind the posts that precede them, so the posts
+   * that have arrived by now are the cutoff. For this device's own change that is so only when its note comes back from the room.
+   * @param {string} id @param {Partial<Roster>} news @param {{ isFinal: boolean }} how
+   */
+  apply(id, { name, bot, counts }, { isFinal }) {
+    const known = this.#rosters.get(id)
+    const leaves = (/** @type {string} */ who) =>
+      !isIn(counts[who]) && (counts[who] > (known?.counts[who] ?? 0) || known?.cutoffs?.[who]?.isFinal === false)
+    const cutoffOf = (/** @type {string} */ who) => {
+      const devices = Object.entries(this.#device.messenger.posts.lastOf(id, who))
+      // Nothing proves the order of posts by somebody whom this device has never known as a member.
+      const wasKnown = known?.counts[who] !== undefined
+      return [
+        who,
+        { isFinal, devices: Object.fromEntries(devices.map(([key, last]) => [key, wasKnown ? last : { n: last.n }])) }
+      ]
+    }
+    this.merge(id, { name, bot, counts, cutoffs: Object.fromEntries(Object.keys(counts).filter(leaves).map(cutoffOf)) })
+  }
+
+  /** The higher count stays, so no order and no repetition brings anybody back. @param {string} id @param {Partial<Roster>} news */
+  merge(id, { name, bot, counts, cutoffs = {} }) {
+    const before = this.#rosters.get(id) ?? { name, bot, counts: {} }
+    if (!isGroupId(id) || !isHexId(before.bot)) return
+    const next = { name: before.name, bot: before.bot, counts: { ...before.counts }, cutoffs: { ...before.cutoffs } }
+    for (const [who, count] of Object.entries(counts)) {
+      if (!Number.isInteger(count) || count < (before.counts[who] ?? 1) || count > countMax) continue
+      if (count > (before.counts[who] ?? 0)) delete next.cutoffs[who]
+      next.counts[who] = count
+      if (!isIn(count) && cutoffs[who]) next.cutoffs[who] = joinCutoffs(next.cutoffs[who], cutoffs[who])
+    }
+    const roster = { ...next, counts: sorted(next.counts), cutoffs: sorted(next.cutoffs) }
+    if (changesOf(roster) === 0 || JSON.stringify(roster) === JSON.stringify(before)) return
+    this.#rosters.set(id, roster)
+    this.#device.state.set({ [`group/${id}`]: roster })
+    this.#device.account.changed()
+    if (changesOf(roster) > changesOf(before)) this.#device.emit('group', this.show(id))
+  }
+
+  /**
+   * Whether the author of a post was a member when it was sent. `unproven`: that is only the node's word.
+   * @param {string} id @param {import('../message.js').Facts} post @returns {'yes' | 'unproven' | 'no' | 'unknown'}
+   */
+  wasMember(id, { from, device, n, link }) {
+    const roster = this.#rosters.get(id)
+    if (roster?.counts[from] === undefined) return 'unknown'
+    if (isIn(roster.counts[from]) || from === this.#device.self.permalink) return 'yes'
+    const cutoff = roster.cutoffs?.[from]
+    const { n: last = 0, recent = [] } = cutoff?.devices[device] ?? {}
+    if (recent.some(([, each]) => each === fingerprintOf(link))) return 'yes'
+    if (n > last) return cutoff?.isFinal === false ? 'unproven' : 'no'
+    return n >= recent[0]?.[0] ? 'no' : 'unproven'
+  }
+}

@@ -1,0 +1,38 @@
+import { sortable } from './values.js'
+
+/** @typedef {import('signet-client').Missing} Entry */
+
+/** Anybody can send a message that cannot be read, so only the newest are listed. */
+const listedMax = 1000
+
+/** The messages that have arrived and cannot be shown, under `missing/INDEX LINK`. */
+export class Missing {
+  #device
+
+  /** @param {import('./device.js').Device} device */
+  constructor(device) {
+    this.#device = device
+  }
+
+  /** @returns {Entry[]} */
+  get all() {
+    return this.#device.state.under('missing/').map(([, stored]) => ({ ...stored, time: new Date(stored.time) }))
+  }
+
+  /** @param {import('./message.js').Facts} facts @param {string} reason */
+  add({ link, from, group, index, time }, reason) {
+    const { state } = this.#device
+    const key = `missing/${sortable(index)} ${link}`
+    if (state.get(key)?.reason === reason) return
+    const entry = { link, from, chat: group ?? from, index, time, reason }
+    const dropped = state.under('missing/').slice(0, 1 - listedMax)
+    state.set({ ...Object.fromEntries(dropped.map(([name]) => [`missing/${name}`, null])), [key]: entry })
+    this.#device.emit('missing', { ...entry, time: new Date(time) })
+  }
+
+  /** The message has been read after all. @param {import('./message.js').Facts} facts */
+  remove({ link, index }) {
+    const key = `missing/${sortable(index)} ${link}`
+    if (this.#device.state.get(key)) this.#device.state.set({ [key]: null })
+  }
+}

@@ -1,0 +1,63 @@
+import { cutoffOf, makeCutoff, standingIn } from './cutoff.js'
+import { SignetError } from './errors.js'
+import { isHexId } from './values.js'
+
+/** @typedef {import('./connection.js').Connection} Connection */
+
+/** Writes the cutoff when this identity removes a device, and applies the cutoffs of others to their messages. */
+export class Removals {
+  #device
+
+  /** @param {import('./device.js').Device} device */
+  constructor(device) {
+    this.#device = device
+  }
+
+  /**
+   * Undefined if the cluster is below feature level 3.
+   * @param {Connection} connection @param {string} removed @param {{ links: string[], bytesMax: number }} how
+   */
+  async describe(connection, removed, { links, bytesMax }) {
+    const { account, directory, messenger, readers, self } = this.#device
+    const answer = await connection.ask('account', { lanes_of: removed }).catch((error) => {
+      if (error.code !== 'wrong_format') throw error
+    })
+    if (!answer) return undefined
+    /** @type {import('./cutoff.js').Tail[]} */
+    const lanes = answer.lanes
+    if (!Array.isArray(lanes) || !lanes.every(({ to, n, link }) => isHexId(to) && isHexId(link) && n > 0))
+      throw new SignetError('untrue', 'The node describes the lanes of a device incorrectly')
+    const open = [self.permalink, ...(messenger?.groups.rosters.bots ?? [])]
+    const others = lanes.filter(({ to }) => !open.includes(to))
+    await readers.refresh(
+      connection,
+      others.map(({ to }) => to)
+    )
+    const devicesOf = (/** @type {string} */ who) => {
+      const { devices, paper } = directory.known(who)
+      return readers.of(who).isBot ? [] : devices.filter((each) => each !== paper)
+    }
+    const unused = (/** @type {string} */ to) => (answer.complete === true ? [{ to, n: 0, link: '' }] : [])
+    return makeCutoff(removed, {
+      snapshot: account.known,
+      links,
+      open: open.flatMap((to) => lanes.find((each) => each.to === to) ?? unused(to)),
+      hidden: others.map((tail) => ({ ...tail, devices: devicesOf(tail.to) })),
+      isComplete: answer.complete === true,
+      bytesMax
+    })
+  }
+
+  /** @param {import('./message.js').Facts} facts @returns {import('./cutoff.js').Standing} */
+  standingOf(facts) {
+    const { directory, self } = this.#device
+    if (directory.known(facts.from).devices.includes(facts.device)) return 'current'
+    const cutoff = cutoffOf(directory.versions(facts.from), facts.device)
+    if (!cutoff) return 'unknown'
+    if (facts.to !== self.permalink || facts.from === self.permalink)
+      return standingIn(cutoff, facts, { wasDevice: false })
+    // A device that joined later than the message arrived may also have joined later than the removal.
+    const wasDevice = !(facts.position <= self.stored.joined?.entered)
+    return standingIn(cutoff, facts, { pair: self.pair.asReadingPair(), wasDevice })
+  }
+}
