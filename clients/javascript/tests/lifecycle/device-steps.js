@@ -190,7 +190,8 @@ export async function backUp(world) {
 /** @param {World} world */
 export async function restore(world) {
   const { model, random } = world
-  const hasOldBackup = ({ state, backup }) => state !== 'removed' && backup && model.dayOf(backup.takenAt) < world.day
+  const hasOldBackup = (/** @type {Device} */ { state, backup }) =>
+    state !== 'removed' && backup && model.dayOf(backup.takenAt) < world.day
   const device = random.pick(model.devices.filter(hasOldBackup))
   if (!device) return false
   const { app, backup } = device

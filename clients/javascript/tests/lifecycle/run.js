@@ -11,7 +11,7 @@ import { retentionOf } from './calendar.js'
 
 const usage = `Usage: SIGNET_BINARY=PATH node tests/lifecycle/run.js [--from SEED] [--seeds N] [--jobs J]
          [--client DIR] [--old-client DIR] [--old-share FRACTION] [--brief]`
-const seedsEachNode = 25
+const seedsEachNode = 50
 
 /** @param {string} text @returns {never} */
 function refuse(text) {
