@@ -70,6 +70,7 @@ export class World {
   addDevice(person, origin, fields) {
     const { current, old, oldShare } = this.libraries
     const isOld = this.random.chance(oldShare) && origin !== 'recovered' && fields?.isOld !== false
+    if (isOld) this.count('old devices')
     return this.model.addDevice({ person, origin, app: new App(this, isOld ? old : current), ...fields, isOld })
   }
 
