@@ -71,6 +71,10 @@ export class Server {
   /** Synchronous, so that it can run when the process exits. */
   stop() {
     this.#process?.kill('SIGKILL')
+    // libfaketime deletes its shared memory only when the process exits normally.
+    for (const name of ['faketime_shm', 'sem.faketime_sem']) {
+      rmSync(`/dev/shm/${name}_${this.#process?.pid}`, { force: true })
+    }
     rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 })
   }
 
