@@ -33,7 +33,7 @@ if (!sessionStorage.again) {
   location.reload()
 } else if (window === top) {
   document.body.appendChild(document.createElement('iframe')).src = location
-  await until(() => document.getElementById('state').textContent.includes('a second time'))
+  await until(() => document.getElementById('state').textContent.includes('taken_over'))
   await post({ state: document.getElementById('state').textContent })
 }
 `
@@ -91,5 +91,5 @@ test('the example page talks with a program, is the same person after a reload, 
   const told = results.filter((result) => result.lines)
   assert.deepEqual(told.map((result) => result.lines), [lines(1), lines(2), lines(3)])
   assert.equal(new Set(told.map((result) => result.me)).size, 1)
-  assert.match(results.find((result) => result.state).state, /a second time, somewhere else/)
+  assert.match(results.find((result) => result.state).state, /also open somewhere else/)
 })
