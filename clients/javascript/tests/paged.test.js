@@ -89,7 +89,9 @@ for (const pagedHistory of [false, true]) {
       const expires = Date.now() + 3600000
       await deliver(recipient.permalink, 'Qx7vLp2mZk9w', { expires })
       await deliver(group.id, 'Tc0yMi6rEv2b', { expires })
-      t.mock.getter(Clock.prototype, 'reached', () => expires)
+      const now = Date.now
+      t.mock.method(Date, 'now', () => now() + 3600000)
+      t.mock.getter(Clock.prototype, 'reached', () => Date.now())
       await Promise.all([author.chats(), recipient.chats()])
       await until(() => !isOnDisk(directory, 'Qx7vLp2mZk9w') && !isOnDisk(directory, 'Tc0yMi6rEv2b'))
       assert.ok(isOnDisk(directory, 'Wd5gFu3eNa6o'))
