@@ -17,10 +17,16 @@ export const hasPassed = (stamp, ms, now) => stamp?.local + ms < now.local && st
 export class Clock {
   /** The cluster time minus the monotonic time of this process. @type {number | undefined} */
   #offset
+  #onHeard = () => {}
+  /** Resolves when a node has answered for the first time. @type {Promise<void>} */
+  heard = new Promise((resolve) => {
+    this.#onHeard = resolve
+  })
 
   /** @param {unknown} clusterMs what a node has just said; one of release 0.2.0 says nothing */
   hear(clusterMs) {
     if (Number.isSafeInteger(clusterMs)) this.#offset = Number(clusterMs) - performance.now()
+    this.#onHeard()
   }
 
   /** Undefined until a node has told the time. @returns {Times | undefined} */

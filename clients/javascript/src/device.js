@@ -73,6 +73,7 @@ export class Device {
       handle: (entry) => this.receiver.take(entry).then(() => this.#forget()),
       tellGone: (gone) => {
         this.emit('gone', gone)
+        this.messenger?.noteGone()
         this.#forget()
       },
       acknowledgeMax: () => this.messenger?.heldFiles.acknowledgeMax ?? Infinity,
@@ -127,6 +128,7 @@ export class Device {
     this.#forget()
     this.uploads.forgetKeys()
     this.sender.dropExpired()
+    this.receiver.dropExpired()
   }
 
   /** Does what has to wait until the inbox is read to where it ended at the last `prepare`. */
@@ -137,7 +139,7 @@ export class Device {
     setTimeout(() => {
       if (this.closed || this.#goal !== goal || this.inbox.handled < goal.position) return
       this.#goal = null
-      if (goal.time) this.keys.forget(goal.time)
+      this.keys.forget(goal.time)
       this.messenger?.caughtUp(goal.time)
     })
   }

@@ -201,14 +201,16 @@ export class Outbox {
   }
 
   #makeBody (message, clusterId, lane) {
-    const { type, contentType, thread, replyTo, sealed, group, file = '', version } = message
+    const { type, contentType, thread, replyTo, sealed, group, file = '', version, membership } = message
     const cargo = { file: unhex(file), ...version && { permalink: unhex(version.permalink), version: version.number, link: unhex(version.link), previous: unhex(version.previous) } }
     const place = { n: lane.n + 1, previous: lane.link, timeMs: message.time, expiresMs: message.expires, clusterId, author: this.#author, recipient: unhex(message.to) }
     const bytes = unbase64(message.body)
     if (!sealed) return makeBody({ ...place, object: { ...cargo, type, contentType, body: bytes }, thread: unhex(thread), replyTo: unhex(replyTo) })
     const key = { secret: unbase64(sealed.secret), head: unbase64(sealed.head) }
     const box = makeBox(key, { ...place, signingKey: this.#device.publicKey }, { type, contentType, thread, replyTo, bytes })
-    const object = group ? { type: 'Say', body: join(JSON.stringify({ room: group, text: base64(box) })) } : { type: privateType, body: box }
+    const object = group
+      ? { type: 'Say', body: join(JSON.stringify({ room: group, text: base64(box), membership })) }
+      : { type: privateType, contentType: membership, body: box }
     return makeBody({ ...place, object: { ...cargo, ...object } })
   }
 

@@ -32,6 +32,7 @@ export class Readers {
       records = {},
       wasPrivate = false,
       isBot = false,
+      isAbsent = false,
       shown = {},
       at = 0,
       version = 0
@@ -45,6 +46,8 @@ export class Readers {
       versions,
       able,
       isBot,
+      /** The cluster no longer knows this identity, as after its erasure. */
+      isAbsent,
       unable: all.filter((device) => !able.includes(device)),
       /** @type {string[]} */
       keys: able.map((device) => records[device].key),
@@ -107,12 +110,19 @@ export class Readers {
     people.forEach((person, i) => {
       unasked.delete(asked.people[i])
       if (person.versions.length > 0) this.#learn(connection.cluster, asked.people[i], person)
+      else this.#noteAbsence(asked.people[i])
     })
     asked.lanes.forEach((to, i) => {
       const { n, link } = lanes[i]
       if (!(Number.isSafeInteger(n) && n >= 0 && isHexId(link))) throw new Error('no end of a lane')
       tails.set(to, { n, link: n === 0 ? '' : link })
     })
+  }
+
+  #noteAbsence(/** @type {string} */ who) {
+    const { state } = this.#device
+    const known = state.get(`readers/${who}`)
+    if (known && !known.isAbsent) state.set({ [`readers/${who}`]: { ...known, isAbsent: true, at: 0 } })
   }
 
   #learn(cluster, who, person) {
@@ -133,6 +143,7 @@ export class Readers {
       records: Object.fromEntries(devices.map((device) => [device, newest(device)])),
       shown: Object.fromEntries(came.map(({ device, step }) => [device, step])),
       isBot: person.bot === true,
+      isAbsent: undefined,
       version,
       at: Date.now()
     }

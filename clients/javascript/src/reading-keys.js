@@ -91,9 +91,14 @@ export class ReadingKeys {
     })
   }
 
-  /** All that was in the inbox at this time has been read. @param {import('./clock.js').Times} time */
+  /**
+   * All that was in the inbox at this time has been read. The secret of a recovery key opens future messages too, so it goes at once.
+   * @param {import('./clock.js').Times | undefined} time
+   */
   forget(time) {
-    const kept = this.#all.filter(({ ended, since }) => !(ended && hasPassed(since, graceMs, time)))
+    const kept = this.#all.filter(
+      ({ ended, since, isOnPaper }) => !isOnPaper && !(time && ended && hasPassed(since, graceMs, time))
+    )
     if (kept.length === this.#all.length) return
     this.#device.state.shred({ reading: kept })
     this.#load()

@@ -84,6 +84,7 @@ export class Receiver {
     try {
       facts = this.open(entry)
     } catch (error) {
+      if (await messenger?.groups.takeMembership(outside.contentType, outside, standing)) return
       return this.refuse(outside, error.reason ?? 'damaged', 'A private message cannot be decrypted')
     }
     const said = facts.toMany && facts.type === 'Said' && attempt(() => JSON.parse(textOf(facts.bytes)))
@@ -137,6 +138,13 @@ export class Receiver {
       }
     }
     this.heldSince = undefined
+  }
+
+  /** A disappearing message also disappears from those that were set aside. */
+  dropExpired() {
+    const { state, clock } = this.#device
+    for (const [link, { expires }] of state.under('aside/'))
+      if (expires <= clock.reached) state.shred({ [`aside/${link}`]: null })
   }
 
   /** @returns {{ message: any, done: () => Promise<void> }[]} */

@@ -110,7 +110,10 @@ for (const options of [{}, paged]) {
         await until(() => !isOnDisk(directory, unsent))
       })
       t.mock.method(Date, 'now', () => expires)
-      await using(store, options, async ({ history, state, events }) => {
+      await using(store, options, async ({ history, state, events, clock }) => {
+        clock.hear(expires)
+        await until(() => events.length > 0)
+        await history.chats()
         await state.save({})
         assert.deepEqual(events, [{ name: 'deleted', link: idOf(1), chat: received(1).from, reason: 'expired' }])
         assert.equal(await history.find(idOf(1)), undefined)

@@ -1,16 +1,15 @@
 // Private messages and what messengers do, against a real node.
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
 import { after, before, test } from 'node:test'
 import { memoryStore } from 'signet-client'
 import { Connection } from '../src/connection.js'
 import { hex, join, keyPair, unhex } from '../src/crypto.js'
 import { Directory } from '../src/directory.js'
 import { makeVersion } from '../src/identity.js'
-import { Groups } from '../src/messenger/groups.js'
+import { Posts } from '../src/messenger/posts.js'
+import { has, messengers, texts } from './messengers.js'
 import { Node, backupOf, collect, next, peopleAt, until } from './support.js'
 
-const dayMs = 86400000
 let node
 before(async () => {
   node = await Node.start()
@@ -18,27 +17,6 @@ before(async () => {
 })
 after(() => node.end())
 
-/** Messengers that read all the time. An error that no test takes out of `errors` fails it. */
-function messengers(t) {
-  const open = peopleAt(t, node, { messenger: true })
-  const errors = []
-  t.after(() =>
-    assert.deepEqual(
-      errors.filter(({ code }) => code !== 'revoked_key'),
-      []
-    )
-  )
-  return Object.assign(
-    async (options) => (await open(options)).on('message', () => {}).on('error', (error) => errors.push(error)),
-    { errors }
-  )
-}
-const texts = (client, chat) => client.history(chat).map(({ text }) => text)
-const has = (client, text) => until(() => texts(client).includes(text))
-function later(t, days) {
-  const now = Date.now
-  return t.mock.method(Date, 'now', () => now() + days * dayMs).mock
-}
 /** Changes what the node says of people. */
 function lie(t, change) {
   const { ask } = Connection.prototype
@@ -86,26 +64,8 @@ test('a key that an invited device has is never sealed to again', async (t) => {
   await assert.rejects((await open()).send(phone.permalink, 'after'), { code: 'not_private' })
 })
 
-test('keys are renewed after a month, and leave the file once nothing needs them', async (t) => {
-  const open = peopleAt(t, node)
-  const store = node.path('renewing.store')
-  const [friend, first] = [await open(), await open({ store })]
-  await first.close()
-  const [, secret] = readFileSync(store, 'utf8').match(/secret\W+(\w{64})/)
-  await friend.send(first.permalink, 'waits for long')
-  const month = later(t, 31)
-  await (await open({ store })).close()
-  month.restore()
-  later(t, 39)
-  const me = await open({ store })
-  await friend.send(me.permalink, 'to the new key')
-  assert.ok(readFileSync(store, 'utf8').includes(secret))
-  assert.deepEqual(await collect(me).until(2), ['waits for long', 'to the new key'])
-  await until(() => !readFileSync(store, 'utf8').includes(secret))
-})
-
 test('a second device gets contacts and history, repeats no marks, and removes the first', async (t) => {
-  const open = messengers(t)
+  const open = messengers(t, node)
   const store = memoryStore()
   const [phone, friend] = [await open({ store, profile: 'one' }), await open()]
   await phone.setContact(friend.permalink, 'Friend')
@@ -181,7 +141,7 @@ test('an identity of the first release keeps its rules, and its profile can chan
 
 for (const history of [true, false]) {
   test(`a recovery key brings back the identity ${history ? 'with' : 'without'} its history`, async (t) => {
-    const open = messengers(t)
+    const open = messengers(t, node)
     const [phone, friend] = [await open(), await open()]
     const { id } = await friend.createGroup('Choir', [phone.permalink])
     await friend.send(id, 'before')
@@ -227,7 +187,7 @@ test('a store from a backup heals: lanes go on, a key is new, nothing counts twi
 })
 
 test('messages are taken back and vanish, on all devices', async (t) => {
-  const open = messengers(t)
+  const open = messengers(t, node)
   const [phone, friend, away] = [await open(), await open(), await peopleAt(t, node)()]
   const all = [phone, await open({ identity: await phone.addDevice() }), friend]
   await phone.send(friend.permalink, 'oops')
@@ -242,7 +202,7 @@ test('messages are taken back and vanish, on all devices', async (t) => {
 })
 
 test('signals reach who is there, and are not stored', async (t) => {
-  const open = messengers(t)
+  const open = messengers(t, node)
   const [one, other] = [await open({ presence: true }), await open({ presence: true })]
   const batches = () =>
     String(node.signet(['log', node.path('data'), '--json']))
@@ -261,7 +221,7 @@ test('signals reach who is there, and are not stored', async (t) => {
 })
 
 test('a group has one order, and who has left has no key for what is new', async (t) => {
-  const open = messengers(t)
+  const open = messengers(t, node)
   const stores = Array.from({ length: 5 }, memoryStore)
   const [owner, member, leaver, removed, late] = await Promise.all(stores.map((store) => open({ store })))
   const first = [owner, member, leaver, removed]
@@ -285,14 +245,14 @@ test('a group has one order, and who has left has no key for what is new', async
   await until(
     () => [member, late].every(({ groups }) => groups[0]?.members.length === 3) && removed.groups.length === 0
   )
-  const spy = t.mock.method(Groups.prototype, 'takeSaid').mock
+  const spy = t.mock.method(Posts.prototype, 'take').mock
   await member.send(id, 'among three')
   await has(late, 'among three')
   assert.deepEqual(texts(late), ['among three'])
   await assert.rejects(removed.send(id, 'hello?'), { code: 'not_a_member' })
 
   const {
-    this: groups,
+    this: posts,
     arguments: [said, facts],
     result
   } = spy.calls.findLast((call) => call.arguments[0].author === member.permalink)
@@ -302,8 +262,8 @@ test('a group has one order, and who has left has no key for what is new', async
   )
   assert.deepEqual(holders.slice(1), [true, false, false, true])
   await result
-  await groups.takeSaid(said, { ...facts, position: facts.position + 100 })
-  await groups.takeSaid({ ...said, room: id.slice(0, 65) + '0'.repeat(32) }, facts)
+  await posts.take(said, { ...facts, position: facts.position + 100 })
+  await posts.take({ ...said, room: id.slice(0, 65) + '0'.repeat(32) }, facts)
   // A newcomer may have met a post from before it was known.
   assert.deepEqual(
     open.errors

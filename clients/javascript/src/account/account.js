@@ -35,6 +35,7 @@ export class Account {
   #inTurn = inTurn()
   #timer
   #size = 0
+  #reported = ''
 
   /** @param {import('../device.js').Device} device */
   constructor(device) {
@@ -122,7 +123,9 @@ export class Account {
       if (versions.at(-1).devices.some(snapshot.isFor) && this.known.highest === 0) return undefined
     }
     if (revision < this.#floor()) this.#report(`is at revision ${revision}, but revision ${this.#floor()} was saved`)
-    else if (revision > 0 && !isAuthentic) this.#report(root ? 'is not signed by a device of this identity' : 'is lost')
+    else if (revision > 0 && !root) this.#report('is lost')
+    // A device may save once more while it is being removed. That matters only to a recovery, which has nothing else.
+    else if (root && !isAuthentic && self.stored.lockKey) this.#report('is not signed by a device of this identity')
     const contents = isAuthentic ? snapshot.contents : undefined
     if (contents) this.#merge(contents)
     // An outdated snapshot is replaced even if this store adds nothing to it.
@@ -150,9 +153,13 @@ export class Account {
     return true
   }
 
-  /** @param {string} problem */
+  /** Once, and not before `open` has resolved and the app has added its listeners. @param {string} problem */
   #report(problem) {
-    this.#device.report(new SignetError('withheld', `The account snapshot ${problem}`, { reason: 'account' }))
+    if (problem === this.#reported) return
+    this.#reported = problem
+    const error = new SignetError('withheld', `The account snapshot ${problem}`, { reason: 'account' })
+    const report = () => void setTimeout(() => this.#device.report(error))
+    this.#device.attachment.attached().then(report, report)
   }
 
   /** @param {number} revision @param {string} root @param {string | undefined} digest @param {number} proven */

@@ -37,6 +37,11 @@ export class GroupKeys {
     this.#device.state.set({ [`groupkey/${nameOfKey(unhex(key.secret))}`]: key })
   }
 
+  /** The devices of an erased member are left out like removed ones. @param {import('./rosters.js').Roster} roster */
+  #recipientsOf(roster) {
+    return membersOf(roster).filter((who) => !this.#device.readers.of(who).isAbsent)
+  }
+
   /** The present devices of these members, and the digests of them and of their encryption keys. @param {string[]} members */
   #audienceOf(members) {
     const all = members.map((who) => ({ who, ...this.#device.readers.of(who) }))
@@ -57,7 +62,8 @@ export class GroupKeys {
   /** One that only the present devices of the members have. A new one is sent to each. @param {string} group @param {import('./rosters.js').Roster} roster */
   choose(group, roster) {
     const { state, sender, self, inbox } = this.#device
-    const members = membersOf(roster)
+    const members = this.#recipientsOf(roster)
+
     const { devices, audience, announced } = this.#audienceOf(members)
     const fits = (key) =>
       key.group === group &&
@@ -114,7 +120,8 @@ export class GroupKeys {
     await readers.refresh(await attachment.attached(), key.devices ? [from] : members)
     const isEntitled =
       from === self.permalink ||
-      (key.devices?.includes(fingerprintOf(device)) ?? this.#audienceOf(members).audience === key.audience)
+      (key.devices?.includes(fingerprintOf(device)) ??
+        this.#audienceOf(this.#recipientsOf(rosters.find(group))).audience === key.audience)
     if (!isEntitled || !directory.known(from).devices.includes(device)) return
     sender.note(from, { what: 'key', group, changes: key.changes, isResent: true }, unhex(key.secret))
   }

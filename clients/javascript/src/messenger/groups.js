@@ -1,10 +1,10 @@
 // docs/protocol.md, section 17.3: changing groups, and posting to them.
 import { noteType } from '../box.js'
-import { hex, join, number, random, unbase64, unhex } from '../crypto.js'
+import { base64, hex, join, number, random, unbase64, unhex } from '../crypto.js'
 import { isTooLong } from '../envelope.js'
 import { SignetError } from '../errors.js'
 import { draftOf } from '../message.js'
-import { inParts, inTurn, isGroupId, isHexId, numberOf, permalinkOf, sortable, wrong } from '../values.js'
+import { attempt, inParts, inTurn, isGroupId, isHexId, numberOf, permalinkOf, sortable, wrong } from '../values.js'
 import { GroupKeys } from './group-keys.js'
 import { Rosters, changesOf, isIn, membersOf, ownerOf } from './rosters.js'
 
@@ -92,7 +92,7 @@ export class Groups {
 
   /** @param {string} id @param {Roster} roster @param {string[]} add @param {string[]} remove */
   async #change(id, roster, add, remove) {
-    const { account, attachment, readers, sender } = this.#device
+    const { account, attachment, readers } = this.#device
     const { name, bot } = roster
     const countOf = (/** @type {string} */ who) => this.rosters.find(id)?.counts[who] ?? 0
     remove = [...new Set(remove.map(permalinkOf))].filter((who) => isIn(countOf(who)))
@@ -113,15 +113,26 @@ export class Groups {
     for (const some of inParts(add, entriesAPost)) this.#tellRoom(bot, 'Admit', { room: id, add: some })
     for (const some of inParts(remove, entriesAPost)) this.#tellRoom(bot, 'Admit', { room: id, remove: some })
     this.rosters.apply(id, { name, bot, counts: Object.fromEntries(changed) }, { isFinal: false })
-    for (const who of remove) sender.note(who, rosterNote(id, roster), packed([[who, countOf(who)]]))
+    for (const who of remove) this.#tellRemoval(id, who)
     await this.#postRoster(id, add.length > 0 ? undefined : changed)
     await account.flush()
+  }
+
+  /** @param {string} id @param {string} who */
+  #tellRemoval(id, who) {
+    const roster = this.rosters.find(id)
+    const membership = `removed ${id.slice(65)} ${roster.counts[who]}`
+    this.#device.sender.note(who, rosterNote(id, roster), packed([[who, roster.counts[who]]]), { membership })
   }
 
   /** @param {string} id @param {[string, number][]} [entries] */
   #postRoster(id, entries = Object.entries(this.rosters.find(id).counts)) {
     const note = rosterNote(id, this.rosters.find(id))
-    return Promise.all(inParts(entries, entriesAPost).map((some) => this.postNote(id, note, packed(some))))
+    return Promise.all(
+      inParts(entries, entriesAPost).map((some) =>
+        this.postNote(id, note, packed(some), { membership: base64(packed(some)) })
+      )
+    )
   }
 
   /**
@@ -138,7 +149,8 @@ export class Groups {
   /** @param {string} id */
   async leave(id) {
     const count = this.rosters.joined(id).counts[this.#device.self.permalink] + 1
-    await this.postNote(id, { what: 'leave', count }, undefined, { isLast: true })
+    const membership = base64(packed([[this.#device.self.permalink, count]]))
+    await this.postNote(id, { what: 'leave', count }, undefined, { isLast: true, membership })
     await this.#device.account.flush()
   }
 
@@ -228,6 +240,24 @@ export class Groups {
     this.rosters.merge(id, { counts: { [self.permalink]: counts[self.permalink] + 1 } })
   }
 
+  /**
+   * Nodes know who is in a group, so its changes are repeated outside the box, for a device that has lost the key.
+   * Returns whether the message that cannot be decrypted was such a change.
+   * @param {unknown} membership @param {Facts} facts @param {import('../cutoff.js').Standing} standing
+   */
+  async takeMembership(membership, facts, standing) {
+    const [, suffix, count] = /^removed ([0-9a-f]{32}) (\d{1,10})$/.exec(String(membership)) ?? []
+    const id = facts.group ?? `${facts.from}/${suffix}`
+    const bytes = facts.group ? attempt(() => unbase64(membership)) : suffix && packed([[facts.to, Number(count)]])
+    const bot = facts.group ? facts.to : this.rosters.find(id)?.bot
+    if (!bytes?.length || !bot) return false
+    const own = hex(bytes.subarray(0, 32)) === facts.from && bytes.length === 36 ? numberOf(bytes.subarray(32)) : 1
+    const note = isIn(own) ? { what: 'roster', group: id, name: '', bot } : { what: 'leave', count: own }
+    await this.takeNote(note, bytes, facts, standing)
+    if (this.rosters.isMember(id) && this.rosters.find(id).name === '') this.askOwner(id)
+    return true
+  }
+
   /** @param {any} note @param {Uint8Array} bytes @param {Facts} facts @param {import('../cutoff.js').Standing} standing */
   async takeNote(note, bytes, facts, standing) {
     const { self, sender, messenger } = this.#device
@@ -237,21 +267,32 @@ export class Groups {
     const isOwner = ownerOf(id) === self.permalink
     if (note.what === 'key') {
       this.keys.take(note, bytes, facts)
+      // The sender has missed that we left. If we have been added again instead, it ignores this.
+      const count = roster?.counts[self.permalink]
+      if (count > 0 && !isIn(count) && !(note.changes >= changesOf(roster)))
+        sender.note(facts.from, { what: 'leave', group: id, count })
       await messenger.posts.release(id)
     } else if (note.what === 'want') {
       await this.keys.answer(id, note.key, facts)
-    } else if (note.what === 'leave' && facts.group && note.count === roster?.counts[facts.from] + 1) {
+    } else if (note.what === 'leave' && !isIn(note.count) && note.count === roster?.counts[facts.from] + 1) {
       this.rosters.apply(id, { counts: { [facts.from]: note.count } }, { isFinal: true })
       // For who has come in since it was said.
       if (isOwner && this.rosters.isMember(id)) this.#postRoster(id, [[facts.from, note.count]]).catch(() => {})
-    } else if (note.what === 'who' && isOwner && this.rosters.isMember(id, facts.from)) {
-      for (const some of inParts(Object.entries(roster.counts), 4 * membersMax))
-        sender.note(facts.from, rosterNote(id, roster), packed(some))
+    } else if (note.what === 'who' && isOwner && roster?.counts[facts.from] > 0) {
+      if (note.changes !== changesOf(roster)) this.#tellRoster(id, facts.from)
     } else if (note.what === 'roster' && facts.from === ownerOf(id)) {
       if (typeof note.name !== 'string' || !isHexId(note.bot) || bytes.length % 36 !== 0) return
       this.#takeRoster(id, note, bytes, ['current', 'proven'].includes(standing))
       await messenger.posts.release(id)
     }
+  }
+
+  /** A former member learns only that it is out. @param {string} id @param {string} who */
+  #tellRoster(id, who) {
+    const roster = this.rosters.find(id)
+    if (!isIn(roster.counts[who])) return this.#tellRemoval(id, who)
+    for (const some of inParts(Object.entries(roster.counts), 4 * membersMax))
+      this.#device.sender.note(who, rosterNote(id, roster), packed(some))
   }
 
   /** A removed device may have put somebody out in time. Without proof it lets nobody in: the owner is asked. */
@@ -273,7 +314,11 @@ export class Groups {
     const occasion = `${id} ${roster && changesOf(roster)}`
     if (this.#asked.has(occasion)) return false
     this.#asked.add(occasion)
-    this.#device.sender.note(ownerOf(id), { what: 'who', group: id })
+    this.#device.sender.note(ownerOf(id), {
+      what: 'who',
+      group: id,
+      changes: roster?.name ? changesOf(roster) : undefined
+    })
     return true
   }
 }

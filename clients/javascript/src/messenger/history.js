@@ -7,12 +7,14 @@ import { MemoryRows } from './memory-rows.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
+/** So long after the start, the deletion of expired messages waits for a node to tell the time. They are hidden meanwhile. */
+const clockWaitMs = 20000
 /** An unsend is remembered for this long, because a handover may still bring the message. */
 const rememberedMs = 30 * dayMs
 
 /**
  * The messages that this device keeps until they expire or are unsent. A message expires when both the local clock and the cluster's
- * have reached its expiry. Until a node has told the time, the local clock decides, so that messages also disappear offline.
+ * have reached its expiry. If no node tells the time, the local clock decides, so that messages also disappear offline.
  */
 export class History {
   #device
@@ -21,6 +23,7 @@ export class History {
   #timer
   #nextExpiry = Infinity
   #isClosed = false
+  #hasSwept = false
 
   /** @param {import('../device.js').Device} device */
   constructor(device) {
@@ -41,12 +44,14 @@ export class History {
       if (this.#isClosed) await rows.close() // The client stopped while the index was opening, so `load` rejects.
       await rows.load()
     } else this.#rows = new MemoryRows(state, clock)
-    await this.#sweep()
+    this.#wakeAt(clock.reached + clockWaitMs)
+    clock.heard.then(() => this.#wakeAt(0))
   }
 
   async close() {
     this.#isClosed = true
     clearTimeout(this.#timer)
+    if (this.#rows && !this.#hasSwept) await this.#sweep().catch(() => {}) // the next start does it if the store has failed
     if (this.#rows instanceof IndexedRows) await this.#rows.close()
   }
 
@@ -167,6 +172,7 @@ export class History {
 
   async #sweep() {
     const { state, clock } = this.#device
+    this.#hasSwept = true
     this.#nextExpiry = Infinity
     this.#wakeAt(clock.reached + dayMs)
     for (const key of [...state.keysUnder('back/'), ...state.keysUnder('early/')])

@@ -20,6 +20,7 @@ const heldMsDefault = 250
 /** What `messenger: true` adds, and which of its parts takes which note (docs/protocol.md, 17.1). */
 export class Messenger {
   #device
+  #hasMissedMessages = false
 
   /** @param {import('../device.js').Device} device */
   constructor(device) {
@@ -52,9 +53,16 @@ export class Messenger {
     return others
   }
 
+  /** A message was deleted before it was delivered. It may have changed a group. */
+  noteGone() {
+    this.#hasMissedMessages = true
+  }
+
   /** All that was in the inbox at this time has been read. @param {import('../clock.js').Times | undefined} time */
   caughtUp(time) {
     this.handover.caughtUp()
+    for (const { id } of this.#hasMissedMessages ? this.groups.rosters.all : []) this.groups.askOwner(id)
+    this.#hasMissedMessages = false
     if (!time) return
     this.groups.keys.forget(time)
     this.heldFiles.expire(time)

@@ -42,6 +42,7 @@ export class Posts {
     if (isMember && !mayRejoin && post.number > last + 1) {
       const what = `Post ${post.number} of a group follows post ${last}, so those in between are missing`
       this.#device.report(new SignetError('withheld', what, { group: id }))
+      messenger.groups.askOwner(id)
     }
     state.set({ [`post/${id}`]: post.number })
     if (await this.#open(post, false)) return
@@ -109,7 +110,7 @@ export class Posts {
       if (entry.object.type !== 'Say' || say.room !== id || outside.to !== bot)
         throw new SignetError('moved', 'The post was sent to another group')
       if (!wasHeld) this.#noteArrival(outside)
-      return { entry, outside, box: unbase64(say.text) }
+      return { entry, outside, box: unbase64(say.text), membership: say.membership }
     } catch (cause) {
       if (!connection || connection.isOver || passing.includes(cause.code)) throw cause
       const reason = cause.reason ?? cause.code ?? 'malformed'
@@ -126,7 +127,7 @@ export class Posts {
     const { id, number, index, position } = post
     const checked = await this.#check(post, wasHeld)
     if (!checked) return true
-    const { entry, outside, box } = checked
+    const { entry, outside, box, membership } = checked
     const refuse = (/** @type {string} */ reason, /** @type {string} */ what) =>
       void receiver.refuse(outside, reason, what)
     const isKept = wasHeld && (await history.find(outside.link))
@@ -142,6 +143,8 @@ export class Posts {
     const key = groups.keys.find(post.key)
     if (key?.group !== id) {
       if (wasHeld) return false
+      if (membership && (await groups.takeMembership(membership, outside, standing))) return true
+
       if (!(position <= self.stored.joined?.old)) groups.keys.ask(id, post.key, outside.from)
       if (groups.rosters.find(id)) refuse('not_for_this_device', 'A post is waiting for its key')
       else if (!(position <= self.stored.joined?.old)) missing.add(outside, 'not_for_this_device')

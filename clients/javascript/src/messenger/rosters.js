@@ -101,7 +101,12 @@ export class Rosters {
   merge(id, { name, bot, counts, cutoffs = {} }) {
     const before = this.#rosters.get(id) ?? { name, bot, counts: {} }
     if (!isGroupId(id) || !isHexId(before.bot)) return
-    const next = { name: before.name, bot: before.bot, counts: { ...before.counts }, cutoffs: { ...before.cutoffs } }
+    const next = {
+      name: before.name || (name ?? ''),
+      bot: before.bot,
+      counts: { ...before.counts },
+      cutoffs: { ...before.cutoffs }
+    }
     for (const [who, count] of Object.entries(counts)) {
       if (!Number.isInteger(count) || count < (before.counts[who] ?? 1) || count > countMax) continue
       if (count > (before.counts[who] ?? 0)) delete next.cutoffs[who]
@@ -113,7 +118,7 @@ export class Rosters {
     this.#rosters.set(id, roster)
     this.#device.state.set({ [`group/${id}`]: roster })
     this.#device.account.changed()
-    if (changesOf(roster) > changesOf(before)) this.#device.emit('group', this.show(id))
+    if (changesOf(roster) > changesOf(before) || roster.name !== before.name) this.#device.emit('group', this.show(id))
   }
 
   /**

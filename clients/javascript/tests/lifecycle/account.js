@@ -20,26 +20,31 @@ export function checkContacts(world, { name, person, app, marks }) {
   if (shown !== expected) world.report('contacts-differ', marks, `${name} has ${shown} instead of ${expected}`)
 }
 
+/**
+ * The code and the text of a finding, or undefined if the device shows the group correctly.
+ * @param {import('./model.js').Model} model @param {Device} device @param {import('./model.js').Group} group
+ */
+function differenceIn(model, { name, person, app }, group) {
+  const shown = app.use((client) => client.groups).find(({ id }) => id === group.id)
+  const members = model.membersOf(group)
+  if (!members.includes(person)) return shown && ['group-kept', `${name} still shows ${group.name}`]
+  if (!shown) return [group.owner === person ? 'ownership-lost' : 'group-lost', `${name} does not have ${group.name}`]
+  const names = listOf(
+    model.livingPeople.filter((each) => shown.members.includes(each.permalink)).map((each) => each.name)
+  )
+  const expected = listOf(members.map((each) => each.name))
+  if (names === expected && shown.owner === group.owner.permalink) return undefined
+  return ['members-differ', `${name} has ${names} in ${group.name} instead of ${expected}`]
+}
+
 /** @param {World} world @param {Device} device */
 export function checkGroups(world, device) {
-  const { model } = world
-  const { name, person, app, marks } = device
-  for (const group of model.livingGroups) {
-    const shown = app.use((client) => client.groups).find(({ id }) => id === group.id)
-    const members = model.membersOf(group)
-    if (!members.includes(person)) {
-      if (shown) world.report('group-kept', marks, `${name} still shows ${group.name}`)
-    } else if (!shown) {
-      const code = group.owner === person ? 'ownership-lost' : 'group-lost'
-      world.report(code, marks, `${name} does not have ${group.name}`)
-    } else {
-      const names = listOf(
-        model.livingPeople.filter((each) => shown.members.includes(each.permalink)).map((each) => each.name)
-      )
-      const expected = listOf(members.map((each) => each.name))
-      if (names === expected && shown.owner === group.owner.permalink) continue
-      world.report('members-differ', marks, `${name} has ${names} in ${group.name} instead of ${expected}`)
-    }
+  const { outdatedGroups } = device.person
+  for (const group of world.model.livingGroups) {
+    const difference = differenceIn(world.model, device, group)
+    if (!difference) outdatedGroups.delete(group)
+    else if (outdatedGroups.has(group)) world.count('outdated groups')
+    else world.report(difference[0], device.marks, difference[1])
   }
 }
 
@@ -56,7 +61,10 @@ export async function checkObjects(world, device) {
   const { model } = world
   if (lacksSnapshot(model, device)) return
   for (const message of model.objects.flat()) {
-    if (![message.recipient, message.sender.person].includes(device.person)) continue
+    // A version that no device of its recipient has read is encrypted only to the devices of that time.
+    const wasRead = model.devicesOf(device.person).some(({ held }) => held.has(message))
+    if (wasRead) device.person.versionsRead.add(message)
+    if (message.sender.person !== device.person && !device.person.versionsRead.has(message)) continue
     const { permalink, number } = message.version
     const found = await device.app.use((client) => client.version(permalink, number)).catch((error) => error)
     world.count('object reads')

@@ -1,4 +1,5 @@
 // Chooses the devices that act, and brings them online.
+import { checkDelivery } from './delivery.js'
 
 /**
  * @typedef {import('./world.js').World} World
@@ -30,6 +31,7 @@ export async function wake(world, devices) {
   if (offline.length === 0) return
   const names = offline.map(({ name }) => name).join(', ')
   await world.step(`online: ${names}`, () => Promise.all(offline.map((device) => world.open(device))))
+  for (const device of offline) checkDelivery(world, device, false)
 }
 
 /**

@@ -1,6 +1,7 @@
 // Steps that send messages and change contacts and groups. A step returns false if it is not possible today.
 import { act, awaitGroup, pickDevice, pickOther, wake } from './actors.js'
 import { dayMs } from './calendar.js'
+import { groupsWithDeletedChanges } from './rules.js'
 
 /**
  * @typedef {import('./world.js').World} World
@@ -12,6 +13,10 @@ import { dayMs } from './calendar.js'
 const groupsMax = 3
 const objectsMax = 2
 
+/** Whether the device must know the present members. @param {World} world @param {Device} device @param {import('./model.js').Group} group */
+const knows = ({ model }, { isDegraded, person }, group) =>
+  !isDegraded && !person.outdatedGroups.has(group) && !groupsWithDeletedChanges(model, person).includes(group)
+
 /** @param {Message} message */
 export const fileContentsOf = ({ text }) => `${text} `.repeat(40)
 
@@ -19,7 +24,7 @@ export const fileContentsOf = ({ text }) => `${text} `.repeat(40)
 function pickRoute(world, fits = () => true) {
   const { model, random } = world
   const group = random.chance(0.55) ? random.pick(model.livingGroups) : undefined
-  const isMember = (device) => model.membersOf(group).includes(device.person) && !device.isDegraded
+  const isMember = (device) => model.membersOf(group).includes(device.person) && knows(world, device, group)
   const sender = pickDevice(world, (device) => fits(device) && (!group || isMember(device)))
   return sender && (group ? { sender, group } : { sender, recipient: pickOther(world, sender) })
 }
@@ -161,7 +166,7 @@ function endMembership(world, group, person) {
 export async function changeGroup(world) {
   const { model, random } = world
   const group = random.pick(model.livingGroups)
-  const device = group && pickDevice(world, (each) => each.person === group.owner && !each.isDegraded)
+  const device = group && pickDevice(world, (each) => each.person === group.owner && knows(world, each, group))
   if (!device) return false
   const person = pickOther(world, device)
   const isMember = model.membersOf(group).includes(person)
@@ -181,7 +186,7 @@ export async function changeGroup(world) {
 export async function leaveGroup(world) {
   const group = world.random.pick(world.model.livingGroups)
   const members = group ? world.model.membersOf(group).filter((person) => person !== group.owner) : []
-  const device = pickDevice(world, (each) => members.includes(each.person) && !each.isDegraded)
+  const device = pickDevice(world, (each) => members.includes(each.person) && knows(world, each, group))
   if (!device) return false
   await act(world, device, `leaves ${group.name}`, async (client) => {
     await client.leaveGroup(group.id)

@@ -5,6 +5,8 @@
  * @property {string} name
  * @property {string} permalink
  * @property {Map<Person, string>} contacts
+ * @property {Set<Group>} outdatedGroups those of which retention has deleted a change before any of its devices read it
+ * @property {Set<Message>} versionsRead the object versions that one of its devices has read
  * @property {RecoveryKey} [recoveryKey]
  * @property {number} erasedAt
  * @property {number} onlineAt the last step at whose end a device of this person was online
@@ -109,7 +111,15 @@ export class Model {
   /** @param {string} name */
   addPerson(name) {
     /** @type {Person} */
-    const person = { name, permalink: '', contacts: new Map(), erasedAt: Infinity, onlineAt: -1 }
+    const person = {
+      name,
+      permalink: '',
+      contacts: new Map(),
+      versionsRead: new Set(),
+      outdatedGroups: new Set(),
+      erasedAt: Infinity,
+      onlineAt: -1
+    }
     this.people.push(person)
     return person
   }

@@ -114,3 +114,16 @@ export function mustOpenFile(model, device, message) {
   const holdsIt = device.person !== message.sender.person && device.joinedAt < at && device.restoredAt < at
   return holdsIt && !device.isOld && !isErased(message) && model.dayOf(model.now) - model.dayOf(at) < fileHoldDays
 }
+
+/**
+ * The groups of which retention may have deleted a change that no device of this person has read. The person learns of
+ * it when the owner is next online, or with the next post if the group is new.
+ * @param {Model} model @param {Person} person one that is about to connect
+ */
+export function groupsWithDeletedChanges(model, person) {
+  const isDeleted = (/** @type {number} */ step) =>
+    person.onlineAt < step && model.dayOf(model.now) - model.dayOf(step) > (model.retention?.unread ?? Infinity)
+  return model.groups.filter(({ memberships }) =>
+    memberships.some(({ joinedAt, leftAt }) => isDeleted(joinedAt) || isDeleted(leftAt))
+  )
+}

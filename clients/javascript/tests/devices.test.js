@@ -1,0 +1,378 @@
+// Losing, replacing and restoring devices, and leaving groups, against a real node that lies where a test makes it.
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import { memoryStore } from 'signet-client'
+import { readSnapshot } from '../src/account/snapshot.js'
+import { Connection } from '../src/connection.js'
+import { keyPair, ready, unhex } from '../src/crypto.js'
+import { Directory } from '../src/directory.js'
+import { Posts } from '../src/messenger/posts.js'
+import { Removals } from '../src/removals.js'
+import { Sender } from '../src/sender.js'
+import { changeAnswers, crashingStore, has, messengers, rowsOf, texts } from './messengers.js'
+import { Node, backupOf, collect, next, peopleAt, until } from './support.js'
+
+let node
+before(async () => {
+  await ready()
+  node = await Node.start()
+  node.deployRooms()
+})
+after(() => node.end())
+
+const reasons = (open) => open.errors.splice(0).map(({ reason, code }) => reason ?? code)
+const fileCount = () => JSON.parse(node.signet(['status', '--json', '--data', node.path('data')])).rows.files
+
+/** A group whose members all know of it. */
+async function groupOf(owner, ...members) {
+  const { id } = await owner.createGroup(
+    'Care',
+    members.map(({ permalink }) => permalink)
+  )
+  await until(() => members.every(({ groups }) => groups.some((group) => group.id === id)))
+  return id
+}
+
+test('the owner of a group recovers without history, and goes on as its owner', async (t) => {
+  const open = messengers(t, node)
+  const [phone, anna, ben] = [await open(), await open(), await open()]
+  const recoveryKey = await phone.makeRecoveryKey()
+  const id = await groupOf(phone, anna, ben)
+  await phone.setContact(anna.permalink, 'Anna')
+  await phone.close()
+  const unseen = await anna.send(phone.permalink, 'while it was lost')
+  const found = await open({ recoveryKey })
+  await found.removeDevice(phone.device)
+  await found.changeGroup(id, { remove: [ben.permalink] })
+  await anna.send(id, 'new post')
+  await has(found, 'new post')
+  await until(() => ben.groups.length === 0)
+  assert.deepEqual([texts(found), found.contacts[0].name, texts(ben)], [['new post'], 'Anna', []])
+  assert.equal(found.missing.find(({ link }) => link === unseen.link).reason, 'sent_before_joining')
+})
+
+test('a recovery key brings back the history that a removed device gave it', async (t) => {
+  const open = messengers(t, node)
+  const [one, friend] = [await open(), await open()]
+  await friend.send(one.permalink, 'x'.repeat(190000))
+  await friend.send(one.permalink, 'before the key')
+  await has(one, 'before the key')
+  const recoveryKey = await one.makeRecoveryKey({ history: true })
+  const two = await open({ identity: await one.addDevice() })
+  await one.close()
+  await two.removeDevice(one.device)
+  await two.close()
+  const three = await open({ recoveryKey })
+  await has(three, 'before the key')
+  assert.deepEqual(
+    three.history().map(({ text, fromRemovedDevice }) => [text.length, fromRemovedDevice]),
+    [
+      [190000, false],
+      [14, false]
+    ]
+  )
+})
+
+test('with a full device list, an invitation still works and a recovery removes the oldest device', async (t) => {
+  const open = messengers(t, node)
+  const phone = await open()
+  const recoveryKey = await phone.makeRecoveryKey()
+  let identity
+  for (let i = 0; i < 13; ++i) identity = await phone.addDevice()
+  await phone.close()
+  const invited = await open({ identity })
+  const found = await open({ recoveryKey })
+  const { devices } = await found.lookup(found.permalink)
+  assert.deepEqual(
+    [devices.length, ...[phone, invited, found].map(({ device }) => devices.includes(device))],
+    [14, false, true, true]
+  )
+  await found.send(found.permalink, 'to all devices')
+  await has(invited, 'to all devices')
+})
+
+test('a queued message and a queued post are encrypted for the recipients as they are when they leave', async (t) => {
+  const open = messengers(t, node)
+  const store = crashingStore()
+  const benStore = memoryStore()
+  const [author, anna, ben] = [await open({ store }), await open(), await open({ store: benStore })]
+  const recoveryKey = await anna.makeRecoveryKey()
+  const id = await groupOf(anna, author, ben)
+  store.isArmed = true
+  await Promise.allSettled([author.send(anna.permalink, 'result'), author.send(id, 'late post')])
+  await anna.close()
+  const found = await open({ recoveryKey })
+  await found.removeDevice(anna.device)
+  await found.changeGroup(id, { remove: [ben.permalink] })
+  await until(() => ben.groups.length === 0)
+  const said = t.mock.method(Posts.prototype, 'take').mock
+  await open({ store: store.disk })
+  await Promise.all([has(found, 'result'), has(found, 'late post')])
+  const { signed } = said.calls.findLast((call) => call.arguments[0].author === author.permalink).arguments[0]
+  const keyName = Buffer.from(JSON.parse((await ben.openSigned(signed)).text).text, 'base64url').toString('hex', 1, 17)
+  assert.deepEqual([await rowsOf(benStore, `groupkey/${keyName}`), reasons(open)], [[], ['store_failed']])
+})
+
+test('a message that the cluster accepts late counts once, although it was encrypted again meanwhile', async (t) => {
+  const open = peopleAt(t, node)
+  const store = memoryStore()
+  const [author, reader] = [await open({ store }), await open()]
+  const got = collect(reader)
+  const { publish } = Connection.prototype
+  let delayed
+  const link = t.mock.method(Connection.prototype, 'publish', async function (topic, payload) {
+    if (topic !== 'outbox') return publish.call(this, topic, payload)
+    if (!delayed) return new Promise(() => (delayed = payload))
+    link.mock.restore()
+    // The first batch reaches the log only now, before the second.
+    const ignored = t.mock.method(Sender.prototype, 'takeReceipt', () => {})
+    await publish.call(this, topic, delayed)
+    ignored.mock.restore()
+    assert.notDeepEqual(payload, delayed)
+    return publish.call(this, topic, payload)
+  })
+  author.send(reader.permalink, 'once').catch(() => {})
+  await until(() => delayed)
+  await author.close()
+  await reader.renewKey()
+  const again = await open({ store })
+  assert.equal((await next(again, 'outcome')).status, 'duplicate')
+  await again.send(reader.permalink, 'next')
+  assert.deepEqual(await got.until(2), ['once', 'next'])
+})
+
+test('a restored device asks for the keys that it has lost, and a later member gets none', async (t) => {
+  const open = messengers(t, node)
+  const store = memoryStore()
+  const [owner, anna, late] = [await open(), await open({ store }), await open()]
+  const id = await groupOf(owner, anna)
+  const backup = await backupOf(store)
+  await anna.renewKey()
+  await anna.close()
+  const direct = await owner.send(anna.permalink, 'to the lost key')
+  const said = t.mock.method(Posts.prototype, 'take').mock
+  const post = await owner.send(id, 'under a lost key')
+  const restored = await open({ store: backup })
+  await has(restored, 'under a lost key')
+  const listed = restored.missing.map(({ link }) => link)
+  assert.deepEqual([listed.includes(direct.link), listed.includes(post.link)], [true, false])
+
+  // The node gives that post to somebody who was added afterwards.
+  const [earlier, facts] = said.calls.findLast((call) => call.arguments[0].author === owner.permalink).arguments
+  const { take } = Posts.prototype
+  said.restore()
+  const slipped = t.mock.method(Posts.prototype, 'take', async function (...post) {
+    if (this.lastOf(id, owner.permalink)[owner.device] === undefined)
+      await take.call(this, earlier, { ...facts, position: post[1].position - 0.5 })
+    return take.apply(this, post)
+  })
+  await owner.changeGroup(id, { add: [late.permalink] })
+  await until(() => late.groups.length === 1)
+  slipped.mock.restore()
+  await late.send(owner.permalink, 'follows the request')
+  await has(owner, 'follows the request')
+  await owner.send(late.permalink, 'follows the answer')
+  await has(late, 'follows the answer')
+  assert.deepEqual([texts(late, id), late.missing.map(({ link }) => link)], [[], [post.link]])
+  assert.deepEqual(
+    [...new Set(reasons(open))].filter((reason) => reason !== 'withheld'),
+    ['not_for_this_device']
+  )
+})
+
+test('what a member posted before its removal stays valid on every device, and nothing later is', async (t) => {
+  const open = messengers(t, node)
+  const [phoneStore, laptopStore] = [memoryStore(), memoryStore()]
+  const [phone, anna] = [await open({ store: phoneStore }), await open()]
+  const id = await groupOf(phone, anna)
+  const laptop = await open({ store: laptopStore, identity: await phone.addDevice() })
+  await next(laptop, 'history')
+  await Promise.all([phone.close(), laptop.close()])
+  await anna.send(id, 'in time')
+  await has(anna, 'in time')
+
+  // The node keeps the next post back until after the removal.
+  const { take } = Posts.prototype
+  const kept = []
+  const readers = new Set()
+  t.mock.method(Posts.prototype, 'take', function (said, facts) {
+    readers.add(this)
+    if (said.author !== anna.permalink || Number(said.number) < 3) return take.call(this, said, facts)
+    kept.push([said, facts])
+  })
+  await anna.send(id, 'slipped in')
+  await until(() => kept.length === 1)
+  readers.clear()
+  const owner = await open({ store: phoneStore })
+  await owner.changeGroup(id, { remove: [anna.permalink] })
+  await owner.send(id, 'afterwards')
+  const other = await open({ store: laptopStore })
+  await Promise.all([owner, other].map((each) => has(each, 'afterwards')))
+  for (const posts of readers) await take.call(posts, kept[0][0], { ...kept[0][1], position: 1000 })
+  for (const each of [owner, other]) {
+    assert.deepEqual(
+      each.history(id).map(({ text, fromRemovedDevice }) => [text, fromRemovedDevice]),
+      [
+        ['in time', false],
+        ['afterwards', false]
+      ]
+    )
+    assert.deepEqual(
+      each.missing.map(({ reason }) => reason),
+      ['not_a_member']
+    )
+  }
+  assert.deepEqual(
+    [...new Set(reasons(open))].filter((reason) => reason !== 'withheld'),
+    ['not_a_member']
+  )
+})
+
+test('what a device sent before its removal stays valid, and nothing later is', async (t) => {
+  const open = messengers(t, node)
+  const [friendStore, strangerStore] = [memoryStore(), memoryStore()]
+  const [phone, friend, stranger] = [
+    await open(),
+    await open({ store: friendStore }),
+    await open({ store: strangerStore })
+  ]
+  const laptop = await open({ identity: await phone.addDevice() })
+  const id = await groupOf(friend, phone)
+  const regretted = await phone.send(friend.permalink, 'regretted')
+  await has(friend, 'regretted')
+  await Promise.all([friend.close(), stranger.close()])
+  await regretted.takeBack()
+  await Promise.all([phone.send(friend.permalink, 'in time'), phone.send(id, 'post in time')])
+  await has(laptop, 'post in time')
+
+  // The node accepts messages of the phone after the laptop has described what it had sent.
+  const { publish } = Directory.prototype
+  t.mock.method(Directory.prototype, 'publish', async function (...version) {
+    await Promise.all([friend.permalink, id, stranger.permalink].map((to) => phone.send(to, 'slipped in')))
+    await has(laptop, 'slipped in')
+    await phone.close()
+    return publish.apply(this, version)
+  })
+  const described = t.mock.method(Removals.prototype, 'describe').mock
+  await laptop.removeDevice(phone.device)
+  const cutoff = Buffer.from(await described.calls[0].result).toString('hex')
+  assert.ok(!cutoff.includes(friend.permalink.slice(0, 16)))
+  const [reader, other] = [await open({ store: friendStore }), await open({ store: strangerStore })]
+  await Promise.all([id, friend.permalink, stranger.permalink].map((to) => laptop.send(to, 'end')))
+  await until(() => texts(reader).filter((text) => text === 'end').length === 2 && texts(other).includes('end'))
+  assert.deepEqual(
+    [texts(reader, phone.permalink), texts(reader, id), texts(other)],
+    [['in time', 'end'], ['post in time', 'end'], ['end']]
+  )
+  assert.ok(reader.missing.length >= 2 && other.missing.length === 1)
+  assert.deepEqual([...new Set(reasons(open))], ['sent_after_removal'])
+})
+
+test('a member joins a group whose owner has signed out of its last device', async (t) => {
+  const open = messengers(t, node)
+  const store = memoryStore()
+  const [owner, anna] = [await open(), await open({ store })]
+  await owner.makeRecoveryKey()
+  await anna.close()
+  const { id } = await owner.createGroup('Care', [anna.permalink])
+  await owner.send(id, 'welcome')
+  await owner.removeDevice(owner.device)
+  const back = await open({ store })
+  await has(back, 'welcome')
+  assert.deepEqual([back.groups.length, back.missing], [1, []])
+})
+
+test('the snapshot is private, follows the devices, resists a rollback and is erased with its person', async (t) => {
+  const open = messengers(t, node)
+  const [store, thiefStore] = [memoryStore(), memoryStore()]
+  const [phone, friend] = [await open({ store }), await open()]
+  const recoveryKey = await phone.makeRecoveryKey()
+  const uploaded = []
+  const spy = changeAnswers(t, () => {})
+  await phone.setContact(friend.permalink, 'a secret name')
+  const stolen = await open({ store: thiefStore, identity: await phone.addDevice() })
+  await stolen.close()
+  await phone.removeDevice(stolen.device)
+  await phone.close()
+  for (const {
+    arguments: [topic, request, ...blocks]
+  } of spy.calls)
+    if (topic === 'file' && request.put) uploaded.push(...blocks.map((block) => Buffer.from(block)))
+  spy.restore()
+  const [[{ revision }], [{ cluster }]] = [await rowsOf(store, 'account'), await rowsOf(store, 'trust')]
+  const contentsFor = async (each) => {
+    const [{ seeds }] = await rowsOf(each, 'identity')
+    const place = { cluster: unhex(cluster), who: phone.permalink, revision }
+    return readSnapshot(place, uploaded.at(-1), keyPair(unhex(seeds[0]))).contents
+  }
+  assert.equal(await contentsFor(thiefStore), undefined)
+  assert.deepEqual(Object.keys(await contentsFor(store)), ['devices', 'objects', 'contacts', 'groups', 'recoveryParts'])
+  assert.ok(!Buffer.concat(uploaded).includes('a secret name'))
+
+  // The node shows no snapshot to a device that has never seen one. The removal proves that there was one.
+  const rolledBack = changeAnswers(
+    t,
+    (topic, request) => topic === 'account' && !request.save && { revision: 0, root: undefined }
+  )
+  const found = await open({ recoveryKey })
+  await until(() => open.errors.some(({ reason }) => reason === 'account'))
+  rolledBack.restore()
+  await found.close()
+  open.errors.length = 0
+  assert.equal((await open({ recoveryKey })).contacts[0].name, 'a secret name')
+
+  const before = fileCount()
+  node.signet(['member', 'erase', phone.permalink, '--data', node.path('data')])
+  assert.ok(fileCount() < before)
+  await until(() => open.errors.length > 0)
+  open.errors.length = 0
+})
+
+test('a messenger without a listener keeps reading, and a later listener gets every message', async (t) => {
+  const open = peopleAt(t, node, { messenger: true })
+  const [sender, reader] = [await open(), await open()]
+  for (const text of ['one', 'two']) await sender.send(reader.permalink, text)
+  await has(reader, 'two')
+  const got = collect(reader)
+  await sender.send(reader.permalink, 'three')
+  assert.deepEqual(await got.until(3), ['one', 'two', 'three'])
+})
+
+test('a device that lacks the keys still learns of changes to its groups, while their owner is offline', async (t) => {
+  const open = messengers(t, node)
+  const [owner, anna, ben, carl] = [await open(), await open(), await open(), await open()]
+  const recoveryKey = await anna.makeRecoveryKey()
+  const [kept, left] = [await groupOf(owner, anna, ben, carl), await groupOf(owner, anna)]
+  await anna.close()
+  await carl.leaveGroup(kept)
+  await until(() => owner.groups[0].members.length === 3)
+  await owner.changeGroup(kept, { remove: [ben.permalink] })
+  await owner.changeGroup(left, { remove: [anna.permalink] })
+  const joined = await owner.createGroup('New', [anna.permalink])
+  await owner.send(joined.id, 'follows the roster')
+  await has(owner, 'follows the roster')
+  await owner.close()
+  const found = await open({ recoveryKey })
+  await until(() => found.groups.some(({ id }) => id === joined.id))
+  assert.deepEqual(
+    found.groups.map(({ id, members }) => [id, members.length]),
+    [
+      [kept, 2],
+      [joined.id, 2]
+    ]
+  )
+})
+
+test('an erased member is sent no further group key', async (t) => {
+  const open = messengers(t, node)
+  const store = memoryStore()
+  const [owner, anna] = [await open({ store }), await open()]
+  const id = await groupOf(owner, anna)
+  await anna.close()
+  node.signet(['member', 'erase', anna.permalink, '--data', node.path('data')])
+  await owner.send(id, 'afterwards')
+  assert.deepEqual(
+    (await rowsOf(store, 'groupkey/')).map(({ devices }) => devices.length),
+    [2, 1]
+  )
+})

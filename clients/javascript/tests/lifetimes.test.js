@@ -1,0 +1,208 @@
+// How long keys, objects and unopened files are kept, against a node whose clock the tests advance.
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, test } from 'node:test'
+import { memoryStore } from 'signet-client'
+import { dayMs } from './lifecycle/calendar.js'
+import { Server, findFaketime } from './lifecycle/server.js'
+import { has, messengers, rowsOf, texts } from './messengers.js'
+import { collect, peopleAt, until } from './support.js'
+
+const server = new Server(process.env.SIGNET_BINARY)
+const node = {
+  get ws() {
+    return server.url
+  }
+}
+const realNow = Date.now
+/** By how many days the clients' clock is ahead of the node's. */
+let wrongDays = 0
+before(async () => {
+  await server.start({ read: 100, unread: 3000 })
+  Date.now = () => realNow() + (server.day + wrongDays) * dayMs
+})
+after(() => server.stop())
+
+const pass = (days) => server.advanceTo(server.day + days)
+const deviceKeys = async (store) => (await rowsOf(store, 'reading'))[0].map(({ secret }) => secret)
+
+/** Opens a messenger, lets it read its inbox to the end, and closes it. */
+async function visit(open, store) {
+  const me = await open({ store })
+  const { link } = await me.send(me.permalink, 'visit')
+  await until(() => me.history().some((message) => message.link === link))
+  await me.close()
+}
+
+test('a device key is deleted only when both clocks agree and the inbox is read', async (t) => {
+  const open = peopleAt(t, node)
+  const store = memoryStore()
+  const first = await open({ store })
+  await first.close()
+  const [secret] = await deviceKeys(store)
+  const read = async (count) => {
+    const me = await open({ store })
+    await me.send(me.permalink, 'newest')
+    const got = await collect(me).until(count)
+    await me.send(me.permalink, 'leaves time for the deletion', { expires: Date.now() + dayMs })
+    await me.close()
+    return got
+  }
+  const friend = await open()
+  await friend.send(first.permalink, 'waits for long')
+  await friend.close()
+  await pass(31)
+  await (await open({ store })).close()
+  await pass(8)
+  await (await open({ store })).close()
+  assert.ok((await deviceKeys(store)).includes(secret), 'the inbox is unread')
+  wrongDays = -8
+  assert.equal((await read(2))[0], 'waits for long')
+  wrongDays = 0
+  assert.ok((await deviceKeys(store)).includes(secret), 'the local clock has not got there')
+  const me = await open({ store })
+  collect(me)
+  await until(async () => !(await deviceKeys(store)).includes(secret))
+})
+
+test('a wrong date deletes no key and no message', async (t) => {
+  const open = messengers(t, node)
+  const stores = [memoryStore(), memoryStore()]
+  const [owner, member] = [await open({ store: stores[0] }), await open({ store: stores[1] })]
+  const { id } = await owner.createGroup('Care', [member.permalink])
+  await owner.send(member.permalink, 'read already', { expires: Date.now() + 7 * dayMs })
+  await has(member, 'read already')
+  await member.close()
+  await owner.send(member.permalink, 'good for a week', { expires: Date.now() + 7 * dayMs })
+  await owner.close()
+  const keys = await deviceKeys(stores[1])
+  for (wrongDays of [31, 400]) await visit(open, stores[1])
+  wrongDays = 0
+  assert.ok((await deviceKeys(stores[1])).includes(keys[0]))
+  assert.equal((await rowsOf(stores[1], 'groupkey/')).length, 1)
+  const again = await open({ store: stores[1] })
+  await (await open({ store: stores[0] })).send(id, 'new post')
+  await has(again, 'new post')
+  assert.deepEqual(texts(again, owner.permalink), ['read already', 'good for a week'])
+})
+
+test('a group key stays until a newer one is in use', async (t) => {
+  const open = messengers(t, node)
+  const store = memoryStore()
+  const owner = await open({ store })
+  const { id } = await owner.createGroup('Notes')
+  await owner.close()
+  const [{ secret }] = await rowsOf(store, 'groupkey/')
+  const isKept = async () => (await rowsOf(store, 'groupkey/')).some((key) => key.secret === secret)
+  await visit(open, store)
+  await pass(20)
+  await visit(open, store)
+  assert.ok(await isKept())
+  const again = await open({ store })
+  await again.send(id, 'under a new key')
+  await again.close()
+  await visit(open, store)
+  await pass(15)
+  await open({ store })
+  await until(async () => !(await isKept()))
+})
+
+test('a private object outlives the keys and the devices that it was sent to, and its key ends with it', async (t) => {
+  const open = peopleAt(t, node)
+  const stores = [memoryStore(), memoryStore()]
+  const [author, reader] = [await open({ store: stores[0] }), await open({ store: stores[1] })]
+  const recoveryKey = await reader.makeRecoveryKey()
+  const first = await author.send(reader.permalink, 'draft', { version: author.nextVersion() })
+  const second = await author.send(reader.permalink, 'plan', { version: author.nextVersion(first.version) })
+  await collect(reader).until(2)
+  await Promise.all([author.close(), reader.close()])
+  assert.equal((await rowsOf(stores[0], 'objectkey/')).length, 1)
+  const [secret] = await deviceKeys(stores[0])
+  await pass(31)
+  await (await open({ store: stores[0] })).close()
+  await pass(8)
+  const later = await open({ store: stores[0] })
+  await until(async () => !(await deviceKeys(stores[0])).includes(secret))
+  const recovered = await open({ recoveryKey })
+  for (const each of [later, recovered]) {
+    assert.equal((await each.latest(first.version.permalink)).text, 'plan')
+    assert.equal((await each.version(first.version.permalink, 1)).text, 'draft')
+  }
+  for (const sent of [first, second]) await recovered.erase(sent)
+  await Promise.all([later.close(), recovered.close()])
+  await pass(31)
+  await open({ store: stores[0] })
+  await until(async () => (await rowsOf(stores[0], 'objectkey/')).length === 0)
+})
+
+test('an invitation that is used too late says that its history is incomplete, and still brings the contacts', async (t) => {
+  const open = messengers(t, node)
+  const [phone, friend] = [await open(), await open()]
+  await phone.setContact(friend.permalink, 'Friend')
+  const identity = await phone.addDevice()
+  await Promise.all([phone.close(), friend.close()])
+  await pass(31)
+  await until(async () => (await server.status()).rows.dues === 0)
+  const laptop = await open({ identity })
+  await until(() => open.errors.length > 0)
+  assert.deepEqual([open.errors.pop().reason, laptop.contacts[0].name], ['history', 'Friend'])
+})
+
+test('the rule for read messages spares an unopened file and the account snapshot', async (t) => {
+  const open = messengers(t, node)
+  const store = memoryStore()
+  const [sender, holding, careless] = [await open(), await open({ store }), await open({ holdFilesMs: 0 })]
+  const recoveryKey = await careless.makeRecoveryKey()
+  const { id } = await careless.createGroup('Own')
+  for (const each of [holding, careless]) {
+    await sender.send(each.permalink, new File(['result'], 'result.pdf'), { text: 'a file' })
+    await has(each, 'a file')
+  }
+  await Promise.all([sender, holding, careless].map((each) => each.close()))
+  const contentsAt = (me) =>
+    me
+      .history()[0]
+      .file.blob()
+      .then(
+        (blob) => blob.text(),
+        ({ code }) => code
+      )
+  await pass(101)
+  const recovered = await open({ recoveryKey })
+  assert.equal(recovered.groups[0].id, id)
+  const again = await open({ store })
+  assert.equal(await contentsAt(again), 'result')
+  await again.send(again.permalink, 'follows the acknowledgement')
+  await Promise.all([again.close(), recovered.close()])
+  await visit(open, store)
+  await pass(101)
+  const last = await open({ store })
+  await until(async () => (await contentsAt(last)) === 'not_found')
+})
+
+test('the signet command deletes an old key by both clocks, also when nothing is new', async (t) => {
+  const home = mkdtempSync(join(tmpdir(), 'signet-js-'))
+  t.after(() => rmSync(home, { recursive: true }))
+  const signet = (...words) => {
+    const clock = { LD_PRELOAD: findFaketime(), FAKETIME: `+${server.day + wrongDays}d`, DONT_FAKE_MONOTONIC: '1' }
+    const env = { ...process.env, ...clock, SIGNET_HOME: home, SIGNET_NODE: server.url }
+    return execFileSync(process.env.SIGNET_BINARY, words, { env, stdio: 'pipe' })
+  }
+  const keys = () => readdirSync(join(home, 'identities/bank/reading'))
+  signet('id', 'new', 'bank')
+  signet('id', 'publish', 'bank')
+  signet('send', '--as', 'bank', '--to', 'bank', 'old secret')
+  const [first] = keys()
+  await pass(31)
+  signet('inbox', '--as', 'bank')
+  wrongDays = 8
+  signet('inbox', '--as', 'bank')
+  wrongDays = 0
+  assert.ok(keys().includes(first))
+  await pass(8)
+  signet('inbox', '--as', 'bank')
+  assert.ok(!keys().includes(first))
+})
