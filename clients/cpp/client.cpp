@@ -1,3 +1,4 @@
+#include "clients/cpp/node_payloads.hpp"
 #include "clients/cpp/client.hpp"
 
 #include "messages/envelope/canonical.hpp"
@@ -18,7 +19,6 @@ const std::string identity_topic = "signet/v1/identity";
 constexpr std::size_t unread_bytes_max = 16 << 20;
 
 kj::ArrayPtr<const kj::byte> octets(bytes_view raw) { return {raw.data(), raw.size()}; }
-bytes_view view(capnp::Data::Reader raw) { return {raw.begin(), raw.size()}; }
 bytes flat(capnp::MallocMessageBuilder& message) {
   auto words = capnp::messageToFlatArray(message);
   auto raw = words.asBytes();
@@ -32,9 +32,6 @@ mqtt::limits limits_of(const client_options& options) {
   return out;
 }
 
-std::filesystem::path known_marker(const own_identity& who, const cluster_id& cluster) {
-  return who.directory / ("known-" + cluster.hex());
-}
 /// The keys for which this node vouches here.
 std::vector<public_key> vouched_by(const pinned_node& node, const mqtt::properties& props) {
   std::vector<public_key> out;
@@ -46,6 +43,14 @@ std::vector<public_key> vouched_by(const pinned_node& node, const mqtt::properti
 }
 
 } // namespace
+
+std::filesystem::path known_marker(const own_identity& who, const cluster_id& cluster) {
+  return who.directory / ("known-" + cluster.hex());
+}
+
+std::string random_client_id(const own_identity& who) {
+  return who.name + "-" + random_id<token_nonce>(system_random()).hex().substr(0, 8);
+}
 
 bool is_transient(ec code) {
   constexpr std::array transient{ec::io, ec::unknown_outcome, ec::session_expired, ec::not_leader, ec::not_authorized, ec::overloaded};
@@ -157,7 +162,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   auto out = std::unique_ptr<client>(new client(options));
   auto& me = *out;
   if (me.options_.client_id.empty())
-    me.options_.client_id = who.name + "-" + random_id<token_nonce>(system_random()).hex().substr(0, 8);
+    me.options_.client_id = random_client_id(who);
   me.device_ = key.public_half();
   auto transport = client_transport::connect(*url, options.trust, in(options.patience));
   if (!transport)
@@ -411,23 +416,9 @@ result<client::identity_answer> client::ask(bytes request, std::uint64_t correla
       auto raw = std::move(answers_.front().payload);
       answers_.pop_front();
       unread_bytes_ -= raw.size();
-      auto words = kj::heapArray<capnp::word>(raw.size() / sizeof(capnp::word));
-      std::memcpy(words.begin(), raw.data(), words.size() * sizeof(capnp::word));
-      try {
-        capnp::FlatArrayMessageReader message(words);
-        auto said = message.getRoot<schema::IdentityAnswer>();
-        if (said.getCorrelation() != correlation)
-          continue;
-        identity_answer out;
-        out.code = std::string(said.getCode().cStr(), said.getCode().size());
-        out.standing = link::from(view(said.getStanding())).value_or(link{});
-        for (auto version : said.getVersions())
-          out.versions.push_back(to_bytes(view(version)));
-        out.index = log_index{said.getIndex()};
-        return out;
-      } catch (const kj::Exception& problem) {
-        return fail(ec::malformed, "the node's answer about an identity cannot be read");
-      }
+      auto answer = read_identity_answer(raw);
+      if (!answer || answer->correlation == correlation)
+        return answer;
     }
     auto got = receive(until);
     if (!got)

@@ -26,6 +26,11 @@ struct client_options {
 /// Receives what the user should know although the operation continues. The text may contain words from a node.
 using warning_handler = std::function<void(const std::string&)>;
 
+/// The file whose existence records that this cluster has accepted a login of the identity.
+std::filesystem::path known_marker(const own_identity& who, const cluster_id& cluster);
+/// Random, so that a connection does not take over another one of the same identity.
+std::string random_client_id(const own_identity& who);
+
 /// Whether the same request may succeed on a new connection.
 bool is_transient(ec code);
 /// Whether the node refused the credentials, as opposed to being unable to decide now. Both are not_authorized.
@@ -68,9 +73,9 @@ public:
   /// Publishes on signet/v1/identity and waits for the answer (subscribe to it first).
   struct identity_answer {
     std::string code;
-    link standing;
     std::vector<bytes> versions;
     log_index index{};
+    std::uint64_t correlation = 0;
   };
   result<identity_answer> publish_identity(const identity_version& version);
   result<identity_answer> lookup(const permalink& who);

@@ -1,7 +1,7 @@
 // signet id new|show|publish|rotate|alias, signet token
 
+#include "clients/cpp/identity_operations.hpp"
 #include "messages/envelope/token.hpp"
-#include "messages/seams.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/invitation_link.hpp"
 #include "clients/cpp/publishing.hpp"
@@ -68,29 +68,6 @@ status follow_invitation(identity_flags& flags, common_flags& common, bool node_
   const auto where = home::find(common.home);
   const auto known = where.find_pin(common.node);
   return known && known->cluster == link->node.cluster ? status{} : where.pin(common.node, link->node);
-}
-
-/// Only for an identity that has announced a key before. False: the node cannot be reached.
-bool announce_by_itself(const home& where, const own_identity& who, const client_options& how) {
-  if (!std::filesystem::exists(who.directory / "reading"))
-    return true;
-  const auto to = client::connect(where, who, how);
-  if (to) {
-    try_announce_reading_key(where, who, **to, print_warning);
-    (*to)->leave();
-  }
-  return to.has_value();
-}
-
-/// A stock client cannot open private messages.
-void withdraw_unused_key(const home& where, const own_identity& who, const client_options& how) {
-  if (how_it_reads(who) != reads_with::unknown || !note_how_it_reads(who, reads_with::stock_client))
-    return;
-  if (!announce_by_itself(where, who, how))
-    (void)note_how_it_reads(who, reads_with::unknown);
-  else if (std::filesystem::exists(who.directory / "reading"))
-    std::cerr << "signet: " << who.name << " is written to in the clear from now on, for a stock client. To undo that: signet id publish " << who.name
-              << " --privacy preferred\n";
 }
 
 int id_new(const identity_flags& flags, const common_flags& common) {
@@ -184,31 +161,15 @@ int id_rotate(const identity_flags& flags, const common_flags& common) {
   auto old = where.load(flags.name);
   if (!old)
     return report(old.error(), common);
-  // Logged in with the old key: the new one is not known yet.
-  auto to = client::connect(where, *old, options_from(flags, common));
-  if (!to)
-    return report(to.error(), common);
-  auto next = where.rotate(*old);
-  if (!next)
-    return report(next.error(), common);
-  auto answer = publish_missing(**to, *next);
-  (*to)->leave();
-  if (!answer) {
-    // Another version stands, signed: ours is worth nothing. A mere refusal may be untrue, and these keys the only ones that count.
-    if (answer.error().code == ec::version_conflict)
-      (void)where.forget_newest(*next);
-    else
-      std::cerr << "signet: the outcome is not known; the new keys are kept. Finish with: signet id publish " << next->name << "\n";
-    return report(answer.error(), common);
-  }
-  announce_by_itself(where, *next, options_from(flags, common));
-  show(*next, common);
-  if (auto key = where.load_key(*old, key_purpose::sign))
-    if (const auto waiting = where.count_waiting(*old, key->public_half()); waiting > 0)
-      std::cerr << "signet: " << waiting << " messages were signed with the old key and their receipts not seen here; what the node has not "
-                << "accepted is not sent again\n";
+  const auto rotated = rotate_identity(where, *old, options_from(flags, common), print_warning);
+  if (!rotated)
+    return report(rotated.error(), common);
+  show(rotated->identity, common);
+  if (rotated->unconfirmed > 0)
+    std::cerr << "signet: " << rotated->unconfirmed << " messages were signed with the old key and their receipts not seen here; "
+              << "what the node has not accepted is not sent again\n";
   if (!common.json)
-    std::cout << "  the keys of version " << old->newest().version() << " are revoked from log index " << value(answer->index) << " on\n";
+    std::cout << "  the keys of version " << old->newest().version() << " are revoked from log index " << value(rotated->index) << " on\n";
   return exit_good;
 }
 
@@ -220,55 +181,23 @@ int token(const identity_flags& flags, const common_flags& common) {
   auto who = where.load(flags.as);
   if (!who)
     return report(who.error(), common);
-  auto key = where.load_key(*who, key_purpose::sign);
-  if (!key)
-    return report(key.error(), common);
-  // A token names the cluster; and unless it carries the identity, that is published here if need be.
-  auto pin = where.find_pin(common.node);
-  const bool carries = !flags.invitation.empty() && who->versions.size() == 1;
-  if (carries && !pin) {
-    const auto asked = client::probe(where, *who, options_from(flags, common));
-    if (!asked)
-      return report(asked.error(), common);
-    pin = *asked;
-  } else if (!carries && (!pin || !std::filesystem::exists(who->directory / ("known-" + pin->cluster.hex())))) {
-    auto to = client::connect(where, *who, options_from(flags, common));
-    if (!to)
-      return report(to.error(), common);
-    (*to)->leave();
-    pin = where.find_pin(common.node);
-  }
-  withdraw_unused_key(where, *who, options_from(flags, common));
-  token_claims claims;
-  if (carries) {
-    claims.identity = to_bytes(who->newest().serialised());
-    claims.invitation = flags.invitation;
-  }
-  claims.reusable = flags.reusable;
-  claims.cluster = pin->cluster;
-  claims.device_key = key->public_half();
-  claims.issued_at = system_clock().wall();
-  claims.life_s = flags.life_s;
-  claims.nonce = random_id<token_nonce>(system_random());
-  // Drawn, so that a publisher does not take over the subscriber that runs beside it.
-  claims.client_id = !flags.client_id.empty() ? flags.client_id
-                                              : who->name + "-" + random_id<token_nonce>(system_random()).hex().substr(0, 8);
-  auto made = make_token(*key, who->who(), claims);
+  const auto how = options_from(flags, common);
+  const auto made = issue_token(where, *who, how, {flags.client_id, flags.life_s, flags.reusable}, print_warning);
   if (!made)
-    return report({ec::configuration, made.error().context}, common);
+    return report(made.error(), common);
   if (!flags.save.empty()) {
-    const auto options = "-i " + claims.client_id + "\n-u " + who->who().hex() + "\n-P " + *made + "\n";
+    const auto options = "-i " + made->client_id + "\n-u " + who->who().hex() + "\n-P " + made->password + "\n";
     if (auto saved = write_file(flags.save, as_bytes(options), true); !saved)
       return report(saved.error(), common);
     return exit_good;
   }
   if (common.json)
-    print({{"user", who->who().hex()}, {"password", *made}, {"client_id", claims.client_id}, {"life_s", claims.life_s},
-           {"reusable", claims.reusable}});
+    print({{"user", who->who().hex()}, {"password", made->password}, {"client_id", made->client_id}, {"life_s", flags.life_s},
+           {"reusable", flags.reusable}});
   else if (flags.options)
-    std::cout << "-i " << claims.client_id << " -u " << who->who().hex() << " -P " << *made << "\n";
+    std::cout << "-i " << made->client_id << " -u " << who->who().hex() << " -P " << made->password << "\n";
   else
-    std::cout << *made << "\n";
+    std::cout << made->password << "\n";
   return exit_good;
 }
 

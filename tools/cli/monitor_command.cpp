@@ -1,5 +1,6 @@
 // signet monitor: a look at a node from elsewhere, over MQTT; and, at a node, who may have it.
 
+#include "clients/cpp/monitoring.hpp"
 #include "actors/admin/routes.hpp"
 #include "messages/admin/watchers.hpp"
 #include "messages/util/json_input.hpp"
@@ -9,15 +10,12 @@
 #include "tools/cli/show_status.hpp"
 
 #include <iostream>
-#include <mutex>
 #include <nlohmann/json.hpp>
 #include <thread>
 
 namespace signet::cli {
 namespace {
 using namespace std::chrono_literals;
-
-const std::string status_topic = "signet/v1/status", metrics_topic = "signet/v1/metrics";
 
 struct monitor_flags {
   std::string data = "signet-data", who, as, listen;
@@ -78,22 +76,12 @@ status subscribe(client& node, const monitor_flags& flags, const common_flags& c
                                     (who ? who->hex() : flags.as));
 }
 
-/// A node that says nothing for so long has lost this connection, or cannot say how it is.
-result<mqtt::publish> next_picture(client& node) {
-  auto got = node.next(in(30s));
-  if (!got)
-    return tl::make_unexpected(got.error());
-  if (!*got)
-    return fail(ec::unknown_outcome, "the node says nothing of itself; the connection may be dead, or some of its actors may not answer");
-  return std::move(**got);
-}
-
 int look(const monitor_flags& flags, const common_flags& common) {
   const auto node = connect_as(flags.as, flags.trust, common);
   if (!node)
     return report(node.error(), common);
   const auto may = subscribe(**node, flags, common, {flags.metrics ? metrics_topic : status_topic});
-  const auto picture = may ? next_picture(**node) : tl::make_unexpected(may.error());
+  const auto picture = may ? next_report(**node) : tl::make_unexpected(may.error());
   if (!picture)
     return report(picture.error(), common);
   (*node)->leave();
@@ -112,43 +100,7 @@ int look(const monitor_flags& flags, const common_flags& common) {
   return exit_good;
 }
 
-/// What came last, for the threads of the HTTP server.
-class latest {
-public:
-  void came(const mqtt::publish& what) {
-    const std::lock_guard lock{mutex_};
-    (what.topic == metrics_topic ? metrics_ : status_) = as_text(what.payload);
-    came_ = std::chrono::steady_clock::now();
-    why_.clear();
-  }
-  /// What came stays good for a while: connections end with their proof, and are made anew.
-  void lost(const error& why) {
-    const std::lock_guard lock{mutex_};
-    why_ = render(why);
-  }
-  result<std::string> status() const { return if_fresh(status_); }
-  result<std::string> metrics() const { return if_fresh(metrics_); }
-  result<std::string> ready() const {
-    const auto now = status();
-    if (now && read_json_text<admin::node_status>(*now).ready)
-      return "ready\n";
-    return fail(ec::unavailable, "not ready: " + (now ? "/status says why" : now.error().context));
-  }
-
-private:
-  /// A node that is silent must look so: old numbers would look well.
-  result<std::string> if_fresh(const std::string& picture) const {
-    const std::lock_guard lock{mutex_};
-    if (picture.empty() || std::chrono::steady_clock::now() - came_ > 10s)
-      return fail(ec::not_found, why_.empty() ? "no news from the node" : why_);
-    return picture;
-  }
-  mutable std::mutex mutex_;
-  std::string status_, metrics_, why_;
-  std::chrono::steady_clock::time_point came_{};
-};
-
-result<std::unique_ptr<admin_server>> open_window(const latest& now, const monitor_flags& flags, const common_flags& common) {
+result<std::unique_ptr<admin_server>> open_window(const report_cache& now, const monitor_flags& flags, const common_flags& common) {
   auto server = admin_server::start({}, flags.listen,
                                     {relayed_route(admin::status_path, [&] { return now.status(); }),
                                      relayed_route("/healthz", [] { return "alive\n"; }),
@@ -166,11 +118,11 @@ result<std::unique_ptr<admin_server>> open_window(const latest& now, const monit
 
 /// Comes back whenever the connection is lost, and ends when this watcher may watch no longer.
 int serve(const monitor_flags& flags, const common_flags& common) {
-  latest now;
+  report_cache now;
   std::unique_ptr<admin_server> window;
   for (auto pause = 1s;; pause = std::min(2 * pause, 60s)) {
     const auto node = connect_as(flags.as, flags.trust, common);
-    auto ended = node ? subscribe(**node, flags, common, {status_topic, metrics_topic}) : tl::make_unexpected(node.error());
+    const auto ended = node ? subscribe(**node, flags, common, {status_topic, metrics_topic}) : tl::make_unexpected(node.error());
     if (!ended && (!window || (node && ended.error().code == ec::not_authorized)))
       return report(ended.error(), common);
     if (!window) {
@@ -179,17 +131,10 @@ int serve(const monitor_flags& flags, const common_flags& common) {
         return report(opened.error(), common);
       window = std::move(*opened);
     }
-    while (ended) {
-      const auto got = next_picture(**node);
-      if (!got) {
-        ended = tl::make_unexpected(got.error());
-      } else {
-        now.came(*got);
-        pause = 1s;
-      }
-    }
-    now.lost(ended.error());
-    std::cerr << "signet: " << harmless(render(ended.error())) << "\n";
+    const auto on_report = [&] { pause = 1s; };
+    const auto lost = ended ? now.follow(**node, on_report) : ended.error();
+    now.note_failure(lost);
+    std::cerr << "signet: " << harmless(render(lost)) << "\n";
     std::this_thread::sleep_for(pause);
   }
 }

@@ -1,5 +1,6 @@
 // signet seal: what proves, without any node, that a message was accepted.
 
+#include "clients/cpp/proof_requests.hpp"
 #include "storage/seals/seal_json.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/views/read.hpp"
@@ -114,54 +115,12 @@ int head(const seal_flags& flags, const common_flags& common) {
 
 // ---- asked of a node, over MQTT --------------------------------------------------------------------------------------
 
-const std::string seal_topic = "signet/v1/seal";
-
-result<std::unique_ptr<client>> attach(const seal_flags& flags, const common_flags& common) {
-  auto node = connect_as(flags.as, flags.trust, common);
-  if (!node)
-    return node;
-  if (const auto subscribed = (*node)->subscribe({seal_topic}); !subscribed)
-    return tl::make_unexpected(subscribed.error());
-  return node;
-}
-
-/// The document that answers; asks again as long as the node says "not yet" and there is time.
+/// The JSON form of proofs belongs to storage/seals, which the client library must not include.
 result<std::string> ask(client& node, const proof_request& what, std::uint32_t wait_s) {
-  const auto until = in(std::chrono::seconds{wait_s});
-  for (;;) {
-    if (const auto asked = node.publish(seal_topic, to_bytes(as_bytes(storage::to_text(what)))); !asked)
-      return tl::make_unexpected(asked.error());
-    auto got = node.next(in(std::chrono::seconds{10}));  // it came before the acknowledgement, if at all
-    while (got && *got && (*got)->topic != seal_topic)
-      got = node.next(in(std::chrono::seconds{10}));
-    if (!got)
-      return tl::make_unexpected(got.error());
-    if (!*got)
-      return fail(ec::unknown_outcome, "no answer in time");
-    std::string answer{as_text((*got)->payload)};
+  return request_proof(node, storage::to_text(what), std::chrono::seconds{wait_s}, [](std::string_view answer) {
     const auto refused = storage::read_proof_refusal(answer);
-    if (!refused)
-      return answer;
-    const auto pause = std::chrono::milliseconds{std::min<std::uint64_t>(refused->retry_after_ms, 60'000)};
-    if (refused->error == signet::name(proof_problem::pruned))
-      return fail(ec::not_found, "the cluster has folded that record or tree head, and proves it no more; an archive may hold it");
-    if (pause.count() == 0)
-      return fail(ec::not_found, "the node knows no such message from or to this identity (" + harmless(refused->error) + ")");
-    if (in(pause) > until)
-      return fail(ec::not_found, "not yet (" + harmless(refused->error) + "): ask again in some seconds, or give --wait");
-    std::this_thread::sleep_for(pause);
-  }
-}
-
-/// A good seal of something else proves nothing about what was asked for.
-status is_for(const seal& got, const message_name& asked, const cluster_id& cluster) {
-  if (asked.message && got.message != *asked.message)
-    return fail(ec::bad_signature, "the node answers with the seal of another message, " + got.message.hex());
-  if (value(got.index) != *asked.index)
-    return fail(ec::bad_signature, "the node answers with the seal of a message at index " + to_string(got.index));
-  if (got.head.cluster != cluster)
-    return fail(ec::bad_signature, "the node answers with a seal of another cluster, " + got.head.cluster.hex());
-  return {};
+    return refused ? std::optional{refused_proof{refused->error, refused->retry_after_ms}} : std::nullopt;
+  });
 }
 
 int ask_for_seal(const seal_flags& flags, const common_flags& common) {
@@ -170,7 +129,7 @@ int ask_for_seal(const seal_flags& flags, const common_flags& common) {
     return report(named.error(), common);
   if (!named->index)
     return report({ec::configuration, "a node finds a message by the log index that its receipt or delivery names: --index N"}, common);
-  const auto node = attach(flags, common);
+  const auto node = connect_as(flags.as, flags.trust, common);
   if (!node)
     return report(node.error(), common);
   const auto answer = ask(**node, seal_request{log_index{*named->index}, named->message}, flags.wait_s);
@@ -178,15 +137,9 @@ int ask_for_seal(const seal_flags& flags, const common_flags& common) {
   if (!made)
     return report(made.error(), common);
   (*node)->leave();
-  if (const auto right = is_for(*made, *named, (*node)->node().cluster); !right)
-    return report(right.error(), common);
-  // Whom to trust is for whoever verifies it to say; here it must only hold together.
-  if (const auto good = signet::verify(*made, std::span{&made->head.key, 1}); !good)
+  if (const auto good = check_seal(*made, log_index{*named->index}, named->message, (*node)->node().cluster); !good)
     return report(good.error(), common);
-  std::vector<public_key> known;
-  for (const auto& pin : home::find(common.home).pins())
-    known.push_back(pin.node_key);
-  if (!signet::verify(*made, known))
+  if (!signet::verify(*made, pinned_keys(home::find(common.home))))
     std::cerr << "signet: no node that you have logged in to vouches for this seal. Ask its operator for the key, and check it with: "
                  "signet seal verify FILE --key KEY\n";
   print_document(storage::to_json(*made), common);
@@ -203,7 +156,7 @@ int ask_for_head(const seal_flags& flags, const common_flags& common) {
   const auto kept = read_kept(flags.since);
   if (!kept)
     return report(kept.error(), common);
-  const auto node = attach(flags, common);
+  const auto node = connect_as(flags.as, flags.trust, common);
   if (!node)
     return report(node.error(), common);
   const auto answer = ask(**node, consistency_request{*kept ? (*kept)->size : 0}, flags.wait_s);
@@ -211,8 +164,8 @@ int ask_for_head(const seal_flags& flags, const common_flags& common) {
   if (!grown)
     return report(grown.error(), common);
   (*node)->leave();
-  if (grown->head.cluster != (*node)->node().cluster)
-    return report({ec::bad_signature, "the node answers with a tree head of another cluster, " + grown->head.cluster.hex()}, common);
+  if (const auto ours = check_cluster(grown->head, (*node)->node().cluster); !ours)
+    return report(ours.error(), common);
   print_document(storage::to_json(*grown), common);  // also if it does not hold: it is signed, and shows what the node says
   const auto good = signet::verify(*grown, *kept, std::span{&grown->head.key, 1});
   return good ? exit_good : report(good.error(), common);
@@ -260,8 +213,7 @@ int verify(const seal_flags& flags, const common_flags& common) {
     trusted.push_back(*key);
   }
   if (trusted.empty())
-    for (const auto& known : home::find(common.home).pins())
-      trusted.push_back(known.node_key);
+    trusted = pinned_keys(home::find(common.home));
   const auto text = read_saved_text(flags.file, storage::seal_bytes_max);
   if (!flags.since.empty())
     return verify_consistency(flags, text, trusted, common);
