@@ -31,7 +31,7 @@ result<bytes> attachment_metadata::unlock(std::uint32_t chunk, bytes_view locked
   if (!key.is_zero() &&
       crypto_aead_chacha20poly1305_ietf_decrypt(out.data(), &size, nullptr, out.data(), out.size(), nullptr, 0,
                                                 nonce_of_chunk(chunk).data(), key.raw.data()) != 0)
-    return fail(ec::bad_signature, "the file does not open with the key that its author has sent");
+    return fail(ec::bad_signature, "the file cannot be decrypted with the key that its author sent");
   out.resize(size);
   return out;
 }

@@ -98,7 +98,7 @@ result<std::optional<mqtt::packet>> client::receive(deadline until, bool waits) 
       return std::optional(std::move(*packet));
     }
     if (auto* problem = std::get_if<mqtt::decode_error>(&out))
-      return fail(ec::malformed, "the node sent what is not MQTT: " + std::string(problem->what));
+      return fail(ec::malformed, "the node sent invalid MQTT data: " + std::string(problem->what));
     const auto now = std::chrono::steady_clock::now();
     if (decoder_.buffered() > 0)  // what counts is that a packet grows
       until = std::max(until, moving_until_);
@@ -144,7 +144,7 @@ status client::keep(mqtt::packet what) {
   }
   unread_bytes_ += message->payload.size();
   if (!topics_.contains(message->topic) || unread_bytes_ > unread_bytes_max)
-    return fail(ec::unknown_outcome, "the node sends what was not asked for, on " + message->topic);
+    return fail(ec::unknown_outcome, "the node sent unrequested data on topic " + message->topic);
   if (message->topic != identity_topic) {
     arrived_.push_back(std::move(*message));
     return {};
@@ -202,18 +202,19 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     if (said.props.find_text(mqtt::property_id::reason_string) == name(ec::not_invited))
       return fail(ec::not_invited, options.invitation.empty()
                                      ? "ask its operator for an invitation, then: signet id publish " + who.name + " --invitation WORD"
-                                     : "this invitation is mistyped, used up or over, or the cluster is closed; ask its operator");
+                                     : "the invitation is mistyped, used up or expired, or the cluster is closed; ask its operator");
     return fail(ec::not_authorized, std::string(mqtt::name(said.code)) + " from " + options.url + " for " + who.name);
   };
   auto first = me.await(is_login, "challenge");
   if (!first)
     return tl::make_unexpected(first.error());
   if (auto* said = std::get_if<mqtt::connack>(&*first))
-    return said->code == mqtt::reason_code::success ? fail(ec::bad_signature, "what answers at " + options.url + " lets in whoever comes, and proves no key: this is no node")
+    return said->code == mqtt::reason_code::success ? fail(ec::bad_signature, "the server at " + options.url + " accepted the login "
+        "without proving a node key, so it is not a Signet node; check the URL")
                                                     : refused(*said);
   auto data = std::get<mqtt::auth>(*first).props.find_binary(mqtt::property_id::authentication_data);
   if (!data)
-    return fail(ec::malformed, "the challenge holds no data");
+    return fail(ec::malformed, "the node's login challenge is empty");
   auto challenge = parse_login_challenge(*data);
   if (!challenge)
     return tl::make_unexpected(challenge.error());
@@ -253,7 +254,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     return tl::make_unexpected(second.error());
   auto* said = std::get_if<mqtt::connack>(&*second);
   if (!said || said->code != mqtt::reason_code::success)
-    return said ? refused(*said) : fail(ec::malformed, "an AUTH where a CONNACK belongs");
+    return said ? refused(*said) : fail(ec::malformed, "the node sent AUTH instead of CONNACK");
   me.packet_bytes_max_ = said->props.find_number(mqtt::property_id::maximum_packet_size).value_or(batch_bytes_max);
   me.session_present_ = said->session_present;
   for (const std::string topic : {"readers", "file"})
@@ -424,7 +425,7 @@ result<client::identity_answer> client::ask(bytes request, std::uint64_t correla
     if (!got)
       return tl::make_unexpected(got.error());
     if (!*got)
-      return fail(ec::unknown_outcome, "no answer about the identity in time");
+      return fail(ec::unknown_outcome, "the identity request timed out");
     if (auto kept = keep(std::move(**got)); !kept)
       return tl::make_unexpected(kept.error());
   }

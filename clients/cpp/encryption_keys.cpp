@@ -108,7 +108,8 @@ status announce_reading_key(const home& where, const own_identity& who, client& 
 bool try_announce_reading_key(const home& where, const own_identity& who, client& node, const warning_handler& warn) {
   const auto done = announce_reading_key(where, who, node);
   if (!done)
-    warn("the reading key of " + who.name + " is not announced; the next command tries again: " + render(done.error()));
+    warn("the encryption key of " + who.name +
+         " is not announced; the next connection tries again: " + render(done.error()));
   return done.has_value();
 }
 

@@ -15,7 +15,7 @@ status request_erasure(client& node, bytes request) {
   for (const auto code : {ec::acknowledged, ec::not_found})
     if (acked->reason == name(code))
       return fail(code);
-  return fail(ec::unknown_outcome, "the node says " + acked->reason + "; try again later");
+  return fail(ec::unknown_outcome, "the node answered the erasure request with " + acked->reason + "; try again later");
 }
 
 } // namespace

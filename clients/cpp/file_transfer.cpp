@@ -101,7 +101,7 @@ status file_transfer::with_retries(const std::function<status()>& work) {
       return done;
     if (in({}) > gives_up_at_)
       return fail(done.error().code,
-                  done.error().context + "; the same command goes on where this has stopped, also at another node");
+                  done.error().context + "; repeat the transfer to resume it, at this or another node");
   }
 }
 
@@ -137,7 +137,7 @@ file_transfer::stream(const file_name& of, std::uint32_t first,
     if (oldest.first != first)
       continue;
     if (*reached <= first)
-      return fail(ec::unknown_outcome, "the node does not go on with the file");
+      return fail(ec::unknown_outcome, "the file transfer makes no progress");
     link.answered(of.offset_of(first + oldest.count) - of.offset_of(first),
                   value(system_clock().steady()) - value(oldest.at));
     piece_max = *reached < first + oldest.count ? *reached - first : piece_max;
@@ -170,7 +170,7 @@ status file_transfer::put(const file_tree& tree) {
         !sent)
       return sent;
   }
-  return fail(ec::not_leader, "no majority of the nodes has the file yet");
+  return fail(ec::not_leader, "the file is not stored on a majority of the nodes yet");
 }
 
 result<attachment_metadata> file_transfer::upload(const fs::path& file, bool is_private) {
@@ -188,8 +188,8 @@ result<attachment_metadata> file_transfer::upload(const fs::path& file, bool is_
     const auto limit = std::min<std::uint64_t>(block_number(answer, "limit"), file_bytes_max);
     return metadata.size_bytes <= limit
                ? status{}
-               : fail(ec::too_large, "a file has at most " + std::to_string(limit) +
-                                         " bytes here; the operator can raise storage.file_bytes_max");
+               : fail(ec::too_large, "this cluster accepts files of at most " + std::to_string(limit) +
+                                         " bytes; the operator can raise storage.file_bytes_max");
   };
   const auto kept_in =
       who_.directory / "uploads" / hash(label::file, as_bytes(fs::absolute(file).lexically_normal().native())).hex();
@@ -235,7 +235,7 @@ status file_transfer::get(const attachment_metadata& metadata, const descriptor&
                           .and_then([&](std::uint64_t id) { return node_->answer_to(id); })
                           .and_then([&](const auto& answer) { return take(*above, answer); });
     if (!seen || *seen == *above)
-      return seen ? fail(ec::unknown_outcome, "the node does not go on with the file")
+      return seen ? fail(ec::unknown_outcome, "the file transfer makes no progress")
                   : tl::make_unexpected(seen.error());
   }
   return stream(name, first, ask, take);

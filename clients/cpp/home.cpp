@@ -31,7 +31,7 @@ status make_directory(const fs::path& directory) {
   if (fs::create_directories(directory, problem))
     fs::permissions(directory, fs::perms::owner_all, problem);
   if (problem)
-    return fail(ec::io, "cannot make " + directory.string() + ": " + problem.message());
+    return fail(ec::io, "cannot create " + directory.string() + ": " + problem.message());
   return {};
 }
 
@@ -198,7 +198,7 @@ result<own_identity> home::load(const std::string& name) const {
     for (const auto& each : known)
       list += (list.empty() ? "" : ", ") + each;
     return fail(ec::not_found, "no identity \"" + name + "\" in " + directory_.string() +
-                                 (known.empty() ? "" : " (there are: " + list + ")") + "; make it with: signet id new " + name);
+                                 (known.empty() ? "" : " (known identities: " + list + ")") + "; create it with: signet id new " + name);
   }
   auto first = identity_version::open(versions->front());
   if (!first)
@@ -259,7 +259,8 @@ result<permalink> home::resolve(const std::string& who) const {
   if (const auto saved = read_saved_text(directory_ / "aliases.json", 1 << 20); saved && !parse_json(as_text(*saved)).is_object())
     return fail(ec::unknown_identity, "cannot look up \"" + who + "\", because " + (directory_ / "aliases.json").string() + " is not a JSON object; correct that file");
   return fail(ec::unknown_identity, "\"" + who + "\" is neither a permalink (64 hexadecimal digits) nor a name known in " +
-                                      directory_.string() + "; name a permalink with: signet id alias " + who + " PERMALINK");
+                                      directory_.string() + "; use the permalink, or define an alias with: signet id alias " + who +
+                                          " PERMALINK");
 }
 
 std::string home::name_of(const permalink& who) const {
@@ -318,8 +319,8 @@ status home::save_contact(const permalink& who, std::span<const bytes> chain) co
     return tl::make_unexpected(here.error());
   for (std::size_t i = 0; i < here->size(); ++i)
     if (i >= chain.size() || (*here)[i] != chain[i])
-      return fail(ec::version_conflict, "the node shows an older or another history of " + who.hex() + " than the one kept in " +
-                                          directory.string() + "; do not trust it before you know why");
+      return fail(ec::version_conflict, "the node returned an older or different history of " + who.hex() + " than the one stored in " +
+                                          directory.string() + "; do not trust this node until you know why");
   if (auto made = make_directory(directory); !made)
     return made;
   for (std::size_t i = here->size(); i < chain.size(); ++i)
@@ -372,10 +373,10 @@ status home::pin(const std::string& url, const pinned_node& node, bool vouched) 
   if (auto known = find_pin(url); known && !vouched) {
     if (known->cluster == node.cluster && known->node_key == node.node_key)
       return {};
-    return fail(ec::configuration, "the node at " + url + " is not the one known here (" +
+    return fail(ec::configuration, "the node at " + url + " is not the one that was pinned at first use (" +
                                      (known->cluster == node.cluster ? "another node key" : "another cluster") +
-                                     "). If that is right, remove its entry from " + (directory_ / "clusters.json").string() +
-                                     "; if not, somebody stands between");
+                                     "). If the change is expected, remove its entry from " + (directory_ / "clusters.json").string() +
+                                     "; otherwise the connection may be intercepted");
   }
   const auto held = lock_json_file("clusters.json");
   if (!held)

@@ -32,7 +32,9 @@ void withdraw_unused_key(const home& where, const own_identity& who, const clien
   if (!renew_announcement(where, who, options, warn))
     (void)note_how_it_reads(who, reads_with::unknown);
   else if (has_encryption_keys(who))
-    warn(who.name + " is written to in the clear from now on, for a stock client. To undo that: signet id publish " +
+    warn(who.name +
+         " receives unencrypted messages from now on, because a standard MQTT client cannot decrypt. To undo this, "
+         "run: signet id publish " +
          who.name + " --privacy preferred");
 }
 

@@ -46,7 +46,7 @@ result<client::json_answer> client::answer_to(std::uint64_t id) {
   for (const auto until = in(options_.patience); !posted_[id];) {
     auto got = receive(std::max(until, moving_until_));
     if (got && !*got)
-      return fail(ec::unknown_outcome, "no answer in time");
+      return fail(ec::unknown_outcome, "the request timed out");
     if (auto kept = got.and_then([&](auto& packet) { return keep(std::move(*packet)); }); !kept)
       return tl::make_unexpected(kept.error());
   }

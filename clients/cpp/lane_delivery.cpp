@@ -54,7 +54,7 @@ tl::expected<receipt, delivery_stop> lane_delivery::publish(client& node, const 
     if (!got)
       return tl::make_unexpected(got.error());
     if (!*got)
-      return tl::make_unexpected(outcome_unknown{"no receipt in time"});
+      return tl::make_unexpected(outcome_unknown{"timed out waiting for the receipt"});
     (void)node.ack(**got);
     auto answer = open_receipt((*got)->payload);
     if (!answer || !is_about(*answer, batch, std::span(lane_.waiting).first(count)))
@@ -118,8 +118,7 @@ result<bool> lane_delivery::repair_lane(client& node, const outcome& said) {
   if (went_back_)
     return false;
   if (const auto count = said.code == outcome_code::gap ? lane_.take_back(said.expected) : 0; count > 0) {
-    warn_("the node does not have " + std::to_string(count) +
-          " messages that it said it had taken; they are sent again");
+    warn_("the node does not have " + std::to_string(count) + " messages that it had accepted; they are sent again");
     return went_back_ = true;
   }
   if (said.code != outcome_code::fork || lane_.refused.empty() || lane_.refused.front().n != lane_.waiting.front().n)
@@ -127,7 +126,7 @@ result<bool> lane_delivery::repair_lane(client& node, const outcome& said) {
   // What a node refused stands under this number, it seems. So it takes its place again, with the same bytes.
   const auto behind = std::exchange(lane_.waiting, std::exchange(lane_.refused, {}));
   lane_.tail = {lane_.waiting.back().n, lane_.waiting.back().link};
-  warn_("messages that a node said it had refused were accepted after all");
+  warn_("messages that a node reported as refused were accepted after all");
   went_back_ = true;
   return sign_or_undo(behind).map([] { return true; });
 }

@@ -88,7 +88,7 @@ status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file
     const auto header = read_header(each.body);
     const auto object = read_object(each.body);
     if (!header || !object)
-      return fail(ec::corrupt, "a message that waits cannot be read");
+      return fail(ec::corrupt, "a queued message cannot be read");
     message_draft draft{header->cluster,
                         header->author,
                         header->recipient,
@@ -109,7 +109,7 @@ status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file
       if (!box)
         return fail(
             ec::corrupt,
-            "a private message that waits cannot get another number; go on with: signet id rotate, and send it again");
+            "a queued private message cannot be renumbered; rotate the keys with signet id rotate, then send it again");
       draft = boxed(std::move(draft), *box, signer, lane.tail);
     }
     auto made = make_message(draft, lane.tail);

@@ -9,8 +9,9 @@ result<mqtt::publish> next_report(client& node) {
   if (!got)
     return tl::make_unexpected(got.error());
   if (!*got)
-    return fail(ec::unknown_outcome,
-                "the node says nothing of itself; the connection may be dead, or some of its actors may not answer");
+    return fail(
+        ec::unknown_outcome,
+        "the node has sent no report for 30 s; the connection may be dead, or some of its actors may not respond");
   return std::move(**got);
 }
 
@@ -41,7 +42,7 @@ result<std::string> report_cache::ready() const {
 result<std::string> report_cache::if_fresh(const std::string& report) const {
   const std::lock_guard lock{mutex_};
   if (report.empty() || std::chrono::steady_clock::now() - received_at_ > std::chrono::seconds{10})
-    return fail(ec::not_found, failure_.empty() ? "no news from the node" : failure_);
+    return fail(ec::not_found, failure_.empty() ? "no recent report from the node" : failure_);
   return report;
 }
 

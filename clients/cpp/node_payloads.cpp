@@ -41,7 +41,8 @@ result<node_payload> decode_payload(bytes_view raw) {
     return read_outer<schema::SessionNotice>(raw, delivery_bytes_max, to_notice).map(wrap);
   if (has_root<schema::IdentityAnswer>(raw))
     return read_identity_answer(raw).map(wrap);
-  return fail(ec::malformed, "an unknown kind of message of " + std::to_string(raw.size()) + " bytes");
+  return fail(ec::malformed,
+              "the input contains an unknown kind of message of " + std::to_string(raw.size()) + " bytes");
 }
 
 } // namespace
@@ -73,9 +74,8 @@ std::optional<result<node_payload>> payload_stream::next() {
   if (!is_flat || words > delivery_bytes_max / 8) {
     buffer_.clear();
     return result<node_payload>{
-        is_flat ? fail(ec::too_large, "a message of " + std::to_string(words) + " words")
-                : fail(ec::malformed,
-                       "standard input holds something that is no delivery, receipt, notice or identity answer")};
+        is_flat ? fail(ec::too_large, "the input announces a message of " + std::to_string(words) + " words")
+                : fail(ec::malformed, "the input is not a delivery, receipt, notice or identity answer")};
   }
   if (buffer_.size() < 8 + words * 8)
     return std::nullopt;

@@ -17,19 +17,21 @@ result<std::string> request_proof(client& node, const std::string& request, std:
     if (!got)
       return tl::make_unexpected(got.error());
     if (!*got)
-      return fail(ec::unknown_outcome, "no answer in time");
+      return fail(ec::unknown_outcome, "the proof request timed out");
     std::string answer{as_text((*got)->payload)};
     const auto refused = read_refusal(answer);
     if (!refused)
       return answer;
     const auto pause = std::chrono::milliseconds{std::min<std::uint64_t>(refused->retry_after_ms, 60'000)};
     if (refused->reason == name(proof_problem::pruned))
-      return fail(ec::not_found,
-                  "the cluster has folded that record or tree head, and proves it no more; an archive may hold it");
+      return fail(
+          ec::not_found,
+          "the cluster has pruned that record or tree head and can no longer prove it; an archive may contain it");
     if (pause.count() == 0)
       return fail(ec::not_found, "the node knows no such message from or to this identity (" + refused->reason + ")");
     if (in(pause) > until)
-      return fail(ec::not_found, "not yet (" + refused->reason + "): ask again in some seconds, or give --wait");
+      return fail(ec::not_found, "the proof is not available yet (" + refused->reason +
+                                     "); try again in a few seconds, or wait longer");
     std::this_thread::sleep_for(pause);
   }
 }

@@ -11,7 +11,7 @@ result<std::size_t> count_standing(const client::identity_answer& answer, const 
   const auto chain = verify_chain(answer.versions, who.who());
   if (!chain)
     return fail(ec::unknown_outcome,
-                "what the node shows as the identity " + who.name + " does not hold: " + render(chain.error()));
+                "the node's copy of the identity " + who.name + " does not verify: " + render(chain.error()));
   for (std::size_t k = 0; k < std::min(chain->size(), who.versions.size()); ++k)
     if ((*chain)[k].link() != who.versions[k].link())
       return fail(ec::version_conflict, "another version " + std::to_string(k + 1) + " of " + who.name +
@@ -42,7 +42,7 @@ result<client::identity_answer> publish_missing(client& to, const own_identity& 
     }
     standing = count_standing(*answer, who);
     if (standing && *standing <= k)
-      return fail(ec::unknown_outcome, "the node says that " + version + " is published, and does not show it");
+      return fail(ec::unknown_outcome, "the node says that " + version + " is published, but does not return it");
   }
   if (!standing)
     return tl::make_unexpected(standing.error());

@@ -75,7 +75,8 @@ result<read_history> read_history::begin(const permalink& reader, const std::fil
       lane.recent = told.value("recent", lane.recent);
     }
   } catch (const std::exception&) {
-    return fail(ec::corrupt, out.file_.string() + "; without it messages that came before are printed again");
+    return fail(ec::corrupt,
+                out.file_.string() + "; if you delete this read history, earlier messages may be delivered again");
   }
   return out;
 }

@@ -29,7 +29,7 @@ status ask_for_readers(const home& where, client& node, const permalink& whose, 
   const auto saved = versions.empty() ? status{} : where.save_contact(whose, versions);
   return saved || saved.error().code == ec::version_conflict ? status{} : saved;
 } catch (const nlohmann::json::exception&) {
-  return fail(ec::malformed, "what the node says about the keys of " + whose.hex());
+  return fail(ec::malformed, "cannot parse the node's answer about the encryption keys of " + whose.hex());
 }
 
 std::string why_not_private(const readers_found& found) {
@@ -101,7 +101,7 @@ result<std::vector<reading_key>> choose_readers(const home& where, client& node,
   if (theirs->has_new_device)
     warn(name + " has a new device");
   if (privacy != "required" && !theirs->was_private) {
-    warn("in the clear to " + name + ": " + why_not_private(*theirs));
+    warn("sending unencrypted to " + name + ": " + why_not_private(*theirs));
     return out;
   }
   if (add_keys(*theirs).empty())

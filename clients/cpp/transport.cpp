@@ -58,7 +58,7 @@ public:
     asio::async_connect(socket(), found, [&](problem_code what, const tcp::endpoint&) { problem = what; done = true; });
     run_until(*io_, until, done);
     if (!done || problem)
-      return refused(url, done ? problem.message() : "no answer in time");
+      return refused(url, done ? problem.message() : "timed out");
     socket().set_option(tcp::no_delay(true), problem);
     if constexpr (is_tls<Stream>) {
       auto& layer = tls_layer();
@@ -71,7 +71,7 @@ public:
       layer.async_handshake(asio::ssl::stream_base::client, [&](problem_code what) { problem = what; done = true; });
       run_until(*io_, until, done);
       if (!done || problem)
-        return fail(ec::io, "TLS with " + url_text(url) + " failed: " + (done ? problem.message() : "no answer in time") +
+        return fail(ec::io, "TLS with " + url_text(url) + " failed: " + (done ? problem.message() : "timed out") +
                               "; name its authority with --ca FILE");
     }
     if constexpr (is_ws<Stream>) {
@@ -83,7 +83,7 @@ public:
       stream_.async_handshake(url.host + ":" + std::to_string(url.port), url.path, [&](problem_code what) { problem = what; done = true; });
       run_until(*io_, until, done);
       if (!done || problem)
-        return fail(ec::io, "WebSocket with " + url_text(url) + url.path + " failed: " + (done ? problem.message() : "no answer in time"));
+        return fail(ec::io, "WebSocket with " + url_text(url) + url.path + " failed: " + (done ? problem.message() : "timed out"));
     }
     start_reading();
     return {};
@@ -105,7 +105,7 @@ public:
       problem_code ignored;
       socket().close(ignored);
       run_until(*io_, in(std::chrono::seconds(1)), done);
-      ended_ = "the node takes no bytes";
+      ended_ = "timed out writing to the node";
     } else if (problem) {
       ended_ = problem.message();
     }
@@ -238,7 +238,7 @@ result<node_url> parse_node_url(const std::string& text) {
   if (!port.empty()) {
     auto [at, problem] = std::from_chars(port.data(), port.data() + port.size(), out.port);
     if (problem != std::errc{} || at != port.data() + port.size() || out.port == 0)
-      return bad("has a bad port");
+      return bad("has an invalid port");
   }
   return out;
 }

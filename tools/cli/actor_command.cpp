@@ -58,8 +58,8 @@ result<permalink> find_actor(const bot_flags& flags) {
   return of_bots::ask(flags, admin::bots::conversation, {.user = who.hex()})
       .and_then([&](const admin::bots::conversation_state& stands) -> result<permalink> {
         if (!stands.actor && stands.turn == 0)
-          return fail(ec::not_found,
-                      "nobody has spoken to " + flags.user + "; signet actor list " + flags.bot + " names all");
+          return fail(ec::not_found, "no message has been sent to actor " + flags.user +
+                                         "; to list the actors, run: signet actor list " + flags.bot);
         return who;
       });
 }
@@ -94,8 +94,8 @@ void add_actor_commands(CLI::App& app, invocation& call) {
   auto* tail = of_one("tail", "Print an actor's failures and its current state", tail_actor);
   tail->add_flag("-f,--follow", flags->follow, "Print again after each change, until interrupted");
   of_one("stop", "Stop an actor from starting new turns; its messages wait",
-         order_actor(admin::bots::pause, "stopped: what has begun ends, mail waits"));
-  of_one("resume", "Resume a stopped actor", order_actor(admin::bots::resume, "it goes on"));
+         order_actor(admin::bots::pause, "stopped: a running turn finishes, and new messages wait"));
+  of_one("resume", "Resume a stopped actor", order_actor(admin::bots::resume, "resumed"));
 }
 
 } // namespace signet::cli

@@ -20,7 +20,7 @@ public:
   result<storage::archive_summary> read(const fs::path& file, storage::archive_reading& how) {
     auto from = storage::backup_reader::open(file);
     if (from && from->manifest().size_bytes(storage::backup_part_kind::tree) == 0)
-      return fail(ec::configuration, "this is a backup; signet restore checks it");
+      return fail(ec::configuration, "this is a backup, not an archive; check it with signet restore");
     if (from && from->locked() && !key_)
       key_ = read_operator_key(key_file_.empty() ? "-" : key_file_, "passphrase of this archive");
     return from
@@ -57,9 +57,8 @@ void show_archive(const fs::path& file, const storage::archive_summary& what, st
             << what.head.size << ", " << what.signatures << " signatures\n  sealed at "
             << utc_text(value(what.head.time)) << " by " << what.head.key.hex() << "\n";
   if (missing > 0)
-    std::cout
-        << "  " << missing
-        << " earlier records are not here: they were folded before they were archived, or stand in another file\n";
+    std::cout << "  " << missing
+              << " earlier records are not here: they were pruned before they were archived, or are in another file\n";
 }
 
 struct archive_flags {
@@ -71,8 +70,10 @@ status archive(const archive_flags& flags, const common_flags& common) {
   storage::exit_on_map_fault(flags.data);
   std::error_code failed;
   if (!fs::is_directory(flags.directory, failed) || fs::exists(fs::path{flags.directory} / "data.mdb", failed))
-    return fail(ec::configuration,
-                flags.directory + " is no directory for archives; make one, on another disk than the node's");
+    return fail(
+        ec::configuration,
+        flags.directory +
+            " cannot hold archives; create a separate directory, preferably on a different disk from the node's data");
   auto unlocked = unlock_data(flags.data, common);
   if (!unlocked)
     return tl::make_unexpected(unlocked.error());
@@ -98,7 +99,7 @@ status archive(const archive_flags& flags, const common_flags& common) {
         if (written.records > 0)
           show_archive(how.file, written, value(before->index), common);
         else
-          common.json ? print({{"records", 0}}) : void(std::cout << "nothing new is sealed\n");
+          common.json ? print({{"records", 0}}) : void(std::cout << "nothing to archive: no new records are sealed\n");
       });
 }
 
@@ -136,10 +137,9 @@ int verify_archives(const std::vector<fs::path>& files, storage::archive_reading
     before = read->head;
   }
   if (!how.heads.empty() || !how.checkpoints.empty())
-    return report(
-        {ec::not_found,
-         "these files are sound, but none holds the record of a head that you named; name the whole directory"},
-        common);
+    return report({ec::not_found, "these archives are intact, but none contains the record of a given --head or "
+                                  "--checkpoint; verify the whole directory"},
+                  common);
   common.json ? print({{"level", "clean"}}) : void(std::cout << paint(colour::green, "verify OK") << "\n");
   return exit_good;
 }

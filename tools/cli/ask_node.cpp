@@ -19,7 +19,7 @@ result<nlohmann::json> ask_node_for_json(const std::string& data, std::string_vi
     return tl::make_unexpected(answer.error());
   auto said = parse_json(*answer);
   if (said.is_discarded())
-    return fail(ec::malformed, "the node's answer is no JSON");
+    return fail(ec::malformed, "the node's answer is not valid JSON");
   return said;
 }
 

@@ -60,7 +60,7 @@ std::vector<std::string> delete_old_backups(const backup_flags& flags, const sto
     return storage::delete_backups_before(flags.file, newest.cluster, wall_ms{now - std::min(now, life_ms)});
   });
   if (!deleted)
-    std::cerr << "signet: the backup is good, but older ones were not deleted: " << harmless(render(deleted.error())) << "\n";
+    std::cerr << "signet: the backup succeeded, but older ones were not deleted: " << harmless(render(deleted.error())) << "\n";
   return deleted.value_or(std::vector<std::string>{});
 }
 
@@ -82,7 +82,7 @@ int report_incomplete(const backup_flags& flags, fs::path file, const storage::b
     print(out);
   }
   std::cerr << "signet: the backup " << fs::absolute(file).string() << " is incomplete: it holds the whole log, and lacks " << missing.size()
-            << " files that are missing or damaged on this node. Take one on another node, or run: signet cluster files\n";
+            << " files that are missing or damaged on this node. Take a backup on another node, or run: signet cluster files\n";
   list_missing_files(missing);
   return exit_refused;
 }
@@ -120,7 +120,7 @@ int backup(const backup_flags& flags, const common_flags& common) {
   // A node that runs writes it into its log, from which every node knows how old the newest backup is.
   const auto noted = ask_node(flags.data, admin::backup::record, {.index = value(done->index)}, without_leader::fail);
   if (!noted && noted.error().code != ec::not_found)
-    std::cerr << "signet: the backup is good, but the node could not note it: " << harmless(render(noted.error())) << "\n";
+    std::cerr << "signet: the backup succeeded, but the node could not record it: " << harmless(render(noted.error())) << "\n";
   const auto life_ms = std::uint64_t{1'000} * storage::read_backup_ttl_s(how.data, how.encrypted_by).value_or(0);
   const auto deleted = delete_old_backups(flags, *done, life_ms);
   const auto file = fs::absolute(how.file).string();
@@ -136,9 +136,9 @@ int backup(const backup_flags& flags, const common_flags& common) {
             << "\n  head " << head_text(*done) << "\n  contents as of " << utc_text(value(done->time))
             << (life_ms == 0 ? "" : "; to be deleted at " + utc_text(value(done->time) + life_ms)) << "\n";
   for (const auto& name : deleted)
-    std::cout << "  deleted, as the rule for backups says: " << harmless(name) << "\n";
-  std::cout << (done->lock.empty() ? "  in the clear: keep it as you keep the data directory, or lock it with --passphrase-file\n"
-                                   : "  locked: keep what opens it as long as the backup, and elsewhere\n");
+    std::cout << "  deleted by the retention rule for backups: " << harmless(name) << "\n";
+  std::cout << (done->lock.empty() ? "  not encrypted: protect it like the data directory, or encrypt backups with --passphrase-file\n"
+                                   : "  encrypted: keep its key or passphrase in a separate place for as long as you keep the backup\n");
   if (!done->holds_keys())
     std::cout << "  without keys: keep a copy of " << flags.data << "/keys, too, or take backups with --with-keys\n";
   return exit_good;

@@ -20,8 +20,8 @@ struct bench_flags {
 
 const char* meaning_of_ack(load_plan::target_kind target) {
   return target == load_plan::target_kind::signet
-           ? "PUBACK after commit: every message of the batch was verified, fsynced and applied; it stands in its recipient's inbox"
-           : "PUBACK of plain QoS 1: what it promises is the broker's affair (mosquitto: it is in memory)";
+           ? "PUBACK after commit: every message of the batch was verified, fsynced and applied; it is in its recipient's inbox"
+           : "PUBACK of plain QoS 1: its guarantee depends on the broker (mosquitto: the message is in memory)";
 }
 
 double us(std::uint64_t ns) { return static_cast<double>(ns) / 1e3; }
@@ -33,7 +33,7 @@ nlohmann::json latency_json(const latency_histogram& from) {
 
 void print_latency(const char* what, const latency_histogram& from) {
   if (from.count() == 0)
-    return static_cast<void>(std::printf("  %-11s nothing that was due within the measured time\n", what));
+    return static_cast<void>(std::printf("  %-11s no samples within the measured time\n", what));
   std::printf("  %-11s p50 %9.0f us   p99 %9.0f us   p99.9 %9.0f us   max %9.0f us\n", what, us(from.quantile(0.5)),
               us(from.quantile(0.99)), us(from.quantile(0.999)), us(from.max()));
 }
@@ -51,12 +51,12 @@ void print_idle(const load_plan& plan, const load_report& got, const common_flag
                   {"bytes_per_session", each},
                   {"node_cpu_seconds", got.node_cpu_s},
                   {"seconds", got.seconds}});
-  std::printf("%llu idle sessions attached in %.1f s (%.0f a second), %llu closed by themselves\n",
+  std::printf("%llu idle sessions attached in %.1f s (%.0f a second), %llu closed unexpectedly\n",
               static_cast<unsigned long long>(got.attached), got.attach_s, static_cast<double>(got.attached) / got.attach_s,
               static_cast<unsigned long long>(got.closed));
   if (plan.pid)
     std::printf("  anonymous memory of the node: %.1f MiB before, %.1f MiB after: %.1f KiB a session\n"
-                "  its CPU while they idle: %.2f s in %.0f s\n",
+                "  CPU time of the node while they are idle: %.2f s in %.0f s\n",
                 static_cast<double>(got.node_rss_before) / 1048576, static_cast<double>(got.node_rss_after) / 1048576, each / 1024,
                 got.node_cpu_s, got.seconds);
 }
@@ -102,15 +102,16 @@ void print_load(const load_plan& plan, const load_report& got, const common_flag
                   {"ended_by", got.ended_by}, {"good", got.good()}});
   std::printf("%s, %u publisher%s, %u reader%s each, %u B, %s %u, window %u%s\n", signet ? "signet" : "plain MQTT QoS 1", plan.pairs,
               plan.pairs == 1 ? "" : "s", plan.fan_out, plan.fan_out == 1 ? "" : "s", plan.size_bytes, signet ? "batches of" : "groups of",
-              plan.batch, plan.window, plan.rate > 0 ? (", " + std::to_string(static_cast<long>(plan.rate)) + " messages/s asked for").c_str() : "");
+              plan.batch, plan.window, plan.rate > 0 ? (", " + std::to_string(static_cast<long>(plan.rate)) + " messages/s "
+                  "requested").c_str() : "");
   std::printf("  messages/s  sent %.0f   acknowledged %.0f   received %.0f   (over %.2f s)\n", got.sent_per_s, got.acked_per_s,
               got.received_per_s, got.seconds);
   print_latency("ack", got.ack);
   print_latency("end to end", got.end_to_end);
   if (got.unsent > 0)
-    std::printf("  behind      %llu messages were due and not sent: the target did not keep up, and no latency speaks of them\n",
+    std::printf("  behind      %llu messages were due and not sent: the target did not keep up, and the latencies do not include them\n",
                 static_cast<unsigned long long>(got.unsent));
-  std::printf("  all in all  sent %llu   acknowledged %llu   received %llu   refused publishes %llu\n",
+  std::printf("  total       sent %llu   acknowledged %llu   received %llu   refused publishes %llu\n",
               static_cast<unsigned long long>(got.sent), static_cast<unsigned long long>(got.acked),
               static_cast<unsigned long long>(got.received), static_cast<unsigned long long>(got.refused));
   std::printf("  faults      missing %llu   unacknowledged %llu   duplicate %llu   reordered %llu   unverified %llu   closed %llu\n",
@@ -130,17 +131,17 @@ status check(const bench_flags& flags) {
   const auto& plan = flags.plan;
   const bool signet = plan.target == load_plan::target_kind::signet;
   if (flags.target != "signet" && flags.target != "mqtt")
-    return fail(ec::configuration, "--target is signet or mqtt");
+    return fail(ec::configuration, "--target must be signet or mqtt");
   if (plan.size_bytes < 24)
-    return fail(ec::configuration, "--size is at least 24: publisher, sequence and time stand in each message");
+    return fail(ec::configuration, "--size must be at least 24, because each message contains its publisher, sequence number and time");
   if (signet && std::uint64_t{plan.batch} * plan.fan_out > batch_messages_max)
-    return fail(ec::configuration, "--batch times --fan-out is at most 1024: a message to several readers is one for each");
+    return fail(ec::configuration, "--batch times --fan-out must be at most 1024, because each reader gets its own message in the batch");
   if (signet && std::uint64_t{plan.batch} * plan.fan_out * (plan.size_bytes + 320) > batch_bytes_max)
-    return fail(ec::configuration, "such a batch is larger than 1 MiB; take a smaller --batch or --size");
+    return fail(ec::configuration, "the batch would be larger than 1 MiB; use a smaller --batch or --size");
   if (plan.presign && plan.messages == 0)
-    return fail(ec::configuration, "--presign needs --messages: so many are signed before the clock starts");
+    return fail(ec::configuration, "--presign needs --messages, the number of messages to sign before the measurement");
   if (signet && plan.v311)
-    return fail(ec::configuration, "--target signet speaks MQTT 5");
+    return fail(ec::configuration, "--target signet requires --mqtt-version 5");
   return {};
 }
 
@@ -154,7 +155,7 @@ int bench(bench_flags& flags, const common_flags& common) {
   if (!url)
     return report(url.error(), common);
   if (url->scheme != node_url::scheme_kind::mqtt)
-    return report({ec::configuration, "the generator speaks plain mqtt:// only"}, common);
+    return report({ec::configuration, "signet bench supports only plain mqtt:// URLs; change --node"}, common);
   plan.host = url->host;
   plan.port = url->port;
   if (is_terminal(2))

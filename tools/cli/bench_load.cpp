@@ -336,7 +336,7 @@ status load::attach() {
       under_way.pop_back();
     }
     if (static_cast<double>(now - last_progress) > plan_.patience_s * 1e9)
-      return fail(ec::not_authorized, last_refusal.empty() ? "the logins do not get anywhere" : last_refusal);
+      return fail(ec::not_authorized, last_refusal.empty() ? "the logins make no progress" : last_refusal);
   }
   report_.attach_s = static_cast<double>(steady_now() - begin) / 1e9;
   if (!all_.empty())
@@ -469,7 +469,8 @@ void load::acknowledged(publisher& by, const mqtt::puback& said) {
     measure_to_ = std::min(measure_to_, now);
   } else if (mqtt::is_refusal(said.code)) {
     ++report_.refused;
-    note("a publish was refused: " + (reason.starts_with("quota ") ? reason + "; take more --pairs, or lift it: signet member quota --help"
+    note("a publish was refused: " + (reason.starts_with("quota ") ? reason + "; use more --pairs, or raise the quota: signet member "
+        "quota --help"
                                                                    : std::string(mqtt::name(said.code))));
   } else {
     by.acked += flight.messages;
@@ -523,7 +524,7 @@ void load::take_delivery(reader& to, bytes_view payload, nanoseconds now) {
   for (const auto& item : *items) {
     const auto* bundle = std::get_if<unverified_bundle>(&item);
     if (!bundle) {
-      wrong("a reference where a message belongs");
+      wrong("a reference instead of a message");
       continue;
     }
     auto messages = verify_bundle(*bundle);
@@ -545,9 +546,9 @@ void load::take_delivery(reader& to, bytes_view payload, nanoseconds now) {
         wrong("a message with the wrong signer, author, recipient or number");
       if (new_here) {
         if (message.header.n != next(to.tail.n) || message.header.previous != to.tail.link)
-          wrong("a break in a lane at n " + to_string(message.header.n));
+          wrong("a gap in a lane at n " + to_string(message.header.n));
         if (message.position != next(to.last_position))
-          wrong("a break in an inbox at position " + to_string(message.position));
+          wrong("a gap in an inbox at position " + to_string(message.position));
         to.tail = {message.header.n, message.link};
         to.last_position = message.position;
       }

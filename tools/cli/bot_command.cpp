@@ -50,24 +50,25 @@ void show_bot(const admin::bots::description& bot) {
   show_line(bot);
   const auto owner = harmless(bot.owner.value_or(""));
   std::cout << "  identity " << harmless(bot.bot) << "\n  owner "
-            << (owner.empty()             ? "nobody yet: whoever deploys it next"
-                : owner == bot.bot ? "those who run the cluster"
+            << (owner.empty()             ? "none yet; the next deployer becomes the owner"
+                : owner == bot.bot ? "the cluster operator"
                                             : "identity " + owner)
             << "\n";
   const auto here = bot.here.value_or(admin::runner_status{});
   if (here.phase != "working") {
-    std::cout << "  works on another node: the one that leads (signet cluster status)\n";
+    std::cout << "  runs on the leader, which is another node (see signet cluster status)\n";
     return;
   }
-  std::cout << "  works here, epoch " << here.details.epoch << ", process " << harmless(here.activity.host) << "\n  conversations at work "
-            << here.activity.conversations << ", turns running " << here.activity.running << ", waiting to try again "
-            << here.activity.backing_off << "\n  since it came here: turns " << here.details.turns << ", messages "
+  std::cout << "  runs on this node, epoch " << here.details.epoch << ", process " << harmless(here.activity.host) << "\n  conversations "
+      "at work "
+            << here.activity.conversations << ", turns running " << here.activity.running << ", waiting to retry "
+            << here.activity.backing_off << "\n  since it started on this node: turns " << here.details.turns << ", messages "
             << here.details.messages << ", failures " << here.details.failures << ", processes lost "
             << here.activity.hosts_lost << "\n";
   for (const auto& [name, waiting] : here.details.outages)
-    std::cout << paint(colour::yellow, "  outage: ") << harmless(name) << " is away; conversations that wait for it: " << waiting << "\n";
+    std::cout << paint(colour::yellow, "  outage: ") << harmless(name) << " is unavailable; conversations waiting for it: " << waiting << "\n";
   if (const auto restless = harmless(here.details.restless); !restless.empty())
-    std::cout << paint(colour::yellow, "  never rests: ") << restless << "\n";
+    std::cout << paint(colour::yellow, "  never idle: ") << restless << "\n";
   if (const auto last = harmless(here.details.last_failure); !last.empty())
     std::cout << "  last failure: " << last << "\n";
 }
@@ -195,7 +196,7 @@ std::string find_trouble(const bot_flags& flags, std::uint64_t release) {
     if (const auto failed = harmless(here.details.last_failure); !failed.empty() && tries > 5)
       return failed;
   }
-  return "it has not started yet; look at signet bot stats " + flags.bot;
+  return "it has not started yet; see signet bot stats " + flags.bot;
 }
 
 int deploy(bot_flags flags, const common_flags& common) {
@@ -209,8 +210,8 @@ int deploy(bot_flags flags, const common_flags& common) {
   flags.bot = manifest->name;
   if (const auto runs = flags.changed_fields ? fail(ec::not_found) : load_program(flags))
     if (const auto field = find_changed_field(*runs, *file))
-      return report({ec::configuration, *field + ", so what is remembered would be misread. Give the new field a new number; if it is only "
-                                                 "renamed: signet bot deploy --changed-fields"}, common);
+      return report({ec::configuration, *field + ", so the stored state would be misread. Give the new field a new number; if it was only "
+          "renamed, deploy with --changed-fields"}, common);
 
   bot_deployment what;
   what.name = manifest->name;
@@ -254,7 +255,8 @@ int deploy(bot_flags flags, const common_flags& common) {
   if (trouble.empty())
     std::cout << "  next:  signet send --as NAME --to " << alias << " \"hello\"   signet bot tail " << flags.bot << "\n";
   else
-    std::cout << paint(colour::red, "  it does not work: ") << trouble << "\n  back to the release before:  signet bot rollback "
+    std::cout << paint(colour::red, "  the new release is failing: ") << trouble << "\n  to return to the previous release:  signet bot "
+        "rollback "
               << flags.bot << "\n";
   return trouble.empty() ? exit_good : exit_refused;
 }
@@ -293,7 +295,7 @@ int order(const bot_flags& flags, const common_flags& common, const admin::bots:
 /// Of one letter, or of all that stand now.
 int order_letters(const bot_flags& flags, const common_flags& common, const admin::bots::control_endpoint& what, const std::string& done) {
   if (flags.all == (flags.letter != 0))
-    return report({ec::configuration, "name one LETTER, or say --all"}, common);
+    return report({ec::configuration, "give either the number of one dead letter or --all"}, common);
   if (!flags.all)
     return order(flags, common, what, done);
   const bool retries = what.action == admin::bots::retry.action;
@@ -323,7 +325,7 @@ int order_letters(const bot_flags& flags, const common_flags& common, const admi
   if (common.json)
     print(skipped == 0 ? json{{"letters", processed}} : json{{"letters", processed}, {"skipped", skipped}});
   else
-    std::cout << "dead letters " << (retries ? "tried again: " : "dropped: ") << processed << "\n";
+    std::cout << "dead letters " << (retries ? "retried: " : "dropped: ") << processed << "\n";
   if (skipped > 0 && !common.json)
     std::cout << "dead letters that cannot be retried: " << skipped << "; see signet bot dead-letters " << flags.bot << "\n";
   return exit_good;
@@ -354,7 +356,7 @@ status print_bot_log(const std::filesystem::path& data, const std::string& bot, 
   if (!said)
     return tl::make_unexpected(said.error());
   if (seen == 0 && !said->runs_here)
-    std::cerr << "the bot does not work on this node now; its log is where the leader is (signet cluster status)\n";
+    std::cerr << "the bot is not running on this node; its log is on the leader (see signet cluster status)\n";
   for (const auto& raw : said->raw["lines"]) {
     const auto each = read_json<admin::bot_log_line>(raw);
     seen = each.number;
@@ -412,7 +414,7 @@ void add_bot_commands(CLI::App& app, invocation& call) {
   signed_as(back);
   auto* given = named(subcommand("hand-over", "Transfer the ownership of a bot, as the cluster operator",
                                  "signet bot hand-over greeter --to bob",
-                                 [=, &call] { return order(*flags, call.flags, admin::bots::hand_over, flags->bot + " has another owner"); }));
+                                 [=, &call] { return order(*flags, call.flags, admin::bots::hand_over, flags->bot + " has a new owner"); }));
   given->add_option("--to", flags->user, "Identity name, alias or permalink of the new owner (default: the cluster operator)")
     ->check(not_empty())->check(not_empty())
     ->option_text("WHO");
@@ -439,16 +441,19 @@ void add_bot_commands(CLI::App& app, invocation& call) {
                    [=, &call] { return print_answer(ask(*flags, admin::bots::dead_letters, {.from = flags->letter}), call.flags, show_letters); }))
     ->add_option("--from", flags->letter, "Start at this dead letter number; at most 100 are listed")->option_text("N");
   for_letter(subcommand("retry", "Retry a dead letter on the current release, resuming where it stopped", "signet bot retry greeter 3",
-                        [=, &call] { return order_letters(*flags, call.flags, admin::bots::retry, "it is tried again; look at signet bot dead-letters " + flags->bot); }));
+                        [=, &call] { return order_letters(*flags, call.flags, admin::bots::retry, "retrying; check the result with: "
+                            "signet bot dead-letters " + flags->bot); }));
   for_letter(subcommand("drop", "Discard a dead letter, so that its conversation continues", "signet bot drop greeter 3",
-                        [=, &call] { return order_letters(*flags, call.flags, admin::bots::drop, "dropped; the conversation goes on"); }));
+                        [=, &call] { return order_letters(*flags, call.flags, admin::bots::drop, "dropped; the conversation continues"); }));
   for_user(named(subcommand("pause",
                             "Pause a bot, or only its conversation with --user; running turns finish and messages wait",
                             "signet bot pause greeter --user alice",
-                            [=, &call] { return order(*flags, call.flags, admin::bots::pause, "paused: what has begun ends, messages wait"); })),
+                            [=, &call] { return order(*flags, call.flags, admin::bots::pause, "paused: running turns finish, and new "
+                                "messages wait"); })),
            false);
   for_user(named(subcommand("resume", "Resume a paused bot, or only its conversation with --user", "signet bot resume greeter --user alice",
-                            [=, &call] { return order(*flags, call.flags, admin::bots::resume, flags->user.empty() ? "it goes on, except for paused users" : "it goes on, unless the whole bot is paused"); })),
+                            [=, &call] { return order(*flags, call.flags, admin::bots::resume, flags->user.empty() ? "resumed, except for "
+                                "users who were paused individually" : "resumed, unless the whole bot is paused"); })),
            false);
 }
 

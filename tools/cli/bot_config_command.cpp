@@ -18,7 +18,7 @@ result<std::string> read_bot_secret(const std::string& source) {
   constexpr std::size_t bytes_max = 64UL * 1024;
   if (source != "-" && !source.starts_with('@'))
     return fail(ec::configuration,
-                "others can read a command line: say --secret NAME=- for standard input, or NAME=@FILE");
+                "other users can read a command line; use --secret NAME=- for standard input, or NAME=@FILE");
   std::string typed(source == "-" ? 2 * bytes_max + 2 : 0, 0); // the node refuses what is cut here
   typed.resize(static_cast<std::size_t>(std::cin.read(typed.data(), std::ssize(typed)).gcount()));
   if (source == "-" && std::ferror(stdin) != 0)
@@ -45,13 +45,13 @@ int configure_bot(const bot_config_flags& flags, const common_flags& common) {
       if (!said)
         return report(said.error(), common);
       if (end == std::string::npos || !bots::is_utf8(word) || !bots::is_utf8(*said))
-        return report({ec::configuration, "a setting is NAME=VALUE, in UTF-8"}, common);
+        return report({ec::configuration, "a setting must have the form NAME=VALUE and be valid UTF-8"}, common);
       (secret ? request.secrets : request.set)[word.substr(0, end)] = *said;
     }
   if (flags.set.size() + flags.secrets.size() + flags.unset.size() + flags.hosts.size() + flags.addresses.size() == 0)
     return of_bots::print_answer(of_bots::ask(flags, admin::bots::settings), common, print_bot_settings);
   return of_bots::print_answer(of_bots::ask(flags, admin::bots::configure, request), common,
-                               [](const auto&) { std::cout << "changed; it holds from the next turn on\n"; });
+                               [](const auto&) { std::cout << "changed; it takes effect from the next turn\n"; });
 }
 
 } // namespace

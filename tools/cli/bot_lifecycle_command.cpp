@@ -19,7 +19,9 @@ struct lifecycle_flags {
 
 int move_invocations(const lifecycle_flags& flags, const common_flags& common) {
   if (flags.bot.all + !flags.bot.user.empty() + !flags.actor.empty() != 1)
-    return report({ec::configuration, "say which invocations to move: --actor KIND/KEY, --user WHO, or --all"}, common);
+    return report({ec::configuration,
+                   "select the invocations to move with exactly one of --actor KIND/KEY, --user WHO, or --all"},
+                  common);
   admin::bots::move_request request{.index = flags.bot.release, .from = flags.from};
   if (!flags.bot.all) {
     const auto who = flags.actor.empty() ? home::find(common.home).resolve(flags.bot.user)
@@ -29,9 +31,10 @@ int move_invocations(const lifecycle_flags& flags, const common_flags& common) {
     request.user = who->hex();
   }
   return of_bots::print_answer(of_bots::ask(flags.bot, admin::bots::move, request), common, [&](const auto& said) {
-    std::cout << "invocations moved to release " << said.release << ": " << said.moved
-              << "\n  One whose journal does not match that release becomes a dead letter: signet bot dead-letters "
-              << flags.bot.bot << "\n";
+    std::cout
+        << "invocations moved to release " << said.release << ": " << said.moved
+        << "\n  An invocation whose journal does not match that release becomes a dead letter: signet bot dead-letters "
+        << flags.bot.bot << "\n";
   });
 }
 
@@ -51,7 +54,7 @@ void print_holdings(std::ostream& out, const admin::bots::stored_counts& holding
 }
 
 status confirm_removal(const std::string& name, const admin::bots::stored_counts& holdings) {
-  std::cerr << "Removing " << name << " deletes its inbox and the following for good:\n";
+  std::cerr << "Removing " << name << " permanently deletes its inbox and the following:\n";
   print_holdings(std::cerr, holdings);
   if (::isatty(STDIN_FILENO) == 0)
     return fail(ec::configuration, "nothing was removed; to confirm: signet bot remove " + name + " --yes");
@@ -73,7 +76,7 @@ int remove_deployed_bot(const lifecycle_flags& flags, const common_flags& common
     said = of_bots::ask(flags.bot, admin::bots::remove);
   if (said.error().code != ec::not_found)
     return report(
-        {said.error().code, said.error().context + "; the removal may have begun, so give the same command again"},
+        {said.error().code, said.error().context + "; the removal may have begun, so run the same command again"},
         common);
   if (common.json) {
     print({{"bot", name}, {"deleted", holdings->raw}});

@@ -133,7 +133,7 @@ result<bytes> read_program_file(const std::filesystem::path& file) {
 
 result<bots::program_manifest> describe_program(const std::filesystem::path& file) {
   const auto refuse = [&](const std::string& why) {
-    return fail(ec::configuration, file.string() + " --describe " + why + ": this is no program of a bot (docs/bots.md)");
+    return fail(ec::configuration, file.string() + " --describe " + why + ", so it is not a valid bot program (see docs/bots.md)");
   };
   const auto path = std::filesystem::absolute(file).string();
   if (file.extension() != ".py" && ::access(path.c_str(), X_OK) != 0)
@@ -147,11 +147,11 @@ result<bots::program_manifest> describe_program(const std::filesystem::path& fil
   if (done->status == sandbox_failed)
     return fail(ec::configuration, path + " was not started in a sandbox; the line above says why");
   if (done->status != 0)
-    return refuse("ended with " + std::to_string(done->status));
+    return refuse("exited with status " + std::to_string(done->status));
   try {
     return bots::read_manifest(done->output);
   } catch (const std::invalid_argument& why) {
-    return refuse(std::string{"said something else: "} + why.what());
+    return refuse(std::string{"printed an invalid manifest: "} + why.what());
   }
 }
 
@@ -177,11 +177,11 @@ result<nlohmann::json> show_state(bytes_view program, bytes_view state) {
   if (!done)
     return tl::make_unexpected(done.error());
   if (done->status != 0)
-    return fail(ec::configuration, "its program ended with " + std::to_string(done->status) + " when asked for it");
+    return fail(ec::configuration, "the bot program exited with status " + std::to_string(done->status) + " when asked to decode the state");
   try {
     return nlohmann::json(bots::parse_object(done->output, state_text_bytes_max));
   } catch (const std::invalid_argument& why) {
-    return fail(ec::configuration, std::string{"what its program says of it is "} + why.what());
+    return fail(ec::configuration, std::string{"the bot program's description of the state is "} + why.what());
   }
 }
 

@@ -37,8 +37,8 @@ result<fs::path> find_sdk() {
   for (const auto& each : places)
     if (fs::exists(each / "lib/cmake/Signet/SignetConfig.cmake"))
       return fs::absolute(each);
-  return fail(ec::not_found, "Signet's SDK is not beside this binary. Next: install the package signet-dev; in the source tree, "
-                             "tools/build; or set SIGNET_SDK to where it is");
+  return fail(ec::not_found, "cannot find Signet's SDK next to this binary. Install the package signet-dev, run tools/build in the source "
+      "tree, or set SIGNET_SDK to the SDK's directory");
 }
 
 // ---- signet new bot --------------------------------------------------------------------------------------------------
@@ -58,9 +58,10 @@ std::string renamed(std::string text, const std::string& name) {
 
 int new_bot(const std::string& name, const common_flags& common) {
   if (!is_identifier(name))
-    return report({ec::configuration, "a bot's name is a word of a-z 0-9 _, and begins with a letter: it becomes part of C++ names"}, common);
+    return report({ec::configuration, "a bot's name must start with a letter and contain only a-z, 0-9 and _, because it becomes part of "
+        "C++ names"}, common);
   if (fs::exists(name))
-    return report({ec::already_exists, name + " is there already, and nothing was touched; choose another name"}, common);
+    return report({ec::already_exists, name + " already exists, and nothing was changed; choose another name"}, common);
   const auto sdk = find_sdk();
   if (!sdk)
     return report(sdk.error(), common);
@@ -82,11 +83,11 @@ int new_bot(const std::string& name, const common_flags& common) {
     print({{"bot", name}, {"directory", fs::absolute(name).string()}, {"sdk", sdk->string()}});
     return exit_good;
   }
-  std::cout << "a bot that greets is in " << name << "/; make it yours in " << name << "/" << name << ".cpp\n"
+  std::cout << "created an example bot in " << name << "/; its source is " << name << "/" << name << ".cpp\n"
             << "  cd " << name << "\n"
             << "  cmake -B build -G Ninja -DCMAKE_PREFIX_PATH=" << sdk->string() << "\n"
             << "  cmake --build build && ctest --test-dir build\n"
-            << "  signet bot run build/" << name << "        a node for yourself with this bot; reloads after each build\n";
+            << "  signet bot run build/" << name << "        runs the bot on a local node and reloads it after each build\n";
   return exit_good;
 }
 
@@ -117,7 +118,7 @@ result<fs::path> build(const fs::path& file, const fs::path& into) {
   if (!compiled)
     return tl::make_unexpected(compiled.error());
   if (compiled->status != 0)
-    return fail(ec::configuration, file.string() + " does not compile; mend it, it is tried again when you save");
+    return fail(ec::configuration, file.string() + " does not compile; fix it and save the file to compile it again");
   return into;
 }
 
@@ -149,7 +150,7 @@ result<pid_t> start_node(const run_flags& flags) {
     if (is_ready(data))
       return child;
     if (::waitpid(child, nullptr, WNOHANG) == child)
-      return fail(ec::configuration, "the node has ended; what it said stands above");
+      return fail(ec::configuration, "the node exited during startup; see its output above");
   }
   ::kill(child, SIGTERM);
   return fail(ec::unknown_outcome, "the node is not ready after 10 s");
@@ -182,7 +183,7 @@ std::optional<fs::file_time_type> changed_at(const fs::path& file) {
 int run_bot(const run_flags& flags, const common_flags& common) {
   const fs::path file = flags.file, data = flags.data;
   if (!fs::exists(file))
-    return report({ec::not_found, flags.file + " is not there"}, common);
+    return report({ec::not_found, flags.file + " does not exist"}, common);
   const stop_signals stop;
   auto node = start_node(flags);
   if (!node)
@@ -213,7 +214,7 @@ int run_bot(const run_flags& flags, const common_flags& common) {
     }
     return exit_good;
   }
-  return report({ec::io, "the node has ended"}, common);
+  return report({ec::io, "the node has exited"}, common);
 }
 
 } // namespace

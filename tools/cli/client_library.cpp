@@ -9,8 +9,8 @@ std::string home::offer_alias(const std::string& name, const permalink& who) con
   for (int number = 2; resolve(free).value_or(who) != who; ++number)
     free = name + "-" + std::to_string(number);
   if (free != name)
-    std::cerr << name << " names somebody else here, so this bot is " << free << ". To move the name: signet id alias "
-              << name << " " << who.hex() << "\n";
+    std::cerr << name << " already names another identity in this home, so the alias of this bot is " << free
+              << ". To move the name: signet id alias " << name << " " << who.hex() << "\n";
   return set_alias(free, who) ? free : who.hex();
 }
 

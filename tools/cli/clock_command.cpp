@@ -19,14 +19,14 @@ int show(const std::string& data, const common_flags& common) {
     return exit_good;
   }
   const auto clock = status->clock.value_or(admin::clock::state{});
-  std::cout << "the node goes by   " << utc_text(clock.time_ms) << "\n"
-            << "this machine says  " << utc_text(clock.machine_ms)
-            << (clock.synchronised ? "" : "  (nothing keeps it right)") << "\n";
+  std::cout << "cluster time   " << utc_text(clock.time_ms) << "\n"
+            << "machine clock  " << utc_text(clock.machine_ms) << (clock.synchronised ? "" : "  (not synchronised)")
+            << "\n";
   for (const auto& other : clock.others)
     std::cout << harmless(other.node) << " is " << std::lround(other.machine_ahead_s) << " s ahead\n";
   if (clock.asks)
-    std::cout << paint(colour::red, "which is right?")
-              << "  If it is that of this machine: signet clock accept. Else set it: timedatectl\n";
+    std::cout << paint(colour::red, "the two times differ.")
+              << "  If the machine clock is correct, run: signet clock accept. Otherwise correct it with timedatectl\n";
   return exit_good;
 }
 
@@ -37,7 +37,7 @@ int accept(const std::string& data, const common_flags& common) {
   if (common.json)
     print(done->raw);
   else
-    std::cout << "the node goes by " << utc_text(done->time_ms) << " now\n";
+    std::cout << "cluster time on this node is " << utc_text(done->time_ms) << " now\n";
   return exit_good;
 }
 

@@ -63,12 +63,12 @@ int show(const cluster_flags& flags, const common_flags& common) {
             << status->committed_index << " of " << status->last_index;
   const auto level = status->level;  // 0: asked a node of the first release
   if (level != 0)
-    std::cout << "  level " << level;
+    std::cout << "  feature level " << level;
   std::cout << "\n";
   if (status->joining)
-    std::cout << paint(colour::yellow, "  this node waits to be taken in; on a node of the cluster: signet cluster add NAME") << "\n";
+    std::cout << paint(colour::yellow, "  this node is waiting to join; on a node of the cluster, run: signet cluster add NAME") << "\n";
   else if (status->stale)
-    std::cout << paint(colour::red, "  stale: ") << "no leader could be asked; this is what node "
+    std::cout << paint(colour::red, "  stale: ") << "the leader could not be reached; this is what node "
               << harmless(status->answered_by) << " knows\n";
   for (const auto& each : status->members) {
     const bool linked = each.linked;
@@ -80,7 +80,7 @@ int show(const cluster_flags& flags, const common_flags& common) {
     if (each.lag_entries)
       std::cout << "  lag " << *each.lag_entries;
     if (const auto room = each.room; room == "full")
-      std::cout << "  " << paint(colour::red, "disk full: takes no entries");
+      std::cout << "  " << paint(colour::red, "disk full: accepts no entries");
     else if (room == "low")
       std::cout << "  " << paint(colour::yellow, "disk nearly full");
     if (const auto zone = each.zone.value_or(""); !zone.empty())
@@ -88,19 +88,19 @@ int show(const cluster_flags& flags, const common_flags& common) {
     if (const auto reads = each.reads_level.value_or(level); reads != 0 && reads < level)
       std::cout << "  " << paint(colour::red, "runs an older release, and is sent nothing");
     else if (reads > level)
-      std::cout << "  reads level " << reads;
+      std::cout << "  supports feature level " << reads;
     if (!each.leader)
       std::cout << "  " << contact(each);
     std::cout << "\n";
   }
   for (const auto& each : status->waiting_to_join)
-    std::cout << "  " << harmless(each) << "  waits to be taken in: signet cluster add "
+    std::cout << "  " << harmless(each) << "  is waiting to join: signet cluster add "
               << harmless(each) << "\n";
   if (const auto& change = status->change)
-    std::cout << "  under way: " << change->what << " " << harmless(change->node) << ", "
+    std::cout << "  in progress: " << change->what << " " << harmless(change->node) << ", "
               << change->step.value_or("") << "\n";
   for (const auto& each : status->orders)
-    std::cout << "  ordered, and not done yet: " << harmless(each.what) << " " << harmless(each.node) << "\n";
+    std::cout << "  pending: " << harmless(each.what) << " " << harmless(each.node) << "\n";
   const auto& zones = status->domains.zones;
   if (zones.size() > 1) {
     std::cout << "  any one " << (status->domains.zones_named ? "zone" : "node") << " may fail: "
@@ -126,7 +126,7 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
       std::cerr << paint(colour::dim, what, 2) << "\n";
     told = what;
   };
-  error last{ec::unknown_outcome, "not done within " + std::to_string(flags.wait_s) + " s; look at signet cluster status"};
+  error last{ec::unknown_outcome, "not done within " + std::to_string(flags.wait_s) + " s; see signet cluster status"};
   std::optional<std::pair<std::string, std::uint64_t>> begun;  // leader, number of the order
   for (bool first = true; first || std::chrono::steady_clock::now() < until; first = false) {
     if (!first)
@@ -146,7 +146,7 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
     const auto leader = status->leader;
     if (const auto& change = status->change) {
       tell(change->what + " " + change->node + ": " + change->step.value_or(""));
-      last = {ec::unknown_outcome, "not done within " + std::to_string(flags.wait_s) + " s, and still under way: " + told};
+      last = {ec::unknown_outcome, "not done within " + std::to_string(flags.wait_s) + " s, and still in progress: " + told};
       if (!begun && !flags.node.empty() && change->node != flags.node)
         last.context += ". This command has not begun; repeat it when that change has ended";
       if (!flags.accepted_loss.empty())  // again each time, because a new leader does not know it
@@ -196,9 +196,9 @@ int add(const cluster_flags& flags, const common_flags& common) {
       if (!common.json) {
         std::cout << flags.node << " is a " << standing->role << " with id " << standing->id << "\n";
         if (grows && standing->role != "voter")
-          std::cout << "next:  when all nodes are added, stop the only voter, and there:  signet node grow --config FILE --name NAME\n";
+          std::cout << "next:  when all nodes are added, stop the only voter and run there:  signet node grow --config FILE --name NAME\n";
         else if (votes && voters % 2 == 0)
-          std::cout << "note:  " << voters << " voters survive no more losses than " << voters - 1 << "; add another one\n";
+          std::cout << "note:  " << voters << " voters tolerate no more failures than " << voters - 1 << "; add another one\n";
       }
       return std::nullopt;
     }
@@ -207,7 +207,7 @@ int add(const cluster_flags& flags, const common_flags& common) {
 }
 
 int remove(const cluster_flags& flags, const common_flags& common) {
-  return pursue(flags, common, flags.node + " is no member", [&](const cluster_state& status) -> std::optional<cluster_step> {
+  return pursue(flags, common, flags.node + " is not in the cluster", [&](const cluster_state& status) -> std::optional<cluster_step> {
     const auto* standing = find_member(status, flags.node);
     if (!standing && order_about(status, flags.node).empty())
       return std::nullopt;
@@ -219,7 +219,7 @@ int remove(const cluster_flags& flags, const common_flags& common) {
 
 int transfer(const cluster_flags& flags, const common_flags& common) {
   std::string before;
-  return pursue(flags, common, "leadership has been handed over", [&](const cluster_state& status) -> std::optional<cluster_step> {
+  return pursue(flags, common, "leadership has been transferred", [&](const cluster_state& status) -> std::optional<cluster_step> {
     const auto leader = status.leader;
     if (before.empty())
       before = leader;

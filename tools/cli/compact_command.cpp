@@ -35,8 +35,8 @@ status compact_at_rest(const std::filesystem::path& data, const common_flags& co
         return has_risen(how).and_then([&](bool risen) {
           how.adds_row_keys = risen;
           if (!risen)
-            std::cerr << "signet: not all nodes have run this release yet. If contents shall leave no trace here, "
-                         "compact again when they have\n";
+            std::cerr << "signet: not all nodes have run this release yet. Compact again once they have, so that "
+                         "deleted contents leave no trace in this store\n";
           return storage::rewrite_store(how);
         });
       });
@@ -54,7 +54,7 @@ status wait_for_node(const std::string& data, result<node_answer<admin::cluster:
   }
   if (said && said->rows == 0)
     return fail(ec::unknown_outcome,
-                "the node has started anew, or is no member yet; its store is whole. Type it again");
+                "the node has restarted or has not joined the cluster yet; its store is intact. Run the command again");
   return said.map([](const auto&) {});
 }
 

@@ -21,7 +21,7 @@ void warn_of_this_machine(const node_settings& settings, std::vector<std::string
   const auto add = [&](const std::string& why) { out.push_back("on this machine the node would not start: " + why); };
   for (const auto& [key, text] : settings.listeners())
     if (const auto at = parse_listener(text); at && try_listening({at->host, 0}) != 0)
-      add(key + " = " + text + " is none of its addresses" +
+      add(key + " = " + text + " is not an address of this machine" +
           (key.starts_with("nodes.") ? "; behind a NAT set listen.link = \"0.0.0.0:" + std::to_string(at->port) + "\""
                                      : ""));
   if (!settings.listen.mqtts.empty() || !settings.listen.wss.empty())
@@ -44,7 +44,7 @@ int check_config(const config_flags& flags, const common_flags& common) {
         {{"good", true}, {"node", settings->name}, {"warnings", warnings}, {"overridden_by_environment", overridden}});
     return exit_good;
   }
-  std::cout << flags.file << " is good for node " << settings->name << "\n";
+  std::cout << flags.file << " is valid for node " << settings->name << "\n";
   for (const auto& each : warnings)
     std::cout << paint(colour::yellow, "  warning: ") << harmless(each) << "\n";
   for (const auto& each : overridden)
@@ -87,7 +87,7 @@ int reload_config(const config_flags& flags, const common_flags& common) {
   }
   std::cout << paint(colour::green, "reloaded") << "\n";
   for (const auto& key : done->changed)
-    std::cout << "  in force now: " << key << "\n";
+    std::cout << "  applied: " << key << "\n";
   for (const auto& key : done->need_restart)
     std::cout << paint(colour::yellow, "  needs a restart: ") << key << "\n";
   return exit_good;

@@ -118,17 +118,20 @@ int verify(const data_flags& flags, const common_flags& common) {
   std::cout << done->records << " log records, " << done->signatures << " signatures, " << done->rows << " rows; head "
             << value(done->head) << ":" << done->head_hash.hex() << " in term " << value(done->head_term) << "\n";
   if (value(done->base_snapshot) != 0)
-    std::cout << "computed again from the beginning at " << value(done->base_snapshot) << "\n";
+    std::cout << "recomputed from the snapshot at log index " << value(done->base_snapshot) << "\n";
   if (done->files > 0)
     std::cout << done->files << " files\n";
   switch (done->level) {
     case storage::verify_level::clean: std::cout << paint(colour::green, "verify OK") << "\n"; break;
     case storage::verify_level::repairable:
-      std::cout << "REPAIRABLE: the log is whole; "
-                << (done->files > 0 ? "files are not. Start the node and run signet cluster files: a member of a cluster fetches them again; a node alone needs a backup\n"
-                                    : "its views are damaged\n");
+      std::cout << "REPAIRABLE: the log is intact, but "
+                << (done->files > 0 ? "files are missing or damaged. Start the node and run: signet cluster files. A node in a cluster "
+                    "fetches them again; a single node needs a backup (docs/files.md)\n"
+                                    : "its views are damaged. In a cluster, run: signet recover --config FILE --name NODE. For a single "
+                                        "node, restore a backup (docs/backup.md)\n");
       break;
-    case storage::verify_level::needs_resync: std::cout << "DAMAGED: put this directory aside; restore it from a backup or from peers\n"; break;
+    case storage::verify_level::needs_resync: std::cout << "DAMAGED: move this directory aside, then recover the node from its peers or "
+        "restore a backup (docs/backup.md)\n"; break;
     case storage::verify_level::tampering: std::cout << "EVIDENCE OF TAMPERING: keep this directory as it is, and find out who wrote to it\n"; break;
   }
   return static_cast<int>(done->level);

@@ -86,7 +86,7 @@ result<bytes> read_hex_chunk(std::string_view chunk, std::string& digits) {
     if (std::isxdigit(static_cast<unsigned char>(c)))
       digits.push_back(c);
     else if (!std::isspace(static_cast<unsigned char>(c)))
-      return fail(ec::malformed, "with --hex, standard input holds only hexadecimal digits and line ends");
+      return fail(ec::malformed, "with --hex, standard input must contain only hexadecimal digits and line ends");
   const auto paired = digits.size() / 2 * 2;
   auto out = from_hex(std::string_view{digits}.substr(0, paired)).value_or(bytes{});
   digits.erase(0, paired);

@@ -81,7 +81,7 @@ int examine_machine(node_settings settings, const doctor_flags& flags, const com
   }
   std::cout << problems << (problems == 1 ? " problem, " : " problems, ") << warnings << (warnings == 1 ? " warning" : " warnings") << "\n";
   if (flags.config.empty())
-    std::cout << "looked at what signet dev needs; for a node of a file: signet doctor --config FILE --name NODE\n";
+    std::cout << "checked the settings of signet dev; to check a configured node, run: signet doctor --config FILE --name NODE\n";
   return problems == 0 ? exit_good : exit_refused;
 }
 

@@ -22,7 +22,7 @@ result<built_batch> encode_next(const own_lane& place, const message_flags& flag
 int encode(const message_flags& flags, const common_flags& common) {
   if (is_terminal(1))
     return report(
-        {ec::configuration, "a batch is binary; send it into a file or a pipe: signet encode … | mosquitto_pub -s …"},
+        {ec::configuration, "a batch is binary; redirect it to a file or a pipe: signet encode … | mosquitto_pub -s …"},
         common);
   const auto where = home::find(common.home);
   const auto between = find_correspondence(where, flags.as, flags.to);
@@ -39,12 +39,10 @@ int encode(const message_flags& flags, const common_flags& common) {
   if (!batch)
     return report(batch.error(), common);
   std::cout << as_text(batch->serialised) << std::flush;
-  return std::cout
-             ? exit_good
-             : report(
-                   {ec::io,
-                    "standard output; the message is kept and goes first with the next signet encode or signet send"},
-                   common);
+  return std::cout ? exit_good
+                   : report({ec::io, "cannot write to standard output; the message is kept and is sent first by the "
+                                     "next signet encode or signet send"},
+                            common);
 }
 
 } // namespace signet::cli

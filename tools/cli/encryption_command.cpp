@@ -34,7 +34,8 @@ encryption_options options_of(const encryption_flags& flags, const common_flags&
 std::string warning_of(const std::string& key_file, const fs::path& data) {
   struct stat key {}, store {};
   const bool together = ::stat(key_file.c_str(), &key) == 0 && ::stat(data.c_str(), &store) == 0 && key.st_dev == store.st_dev;
-  return together ? "\n       " + paint(colour::yellow, "the key lies on the same disk as the data") + ": put it on another one, or this protects copies alone" : "";
+  return together ? "\n       " + paint(colour::yellow, "the key is on the same disk as the data") + ": move it to another disk, or only "
+      "copies of the data are protected" : "";
 }
 
 std::string line_for_conf(const std::string& file) {
@@ -47,7 +48,7 @@ std::string stores_aside(const fs::path& data) {
   std::error_code failed;
   for (fs::directory_iterator each{data, failed}, end; !failed && each != end; each.increment(failed))
     if (each->path().filename().string().starts_with("set-aside-"))
-      out += "\nit stands as it was: " + each->path().string() + "; delete it when you do not need it";
+      out += "\nthis set-aside store was not converted: " + each->path().string() + "; delete it when you do not need it";
   return out;
 }
 
@@ -60,8 +61,8 @@ int encrypt(const encryption_flags& flags, const common_flags& common) {
     return report(encrypted.error(), common);
   return done(common, "encrypted", flags.data,
               "next:  " + line_for_conf(key_file_of(common)) + "; then start the node\n"
-                "       signet backup, verify and log need --key-file for it from now on: also those that a timer runs\n"
-                "       a copy of its keys from before does not open it: keep a new one of " + (fs::absolute(flags.data) / "keys").string() +
+                "       signet backup, verify and log need --key-file from now on, including scheduled runs\n"
+                "       earlier copies of its keys cannot decrypt it; make a new copy of " + (fs::absolute(flags.data) / "keys").string() +
                 warning_of(key_file_of(common), flags.data) + stores_aside(flags.data));
 }
 
@@ -72,7 +73,8 @@ int decrypt(const encryption_flags& flags, const common_flags& common) {
     return report(with.error(), common);
   if (auto decrypted = decrypt_data(options_of(flags, common), *with); !decrypted)
     return report(decrypted.error(), common);
-  return done(common, "decrypted", flags.data, "next:  take storage.key_file out of cluster.conf; then start the node" + stores_aside(flags.data));
+  return done(common, "decrypted", flags.data, "next:  remove storage.key_file from cluster.conf; then start the node" +
+      stores_aside(flags.data));
 }
 
 int change_key(const encryption_flags& flags, const common_flags& common) {
@@ -85,8 +87,8 @@ int change_key(const encryption_flags& flags, const common_flags& common) {
   if (auto changed = change_lock(flags.data, *from, *to); !changed)
     return report(changed.error(), common);
   return done(common, "changed", flags.data,
-              "next:  " + line_for_conf(flags.new_key_file) + "; a running node needs it at its next start. Copies and backups from before are "
-                "still opened by the old key: keep it as long as them");
+              "next:  " + line_for_conf(flags.new_key_file) + "; a running node needs it at its next start. Earlier copies and backups "
+              "still need the old key, so keep it for as long as you keep them");
 }
 
 int make_key(const encryption_flags& flags, const common_flags& common) {
@@ -95,7 +97,8 @@ int make_key(const encryption_flags& flags, const common_flags& common) {
   if (common.json)
     print({{"file", fs::absolute(flags.file).string()}});
   else
-    std::cout << "a new key is in " << fs::absolute(flags.file).string() << "; keep a copy elsewhere: without it nothing can be read again\n";
+    std::cout << "a new key is in " << fs::absolute(flags.file).string() << "; keep a copy elsewhere, because the data cannot be "
+        "decrypted without it\n";
   return exit_good;
 }
 

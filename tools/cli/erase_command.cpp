@@ -13,10 +13,11 @@ namespace {
 
 error with_erasure_advice(const error& problem) {
   if (problem.code == ec::acknowledged)
-    return {ec::acknowledged, "ask its recipient to erase it: the same command with --ask WHO and --link"};
+    return {ec::acknowledged, "to ask its recipient to erase it, repeat this command with --ask WHO and --link"};
   if (problem.code == ec::not_found)
-    return {ec::not_found, "no such message of yours at this index; where several stand there, add --link, as send and "
-                           "inbox print it with --json"};
+    return {ec::not_found,
+            "no such message of yours at this index; if the entry holds several, add --link, as send and "
+            "inbox print it with --json"};
   return problem;
 }
 
@@ -27,7 +28,7 @@ int erase(const message_flags& flags, const common_flags& common) {
   if ((!flags.whole_inbox && flags.index == 0) || (!which && !flags.reply_to.empty()))
     return report(
         {ec::configuration,
-         "name a message with --index N, and --link with 64 hexadecimal digits if you have it; or say --inbox"},
+         "name a message with --index N, and --link with 64 hexadecimal digits if you have it; or use --inbox"},
         common);
   if (!flags.to.empty()) {
     auto plea = flags;

@@ -19,7 +19,9 @@ int print_erasures(const std::string& data, const common_flags& common) {
     return report(store.error(), common);
   const auto list = storage::export_erasures(**store);
   if (list.cluster.is_zero())
-    return report({ec::not_found, data + " holds no log of a cluster yet; use the data directory of a member"}, common);
+    return report({ec::not_found,
+                   data + " contains no cluster log yet; use the data directory of a node that has joined the cluster"},
+                  common);
   print(storage::to_json(list));
   return exit_good;
 }

@@ -22,7 +22,7 @@ result<node_answer<admin::files::census_answer>> take_census(const files_flags& 
   auto said = ask_node(flags.data, endpoint, request);
   for (int looks = 1; said && !said->done; ++looks) {
     if (looks % 50 == 0)
-      std::cerr << "signet: the nodes verify their copies; " << said->progress.files_done << " files are done\n";
+      std::cerr << "signet: the nodes are verifying their copies; " << said->progress.files_done << " files are done\n";
     std::this_thread::sleep_for(std::chrono::milliseconds{100});
     request.since = said->progress.since;
     said = ask_node(flags.data, endpoint, request);
@@ -58,10 +58,10 @@ void print_census(const admin::files::census_result& said) {
   if (said.without_majority.count == 0)
     std::cout << paint(colour::green, "every file has verified copies on a majority of the voters") << "\n";
   else if (lost.count == 0 || !all_answered)
-    std::cout
-        << "next:  start the nodes that do not answer and make room on full disks; nodes fetch files by themselves\n";
+    std::cout << "next:  start the nodes that do not answer and free space on full disks; nodes fetch missing files "
+                 "automatically\n";
   else
-    std::cout << "next:  restore them from a backup (docs/files.md), or give them up: signet cluster files "
+    std::cout << "next:  restore them from a backup (docs/files.md), or record them as lost: signet cluster files "
                  "--accept-file-loss "
               << lost.token << "\n";
 }

@@ -166,8 +166,8 @@ int id_rotate(const identity_flags& flags, const common_flags& common) {
     return report(rotated.error(), common);
   show(rotated->identity, common);
   if (rotated->unconfirmed > 0)
-    std::cerr << "signet: " << rotated->unconfirmed << " messages were signed with the old key and their receipts not seen here; "
-              << "what the node has not accepted is not sent again\n";
+    std::cerr << "signet: " << rotated->unconfirmed << " messages that were signed with the old key have no receipt; "
+              << "those that the node has not accepted will not be sent again\n";
   if (!common.json)
     std::cout << "  the keys of version " << old->newest().version() << " are revoked from log index " << value(rotated->index) << " on\n";
   return exit_good;
@@ -175,8 +175,8 @@ int id_rotate(const identity_flags& flags, const common_flags& common) {
 
 int token(const identity_flags& flags, const common_flags& common) {
   if (flags.options && flags.save.empty() && flags.life_s > token_life_s_max)
-    std::cerr << "signet: warning: on a command line everybody on this machine can read this login, and use it for " << flags.life_s
-              << " s. Instead of --options say --save DIR/mosquitto_sub, and start the client with: XDG_CONFIG_HOME=DIR mosquitto_sub …\n";
+    std::cerr << "signet: warning: on a command line, every user of this machine can read this token and use it for " << flags.life_s
+              << " s. Instead of --options, use --save DIR/mosquitto_sub, and start the client with: XDG_CONFIG_HOME=DIR mosquitto_sub …\n";
   const auto where = home::find(common.home);
   auto who = where.load(flags.as);
   if (!who)
@@ -266,7 +266,7 @@ void add_identity_commands(CLI::App& app, invocation& call) {
   alias->callback([flags, &call] {
     auto who = permalink::parse(flags->permalink);
     auto set = who ? home::find(call.flags.home).set_alias(flags->name, *who)
-                   : status(fail(ec::configuration, "\"" + flags->permalink + "\" is no permalink (64 hexadecimal digits)"));
+                   : status(fail(ec::configuration, "\"" + flags->permalink + "\" is not a permalink (64 hexadecimal digits)"));
     call.code = set ? exit_good : report(set.error(), call.flags);
   });
 

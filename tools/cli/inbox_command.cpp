@@ -13,11 +13,11 @@ namespace signet::cli {
 namespace {
 
 int report_lie(const std::string& what, const common_flags& common) {
-  const std::string sentence = "the node does not tell the truth";
+  const std::string sentence = "the node sent a delivery that does not verify";
   if (common.json)
     print({{"error", "bad_delivery"}, {"message", sentence}, {"context", what}});
   std::cerr << paint(colour::red, "signet: ", 2) << sentence << ": " << harmless(what)
-            << ". Nothing of this delivery was printed or acknowledged; ask another node with --node\n";
+            << ". Nothing of this delivery was printed or acknowledged; try another node with --node\n";
   return exit_refused;
 }
 
@@ -72,7 +72,8 @@ private:
       const auto& saved = file.emplace(save(*card));
       if (!saved && std::ranges::count(for_good, saved.error().code) == 0)
         return fail(saved.error().code, saved.error().context + (saved.error().context.empty() ? "" : "; ") + "the file at position " +
-                                          to_string(message.position) + " was not saved, and its message is not acknowledged. Try again, or read on without --save");
+                                          to_string(message.position) + " was not saved, and its message is not acknowledged. Try again, "
+                                              "or continue without --save");
       has_missed_files = has_missed_files || !saved;
     }
     reader_.history().mark_processed(message);
@@ -136,7 +137,8 @@ int inbox(const message_flags& flags, const common_flags& common) {
     delete_old_reading_keys(where, *who, **from, out.read_up_to);
   (*from)->leave();
   if (out.came_again > 0)
-    std::cerr << "signet: " << out.came_again << " messages came again and are not repeated here; all of them: signet inbox --as " << who->name
+    std::cerr << "signet: " << out.came_again << " redelivered messages were skipped; to print all messages, run: signet inbox --as "
+        << who->name
               << " --from 1\n";
   return out.has_missed_files ? exit_refused : exit_good;
 }

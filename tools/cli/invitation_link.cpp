@@ -19,7 +19,8 @@ result<invitation_link> parse_invitation(std::string text) {
   const auto cluster = cluster_id::parse(field("cluster="));
   const auto key = public_key::parse(field("node="));
   if (!cluster || !key || field("invitation=").empty())
-    return fail(ec::configuration, "this link is not whole; put it in quotes, or a shell cuts it off at its &");
+    return fail(ec::configuration,
+                "the invitation link is incomplete; put it in quotes, because a shell cuts it off at the &");
   return invitation_link{field("invitation="), text.substr(0, hash), {*cluster, *key}};
 }
 

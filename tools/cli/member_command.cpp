@@ -107,9 +107,10 @@ struct member_run {
     return said.map([&](const admin::roster::state& done) {
       const auto& rule = done.admission;
       say({{"admission", rule}},
-          rule == "open"     ? "open: whoever reaches a node may join"
-          : rule == "closed" ? "closed: who is in stays; nobody joins unless you add them: signet member add PERMALINK"
-                             : "invitation: who is in stays; newcomers need a word: signet member invite");
+          rule == "open" ? "open: anybody who can reach a node may join"
+          : rule == "closed"
+              ? "closed: existing members stay; nobody joins unless you add them: signet member add PERMALINK"
+              : "invitation: existing members stay; new members need an invitation: signet member invite");
     });
   }
 
@@ -117,9 +118,8 @@ struct member_run {
     const auto word = flags.word.empty() ? draw_invitation(system_random()) : flags.word;
     const auto is_plain = [](unsigned char c) { return std::isalnum(c) || c == '-'; };
     if (bare_invitation(word).size() < 10 || word.size() > invitation_bytes_max || !std::ranges::all_of(word, is_plain))
-      return fail(
-          ec::configuration,
-          "--word takes 10 to 64 of A-Z a-z 0-9, with dashes where you like (write ue for ü); without it one is drawn");
+      return fail(ec::configuration, "--word takes 10 to 64 characters from A-Z, a-z and 0-9, with optional dashes "
+                                     "(write ue for ü); omit it for a random word");
     if (const auto url = parse_node_url(flags.url); !url && !flags.url.empty())
       return tl::make_unexpected(url.error());
     const auto for_ms = static_cast<std::uint64_t>(flags.days * 86'400'000);
@@ -133,10 +133,10 @@ struct member_run {
                {"link", url.empty() ? json() : json(link)},
                {"uses", flags.uses},
                {"ends_ms", ends_ms}},
-              fmt::format("invitation {} for {} until {}; it is shown only now\n  word  {}\n  link  {}\n  a newcomer "
-                          "types:  signet id publish NAME --invitation {}",
+              fmt::format("invitation {} (uses: {}) is valid until {}; it is shown only once\n  word  {}\n  link  {}\n "
+                          " to join:  signet id publish NAME --invitation {}",
                           number, flags.uses, utc_text(ends_ms), word,
-                          url.empty() ? "none: name the address under which people reach this node with --url" : link,
+                          url.empty() ? "none: give the public address of this node with --url" : link,
                           url.empty() ? "WORD" : "'LINK'"));
           if (!std::cout.flush())
             warn("cannot print invitation " + std::to_string(number) +
@@ -144,7 +144,8 @@ struct member_run {
                       ? ", so it was withdrawn"
                       : "; it is valid until you run: signet member withdraw"));
           else if (done.admission != "invitation")
-            warn("this cluster is " + done.admission + "; invitations count after: signet member admission invitation");
+            warn("this cluster is " + done.admission +
+                 "; invitations take effect only after: signet member admission invitation");
         });
   }
 
@@ -156,7 +157,7 @@ struct member_run {
         std::cout << fmt::format("{}  used {} of {}  until {}\n", each.number, each.used, each.uses,
                                  utc_text(each.ends_ms));
       if (done.invitations.empty())
-        std::cout << "no invitation is open; make one with: signet member invite\n";
+        std::cout << "there are no valid invitations; create one with: signet member invite\n";
     });
   }
 
@@ -168,10 +169,10 @@ struct member_run {
       say({{"done", what}, {"index", index}, {"admission", done.admission}},
           fmt::format("{}, from log index {} on", outcome, index));
       if (what == "ban" && done.admission == "open")
-        warn("this cluster is open, so they can come back as somebody new. Next: signet member admission invitation");
+        warn("this cluster is open, so they can rejoin with a new identity. Next: signet member admission invitation");
       else if (what == "ban" && done.admission == "invitation" && !done.invitations.empty())
-        warn("with an invitation that is still open they can come back as somebody new. Next: signet member "
-             "invitations, and withdraw");
+        warn("they can rejoin with a new identity while an invitation is valid. Next: signet member invitations, then "
+             "signet member withdraw NUMBER");
     });
   }
   status withdraw() const { return decide(admin::roster::withdraw, "withdrawn", {.number = flags.number}); }

@@ -80,7 +80,7 @@ result<std::vector<std::string>> texts_of(const message_flags& flags) {
   for (std::uint32_t i = 0; i < flags.count; ++i)
     out.insert(out.end(), once->begin(), once->end());
   if (out.empty())
-    return fail(ec::configuration, "nothing to send");
+    return fail(ec::configuration, "nothing to send: the input has no lines, or --count is 0");
   return out;
 }
 

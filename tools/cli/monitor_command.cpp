@@ -27,7 +27,7 @@ struct monitor_flags {
 // ---- at a node: who may watch ----------------------------------------------------------------------------------------
 
 std::string until(const admin::watchers::permission& grant, bool watches = true) {
-  return !grant.ends_ms ? "revoked" : (watches ? "until " : "ended ") + utc_text(*grant.ends_ms);
+  return !grant.ends_ms ? "revoked" : (watches ? "until " : "expired ") + utc_text(*grant.ends_ms);
 }
 
 int say(const monitor_flags& flags, const common_flags& common, bool grants) {
@@ -41,9 +41,10 @@ int say(const monitor_flags& flags, const common_flags& common, bool grants) {
   if (common.json)
     print(done->raw);
   else if (!done->ends_ms)
-    std::cout << flags.who << " may watch no longer\n";
+    std::cout << flags.who << " may no longer monitor the cluster\n";
   else
-    std::cout << flags.who << " may watch " << until(*done) << "\nnext, where their keys are:  signet monitor --as NAME --node URL\n";
+    std::cout << flags.who << " may monitor the cluster " << until(*done) << "\nnext, on the machine with their keys:  signet monitor "
+        "--as NAME --node URL\n";
   return exit_good;
 }
 
@@ -56,7 +57,7 @@ int list(const monitor_flags& flags, const common_flags& common) {
     return exit_good;
   }
   if (all->empty())
-    std::cout << "nobody may watch\n";
+    std::cout << "there are no monitoring grants\n";
   for (const auto& each : *all) {
     const auto who = permalink::parse(each.granted.who);
     std::cout << (who ? home::find(common.home).name_of(*who) : "?") << "  " << until(each.granted, each.watches) << "\n";
@@ -72,7 +73,7 @@ status subscribe(client& node, const monitor_flags& flags, const common_flags& c
   if (done || done.error().code != ec::not_authorized)
     return done;
   const auto who = home::find(common.home).resolve(flags.as);
-  return fail(ec::not_authorized, "this node shows you nothing of itself; who runs the cluster lets you watch with: signet monitor grant " +
+  return fail(ec::not_authorized, "this identity has no monitoring grant; ask the cluster operator to run: signet monitor grant " +
                                     (who ? who->hex() : flags.as));
 }
 
@@ -92,7 +93,7 @@ int look(const monitor_flags& flags, const common_flags& common) {
   }
   const auto status = parse_json(text);
   if (!status.is_object())
-    return report({ec::malformed, "the node's status is no JSON"}, common);
+    return report({ec::malformed, "the node's status is not valid JSON"}, common);
   if (common.json)
     print(status);
   else
@@ -181,7 +182,7 @@ void add_monitor_commands(CLI::App& app, invocation& call) {
     else if (listed->parsed())
       call.code = list(*flags, call.flags);
     else if (flags->as.empty())
-      call.code = report({ec::configuration, "as whom? --as NAME; signet id new NAME makes an identity"}, call.flags);
+      call.code = report({ec::configuration, "--as NAME is required; to create an identity, run: signet id new NAME"}, call.flags);
     else
       call.code = flags->listen.empty() ? look(*flags, call.flags) : serve(*flags, call.flags);
   });

@@ -100,7 +100,7 @@ int run_node(const node_settings& settings, const node_options& options, const c
       std::cout << "  console at " << console << "\n";
     std::cout << "  data in " << std::filesystem::absolute(settings.data).string() << "\n";
     if (node.joining())
-      std::cout << "  it takes no clients before it is a member; on a node of the cluster: signet cluster add "
+      std::cout << "  it serves no clients until it has joined; on a node of the cluster, run: signet cluster add "
                 << settings.name << "\n";
     for (const auto& [name, who] : bots.items())
       std::cout << "  bot " << name << " is " << who.get<std::string>() << "\n";
@@ -150,7 +150,7 @@ int run_init(const node_settings& settings, const std::string& file, const commo
     std::cout << paint(colour::yellow, "no store yet") << "; the file still needs:\n";
     for (const auto& each : made->missing)
       std::cout << "  " << each << "\n";
-    std::cout << "then again:  signet node init --config " << file << " --name " << settings.name << "\n";
+    std::cout << "then run again:  signet node init --config " << file << " --name " << settings.name << "\n";
   } else {
     std::cout << "next:  signet node --config " << file << " --name " << settings.name << "\n";
     if (made->joining)
@@ -175,7 +175,7 @@ int run_recover(const node_settings& settings, const std::string& file, const co
             << "  node key " << done->node_key.hex() << "\n";
   print_lines(done->lines, file);
   std::cout << "next:  signet node --config " << file << " --name " << settings.name
-            << "   the leader brings it up to date by itself\n";
+            << "   the leader then brings it up to date\n";
   return exit_good;
 }
 
@@ -187,7 +187,7 @@ int run_grow(const node_settings& settings, const std::string& file, const commo
     print({{"grown", true}, {"voters", *voters}});
     return exit_good;
   }
-  std::cout << paint(colour::green, "grown") << "  these vote from now on:";
+  std::cout << paint(colour::green, "grown") << "  the voters are now:";
   for (const auto& each : *voters)
     std::cout << " " << each;
   std::cout << "\nnext:  signet node --config " << file << " --name " << settings.name << "\n";
@@ -280,7 +280,7 @@ void add_node_commands(CLI::App& app, invocation& call) {
     auto settings = load_settings(flags->config, flags->name, signet_environment());
     auto unlocked = settings ? may_recover(*settings) : tl::make_unexpected(settings.error());
     if (unlocked && ask_admin(settings->data / "admin.sock", "/healthz"))
-      unlocked = fail(ec::locked, "node " + settings->name + " runs there; stop it first");
+      unlocked = fail(ec::locked, "node " + settings->name + " is running; stop it first");
     if (unlocked)
       unlocked = unlock_node(*settings, true);
     call.code = unlocked ? run_recover(*settings, flags->config, call.flags) : report(unlocked.error(), call.flags);
@@ -288,7 +288,8 @@ void add_node_commands(CLI::App& app, invocation& call) {
 
   node_command->callback([flags, init, grow, &call] {
     if (flags->config.empty()) {
-      call.code = report({ec::configuration, "--config FILE is missing; for a trial without a file: signet dev"}, call.flags);
+      call.code = report({ec::configuration, "--config FILE is missing; to try Signet without a configuration file, run: signet dev"},
+          call.flags);
       return;
     }
     auto settings = load_settings(flags->config, flags->name, signet_environment());

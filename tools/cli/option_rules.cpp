@@ -22,7 +22,7 @@ CLI::Validator whole_number(bool is_signed) {
             if (!number)
               return number.error().context;
             if (*number < 0 && !is_signed)
-              return "\"" + text + "\" is negative; type a whole number from 0 on";
+              return "\"" + text + "\" is negative; give a whole number of 0 or more";
             text = std::to_string(*number);
             return {};
           },

@@ -184,18 +184,18 @@ private:
     const auto run = [&](const char* disguise) { return start(turn.release, disguise)->run(turn.request); };
     const auto usual = run(undisguised);
     if (bots::find_difference(usual, run(undisguised)))
-      return "it asks something that cannot be watched, such as a file or another thread: ask it in c.effect()";
+      return "it depends on an unrecorded input, such as a file or another thread: read that in c.effect()";
     for (const auto* disguise : disguises)
       if (bots::find_difference(usual, run(disguise)))
         return "it depends on the order of addresses, for example of pointers in a set: sort by a value";
     if (turn.result.error)
-      return "it failed then, perhaps for something outside of the program, or the program was mended";
+      return "the original turn failed, perhaps for a cause outside the program, or the program has been fixed since";
     const auto& ran = release_at(turn.release).program;
     if (replacement_ && (!ran || *ran != *replacement_) && find_difference(turn, usual))
-      return "this is another program than the one that ran, and it does this each time: the change is in its code";
+      return "this program differs from the one that ran, and gives this result every time: the change is in its code";
     if (std::ranges::any_of(turn.request.config, [](const auto& each) { return each.second == secret_shown; }))
-      return "it uses a secret outside of c.effect() and c.http(), and replays are given none; or it remembers something in a global or a static";
-    return "it remembers something between turns, in a global or a static: use c.state()";
+      return "it uses a secret outside of c.effect() and c.http(), and replays are given none; or it keeps state in a global or a static";
+    return "it keeps state between turns, in a global or a static: use c.state()";
   }
 
   const past_release& release_at(log_index index) {
@@ -237,14 +237,14 @@ int debug(replayer& with, const past_turn& turn) {
     return report({ec::configuration, "this program is built into the node; give yours with --program"}, {});
   std::string directory = (std::filesystem::temp_directory_path() / "signet-replay-XXXXXX").string();
   if (::mkdtemp(directory.data()) == nullptr)
-    return report({ec::io, "cannot make " + directory}, {});
+    return report({ec::io, "cannot create " + directory}, {});
   const auto program = directory + "/program", request = directory + "/turn.jsonl";
   if (auto written = write_file(program, *file, true); !written)
     return report(written.error(), {});
   if (auto written = write_file(request, as_bytes(bots::to_line(turn.request) + "\n"), true); !written)
     return report(written.error(), {});
   std::filesystem::permissions(program, std::filesystem::perms::owner_all);
-  std::cerr << "turn " << turn.request.number << " is in " << request << "; in gdb: break where you want to stop, then run\n";
+  std::cerr << "turn " << turn.request.number << " is in " << request << "; in gdb, set a breakpoint, then type run\n";
   const auto run = "set args < " + request;
   ::execlp("gdb", "gdb", "-q", "-ex", run.c_str(), program.c_str(), nullptr);
   return report({ec::not_found, "gdb could not be started; install it, or run: " + program + " < " + request}, {});
@@ -324,7 +324,7 @@ int capture(const replay_flags& flags, const common_flags& common) {
   if (common.json)
     print({{"turns", turns}, {"file", flags.out}});
   else
-    std::cout << turns << " turns are in " << flags.out << ", with the contents of their messages: keep it as you keep messages\n";
+    std::cout << turns << " turns are in " << flags.out << ", with the contents of their messages; protect the file accordingly\n";
   return exit_good;
 }
 

@@ -34,10 +34,9 @@ result<std::optional<secret_bytes>> find_keys(const restore_flags& flags, const 
   const auto& parts = from.manifest().parts;
   const auto keys = std::ranges::find(parts, storage::backup_part_kind::keys, &storage::backup_part::kind);
   if (keys == parts.end() || !from.locked() || from.manifest().node != node)
-    return fail(ec::configuration,
-                "this backup holds no keys of node " + node + ". Copy them to " + flags.data +
-                    "/keys first. If they "
-                    "are lost, --new-keys makes others: clients must be told, and bots cannot go on");
+    return fail(ec::configuration, "this backup holds no keys of node " + node + ". Copy them to " + flags.data +
+                                       "/keys first. If they are lost, --new-keys creates new ones; clients must then "
+                                       "trust the new node key, and existing bots cannot continue (docs/backup.md)");
   const auto content = from.read(static_cast<std::size_t>(keys - parts.begin()));
   return content ? result<std::optional<secret_bytes>>{secret_bytes::copy_of(*content)}
                  : tl::make_unexpected(content.error());
@@ -59,10 +58,8 @@ result<std::shared_ptr<const data_key>> settle_data_key(const restore_flags& fla
   if (flags.clear && !holds_data_key(flags.data))
     return nullptr;
   if (file.empty() && was_encrypted)
-    return fail(
-        ec::configuration,
-        "the node of this backup kept its data encrypted. Next: --key-file FILE encrypts the new store, too; --clear "
-        "leaves it in the clear");
+    return fail(ec::configuration, "this backup is from an encrypted node. Give --key-file FILE to encrypt the "
+                                   "restored store, or --plaintext (--clear) to leave it unencrypted");
   if (file.empty())
     return unlock_data(flags.data, common).map([](const unlocked_data& found) { return found.key; });
   const auto with = read_operator_key(file, "passphrase of " + flags.data, !holds_data_key(flags.data));
@@ -94,8 +91,8 @@ result<storage::erasure_list> read_erasures(const std::vector<std::string>& file
       return fail(ec::configuration, "cannot read the erasure list " + file + ": " + render(list.error()) +
                                          ". Export it with: signet retention erasures");
     if (list->cluster != cluster)
-      return fail(ec::configuration, "the erasure list " + file + " is of cluster " + list->cluster.hex() +
-                                         ", and the backup of cluster " + cluster.hex());
+      return fail(ec::configuration, "the erasure list " + file + " belongs to cluster " + list->cluster.hex() +
+                                         ", but the backup belongs to cluster " + cluster.hex());
     out.since = std::min(out.since, list->since);
     out.time = std::max(out.time, list->time);
     out.erasures.insert(out.erasures.end(), list->erasures.begin(), list->erasures.end());
@@ -182,22 +179,22 @@ int restore(const restore_flags& flags, const common_flags& common) {
   }
   std::cout << paint(colour::green, "restored") << "  node " << harmless(work->node()) << " in " << data
             << "\n  as it was at " << utc_text(value(manifest.time)) << "; " << *signatures
-            << " signatures hold\n  head " << head_text(manifest) << "\n"
-            << "What was accepted later is gone here. Authors are told when they write again; see \"Restore\" in "
-               "docs/operations.md.\n"
+            << " signatures verified\n  head " << head_text(manifest) << "\n"
+            << "Messages accepted after the backup are not in this store. Their authors are told when they next send; "
+               "see docs/backup.md.\n"
             << "Before it serves, the node deletes what has expired by now (" << utc_text(value(system_clock().wall()))
             << " by this machine's clock).\n";
   if (!flags.erasures.empty())
-    std::cout << "It also repeats " << left->erasures << " erasures. The list knows of none after "
+    std::cout << "It also repeats " << left->erasures << " erasures. The list contains none after "
               << utc_text(value(erased->time)) << ".\n";
   if (manifest.members.size() > 1)
     std::cout
         << "for cluster.conf, on every node:\n  [nodes." << harmless(work->node()) << "]\n  link_key = \""
         << link_key->hex()
-        << "\"\nnext:  the same for the other nodes; start them when no node is left that runs with its old store\n";
+        << "\"\nnext:  restore the other nodes; start them only after every node with an old store has been stopped\n";
   else
     std::cout << "next:  signet node --config FILE --name " << harmless(work->node())
-              << "   where FILE names this directory as its data\n";
+              << "   where FILE sets this directory as the node's data directory\n";
   return report_missing(manifest, left->missing_files);
 }
 

@@ -41,7 +41,7 @@ struct retention_run {
       std::cerr << "signet: warning: " << harmless(each.what) << ". Next: " << harmless(each.next) << "\n";
     if (const auto late = facts.waits_for_clock_s; late > 0)
       std::cerr << "signet: warning: contents expire " << late
-                << " s late. Next: if `date` is right here, signet clock accept\n";
+                << " s late. Next: if this machine's clock is correct, run: signet clock accept\n";
   }
 
   status say_rules(const admin::retention::state& facts, const json& as_json) const {
@@ -60,7 +60,7 @@ struct retention_run {
 
   status set() const {
     if (flags.spans.empty())
-      return fail(ec::configuration, "name a life, such as: signet retention set --read 30d");
+      return fail(ec::configuration, "give at least one TTL, for example: signet retention set --read 30d");
     admin::retention::set_request request{.yes = flags.yes};
     for (std::size_t i = 0; i < ttl_fields.size(); ++i) {
       const auto given = flags.spans.find(std::string{ttl_fields[i].first});
@@ -78,7 +78,7 @@ struct retention_run {
     for (const auto& doubt : said->doubts)
       doubts += doubt + "; ";
     if (!doubts.empty())
-      return fail(ec::configuration, doubts + "nothing was changed. If you mean it, add --yes");
+      return fail(ec::configuration, doubts + "nothing was changed. To apply the rules anyway, add --yes");
     return say_rules(said->now, said->raw);
   }
 
@@ -92,17 +92,19 @@ struct retention_run {
     auto said = read_answer<admin::retention::state>(erased->raw);
     for (int looks = 1; said && said->erased_up_to < index; ++looks) {
       if (looks % 25 == 0)
-        std::cerr << "signet: nothing of it is served any more; " << said->records_to_search
+        std::cerr << "signet: the erased contents are no longer served; " << said->records_to_search
                   << " records are left to search. "
-                  << "It goes on without you; if it stands still, see signet status\n";
+                  << "The erasure continues if you interrupt this command; if it stalls, see signet status\n";
       std::this_thread::sleep_for(std::chrono::milliseconds{200});
       said = ask_node(flags.data, admin::retention::show);
     }
     if (!said)
-      return fail(said.error().code, said.error().context + "; the erasure stands in the log and goes on by itself");
+      return fail(said.error().code,
+                  said.error().context + "; the erasure is recorded in the log and continues in the background");
     say(*said, {{"done", "erase"}, {"index", index}, {"leftovers", said->raw["leftovers"]}},
         flags.who + " is erased, from log index " + std::to_string(index) +
-            " on. Older backups still hold the contents: take a new one, and export signet retention erasures\n");
+            " on. Older backups still hold the contents: take a new one, and export the erasure list with signet "
+            "retention erasures\n");
     return {};
   }
 };

@@ -44,7 +44,7 @@ void example(CLI::App& command, const std::string& text) { command.footer("Examp
 static int checked_output(int code) {
   if (std::cout.flush() && std::fflush(stdout) == 0 && std::ferror(stdout) == 0)
     return code;
-  std::cerr << "signet: cannot write to standard output; the output is incomplete. What the command has changed stays changed\n";
+  std::cerr << "signet: cannot write to standard output; the output is incomplete. Changes that the command made remain in effect\n";
   return code == exit_good ? exit_io : code;
 }
 
@@ -54,7 +54,7 @@ int run(int argc, char** argv) {
     if (::fcntl(standard, F_GETFD) < 0)
       (void)::open("/dev/null", standard == STDIN_FILENO ? O_WRONLY : O_RDONLY);
   if (sodium_init() < 0) {
-    std::cerr << "signet: libsodium does not start on this machine\n";
+    std::cerr << "signet: cannot initialise libsodium\n";
     return exit_internal;
   }
   // Keys live in this process: no core dump may hold them.
@@ -101,8 +101,8 @@ int run(int argc, char** argv) {
   } catch (const CLI::Success& help) {
     return checked_output(app.exit(help));
   } catch (const CLI::ConversionError& problem) {
-    return report({ec::configuration, std::string(problem.what()) + "; type a whole number, without a unit or separators, such as 2 (--help "
-                                      "names unit and range)"}, call.flags);
+    return report({ec::configuration, std::string(problem.what()) + "; type a whole number, without a unit or separators, such as 2 "
+        "(--help shows the unit)"}, call.flags);
   } catch (const CLI::ParseError& problem) {
     if (const auto unknown = find_unknown_command(app))
       return report({ec::configuration, *unknown}, call.flags);

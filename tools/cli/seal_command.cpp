@@ -63,7 +63,7 @@ result<storage::message_place> find_by_index(const storage::environment& store, 
   const auto batch = index > 0 && index <= value(storage::read_applied(txn).index) ? storage::find_sealed_batch(txn, log_index{index})
                                                                                    : std::nullopt;
   if (!batch || batch->accepted.size() == 0)
-    return fail(ec::not_found, "entry " + std::to_string(index) + " holds no message that was accepted, or is folded");
+    return fail(ec::not_found, "entry " + std::to_string(index) + " holds no message that was accepted, or has been pruned");
   if (flags.leaf)
     return storage::message_place{log_index{index}, *flags.leaf};
   if (batch->accepted.size() > 1)
@@ -82,7 +82,8 @@ result<seal> wait_for_seal(const storage::environment& store, const storage::mes
     if (storage::find_tree_head_over(store.read(), place.index))
       return fail(ec::not_found, "message " + std::to_string(place.leaf) + " of entry " + to_string(place.index) + " was not accepted");
     if (std::chrono::steady_clock::now() >= until)
-      return fail(ec::not_found, "entry " + to_string(place.index) + " is not sealed yet: that takes a running node and some seconds");
+      return fail(ec::not_found, "entry " + to_string(place.index) + " is not sealed yet; make sure that the node is running, and try "
+          "again in a few seconds");
     std::this_thread::sleep_for(std::chrono::milliseconds{100});
   }
 }
@@ -128,7 +129,7 @@ int ask_for_seal(const seal_flags& flags, const common_flags& common) {
   if (!named)
     return report(named.error(), common);
   if (!named->index)
-    return report({ec::configuration, "a node finds a message by the log index that its receipt or delivery names: --index N"}, common);
+    return report({ec::configuration, "with --as, give the log index from the message's receipt or delivery: --index N"}, common);
   const auto node = connect_as(flags.as, flags.trust, common);
   if (!node)
     return report(node.error(), common);
@@ -293,7 +294,7 @@ void add_seal_commands(CLI::App& app, invocation& call) {
       if (listed->parsed())
         return keys(*flags, call.flags);
       if (flags->what.empty())
-        return report({ec::configuration, "which message? Give its link, or the index that its receipt names"}, call.flags);
+        return report({ec::configuration, "MESSAGE is missing; give the link of the message, or the log index from its receipt"}, call.flags);
       return flags->as.empty() ? make(*flags, call.flags) : ask_for_seal(*flags, call.flags);
     });
   });

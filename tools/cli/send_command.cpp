@@ -43,7 +43,7 @@ void report_counts(const lane_delivery::counts& counted, std::size_t all) {
 result<std::vector<reading_key>> readers_for(const home& where, client& node, const correspondence& between, const message_flags& flags) {
   auto readers = choose_readers(where, node, between.who.who(), between.recipient, flags.privacy, print_warning);
   if (!readers && readers.error().code == ec::not_private)
-    readers.error().context += "; to write in the clear: --privacy off";
+    readers.error().context += "; to send it unencrypted, use --privacy off";
   return readers;
 }
 

@@ -6,24 +6,25 @@
 namespace signet::cli {
 namespace {
 
-constexpr const char* kept_for_next = "; it is kept and goes first with the next: signet send";
+constexpr const char* kept_for_next = "; it is kept and will be sent first by the next signet send";
 
 /// What a refused message needs its author to do.
 std::string advice(const outcome& said, const std::string& reason) {
   switch (said.code) {
     case outcome_code::rate_limited: return harmless(reason) + kept_for_next;
     case outcome_code::fork:
-      return "another message stands under this number: was this home restored from a backup, or copied? Go on with "
-             "new keys: signet id rotate";
+      return "another message already has this number, so this home was probably copied or restored from a backup. "
+             "Continue with new keys: signet id rotate";
     case outcome_code::gap:
       return "the node expects number " + to_string(said.expected) +
              ", which this home no longer has. If it was accepted once, the node has "
-             "been restored from a backup and has lost what you wrote from there on. Go on with new keys: signet id "
+             "been restored from a backup and has lost your messages from that number on. Continue with new keys: "
+             "signet id "
              "rotate";
     case outcome_code::not_for_here:
-      return "the node does not know the recipient; they publish themselves with: signet id publish";
+      return "the node does not know the recipient; they must first run: signet id publish";
     case outcome_code::revoked_key: return "this key was replaced by a newer version of the identity";
-    case outcome_code::file_missing: return "its file has gone meanwhile; send it again";
+    case outcome_code::file_missing: return "its file is no longer stored; send it again";
     default: return "";
   }
 }
@@ -37,7 +38,7 @@ struct stop_reporter {
     return report({ec::unknown_outcome, stop.detail + kept_for_next}, common);
   }
   int operator()(const batch_not_taken& stop) const {
-    std::cerr << "signet: not taken now: "
+    std::cerr << "signet: temporarily refused: "
               << (stop.reason.empty() ? std::string(mqtt::name(stop.code)) : harmless(stop.reason)) << kept_for_next
               << "\n";
     if (common.json)

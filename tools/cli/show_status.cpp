@@ -47,9 +47,9 @@ void show_status(const admin::node_status& picture, bool tree) {
     if (store->full_in_s)
       std::cout << ", grows by " << (store->bytes_per_day.value_or(0) >> 20) << " MiB a day: full in " << *store->full_in_s / 86'400 << " days";
     if (const auto base_snapshot = replica.beginning_index; base_snapshot != 0)
-      std::cout << "; the log begins at " << base_snapshot;
+      std::cout << "; snapshot at log index " << base_snapshot;
     for (const auto& each : replica.beginning_waits_for)
-      std::cout << "; its next beginning waits for " << harmless(each.node);
+      std::cout << "; the next snapshot waits for " << harmless(each.node);
     std::cout << "\n";
   }
   if (const auto& seals = picture.seals; seals && seals->age_s)

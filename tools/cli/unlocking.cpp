@@ -29,7 +29,7 @@ result<secret_bytes> read_line(int from) {
     if (got < 0 && errno == EINTR)
       continue;
     if (got < 0)
-      return fail(ec::io, std::string("read the passphrase: ") + std::strerror(errno));
+      return fail(ec::io, std::string("cannot read the passphrase: ") + std::strerror(errno));
     if (got == 0 || (line.span()[size] == '\n' && !is_marked_utf16(line.view().first(size))))
       break;
     ++size;
@@ -65,7 +65,7 @@ result<secret_bytes> read_from(const std::string& file) {
   if (S_ISDIR(about.st_mode))
     return fail(ec::configuration, file + " is a directory; name the file that holds the key or the passphrase");
   if (S_ISREG(about.st_mode) && (about.st_mode & (is_credential(file) ? 07U : 077U)) != 0)
-    return fail(ec::configuration, "others may read the key or passphrase; type: chmod 600 " + file);
+    return fail(ec::configuration, "other users can read the key or passphrase; run: chmod 600 " + file);
   return read_line(in.get());
 }
 
@@ -78,7 +78,8 @@ std::string key_file_of(const common_flags& flags) {
 
 result<operator_key> read_operator_key(const std::string& file, const std::string& what, bool fresh) {
   if (file.empty())
-    return fail(ec::configuration, "there is no " + what + ". Next: name the file that holds it, or a key file: --key-file FILE; - asks on the terminal");
+    return fail(ec::configuration, "there is no " + what + ". Next: give a passphrase file or key file with --key-file FILE, or "
+        "--key-file - to be prompted");
   auto line = file == "-" ? ask_on_terminal(what) : read_from(file);
   if (!line)
     return tl::make_unexpected(line.error());
@@ -87,7 +88,7 @@ result<operator_key> read_operator_key(const std::string& file, const std::strin
     if (!again)
       return tl::make_unexpected(again.error());
     if (!std::ranges::equal(line->view(), again->view()))
-      return fail(ec::configuration, "these were two different passphrases");
+      return fail(ec::configuration, "the passphrases do not match; try again");
   }
   auto key = operator_key_in(line->view());
   return key ? std::move(key) : fail(ec::configuration, file + ": " + key.error().context);
@@ -98,8 +99,8 @@ result<unlocked_data> unlock_data(const std::filesystem::path& data, const commo
     return unlocked_data{};
   const auto file = key_file_of(flags);
   if (file.empty())
-    return fail(ec::configuration, data.string() + " is encrypted. Next: name what opens it, the file of storage.key_file in cluster.conf: "
-                                     "--key-file FILE (- asks for a passphrase)");
+    return fail(ec::configuration, data.string() + " is encrypted. Next: give the file that storage.key_file names in cluster.conf with "
+        "--key-file FILE (- prompts for a passphrase)");
   auto with = read_operator_key(file, "passphrase of " + data.string());
   auto key = with ? open_data_key(data, *with) : tl::make_unexpected(with.error());
   if (!key)

@@ -57,7 +57,7 @@ std::vector<finding> check_configuration(const node_settings& settings) {
   findings out{"configuration"};
   for (auto& each : settings_warnings(settings))
     out.warning(std::move(each));
-  return out.take("good for node " + settings.name);
+  return out.take("valid for node " + settings.name);
 }
 
 /// What `signet status` says.
@@ -69,19 +69,20 @@ std::vector<finding> check_running(const std::optional<admin::node_status>& stat
     const auto says = each.what + "; next: " + each.next;
     each.urgent ? out.problem(says) : out.warning(says);
   }
-  return out.take("it runs, and clients are served");
+  return out.take("running and serving clients");
 }
 
 std::vector<finding> check_data(const machine_facts& facts) {
   findings out{"data"};
   if (facts.hidden)
-    out.problem(facts.data + " is " + facts.owner + "'s alone, so nothing within can be judged. Next: type this as root, or as " + facts.owner);
+    out.problem(facts.data + " is accessible only to " + facts.owner + ", so its contents cannot be checked. Next: run this command as "
+        "root, or as " + facts.owner);
   if (!facts.foreign_files.empty())
-    out.problem(joined(facts.foreign_files) + ": not " + facts.user + "'s, who runs the node. Next: chown -R " + facts.user + ": " +
+    out.problem(joined(facts.foreign_files) + ": not owned by " + facts.user + ", who runs the node. Next: chown -R " + facts.user + ": " +
                 facts.data + "; and run signet's commands for this directory as " + facts.user);
   if (facts.in_memory)
-    out.warning(facts.data + " is kept in memory: nothing of it is left after a restart of this machine");
-  return out.take(facts.data + (facts.stands ? " belongs to " : " will hold it; belongs to ") + facts.user);
+    out.warning(facts.data + " is on a memory file system, so its data is lost when this machine restarts");
+  return out.take(facts.data + (facts.stands ? " belongs to " : " will contain the data directory and belongs to ") + facts.user);
 }
 
 std::vector<finding> check_store(const node_settings& settings, const machine_facts& facts) {
@@ -90,7 +91,7 @@ std::vector<finding> check_store(const node_settings& settings, const machine_fa
     return {};
   if (!settings.nodes.empty())
     out.warning("there is none yet. Next, as " + facts.user + ": signet node init --config FILE --name " + settings.name);
-  return out.take("there is none yet; signet dev makes it");
+  return out.take("there is none yet; signet dev creates it");
 }
 
 std::vector<finding> check_space(const node_settings& settings, const machine_facts& facts) {
@@ -100,9 +101,9 @@ std::vector<finding> check_space(const node_settings& settings, const machine_fa
   const auto found = gib(facts.disk_free_bytes) + " of " + gib(facts.disk_bytes) + " are free";
   const auto limit = "; below " + gib(reserve) + " new messages are refused (storage.free_bytes_min, free_percent_min)";
   if (facts.disk_free_bytes < reserve)
-    out.problem(found + limit + ". Next: make space");
+    out.problem(found + limit + ". Next: free disk space");
   else if (facts.disk_free_bytes / 2 < reserve)
-    out.warning(found + limit + ". Next: make space soon");
+    out.warning(found + limit + ". Next: free disk space soon");
   return out.take(found);
 }
 
@@ -113,7 +114,8 @@ std::vector<finding> check_disk(const node_settings& settings, const machine_fac
     return {};
   if (times.empty()) {
     if (facts.foreign_files.empty())  // else they say it
-      out.problem(facts.user + " cannot write in " + facts.data + ", which is " + facts.owner + "'s. Next: do this as " + facts.owner +
+      out.problem(facts.user + " cannot write in " + facts.data + ", which belongs to " + facts.owner + ". Next: run this command as " +
+          facts.owner +
                   ", or name another data directory");
     return out.take();
   }
@@ -121,21 +123,23 @@ std::vector<finding> check_disk(const node_settings& settings, const machine_fac
   const auto median = std::max<std::uint32_t>(1, times[times.size() / 2]), slowest = times.back();
   const auto found = "a synced commit takes " + ms(median) + ", the slowest of " + std::to_string(times.size()) + " took " + ms(slowest);
   if (slowest >= slow_commit_us)
-    out.warning(found + ": every acknowledgement waits for one. Next: another disk, or find who else keeps this one busy");
+    out.warning(found + ": every acknowledgement waits for one. Next: use a faster disk, or find what else keeps this one busy");
   else if (!settings.own() || settings.own()->link.empty() || slowest / 1'000 * 2 < static_cast<std::uint64_t>(settings.consensus.election_ms))
-    out.good(found + ": some " + std::to_string(1'000'000 / median) + " a second, each with all messages that wait for it");
+    out.good(found + ": about " + std::to_string(1'000'000 / median) + " commits per second, each with all pending messages");
   else
-    out.warning(found + ": a leader that waits so long may be replaced without need. Next: a faster disk, or raise cluster.election_ms on all nodes");
+    out.warning(found + ": such delays can cause unnecessary leader elections. Next: use a faster disk, or raise cluster.election_ms on "
+        "all nodes");
   return out.take();
 }
 
 std::vector<finding> check_clock(const machine_facts& facts) {
   findings out{"clock"};
   if (facts.written_s > facts.now_s + clock_slack_s)
-    out.problem("it is " + std::to_string(facts.written_s - facts.now_s) + " s behind the last write of the store: a node that starts does not go "
-                "by it unasked. Next: set it (timedatectl)");
+    out.problem("it is " + std::to_string(facts.written_s - facts.now_s) + " s behind the last write of the store: a starting node does "
+        "not follow it without confirmation. Next: correct it with timedatectl");
   if (!facts.clock_synchronised)
-    out.warning("nothing keeps it right; a connect token lives five minutes, by the clocks of both sides. Next: apt install systemd-timesyncd, "
+    out.warning("not synchronised; connect tokens expire after five minutes, so the clocks of client and node must agree. Next: apt "
+        "install systemd-timesyncd, "
                 "or chrony");
   return out.take("synchronised");
 }
@@ -148,7 +152,7 @@ std::vector<finding> check_certificate(const machine_facts& facts) {
   if (facts.certificate_until_s <= facts.now_s)
     out.problem("listen.certificate has expired: clients refuse it. Next: renew it, restart the node");
   else if (facts.certificate_from_s > facts.now_s)
-    out.problem("listen.certificate is not valid yet. Next: is the clock right?");
+    out.problem("listen.certificate is not valid yet. Next: check this machine's clock");
   else if (days < certificate_warning_days)
     out.warning("listen.certificate expires in " + std::to_string(days) + " days. Next: renew it, restart the node");
   return out.take("valid for " + std::to_string(days) + " more days");
@@ -162,9 +166,9 @@ std::vector<finding> check_ports(const machine_facts& facts) {
     if (each.problem == 0)
       free.push_back(each.address);
     else if (each.problem == EADDRINUSE)
-      out.problem(at + " is taken by " + (each.holder.empty() ? "another program" : each.holder) + ". Next: stop it, or name another port");
+      out.problem(at + " is in use by " + (each.holder.empty() ? "another program" : each.holder) + ". Next: stop it, or name another port");
     else if (each.problem == EACCES)
-      out.problem(at + ": " + facts.user + " may not take ports below 1024. Next: name a higher one, and forward this one to it");
+      out.problem(at + ": " + facts.user + " may not bind ports below 1024. Next: configure a higher one, and forward this one to it");
     else if (each.problem == EADDRNOTAVAIL)
       out.problem(at + ": no interface of this machine has that address. Next: `ip address` lists them");
     else
@@ -179,12 +183,12 @@ std::vector<finding> check_links(const machine_facts& facts) {
   for (const auto& [node, probe] : facts.peers) {
     const auto at = node.name + " (" + node.link + ")";
     if (!probe.key)
-      out.warning(at + " does not answer: " + probe.problem + ". Next: does it run, and does the network let it through?");
+      out.warning(at + " does not answer: " + probe.problem + ". Next: check that it is running and that no firewall blocks the port");
     else if (node.link_key && *probe.key != *node.link_key)
-      out.problem(at + " answers with another key than the file has: " + probe.key->hex() +
-                  ". Next: if it is that node's own (signet node init prints it there), name it on all nodes");
+      out.problem(at + " answers with a key that differs from the one in the configuration: " + probe.key->hex() +
+                  ". Next: if signet node init prints this key on that node, set it in cluster.conf on all nodes");
     else if (probe.refused)
-      out.problem(at + " does not know this node's key. Next: the same cluster.conf on all nodes");
+      out.problem(at + " does not know this node's key. Next: use the same cluster.conf on all nodes");
     else
       good.push_back(node.name);
   }
@@ -197,7 +201,7 @@ std::vector<finding> check_limits(const node_settings& settings, const machine_f
   if (facts.files_max < wanted)
     out.warning("a process may have " + std::to_string(facts.files_max) + " files open here, and limits.connections = " +
                 std::to_string(settings.limits.connections) + " needs " + std::to_string(wanted) +
-                ". Next: ulimit -n, or LimitNOFILE of the service");
+                ". Next: raise ulimit -n, or LimitNOFILE of the service");
   if (facts.address_space_max < static_cast<std::uint64_t>(settings.storage.map_bytes))
     out.problem("the address space of a process is limited to " + gib(facts.address_space_max) + ", less than storage.map_bytes. Next: ulimit -v "
                 "unlimited");
@@ -207,25 +211,27 @@ std::vector<finding> check_limits(const node_settings& settings, const machine_f
 std::vector<finding> check_secrecy(const machine_facts& facts) {
   findings out{"secrecy"};
   if (!facts.plain_swap.empty())
-    out.warning("messages may be written to " + joined(facts.plain_swap) + " in the clear. Next: run the node as the service signet@NODE, which is "
-                "never swapped; or encrypt that, or swapoff");
+    out.warning("messages may be written to " + joined(facts.plain_swap) + " unencrypted. Next: run the node as the service signet@NODE, "
+        "which is "
+                "never swapped; or encrypt or disable the swap space");
   if (!facts.core_handler.empty())
-    out.warning("when a process crashes, " + facts.core_handler + " gets its memory, messages included. Next: does it keep dumps of processes that "
-                "forbid them? Else change kernel.core_pattern");
+    out.warning("when a process crashes, " + facts.core_handler + " gets its memory, messages included. Next: change kernel.core_pattern, "
+        "unless this handler discards the dumps of processes that disable them");
   return out.take("neither swap nor core dumps write messages to a disk");
 }
 
 std::vector<finding> check_bots(const node_settings& settings, const machine_facts& facts) {
   findings out{"bots"};
   if (facts.bot_sandbox == sandbox_failed && settings.unconfined_bots)
-    out.warning("there is no sandbox for them on this machine, and node.unconfined_bots lets them read the node's keys and everybody's messages");
+    out.warning("the bot sandbox is unavailable on this machine, and node.unconfined_bots lets bots read the node's keys and everybody's "
+        "messages");
   else if (facts.bot_sandbox == sandbox_failed)
-    out.warning("their programs are not started on this machine; the line above says why");
+    out.warning("bot programs cannot be started on this machine; the line above says why");
   else if (facts.bot_sandbox != 0)
-    out.warning("a program that was started as bots are has ended with " + std::to_string(facts.bot_sandbox));
+    out.warning("a test program in the bot sandbox exited with status " + std::to_string(facts.bot_sandbox));
   else if (settings.unconfined_bots)
-    out.warning("node.unconfined_bots is set, and may be without need: their sandbox works here");
-  return out.take("their sandbox works");
+    out.warning("node.unconfined_bots is set, but may be unnecessary, because the bot sandbox works here");
+  return out.take("the sandbox works");
 }
 
 /// An upgrade can exchange the library under a program that was built with another one.

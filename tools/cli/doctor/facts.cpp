@@ -196,7 +196,7 @@ void ask_store_and_keys(const node_settings& settings, const status& unlocked, m
   if (settings.encrypted_by) {
     ask("encryption", {}, "storage.key_file opens this data directory");
   } else if (holds_data_key(settings.data)) {
-    ask("encryption", {}, "store and keys are encrypted, and were not looked at: what opens them is not at hand here");
+    ask("encryption", {}, "store and keys are encrypted, and were not checked, because the key or passphrase is not available here");
     return;
   }
   const auto founded = storage::replica_store::founded(settings.data, settings.encrypted_by);
@@ -207,7 +207,7 @@ void ask_store_and_keys(const node_settings& settings, const status& unlocked, m
     if (::stat((settings.data / "data.mdb").c_str(), &about) == 0)
       out.written_s = about.st_mtime;
     const auto whole = storage::check_length_at_rest(settings.data);
-    ask("store", whole ? check_restored(settings) : whole, "founded, and whole in length");
+    ask("store", whole ? check_restored(settings) : whole, "initialised, and not truncated");
   }
   if (founded)
     out.founded = *founded;
