@@ -164,7 +164,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   if (me.options_.client_id.empty())
     me.options_.client_id = random_client_id(who);
   me.device_ = key.public_half();
-  auto transport = client_transport::connect(*url, options.trust, in(options.patience));
+  auto transport = client_transport::connect(*url, options.trust, in(options.patience), options.advice);
   if (!transport)
     return tl::make_unexpected(transport.error());
   me.transport_ = std::move(*transport);
@@ -201,7 +201,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
       return fail(ec::banned, who.name + " at " + options.url + "; ask its operator");
     if (said.props.find_text(mqtt::property_id::reason_string) == name(ec::not_invited))
       return fail(ec::not_invited, options.invitation.empty()
-                                     ? "ask its operator for an invitation, then: signet id publish " + who.name + " --invitation WORD"
+                                     ? who.name + " is not a member; " + options.advice.uninvited
                                      : "the invitation is mistyped, used up or expired, or the cluster is closed; ask its operator");
     return fail(ec::not_authorized, std::string(mqtt::name(said.code)) + " from " + options.url + " for " + who.name);
   };

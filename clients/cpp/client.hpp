@@ -21,6 +21,7 @@ struct client_options {
   std::uint32_t packet_bytes_max = 1 << 20;    ///< Maximum Packet Size
   std::string invitation{};                    ///< the word, for an identity that is handed in
   std::optional<cluster_id> cluster{};         ///< a node of another cluster is neither pinned nor logged in to
+  connection_advice advice{};
 };
 
 /// Receives what the user should know although the operation continues. The text may contain words from a node.

@@ -449,7 +449,7 @@ result<lane_file> home::load_lane(const own_identity& whose, const public_key& d
   if (!raw)
     return tl::make_unexpected(raw.error());
   auto parsed = parse_json(as_text(*raw));
-  const auto damaged = fail(ec::corrupt, file.string());
+  const auto damaged = fail(ec::corrupt, "cannot parse the outbox file " + file.string());
   if (!parsed.is_object())
     return damaged;
   lane_file out;

@@ -48,7 +48,7 @@ public:
     return beast::get_lowest_layer(stream_);
   }
 
-  status open(const node_url& url, const tls_trust& trust, deadline until) {
+  status open(const node_url& url, const tls_trust& trust, deadline until, const connection_advice& advice) {
     problem_code problem;
     tcp::resolver resolver(*io_);
     auto found = resolver.resolve(url.host, std::to_string(url.port), problem);
@@ -58,7 +58,7 @@ public:
     asio::async_connect(socket(), found, [&](problem_code what, const tcp::endpoint&) { problem = what; done = true; });
     run_until(*io_, until, done);
     if (!done || problem)
-      return refused(url, done ? problem.message() : "timed out");
+      return fail(ec::io, "cannot reach " + url_text(url) + ": " + (done ? problem.message() : "timed out") + "; " + advice.unreachable);
     socket().set_option(tcp::no_delay(true), problem);
     if constexpr (is_tls<Stream>) {
       auto& layer = tls_layer();
@@ -72,7 +72,7 @@ public:
       run_until(*io_, until, done);
       if (!done || problem)
         return fail(ec::io, "TLS with " + url_text(url) + " failed: " + (done ? problem.message() : "timed out") +
-                              "; name its authority with --ca FILE");
+                              "; " + advice.untrusted);
     }
     if constexpr (is_ws<Stream>) {
       stream_.set_option(websocket::stream_base::decorator([](websocket::request_type& request) {
@@ -152,9 +152,6 @@ public:
   }
 
 private:
-  static status refused(const node_url& url, const std::string& why) {
-    return fail(ec::io, "cannot reach " + url_text(url) + ": " + why + "; is a node running there? Start one with: signet dev");
-  }
   auto& tls_layer() {
     if constexpr (is_ws<Stream>)
       return stream_.next_layer();
@@ -185,9 +182,9 @@ private:
 
 template <class Stream, class... Args>
 result<std::unique_ptr<client_transport>> make(const node_url& url, const tls_trust& trust, deadline until,
-                                               std::shared_ptr<asio::ssl::context> tls, Args&&... args) {
+                                               const connection_advice& advice, std::shared_ptr<asio::ssl::context> tls, Args&&... args) {
   auto made = std::make_unique<stream_transport<Stream>>(std::make_unique<asio::io_context>(1), std::move(tls), std::forward<Args>(args)...);
-  if (auto opened = made->open(url, trust, until); !opened)
+  if (auto opened = made->open(url, trust, until, advice); !opened)
     return tl::make_unexpected(opened.error());
   return std::unique_ptr<client_transport>(std::move(made));
 }
@@ -243,7 +240,8 @@ result<node_url> parse_node_url(const std::string& text) {
   return out;
 }
 
-result<std::unique_ptr<client_transport>> client_transport::connect(const node_url& url, const tls_trust& trust, deadline until) {
+result<std::unique_ptr<client_transport>> client_transport::connect(const node_url& url, const tls_trust& trust, deadline until,
+                                                                    const connection_advice& advice) {
   std::shared_ptr<asio::ssl::context> tls;
   if (url.tls()) {
     tls = std::make_shared<asio::ssl::context>(asio::ssl::context::tls_client);
@@ -256,10 +254,10 @@ result<std::unique_ptr<client_transport>> client_transport::connect(const node_u
       return fail(ec::configuration, "cannot use " + trust.ca_file + ": " + problem.message());
   }
   switch (url.scheme) {
-    case node_url::scheme_kind::mqtt: return make<plain>(url, trust, until, tls);
-    case node_url::scheme_kind::mqtts: return make<secure>(url, trust, until, tls, *tls);
-    case node_url::scheme_kind::ws: return make<websocket::stream<plain>>(url, trust, until, tls);
-    case node_url::scheme_kind::wss: return make<websocket::stream<secure>>(url, trust, until, tls, *tls);
+    case node_url::scheme_kind::mqtt: return make<plain>(url, trust, until, advice, tls);
+    case node_url::scheme_kind::mqtts: return make<secure>(url, trust, until, advice, tls, *tls);
+    case node_url::scheme_kind::ws: return make<websocket::stream<plain>>(url, trust, until, advice, tls);
+    case node_url::scheme_kind::wss: return make<websocket::stream<secure>>(url, trust, until, advice, tls, *tls);
   }
   return fail(ec::internal, "unknown scheme");
 }

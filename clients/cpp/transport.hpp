@@ -32,10 +32,18 @@ struct tls_trust {
   bool insecure = false;  ///< accept any certificate: the node still proves its own key in the login
 };
 
+/// The next step that a connection error names. The defaults suit a program that uses the library.
+struct connection_advice {
+  std::string unreachable = "check the URL and that a node is running there";
+  std::string untrusted = "if a private authority signed the node's certificate, set options.ca_file";
+  std::string uninvited = "ask its operator for an invitation, and set options.invitation";
+};
+
 class client_transport {
 public:
   /// io: cannot reach it, or the TLS or WebSocket handshake failed.
-  static result<std::unique_ptr<client_transport>> connect(const node_url& url, const tls_trust& trust, deadline until);
+  static result<std::unique_ptr<client_transport>> connect(const node_url& url, const tls_trust& trust, deadline until,
+                                                           const connection_advice& advice = {});
   virtual ~client_transport() = default;
 
   virtual status write(bytes_view data, deadline until) = 0;

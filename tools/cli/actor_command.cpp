@@ -4,6 +4,7 @@
 #include "tools/cli/bot_commands.hpp"
 
 #include <iostream>
+#include <map>
 #include <thread>
 
 namespace signet::cli {
@@ -11,22 +12,25 @@ namespace {
 
 using of_bots::bot_flags;
 
+/// The node returns actors in the order of their hashes, so all pages are read before they are sorted by kind and key.
 int list_actors(const bot_flags& flags, const common_flags& common) {
+  std::map<std::string, nlohmann::json> by_key;
   for (std::optional<std::string> after = ""; after;) {
     auto page = of_bots::ask(flags, admin::bots::actors, {.kind = flags.user, .after = *after});
     if (!page)
       return report(page.error(), common);
-    for (auto& raw : page->raw["actors"]) {
-      const auto each = read_json<admin::bots::actor_entry>(raw);
-      const auto actor = of_bots::readable_key(each.actor);
-      raw["actor"] = actor;
-      if (common.json)
-        print(raw);
-      else
-        std::cout << harmless(actor) << "  turn " << each.turn << "  " << harmless(each.status) << "  waiting "
-                  << each.waiting << "\n";
-    }
+    for (const auto& raw : page->raw["actors"])
+      by_key.emplace(read_json<admin::bots::actor_entry>(raw).actor, raw);
     after = page->after;
+  }
+  for (auto& [key, raw] : by_key) {
+    raw["actor"] = of_bots::readable_key(key);
+    const auto each = read_json<admin::bots::actor_entry>(raw);
+    if (common.json)
+      print(raw);
+    else
+      std::cout << harmless(each.actor) << "  turn " << each.turn << "  " << harmless(each.status) << "  waiting "
+                << each.waiting << "\n";
   }
   return exit_good;
 }
@@ -84,7 +88,7 @@ void add_actor_commands(CLI::App& app, invocation& call) {
     out->add_option("ACTOR", flags->user, "The actor as KIND/KEY, as printed by signet actor list")->required();
     return out;
   };
-  of_bot("list", "List the actors of a bot that have received a message", "day", [=, &call] {
+  of_bot("list", "List the actors of a bot that have received a message, sorted by kind and key", "day", [=, &call] {
     return list_actors(*flags, call.flags);
   })->add_option("KIND", flags->user, "List only actors of this kind");
   auto* state =

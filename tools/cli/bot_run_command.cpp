@@ -58,7 +58,7 @@ std::string renamed(std::string text, const std::string& name) {
 
 int new_bot(const std::string& name, const common_flags& common) {
   if (!is_identifier(name))
-    return report({ec::configuration, "a bot's name must start with a letter and contain only a-z, 0-9 and _, because it becomes part of "
+    return report({ec::configuration, "invalid name \"" + name + "\": a bot's name must start with a letter and contain only a-z, 0-9 and _, because it becomes part of "
         "C++ names"}, common);
   if (fs::exists(name))
     return report({ec::already_exists, name + " already exists, and nothing was changed; choose another name"}, common);

@@ -14,11 +14,19 @@ std::string home::offer_alias(const std::string& name, const permalink& who) con
   return set_alias(free, who) ? free : who.hex();
 }
 
+client_options options_for(const tls_trust& trust, const common_flags& common) {
+  client_options out;
+  out.url = common.node;
+  out.trust = trust;
+  out.advice = {.unreachable = "check --node or SIGNET_NODE, or start a local node with: signet dev",
+                .untrusted = "if a private authority signed the node's certificate, give it with --ca FILE",
+                .uninvited = "ask its operator for an invitation, then run: signet id publish NAME --invitation WORD"};
+  return out;
+}
+
 result<std::unique_ptr<client>> connect_as(const std::string& as, const tls_trust& trust, const common_flags& common) {
   const auto where = home::find(common.home);
-  client_options how;
-  how.url = common.node;
-  how.trust = trust;
+  const auto how = options_for(trust, common);
   return where.load(as).and_then([&](const own_identity& who) { return client::connect(where, who, how); });
 }
 

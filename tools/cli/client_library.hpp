@@ -18,6 +18,8 @@ public:
   std::string offer_alias(const std::string& name, const permalink& who) const;
 };
 
+/// The options for the node that the flags name, with errors that refer to commands and flags.
+client_options options_for(const tls_trust& trust, const common_flags& common);
 /// Connects as this identity of the home, to the node that the flags name.
 result<std::unique_ptr<client>> connect_as(const std::string& as, const tls_trust& trust, const common_flags& common);
 /// The warning_handler of all commands.

@@ -156,7 +156,7 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
     if (begun && begun->first == leader)
       for (const auto& each : status->ended)
         if (const auto outcome = each.outcome.value_or("");
-            each.number == begun->second && outcome != "done" && !outcome.starts_with(name(ec::not_leader)))
+            each.number == begun->second && outcome != "done" && !outcome.starts_with(describe(ec::not_leader)))
           return report({ec::unknown_outcome, outcome}, common);
     const auto step = next(*status);
     if (!step) {
@@ -207,9 +207,10 @@ int add(const cluster_flags& flags, const common_flags& common) {
 }
 
 int remove(const cluster_flags& flags, const common_flags& common) {
+  bool has_asked = false;  // the node is asked at least once, because only it can tell a mistyped name from a removed node
   return pursue(flags, common, flags.node + " is not in the cluster", [&](const cluster_state& status) -> std::optional<cluster_step> {
     const auto* standing = find_member(status, flags.node);
-    if (!standing && order_about(status, flags.node).empty())
+    if (std::exchange(has_asked, true) && !standing && order_about(status, flags.node).empty())
       return std::nullopt;
     if (standing && standing->leader)
       return cluster_step{admin::cluster::transfer, {}};  // a leader is not removed: another one first

@@ -65,7 +65,7 @@ int show_config(const config_flags& flags, const common_flags& common) {
     std::ranges::for_each(all->raw, print);
   else
     for (const auto& each : *all)
-      std::cout << std::left << std::setw(56) << harmless(each.key + " = " + each.value.text)
+      std::cout << std::left << std::setw(56) << harmless(standard_name_of(each.key) + " = " + each.value.text)
                 << paint(colour::dim, " # " + each.source) << "\n";
   return exit_good;
 }

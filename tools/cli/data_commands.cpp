@@ -171,7 +171,7 @@ result<std::vector<storage::known_head>> read_heads(const std::vector<std::strin
     const auto colon = text.find(':');
     auto hash = colon == std::string::npos ? std::nullopt : digest::parse(text.substr(colon + 1));
     if (!hash || colon == 0 || text.find_first_not_of("0123456789") != colon)
-      return fail(ec::configuration, "--head takes INDEX:HASH, as printed by an earlier verify");
+      return fail(ec::configuration, "--head takes INDEX:HASH, as printed by an earlier verify, not \"" + text + "\"");
     out.push_back({log_index{std::strtoull(text.c_str(), nullptr, 10)}, *hash});
   }
   return out;

@@ -48,9 +48,7 @@ void show(const own_identity& who, const common_flags& flags) {
 }
 
 client_options options_from(const identity_flags& flags, const common_flags& common) {
-  client_options out;
-  out.url = common.node;
-  out.trust = {flags.ca, flags.insecure};
+  auto out = options_for({flags.ca, flags.insecure}, common);
   out.invitation = flags.invitation;
   return out;
 }

@@ -76,13 +76,15 @@ struct member_run {
   }
 
   status list() const {
-    constexpr auto columns = "{:<64}  {:>9} {:>10}  {:>7} {:>10}  {:>9} {:>10}  {:>10}  {}";
+    constexpr auto columns = "{:<64}  {:>9} {:>10}  {:>7} {:>10}  {:>9} {:>10}  {:>11}  {}";
     for (admin::roster::list_request request;;) {
       const auto page = ask_node(flags.data, admin::roster::list, request);
       if (!page)
         return tl::make_unexpected(page.error());
       if (!common.json && !request.after)
-        std::cout << fmt::format(columns, "permalink", "sent", "", "today", "", "inbox", "", "unread", "") << "\n";
+        std::cout << fmt::format(columns, "permalink", "sent", "sent size", "today", "today size", "inbox",
+                                 "inbox size", "unread size", "status")
+                  << "\n";
       if (page->empty())
         return {};
       if (common.json)

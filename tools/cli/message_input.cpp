@@ -87,10 +87,10 @@ result<std::vector<std::string>> texts_of(const message_flags& flags) {
 result<std::vector<unsigned_message>> messages_of(const message_flags& flags, std::span<const std::string> texts) {
   const auto reply_to = flags.reply_to.empty() ? link{} : link::parse(flags.reply_to);
   if (!reply_to)
-    return fail(ec::configuration, "--reply-to takes a link (64 hexadecimal digits)");
+    return fail(ec::configuration, "--reply-to takes a link (64 hexadecimal digits), not \"" + flags.reply_to + "\"");
   const auto ttl_s = read_span(flags.expires);
   if (!ttl_s)
-    return fail(ec::configuration, "--expires: " + ttl_s.error().context);
+    return fail(ec::configuration, "--ttl (--expires): " + ttl_s.error().context);
   std::vector<unsigned_message> out;
   for (const auto& text : texts) {
     out.push_back(

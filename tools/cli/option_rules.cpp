@@ -64,6 +64,34 @@ void show_default(CLI::Option& option) {
     option.option_text(option.get_option_text() + "=" + shown);
 }
 
+std::string path_of(const CLI::App& command) {
+  return command.get_parent() ? path_of(*command.get_parent()) + " " + command.get_name() : command.get_name();
+}
+
+std::string suggestion(const CLI::App& level, const std::string& word, const std::vector<std::string>& known) {
+  const auto meant = closest(word, known);
+  return "\"" + word + "\"; " +
+         (meant ? "did you mean \"" + *meant + "\"?" : "for a list, run: " + path_of(level) + " --help");
+}
+
+std::string unknown_command(const CLI::App& level, const std::string& word) {
+  std::vector<std::string> known;
+  for (const auto* command : level.get_subcommands({}))
+    known.push_back(command->get_name());
+  return "unknown command " + suggestion(level, word, known);
+}
+
+/// Returns nothing for an option of this command that was only given in the wrong place.
+std::optional<std::string> unknown_option(const CLI::App& level, const std::string& word) {
+  std::vector<std::string> known;
+  for (const auto* option : level.get_options())
+    for (const auto& name : option->get_lnames())
+      known.push_back("--" + name);
+  if (std::ranges::count(known, word) > 0)
+    return std::nullopt;
+  return "unknown option " + suggestion(level, word, known);
+}
+
 } // namespace
 
 void apply_option_rules(CLI::App& app) {
@@ -83,22 +111,31 @@ void apply_option_rules(CLI::App& app) {
     apply_option_rules(*command);
 }
 
-std::optional<std::string> find_unknown_command(const CLI::App& app) {
-  std::string path = app.get_name();
+std::optional<std::string> find_unknown_word(const CLI::App& app) {
   const auto* level = &app;
-  while (!level->get_subcommands().empty()) {
+  while (!level->get_subcommands().empty())
     level = level->get_subcommands().front();
-    path += " " + level->get_name();
-  }
-  std::vector<std::string> known;
-  for (const auto* command : level->get_subcommands({}))
-    known.push_back(command->get_name());
-  const auto extra = level->remaining();
-  if (known.empty() || extra.empty() || extra.front().starts_with('-'))
+  const auto extra = app.remaining(true);
+  if (extra.empty())
     return std::nullopt;
-  const auto meant = closest(extra.front(), known);
-  return "unknown command \"" + extra.front() + "\"; " +
-         (meant ? "did you mean \"" + *meant + "\"?" : "for a list, run: " + path + " --help");
+  if (const auto& word = extra.front(); word.starts_with("--") && word.size() > 2)
+    return unknown_option(*level, word.substr(0, word.find('=')));
+  if (level->remaining().empty() || level->remaining().front().starts_with('-') || level->get_subcommands({}).empty())
+    return std::nullopt;
+  return unknown_command(*level, level->remaining().front());
+}
+
+result<std::string> help_for(const CLI::App& app, std::span<char* const> words) {
+  const auto* level = &app;
+  for (const std::string word : words) {
+    if (word.starts_with('-'))
+      break;
+    const auto found = level->get_subcommands([&](const CLI::App* command) { return command->check_name(word); });
+    if (found.empty())
+      return fail(ec::configuration, unknown_command(*level, word));
+    level = found.front();
+  }
+  return level->help(level == &app ? "" : path_of(*level->get_parent()));
 }
 
 } // namespace signet::cli

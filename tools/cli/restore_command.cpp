@@ -126,6 +126,11 @@ int report_missing(const storage::backup_manifest& manifest, std::span<const sto
 }
 
 int restore(const restore_flags& flags, const common_flags& common) {
+  if (std::error_code ignored; fs::is_directory(flags.file, ignored))
+    return report({ec::configuration, "cannot restore from " + flags.file +
+                                          ": it is a directory. Give one backup file, such as " +
+                                          (fs::path{flags.file} / "signet-TIME.backup").string() + " (docs/backup.md)"},
+                  common);
   auto from = storage::backup_reader::open(flags.file);
   if (!from)
     return report(from.error(), common);

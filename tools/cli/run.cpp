@@ -72,7 +72,7 @@ int run(int argc, char** argv) {
              "  signet id new alice             create an identity\n"
              "  signet send --as alice --to echo \"hello\"\n"
              "  signet inbox --as alice         read the reply\n"
-             "  signet COMMAND --help           show the options and an example\n"
+             "  signet help COMMAND             show the options and an example\n"
              "Exit codes: 0 success, 1 refused, 70 internal error, 71 I/O error, 72 fenced, 73 invalid argument or configuration.");
   add_node_commands(app, call);
   add_config_commands(app, call);
@@ -96,6 +96,11 @@ int run(int argc, char** argv) {
   add_monitor_commands(app, call);
   add_bench_command(app, call);
   apply_option_rules(app);
+  if (argc > 1 && std::string_view{argv[1]} == "help") {
+    const auto help = help_for(app, {argv + 2, argv + argc});
+    std::cout << help.value_or("");
+    return help ? checked_output(exit_good) : report(help.error(), call.flags);
+  }
   try {
     app.parse(argc, argv);
   } catch (const CLI::Success& help) {
@@ -104,7 +109,7 @@ int run(int argc, char** argv) {
     return report({ec::configuration, std::string(problem.what()) + "; type a whole number, without a unit or separators, such as 2 "
         "(--help shows the unit)"}, call.flags);
   } catch (const CLI::ParseError& problem) {
-    if (const auto unknown = find_unknown_command(app))
+    if (const auto unknown = find_unknown_word(app))
       return report({ec::configuration, *unknown}, call.flags);
     app.exit(problem);
     return exit_configuration;

@@ -210,7 +210,8 @@ int verify(const seal_flags& flags, const common_flags& common) {
   for (const auto& text : flags.keys) {
     const auto key = public_key::parse(text);
     if (!key)
-      return report({ec::configuration, "--key takes 64 hexadecimal digits, as printed by: signet seal keys"}, common);
+      return report({ec::configuration, "invalid key \"" + text + "\": --key takes 64 hexadecimal digits, as printed by: signet seal keys"},
+                    common);
     trusted.push_back(*key);
   }
   if (trusted.empty())

@@ -13,9 +13,7 @@
 namespace signet::cli {
 
 client_options options_from(const message_flags& flags, const common_flags& common) {
-  client_options out;
-  out.url = common.node;
-  out.trust = {flags.ca, flags.insecure};
+  auto out = options_for({flags.ca, flags.insecure}, common);
   out.client_id = flags.client_id;
   out.patience = std::chrono::milliseconds(static_cast<std::int64_t>(flags.patience_s * 1000));
   return out;
