@@ -30,6 +30,25 @@ struct binding {
   std::string source{};  ///< of what was assigned last
 };
 
+/// Released keys that have a standard name too. The released name stays the `path`, because JSON answers contain it.
+constexpr std::pair<std::string_view, std::string_view> standard_names[] = {
+  {"sessions.parked_s", "sessions.disconnected_ttl_s"},
+  {"sessions.parked_max", "sessions.disconnected_max"},
+  {"storage.unnamed_file_s", "storage.upload_ttl_s"},
+  {"storage.heal_every_s", "storage.repair_min_interval_s"},
+  {"storage.look_through_every_s", "storage.scrub_interval_s"},
+};
+
+/// A copy of the binding that assigns the same value, but reports errors under the standard name.
+binding with_standard_name(binding key) {
+  key.path = standard_name_of(key.path);
+  return key;
+}
+
+std::string set_twice(const std::string& standard, const std::string& released) {
+  return standard + " and " + released + " are two names for the same setting; remove " + released;
+}
+
 constexpr std::int64_t day_s = 86'400;
 
 /// The table. `s` may be a scratch value when only the keys are wanted.
@@ -131,6 +150,11 @@ std::string type_of(const target& where) {
   return names[where.index()];
 }
 
+std::string type_in_words(const target& where) {
+  static constexpr const char* names[] = {"string", "number", "boolean", "list"};
+  return names[where.index()];
+}
+
 std::string out_of_range(const binding& key, std::int64_t got) {
   return key.path + " is " + std::to_string(got) + "; it must be " + std::to_string(key.min) + " to " +
          std::to_string(key.max);
@@ -141,7 +165,7 @@ std::string how_to_write(const binding& key) {
     return " (true or false), without quotes";
   if (std::holds_alternative<std::string*>(key.where))
     return ", in quotes";
-  return ", whole and without quotes or a unit, such as " + text_of(key.where) +
+  return ": an integer without quotes or a unit, such as " + text_of(key.where) +
          (key.path.ends_with("_s") ? " (seconds: 1.5 days are 129600)" : "");
 }
 
@@ -160,19 +184,19 @@ std::string assign(binding& key, const toml::node& value) {
       if constexpr (std::is_same_v<T, std::vector<std::string>>) {
         const auto* array = value.as_array();
         if (!array)
-          return key.path + " must be a list of texts, such as [\"https://example.org\"]";
+          return key.path + " must be a list of strings, such as [\"https://example.org\"]";
         at->clear();
         for (const auto& item : *array) {
           const auto* text = item.as_string();
           if (!text)
-            return key.path + " must hold only texts";
+            return key.path + " must contain only strings";
           at->push_back(text->get());
         }
         return {};
       } else {
         const auto* typed = value.as<T>();
         if (!typed)
-          return key.path + " must be a " + type_of(key.where) + how_to_write(key);
+          return key.path + " must be a " + type_in_words(key.where) + how_to_write(key);
         if constexpr (std::is_same_v<T, std::int64_t>)
           if (typed->get() < key.min || typed->get() > key.max)
             return out_of_range(key, typed->get());
@@ -225,7 +249,7 @@ void check_listeners(const node_settings& s, std::vector<std::string>& problems)
     };
     for (const auto& [other, there] : taken)
       if (covers(*at, there) || covers(there, *at))
-        problems.push_back(key + " and " + other + " both take port " + std::to_string(at->port) + "; give one of them another");
+        problems.push_back(key + " and " + other + " both use port " + std::to_string(at->port) + "; change one of them");
     taken.emplace_back(key, *at);
   }
   for (const auto& each : s.listen.proxies)
@@ -239,11 +263,11 @@ void check_whole(const node_settings& s, std::vector<std::string>& problems) {
   if ((!s.listen.mqtts.empty() || !s.listen.wss.empty()) && (s.listen.certificate.empty() || s.listen.key.empty()))
     problems.push_back("listen.mqtts and listen.wss need listen.certificate and listen.key (PEM files)");
   if (s.listen.mqtt.empty() && s.listen.mqtts.empty() && s.listen.ws.empty() && s.listen.wss.empty())
-    problems.push_back("nothing listens: set at least one of listen.mqtt, listen.mqtts, listen.ws, listen.wss");
+    problems.push_back("no client listener is configured: set at least one of listen.mqtt, listen.mqtts, listen.ws, listen.wss");
   if (!s.cluster.empty() && !cluster_id::parse(s.cluster))
-    problems.push_back("cluster.id must be 32 hexadecimal digits; leave it empty to have one drawn");
+    problems.push_back("cluster.id must be 32 hexadecimal digits; leave it empty to generate one");
   if (s.consensus.heartbeat_ms * 3 > s.consensus.election_ms)
-    problems.push_back("cluster.heartbeat_ms must be at most a third of cluster.election_ms, or followers elect too often");
+    problems.push_back("cluster.heartbeat_ms must be at most a third of cluster.election_ms, or followers start needless elections");
   if (s.sessions.idle_s > s.sessions.absolute_s)
     problems.push_back("sessions.idle_s is longer than sessions.absolute_s");
   static const std::vector<std::string> levels{"trace", "debug", "info", "warn", "error"};
@@ -265,14 +289,14 @@ std::vector<cluster_node> check_nodes(std::vector<node_line>& lines, std::vector
   for (auto& line : lines) {
     const auto path = "nodes." + line.node.name;
     if (!is_node_name(line.node.name))
-      problems.push_back(path + ": a node's name is 1 to 64 of A-Z a-z 0-9 . _ -; write ue for ü, e for é");
+      problems.push_back(path + ": a node name must have 1 to 64 characters from A-Z a-z 0-9 . _ -; write ue for ü, e for é");
     if (!line.node.link.empty()) {
       if (auto parsed = parse_endpoint(line.node.link); !parsed)
         problems.push_back(path + ".link: " + parsed.error().context);
       else if (parsed->port == 0)
-        problems.push_back(path + ".link: port 0 cannot be dialed; name a port");
+        problems.push_back(path + ".link: port 0 cannot be dialed; specify a port");
       else if (parsed->is_wildcard())
-        problems.push_back(path + ".link: peers dial this address, so " + parsed->host + " will not do; name the node's own");
+        problems.push_back(path + ".link: peers dial this address, so " + parsed->host + " is invalid; specify the node's own address");
     }
     if (!line.link_key.empty()) {
       line.node.link_key = public_key::parse(line.link_key);
@@ -286,7 +310,7 @@ std::vector<cluster_node> check_nodes(std::vector<node_line>& lines, std::vector
       if (!line.node.link.empty() && other.link == line.node.link)
         problems.push_back(path + ".link is the same as that of nodes." + other.name);
       if (line.node.link_key && other.link_key == line.node.link_key)
-        problems.push_back(path + ".link_key is the same as that of nodes." + other.name + "; every node has a key of its own");
+        problems.push_back(path + ".link_key is the same as that of nodes." + other.name + "; every node needs its own key");
     }
     out.push_back(line.node);
   }
@@ -306,10 +330,15 @@ void take_environment(std::vector<binding>& keys, const std::map<std::string, st
                       std::vector<std::string>& problems) {
   std::vector<std::string> known;
   for (auto& key : keys) {
-    known.push_back(variable_of(key.path));
-    if (auto found = environment.find(known.back()); found != environment.end())
-      if (auto problem = assign_text(key, found->second); !problem.empty())
+    const auto released = variable_of(key.path), standard = variable_of(standard_name_of(key.path));
+    known.insert(known.end(), {standard, released});
+    if (standard != released && environment.contains(standard) && environment.contains(released))
+      problems.push_back(set_twice(standard, released));
+    auto written = environment.contains(standard) ? with_standard_name(key) : key;
+    if (auto found = environment.find(variable_of(written.path)); found != environment.end())
+      if (auto problem = assign_text(written, found->second); !problem.empty())
         problems.push_back(found->first + ": " + problem);
+    key.source = written.source;
   }
   // A variable that names a section, but none of its keys, is a mistake like an unknown key of the file. Others, like
   // SIGNET_HOME, are not ours to judge.
@@ -345,13 +374,19 @@ void take_table(const toml::table& table, const std::string& prefix, std::vector
   std::vector<std::string> known;
   for (const auto& key : keys)
     if (key.path.starts_with(prefix + "."))
-      known.push_back(key.path.substr(prefix.size() + 1));
+      known.push_back(standard_name_of(key.path).substr(prefix.size() + 1));
   for (auto&& [name, value] : table) {
     const std::string path = prefix + "." + std::string(name.str());
-    auto found = std::find_if(keys.begin(), keys.end(), [&](const binding& key) { return key.path == path; });
+    auto found = std::find_if(keys.begin(), keys.end(), [&](const binding& key) {
+      return key.path == path || standard_name_of(key.path) == path;
+    });
     if (found != keys.end()) {
-      if (auto problem = assign(*found, value); !problem.empty())
+      if (path != found->path && table.contains(found->path.substr(prefix.size() + 1)))
+        problems.push_back(where(value) + set_twice(path, found->path));
+      auto written = path == found->path ? *found : with_standard_name(*found);
+      if (auto problem = assign(written, value); !problem.empty())
         problems.push_back(where(value) + problem);
+      found->source = written.source;
       continue;
     }
     auto meant = closest(name.str(), known);
@@ -395,6 +430,13 @@ void take_node(const toml::table& table, const node_line& line, std::vector<bind
 }
 
 } // namespace
+
+std::string standard_name_of(const std::string& path) {
+  for (const auto& [released, standard] : standard_names)
+    if (path == released)
+      return std::string{standard};
+  return path;
+}
 
 std::string variable_of(const std::string& path) {
   std::string out = "SIGNET_";
@@ -479,7 +521,7 @@ std::vector<settings_key> settings_keys() {
   std::string data = defaults.data.string();
   std::vector<settings_key> out;
   for (const auto& key : bind(defaults, data))
-    out.push_back({key.path, type_of(key.where), text_of(key.where), key.min, key.max});
+    out.push_back({standard_name_of(key.path), type_of(key.where), text_of(key.where), key.min, key.max, key.path});
   return out;
 }
 
@@ -606,15 +648,15 @@ result<node_settings> load_settings(const std::filesystem::path& file, const std
                                     const std::map<std::string, std::string>& environment) {
   constexpr std::size_t file_bytes_max = 1 << 20;
   if (std::error_code ignored; std::filesystem::is_directory(file, ignored))
-    return fail(ec::configuration, file.string() + " is a directory; name the file itself. (A container gets a directory where the file "
-                                                   "that was to be mounted is missing.)");
+    return fail(ec::configuration, file.string() + " is a directory; specify the file itself. (A container gets a directory where the "
+                                                   "file that was to be mounted is missing.)");
   std::ifstream in(file);
   if (!in)
     return fail(ec::configuration, "cannot read " + file.string() + " (" + std::strerror(errno) + "); copy cluster.conf from the source as a start");
   std::string text(file_bytes_max, '\0');
   text.resize(static_cast<std::size_t>(in.read(text.data(), file_bytes_max).gcount()));
   if (!in.eof())
-    return fail(ec::configuration, file.string() + " cannot be read to its end, or has more than 1 MiB; name a cluster.conf");
+    return fail(ec::configuration, file.string() + " cannot be read to its end, or has more than 1 MiB; specify a cluster.conf file");
   return parse_settings(with_unix_line_ends(as_text(as_utf8(as_bytes(text)).view())), file.string(), name, environment);
 }
 

@@ -125,7 +125,10 @@ struct settings_key {
   std::string type;        ///< "text", "number", "yes/no", "list"
   std::string default_text;
   std::int64_t min = 0, max = 0;  ///< numbers
+  std::string released_path{};    ///< differs from `path` if the key has an older name, which is accepted too
 };
+/// The documented name of a key, given the name under which it was released.
+std::string standard_name_of(const std::string& path);
 std::vector<settings_key> settings_keys();
 
 struct setting {
