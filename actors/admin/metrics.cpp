@@ -92,6 +92,8 @@ void add_replica(page& out, const admin::replica_status& replica) {
   out.add("signet_raft_term", "Current Raft term", gauge, replica.term);
   out.add("signet_raft_leads_surely",
           "1 while this node is the leader and has committed an entry in its term", gauge, replica.leads_surely);
+  out.add("signet_cluster_feature_level", "Cluster feature level that this node has applied; it rises once all nodes are upgraded",
+          gauge, replica.level);
   out.add("signet_log_last_index", "Index of the last log entry on this node", gauge, replica.last_index);
   out.add("signet_log_committed_index", "Highest log index that this node knows to be committed", gauge, replica.committed_index);
   out.add("signet_log_applied_index", "Highest log index applied on this node", gauge, replica.applied_index);
