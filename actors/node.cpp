@@ -45,7 +45,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
     return tl::make_unexpected(standing.error());
   if (!*standing && !options.found_if_absent)
     return fail(ec::configuration, "no store in " + settings.data.string() +
-                                     "; found one with: signet node init --config FILE --name " + settings.name);
+                                     "; create one with: signet node init --config FILE --name " + settings.name);
   if (*standing)
     if (auto good = check_restored(settings); !good)
       return tl::make_unexpected(good.error());

@@ -11,7 +11,7 @@
 #include "actors/files/files.hpp"
 #include "actors/healing/store_watch.hpp"
 #include "actors/links/peering.hpp"
-#include "actors/listeners/front_door.hpp"
+#include "actors/listeners/client_listeners.hpp"
 #include "actors/node.hpp"
 #include "actors/retention/reaper.hpp"
 #include "actors/session/admission.hpp"
@@ -67,7 +67,7 @@ struct node::state {
 
   trusted_bots trusted = built_in_bots();
   std::vector<node::hosted_bot> hosted;
-  front_door door;
+  client_listeners door;
   std::optional<live_settings> live;
 
   service_manager manager = service_manager::from_environment();
@@ -81,7 +81,7 @@ struct node::state {
   supervision::child_spec bots();
   child_specs clients();
   child_specs listed(child_specs specs);
-  caf::actor open_door(supervision::starting& at);
+  caf::actor open_listeners(supervision::starting& at);
   replica_actor the_replica() const { return services.find<replica_actor>("replica"); }
   security_actor the_security() const { return services.find<security_actor>("security"); }
   fanout_actor the_fanout() const { return services.find<fanout_actor>("fan-out"); }

@@ -156,12 +156,12 @@ child_specs node::state::clients() {
   supervision::child_spec front;
   front.id = "front-door";
   front.kind = "bridge";
-  front.start = [this](starting& at) { return open_door(at); };
+  front.start = [this](starting& at) { return open_listeners(at); };
   out.push_back(std::move(front));
   return listed(std::move(out));
 }
 
-caf::actor node::state::open_door(starting& at) {
+caf::actor node::state::open_listeners(starting& at) {
   auto given = std::make_shared<session_services>();
   given->disk = &store->store();
   given->senders = at.get<senders_actor>("senders");

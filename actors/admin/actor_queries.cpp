@@ -114,7 +114,7 @@ result<std::vector<bot_setting>> read_setting_changes(const admin::bots::configu
   for (const auto what : {plain, secret})
     for (const auto& [name, text] : what == plain ? asked.set : asked.secrets) {
       if (!is_setting_name(name))
-        return refuse("the name of a setting has 1 to 64 of A-Z a-z 0-9 _ - .");
+        return refuse("the name of a setting must have 1 to 64 characters from A-Z a-z 0-9 _ - .");
       if (what == secret && text.size() < secret_bytes_min)
         return refuse("the secret " + name + " has fewer than " + std::to_string(secret_bytes_min) +
                       " bytes, too few to be hidden in outputs");
@@ -126,8 +126,8 @@ result<std::vector<bot_setting>> read_setting_changes(const admin::bots::configu
     for (const auto& word : hosts ? asked.hosts : asked.addresses) {
       const auto grant = hosts ? grant_of_host(word) : grant_of_address(word);
       if (!grant)
-        return refuse(hosts ? "a host is NAME or NAME:PORT, without https://, path or *"
-                            : "'" + word + "' is no IP address");
+        return refuse(hosts ? "a host must be NAME or NAME:PORT, without https://, path or *"
+                            : "'" + word + "' is not an IP address");
       out.push_back({*grant, plain});
     }
   std::map<std::string, std::size_t> sizes;
@@ -138,7 +138,7 @@ result<std::vector<bot_setting>> read_setting_changes(const admin::bots::configu
   for (const auto& [name, size] : sizes)
     together += size;
   if (together > settings_bytes_max)
-    return refuse("the settings of a bot take at most " + std::to_string(settings_bytes_max) + " bytes together");
+    return refuse("the settings of a bot are limited to " + std::to_string(settings_bytes_max) + " bytes in total");
   return out;
 }
 

@@ -97,7 +97,7 @@ void answer(const request_type& request, const std::vector<admin_route>& routes,
   const auto* route = find_route(routes, target, where);
   if (!(route && route->spec.exposure == route_exposure::any_name) && !is_ours({host.data(), host.size()})) {
     out.result(http::status::misdirected_request);
-    out.body() = "ask for localhost or for an address: any page of the web can make up a name for this machine\n";
+    out.body() = "use localhost or an IP address as the host; other names are refused to prevent DNS rebinding\n";
     return;
   }
   if (route && route->spec.method == http_method::post) {
@@ -108,7 +108,7 @@ void answer(const request_type& request, const std::vector<admin_route>& routes,
     }
     if (request.count(http::field::origin) > 0) {  // a page, through somebody's tunnel to the socket
       out.result(http::status::forbidden);
-      out.body() = "browsers may look, and give no orders\n";
+      out.body() = "requests from browsers are read-only\n";
       return;
     }
     if (const auto fits = check_json_limits(request.body()); !fits)
@@ -122,7 +122,7 @@ void answer(const request_type& request, const std::vector<admin_route>& routes,
   if (request.method() != http::verb::get && request.method() != http::verb::head) {
     out.result(http::status::method_not_allowed);
     out.set(http::field::allow, "GET, HEAD");
-    out.body() = "only GET and HEAD\n";
+    out.body() = "only GET and HEAD are allowed\n";
   } else if (const auto* file = find_console_file(target)) {
     out.set(http::field::content_type, {file->content_type.data(), file->content_type.size()});
     out.body() = file->text;
@@ -130,7 +130,7 @@ void answer(const request_type& request, const std::vector<admin_route>& routes,
     say(out, route->spec.content_type, route->handler({}));
   } else {
     out.result(http::status::not_found);
-    out.body() = "there are /";
+    out.body() = "the available paths are /";
     for (const auto& each : routes)
       if (is_offered(each, where))
         out.body() += (each.spec.method == http_method::post ? ", POST " : ", ") + std::string{each.spec.path};
@@ -177,7 +177,7 @@ struct conversation : std::enable_shared_from_this<conversation<Protocol>> {
       write();
     } else if (at.slow_answers == slow_answers_max) {
       response.result(http::status::service_unavailable);
-      response.body() = "too many wait for an answer; ask again later\n";
+      response.body() = "too many requests are pending; try again later\n";
       write();
     } else {
       ++at.slow_answers;
@@ -276,7 +276,7 @@ namespace {
 status listen_on(listener<local>& window, const std::filesystem::path& socket) {
   if (socket.string().size() > path_bytes_max)
     return fail(ec::configuration, "the path " + socket.string() + " is too long for a Unix socket (" + std::to_string(path_bytes_max) +
-                                     " bytes); give the data directory a shorter one");
+                                     " bytes); use a shorter path for the data directory");
   // The store's lock has been taken: whatever stands here belongs to a process that is gone.
   std::error_code ignored;
   std::filesystem::remove(socket, ignored);
@@ -339,7 +339,7 @@ result<std::string> ask_admin(const std::filesystem::path& socket, const std::st
   beast::error_code problem;
   stream.socket().connect(local::endpoint(socket.string()), problem);
   if (problem)
-    return fail(ec::not_found, "nobody answers at " + socket.string() + " (" + problem.message() +
+    return fail(ec::not_found, "no node answers at " + socket.string() + " (" + problem.message() +
                                  "); is the node running, and is --data its data directory?");
   request_type request{body.empty() ? http::verb::get : http::verb::post, path, 11};
   request.set(http::field::host, "signet");

@@ -1,5 +1,5 @@
 // The overview of each bot in the status of a node.
-#include "actors/admin/bot_desk.hpp"
+#include "actors/admin/bots_route.hpp"
 #include "actors/bots/bot_runner.hpp"
 #include "storage/views/read.hpp"
 
@@ -15,7 +15,7 @@ constexpr std::size_t users_waiting_shown_max =
 
 } // namespace
 
-std::vector<admin::bot_overview> bot_desk::overview() const {
+std::vector<admin::bot_overview> bots_route::overview() const {
   std::vector<admin::bot_overview> out;
   {
     const auto txn = store->read();

@@ -1,6 +1,6 @@
 #include "actors/admin/draining.hpp"
 
-#include "actors/listeners/front_door.hpp"
+#include "actors/listeners/client_listeners.hpp"
 
 #include <caf/scoped_actor.hpp>
 #include <thread>
@@ -15,7 +15,7 @@ void drain(const running_node& at) {
     if (const auto handle = at.child(id))
       self->request(handle, timeout, what).receive([] {}, [](const caf::error&) {});
   };
-  const auto open = at.door.standing();
+  const auto open = at.listeners.standing();
   if (open)
     open->stop_accepting();
   if (at.peers)

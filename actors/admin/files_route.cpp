@@ -3,7 +3,7 @@
 #include "actors/clock/node_clock.hpp"
 #include "actors/files/files.hpp"
 #include "actors/files/service.hpp"
-#include "actors/listeners/front_door.hpp"
+#include "actors/listeners/client_listeners.hpp"
 #include "actors/replica/propose_and_wait.hpp"
 #include "messages/admin/dispatcher.hpp"
 #include "messages/admin/files.hpp"
@@ -44,10 +44,11 @@ result<admin::files::census_answer> accept_loss(const running_node& at, const st
                     " does not answer and may have copies. Start it, or remove it: signet cluster remove");
   if (lost.count == 0 || token != lost.token())
     return fail(ec::not_found,
-                "this token does not name the files that have no copy now. Run signet cluster files again");
+                "this token does not match the files that currently have no copy. Run signet cluster files again");
   const auto replica = caf::actor_cast<replica_actor>(at.child("replica"));
   if (!replica || storage::find_level(at.store.read()) < storage::level_of_copies)
-    return fail(ec::wrong_format, "recording a loss needs all nodes at this release; finish the upgrade");
+    return fail(ec::wrong_format,
+                "recording a file loss needs a higher cluster feature level; finish the rolling upgrade first");
   for (const auto& each : lost.named)
     if (const auto applied =
             propose_and_wait(at.system, replica, file_changed_entry({file_change::kind::lost, each}), true);
@@ -69,7 +70,7 @@ admin::files::repair_answer repair_files(const running_node& at, const admin::fi
 result<admin::files::census_answer> take_census(const running_node& at, bool accepts_loss,
                                                 const admin::files::census_request& request) {
   const auto members = storage::find_members(at.store.read());
-  if (!members || at.door.joining)
+  if (!members || at.listeners.joining)
     return fail(ec::configuration, "this node is not a member yet; ask a node of the cluster");
   const auto now = at.clock.steady(), since = std::min(now, steady_ms{request.since.value_or(value(now))});
   const auto found = at.files.census.ask(since, now);

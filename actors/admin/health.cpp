@@ -45,12 +45,12 @@ void judge_store(const admin::node_status& status, problems& out) {
     out.notice(std::to_string((file - live) >> 20) + " MiB inside the store are free", "signet compact --data DIR");
   if (replica.map_low)
     return out.urgent(std::string{"the store has reached storage.map_bytes: "} +
-                        (others_have_room(status) ? "the other nodes take the messages" : "new messages are refused"),
-                      "raise it in cluster.conf and restart the node; the disk has room");
+                        (others_have_room(status) ? "the other nodes still accept messages" : "new messages are refused"),
+                      "raise it in cluster.conf and restart the node; the disk has enough free space");
   if (replica.disk_low)
-    out.urgent(others_have_room(status) ? "the disk is nearly full: the other nodes take the messages"
+    out.urgent(others_have_room(status) ? "the disk is nearly full: the other nodes still accept messages"
                                         : "the disk is nearly full: new messages are refused",
-               "make space where the data directory lies; nothing else is needed");
+               "free some space on the disk of the data directory; no restart is needed");
   const auto used = static_cast<double>(live), whole = static_cast<double>(replica.map_bytes);
   if (used > map_used_max * whole)
     out.urgent("the store has nearly reached storage.map_bytes", "raise it in cluster.conf and restart the node");
@@ -71,8 +71,9 @@ void judge_majority(const admin::replica_status& replica, problems& out) {
   }
   if (alive == voters / 2 + 1 && alive < voters)
     out.urgent(std::to_string(alive) + " of " + std::to_string(voters) + " voters are alive (without " + gone +
-                 "): if one more fails, nothing is written any more",
-               "start what is down; a node whose machine is gone for good: signet cluster remove NAME, and add another one");
+                 "): if one more fails, the cluster loses its quorum and refuses writes",
+               "start the nodes that are down; replace a permanently lost node with signet cluster remove NAME and signet cluster add "
+               "NAME");
 }
 
 /// What a disk did once it may do again: a day long its operator is told.
@@ -80,25 +81,25 @@ void judge_damage(const admin::node_status& status, problems& out) {
   constexpr std::uint64_t told_ms = 24ULL * 3'600 * 1'000;
   if (const auto& damage = status.damage; !damage.empty())
     out.urgent("the store is damaged and not replaced yet: " + damage.back().what,
-               "the other nodes must be able to do without this one: signet cluster status; the node's log says what it waits for");
+               "the repair waits until the other nodes have a quorum without this one; check signet cluster status and the node's log");
   const auto& healed = status.healed;
   if (!healed.empty() && healed.back().time_ms + told_ms > status.time_ms)
-    out.notice("the store was damaged (" + healed.back().damage + "); " + healed.back().healed + " came back from node " +
+    out.notice("the store was damaged (" + healed.back().damage + "); " + healed.back().healed + " was restored from node " +
                  healed.back().from,
-               "look at the disk: dmesg, smartctl");
+               "check the disk: dmesg, smartctl");
 }
 
 void judge_peers(const admin::node_status& status, problems& out) {
   for (const auto& peer : status.cluster_members) {
     const auto name = peer.node;
     if (!peer.linked)
-      out.notice("no link to " + name, "is it running, and does the network let it through? signet cluster status");
+      out.notice("no link to " + name, "check that it is running and that its link port is reachable: signet cluster status");
     else if (const auto room = peer.room; room == "full" || room == "low")
-      out.notice("the disk of " + name + (room == "full" ? " is full: it takes no new entries" : " is nearly full"),
-                 "make space there; it catches up by itself");
+      out.notice("the disk of " + name + (room == "full" ? " is full: it accepts no new entries" : " is nearly full"),
+                 "free some disk space on that node; it then catches up automatically");
     else if (peer.lag.value_or(0) > peer_lag_max)
       out.notice(name + " is " + std::to_string(peer.lag.value_or(0)) + " entries behind",
-                 "wait, if it has just joined; else look at its disk and its network");
+                 "wait if it has just joined; otherwise check its disk and network");
   }
   for (const auto& node : status.replica.values.waiting_to_join)
     out.notice(node + " waits to join", "signet cluster add " + node);
@@ -118,20 +119,21 @@ void judge_clock(const admin::node_status& status, problems& out) {
   const auto by = clock.machine_ahead_s;
   const auto& past = clock.last_jump;
   if (by != 0 && clock.asks)
-    out.urgent("the clock of " + node + " is " + away_from(by) + "what this node goes by: nothing ends or is due by it before you say which is right",
-               "is `date` right on this machine? Then signet clock accept; else set it: timedatectl");
+    out.urgent("the clock of " + node + " is " + away_from(by) + "cluster time: expiry and timers ignore the system clock until you "
+                                                                 "confirm or correct it",
+               "if `date` is correct on this machine, run signet clock accept; otherwise set the clock with timedatectl");
   else if (by != 0)
     out.notice("the clock of " + node + " is " + away(by) + ", since a jump " + span(clock.since_s.value_or(0)) + " ago; the node does not follow it" +
-                 (clock.alone ? " before it has stood for 10 min" : ", since the clocks of the others say something else"),
-               "set it right: timedatectl");
+                 (clock.alone ? " until it has been stable for 10 min" : ", because the clocks of the other nodes disagree"),
+               "correct the system clock: timedatectl");
   else if (past && past->ended_s_ago < jump_told_s)
     out.notice("the clock of " + node + " was " + away(past->by_s) + " for " + span(past->for_s) + ", until " +
-                 span(past->ended_s_ago) + " ago; nothing ended or was due by it",
-               "who sets it? timedatectl; another jump is met in the same way");
+                 span(past->ended_s_ago) + " ago; expiry and timers were not affected",
+               "find out what changed the clock (timedatectl); further jumps are ignored in the same way");
   for (const auto& other : clock.others)
     if (const auto ahead = other.machine_ahead_s; std::abs(ahead) > other_clock_s_max)
       out.notice("the clock of " + other.node + " is " + away_from(ahead) + "this cluster's time",
-                 "set it right on that machine: timedatectl");
+                 "correct the clock on that machine: timedatectl");
 }
 
 void judge_readers(const admin::node_status& status, problems& out) {
@@ -139,32 +141,34 @@ void judge_readers(const admin::node_status& status, problems& out) {
     const auto pid = std::to_string(reader.pid), program = reader.program;
     out.notice("process " + pid + (program.empty() ? "" : " (" + program + ")") + " has held the store open for " +
                  span(reader.for_s) + ": the file grows faster meanwhile",
-               "let it go on (kill -CONT " + pid + "), or end it");
+               "resume it (kill -CONT " + pid + "), or terminate it");
   }
 }
 
 void judge_files(const admin::files_status& files, problems& out) {
   if (const auto missing = files.missing; missing > 0)
-    out.notice(std::to_string(missing) + " files are missing on this node", "it fetches them from the other nodes. If the number stays: signet cluster files");
+    out.notice(std::to_string(missing) + " files are missing on this node", "the node fetches them from the other nodes. If the number "
+        "does not fall, run: signet cluster files");
   if (files.full && files.count > 0)
-    out.notice("the disk has no room for more files", "make room, or let old messages go: signet retention set");
+    out.notice("the disk has no free space for more files", "free some disk space, or let old messages expire: signet retention set");
 }
 
 void judge_retention(const admin::node_status& status, problems& out) {
   const auto retention = status.retention.value_or(admin::retention::state{});
   if (const auto late = static_cast<double>(retention.waits_for_clock_s); late > other_clock_s_max)
     out.notice("contents expire " + span(late) + " late: this node was off, or its clock has jumped",
-               "is `date` right on this machine? Then signet clock accept");
+               "if `date` is correct on this machine, run signet clock accept");
   for (const auto& each : retention.leftovers)
     out.notice(each.what, each.next);
   for (const auto& each : status.replica.values.beginning_waits_for) {
-    const auto node = each.node, why = each.why, waits = "old records stay because of node " + node;
+    const auto node = each.node, why = each.why, waits = "log pruning is blocked by node " + node;
     if (why == "away")
-      out.notice(waits + ", which is away", "start it; if it is gone for good, replace it: signet cluster remove " + node);
+      out.notice(waits + ", which is unreachable", "start it; if it is permanently lost, replace it: signet cluster remove " + node);
     else if (why == "other_rows")
-      out.urgent(waits + ", which holds other rows than the others", "stop it, signet verify, then signet recover");
+      out.urgent(waits + ", whose state differs from that of the other nodes", "stop it, run signet verify, then signet recover");
     else if (why == "other_contents")
-      out.notice(waits + ", which held other contents", "after catching up this passes; else stop it, signet verify, then signet recover");
+      out.notice(waits + ", whose stored message contents differed from those of the other nodes", "this clears once the node has caught up; otherwise stop it, run signet "
+                                                        "verify, then signet recover");
   }
 }
 
@@ -173,9 +177,9 @@ void judge_certificate(const admin::node_status& status, problems& out) {
   const auto left = status.certificate ? status.certificate->left_s : soon_s;
   const auto* next = "renew the files of listen.certificate and listen.key; the node serves them within seconds";
   if (left < 0)
-    out.urgent("the certificate has ended " + span(left) + " ago", next);
+    out.urgent("the certificate expired " + span(left) + " ago", next);
   else if (left < soon_s)
-    out.notice("the certificate ends in " + span(left), next);
+    out.notice("the certificate expires in " + span(left), next);
 }
 
 void judge_bots(const admin::node_status& status, problems& out) {
@@ -184,15 +188,15 @@ void judge_bots(const admin::node_status& status, problems& out) {
     const auto runner = bot.here.value_or(admin::runner_summary{});
     const auto& here = runner.activity;
     if (const auto letters = bot.dead_letters; letters > 0)
-      out.notice("bot " + name + " has given up " + std::to_string(letters) + (letters == 1 ? " message" : " messages"),
+      out.notice("bot " + name + " has dead letters for " + std::to_string(letters) + (letters == 1 ? " message" : " messages"),
                  "signet bot dead-letters " + name);
     if (const auto waiting = here.in_outage; waiting > 0)
-      out.notice("bot " + name + " waits for a service that is away, in " + std::to_string(waiting) + " of its conversations",
-                 "it goes on by itself; signet bot stats " + name + " names the service");
+      out.notice("bot " + name + " is waiting for an unavailable service in " + std::to_string(waiting) + " of its conversations",
+                 "it resumes automatically; signet bot stats " + name + " names the service");
     if (here.never_rests)
-      out.notice("bot " + name + " answers itself or another bot without a rest", "if that is a loop: signet bot pause " + name);
+      out.notice("bot " + name + " is continuously replying to itself or to another bot", "if that is a loop: signet bot pause " + name);
     if (runner.phase == "working" && here.host != "ready" && !here.last_cause.empty())
-      out.notice("bot " + name + " does not run: " + here.last_cause, "signet bot tail " + name);
+      out.notice("bot " + name + " is not running: " + here.last_cause, "signet bot tail " + name);
   }
 }
 
@@ -200,10 +204,10 @@ void judge_tree(const std::vector<admin::supervised_child>& children, const std:
   for (const auto& child : children) {
     const auto id = path + child.id;
     if (child.state == "backing_off")
-      out.notice(id + " has failed and waits to be started again: " + child.last_reason,
-                 "wait; if it goes on, keep and report the lines of the node's log");
+      out.notice(id + " has failed and is waiting to be restarted: " + child.last_reason,
+                 "wait; if it keeps failing, report the problem with the node's log");
     else if (!child.answered.value_or(true))
-      out.notice(id + " does not answer", "look at the node's log");
+      out.notice(id + " does not answer", "check the node's log");
     judge_tree(child.children, id + "/", out);
   }
 }
@@ -213,25 +217,27 @@ void judge_tree(const std::vector<admin::supervised_child>& children, const std:
 readiness readiness_of(const admin::node_status& status) {
   const auto& replica = status.replica.values;
   if (status.stopping)
-    return {false, "stopping", "clients attach to the other nodes meanwhile"};
+    return {false, "stopping", "meanwhile, clients connect to the other nodes"};
   if (!replica.is_present)
-    return {false, "the replica does not answer", "look at the node's log; restart the node if this lasts"};
+    return {false, "the replica does not answer", "check the node's log; restart the node if this persists"};
   if (status.joining)
     return {false, "joining", "on a node of the cluster: signet cluster add " + status.node};
   const auto role = replica.role;
   if (replica.leader.empty() || (role == "leader" && !replica.leads_surely))
-    return {false, role + " without a leader or a majority", "which nodes run, and are linked? signet cluster status"};
+    return {false, role + " without a leader or a majority", "check which nodes are running and connected: signet cluster status"};
   if (const auto waits_for = status.restore_waits_for; !waits_for.empty())
     return {false, "restored, and not serving yet", waits_for};
   if (const auto committed = replica.committed_index, applied = replica.applied_index;
       committed > applied + fresh_entries)
-    return {false, std::to_string(committed - applied) + " entries behind", "wait; if it goes on, look at the disk"};
+    return {false, std::to_string(committed - applied) + " entries behind", "wait; if the lag persists, check the disk"};
   if (replica.room == "full" && others_have_room(status))
     return replica.map_low
-             ? readiness{false, "the map is full", "raise storage.map_bytes and restart the node; clients attach to the other nodes meanwhile"}
-             : readiness{false, "the disk is full", "make space where the data directory lies; clients attach to the other nodes meanwhile"};
+             ? readiness{false, "the map is full", "raise storage.map_bytes and restart the node; meanwhile, clients connect to the "
+                                                   "other nodes"}
+             : readiness{false, "the disk is full", "free some space on the disk of the data directory; meanwhile, clients connect to "
+                                                    "the other nodes"};
   if (status.listening.empty())
-    return {false, "not listening", "look at the node's log"};
+    return {false, "not listening", "check the node's log"};
   return {true, {}, {}};
 }
 
@@ -250,7 +256,7 @@ std::vector<admin::problem> problems_of(const admin::node_status& status) {
   judge_files(values_of(status.services.files), out);
   if (status.seals && status.seals->lag_s > seal_lag_s_max)
     out.notice("new entries are not sealed",
-               "look at the log of the node that leads; at seal_refused stop that node and run signet verify");
+               "check the leader's log; if it shows seal_refused, stop that node and run signet verify");
   judge_bots(status, out);
   if (status.tree)
     judge_tree(status.tree->children, {}, out);

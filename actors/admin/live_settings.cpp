@@ -1,7 +1,7 @@
 #include "actors/admin/live_settings.hpp"
 
 #include "actors/links/peering.hpp"
-#include "actors/listeners/front_door.hpp"
+#include "actors/listeners/client_listeners.hpp"
 
 #include <spdlog/spdlog.h>
 #include <sys/stat.h>
@@ -45,9 +45,10 @@ std::vector<admin::settings::entry> setting_entries(const node_settings& setting
   return out;
 }
 
-live_settings::live_settings(node_settings settings, std::filesystem::path file, front_door& door, peering* peers)
-    : file_{std::move(file)}, door_{door}, peers_{peers}, now_{std::move(settings)}, file_seen_{version_of(file_)},
-      certificate_seen_{version_of(now_.listen)} {}
+live_settings::live_settings(node_settings settings, std::filesystem::path file, client_listeners& listeners,
+                             peering* peers)
+    : file_{std::move(file)}, listeners_{listeners}, peers_{peers}, now_{std::move(settings)},
+      file_seen_{version_of(file_)}, certificate_seen_{version_of(now_.listen)} {}
 
 node_settings live_settings::now() const {
   const std::lock_guard lock{mutex_};
@@ -75,10 +76,11 @@ result<admin::settings::reloaded> live_settings::reload() {
   auto next = now_;
   const auto taken = written.and_then([&](const node_settings& from) {
     take_settings(next, from, is_reloaded);
-    return door_.reload(next);
+    return listeners_.reload(next);
   });
   if (!taken) {
-    spdlog::error("not_reloaded problem=\"{}\" next=\"mend it and reload again; the node goes on as before\"",
+    spdlog::error("not_reloaded problem=\"{}\" next=\"fix the configuration and reload again; the node keeps its "
+                  "previous settings\"",
                   taken.error().context);
     return tl::make_unexpected(taken.error());
   }
@@ -106,10 +108,11 @@ void live_settings::follow_files() {
   const bool moves = std::exchange(certificate_seen_, version) != version;
   if (!std::exchange(is_certificate_pending_, moves) || moves)
     return;
-  if (const auto taken = door_.reload(now_))
+  if (const auto taken = listeners_.reload(now_))
     spdlog::info("certificate_renewed file={}", now_.listen.certificate);
   else
-    spdlog::error("certificate_not_read problem=\"{}\" next=\"mend it; the one before is served meanwhile\"",
+    spdlog::error("certificate_not_read problem=\"{}\" next=\"fix the certificate files; the previous certificate is "
+                  "still served\"",
                   taken.error().context);
 }
 

@@ -9,7 +9,7 @@
 
 namespace signet {
 
-class front_door;
+class client_listeners;
 class peering;
 
 std::vector<admin::settings::entry> setting_entries(const node_settings& settings);
@@ -18,7 +18,7 @@ std::vector<admin::settings::entry> setting_entries(const node_settings& setting
 class live_settings {
 public:
   /// `file`: cluster.conf; empty: there is none. `peers` may be null.
-  live_settings(node_settings settings, std::filesystem::path file, front_door& door, peering* peers);
+  live_settings(node_settings settings, std::filesystem::path file, client_listeners& listeners, peering* peers);
 
   node_settings now() const;
   /// Says in the log what has come of it, too.
@@ -31,7 +31,7 @@ private:
   void apply_node_table(const node_settings& from);
 
   const std::filesystem::path file_;
-  front_door& door_;
+  client_listeners& listeners_;
   peering* const peers_;
   mutable std::mutex mutex_;
   node_settings now_;

@@ -1,6 +1,6 @@
 #include "actors/admin/node_status.hpp"
 
-#include "actors/admin/bot_desk.hpp"
+#include "actors/admin/bots_route.hpp"
 #include "actors/admin/growth_watch.hpp"
 #include "actors/admin/health.hpp"
 #include "actors/admin/metrics.hpp"
@@ -10,7 +10,7 @@
 #include "actors/healing/healing.hpp"
 #include "actors/healing/store_watch.hpp"
 #include "actors/links/peering.hpp"
-#include "actors/listeners/front_door.hpp"
+#include "actors/listeners/client_listeners.hpp"
 #include "actors/retention/restore_gate.hpp"
 #include "actors/supervision/guard.hpp"
 #include "actors/supervision/supervisor.hpp"
@@ -51,9 +51,9 @@ void query_service(const running_node& at, std::string_view id, std::optional<ad
 admin::node_status readiness_inputs(const running_node& at) {
   admin::node_status out{.node = at.settings.name,
                          .stopping = at.stopping.load(),
-                         .joining = at.door.joining.load(),
+                         .joining = at.listeners.joining.load(),
                          .restore_waits_for = at.restored.waits_for()};
-  for (const auto& [url, port] : at.door.listening())
+  for (const auto& [url, port] : at.listeners.listening())
     out.listening.push_back(url);
   out.replica.values = query_replica(at);
   return out;
@@ -153,14 +153,14 @@ void add_replicated_state(const running_node& at, admin::node_status& out) {
 }
 
 void add_listeners(const running_node& at, admin::node_status& out) {
-  const auto door = at.door.standing();
-  if (!door)
+  const auto open_bridge = at.listeners.standing();
+  if (!open_bridge)
     return;
-  if (const auto left_s = door->certificate_left_s())
+  if (const auto left_s = open_bridge->certificate_left_s())
     out.certificate = {.left_s = *left_s};
-  const auto& counters = door->counters();
-  out.connections = {.open = door->connections(),
-                     .strangers = door->strangers(),
+  const auto& counters = open_bridge->counters();
+  out.connections = {.open = open_bridge->connections(),
+                     .strangers = open_bridge->strangers(),
                      .accepted = counters.accepted.load(),
                      .bytes_in = counters.bytes_in.load(),
                      .bytes_out = counters.bytes_out.load(),
@@ -182,7 +182,7 @@ admin::node_status gather_status(const running_node& at) {
   out.process = process_picture();
   const auto query = [&](std::string_view id, auto& reply) { query_service(at, id, reply); };
   out.services.visit_json_fields(query);
-  out.bots = bot_desk{&at.system, &at.store, {}, at.settings.keys(), at.child("bots"), &at.trusted}.overview();
+  out.bots = bots_route{&at.system, &at.store, {}, at.settings.keys(), at.child("bots"), &at.trusted}.overview();
   add_supervision(at, out);
   add_replicated_state(at, out);
   for (const auto& member : out.replica.values.members)

@@ -95,7 +95,8 @@ std::string fitted(json status, std::size_t bytes_max, const Text& text) {
 }
 
 std::string with_notice(json status) {
-  write_json(status["problems"].emplace_back(), admin::problem{.what = "there is more than watchers are shown at once: parts are left out",
+  write_json(status["problems"].emplace_back(), admin::problem{.what = "the status exceeds the size limit for remote monitoring, so "
+      "parts are omitted",
                                                                .next = "on the node itself: signet status"});
   return to_text(status);
 }

@@ -73,13 +73,13 @@ std::vector<std::string> warnings_about(const running_node& at, const retention_
 result<admin::retention::change> propose_retention_change(const running_node& at, const retention_command& what) {
   const auto replica = caf::actor_cast<replica_actor>(at.child("replica"));
   const auto answer = replica ? propose_and_wait(at.system, replica, retention_entry(what), true)
-                              : fail(ec::internal, "the replica does not run");
+                              : fail(ec::internal, "the replica is not running; check the node's log");
   if (!answer)
     return tl::make_unexpected(answer.error());
   if (answer->code == ec::not_authorized)
     return fail(ec::configuration, "that is a bot; stop it with: signet bot pause NAME");
   if (answer->code != ec::ok)
-    return fail(answer->code, "nothing was erased; signet member list names who is in");
+    return fail(answer->code, "nothing was erased; signet member list shows the members");
   const auto erased = storage::get<storage::table::erased>(at.store.read(), {what.who});
   return admin::retention::change{.now = retention_status(at), .index = value(erased ? erased->index : answer->index)};
 }
@@ -88,17 +88,17 @@ result<admin::retention::change> propose_retention_change(const running_node& at
 std::vector<admin::advice> leftovers(const running_node& at, const storage::read_txn& txn) {
   std::vector<admin::advice> out;
   if (!txn.has_row_keys())
-    out.push_back({.what = "an older release made the store of " + at.settings.name +
-                           ": what is let go can still be read in its free pages",
+    out.push_back({.what = "an older release created the store of " + at.settings.name +
+                           ": deleted contents can still be read in its free pages",
                    .next = "on each such node: signet compact --data DIR"});
   std::error_code ignored;
   for (const auto& each : std::filesystem::directory_iterator{at.settings.data, ignored})
     if (const auto name = each.path().filename().string(); name.starts_with("set-aside-"))
-      out.push_back({.what = name + " in the data directory keeps what is let go",
+      out.push_back({.what = name + " in the data directory still contains deleted contents",
                      .next = "delete it when you do not need it, and the target of its data.mdb if that is a link"});
   if (storage::has_replaced_file(at.settings.data))
     out.push_back({.what = "the data file from before a compaction is not overwritten yet",
-                   .next = "wait; if this stays, end the backup or other process that still reads it"});
+                   .next = "wait; if this persists, stop the backup or other process that still reads it"});
   return out;
 }
 
@@ -117,7 +117,7 @@ result<admin::retention::change> set_rules(const running_node& at, const admin::
 result<admin::retention::change> erase_member(const running_node& at, const admin::retention::erase_request& request) {
   const auto who = permalink::parse(request.who);
   if (!who)
-    return fail(ec::configuration, "name a person by permalink");
+    return fail(ec::configuration, "specify the person by permalink");
   return propose_retention_change(at, {.what = retention_command::kind::person, .node = at.settings.name, .who = *who});
 }
 

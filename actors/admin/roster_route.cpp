@@ -1,7 +1,7 @@
 #include "actors/admin/roster_route.hpp"
 
 #include "actors/clock/node_clock.hpp"
-#include "actors/listeners/front_door.hpp"
+#include "actors/listeners/client_listeners.hpp"
 #include "actors/replica/propose_and_wait.hpp"
 #include "messages/admin/dispatcher.hpp"
 #include "messages/admin/roster.hpp"
@@ -25,7 +25,7 @@ admin::roster::quota_values describe_quotas(const quotas& limits) {
 result<permalink> parse_member(const std::optional<std::string>& text) {
   const auto who = text ? permalink::parse(*text) : permalink{};
   if (!who || (text && who->is_zero()))
-    return fail(ec::configuration, "name a person by permalink");
+    return fail(ec::configuration, "specify the person by permalink");
   return *who;
 }
 
@@ -37,7 +37,7 @@ admin::roster::state roster_state(const running_node& at, const permalink& who) 
       .cluster = at.cluster.hex(),
       .node_key = at.key.public_half().hex(),
       .quotas = describe_quotas(storage::quotas_in_force(storage::read_person(txn, who).limits, rules.limits))};
-  for (const auto& [url, port] : at.door.listening())
+  for (const auto& [url, port] : at.listeners.listening())
     out.listening.push_back(url);
   storage::scan<storage::table::invitations>(txn, {}, [&](const auto&, const storage::invitation_row& row) {
     if (at.clock.wall() < row.ends && row.used < row.uses)
@@ -59,7 +59,7 @@ result<std::vector<admin::roster::member>> list_members(const running_node& at,
   constexpr std::size_t page = 1'000;
   const auto after = request.after ? permalink::parse(*request.after) : permalink{};
   if (!after)
-    return fail(ec::configuration, "name a person by permalink");
+    return fail(ec::configuration, "specify the person by permalink");
   std::vector<admin::roster::member> out;
   const auto txn = at.store.read();
   const auto everybody = storage::read_roster_rules(txn).limits;
@@ -92,15 +92,15 @@ roster_answer propose_roster_change(const running_node& at, roster_change what) 
   what.node = at.settings.name;
   const auto replica = caf::actor_cast<replica_actor>(at.child("replica"));
   const auto answer = replica ? propose_and_wait(at.system, replica, roster_changed_entry(what), true)
-                              : fail(ec::internal, "the replica does not run");
+                              : fail(ec::internal, "the replica is not running; check the node's log");
   if (!answer)
     return tl::make_unexpected(answer.error());
   switch (answer->code) {
     case ec::ok: break;
-    case ec::already_exists: return fail(answer->code, "this word was an invitation before; take another");
+    case ec::already_exists: return fail(answer->code, "this invitation word has been used before; choose another");
     case ec::not_found:
       return fail(answer->code, "no invitation has this number; signet member invitations lists them");
-    case ec::unknown_identity: return fail(answer->code, "signet member list names who is in");
+    case ec::unknown_identity: return fail(answer->code, "signet member list shows the members");
     case ec::not_authorized: return fail(ec::configuration, "that is a bot; stop it with: signet bot pause NAME");
     default: return fail(answer->code, "nothing was changed");
   }

@@ -1,6 +1,6 @@
 #include "actors/admin/routes.hpp"
 
-#include "actors/admin/bot_desk.hpp"
+#include "actors/admin/bots_route.hpp"
 #include "actors/admin/cluster_route.hpp"
 #include "actors/admin/files_route.hpp"
 #include "actors/admin/live_settings.hpp"
@@ -27,14 +27,14 @@ namespace {
 result<std::string> handle_bots(const running_node& at, const std::string& body) {
   const auto handle = caf::actor_cast<replica_actor>(at.child("replica"));
   if (!handle)
-    return fail(ec::internal, "the replica does not run");
-  return bot_desk{&at.system, &at.store, handle, at.settings.keys(), at.child("bots"), &at.trusted}.answer(body);
+    return fail(ec::internal, "the replica is not running; check the node's log");
+  return bots_route{&at.system, &at.store, handle, at.settings.keys(), at.child("bots"), &at.trusted}.answer(body);
 }
 
 result<std::string> handle_watchers(const running_node& at, const std::string& body) {
   const auto handle = caf::actor_cast<replica_actor>(at.child("replica"));
   if (!handle)
-    return fail(ec::internal, "the replica does not run");
+    return fail(ec::internal, "the replica is not running; check the node's log");
   return watch_desk{&at.system, &at.store, handle, &at.key, &at.clock}.answer(body);
 }
 
@@ -52,13 +52,13 @@ result<std::string> handle_settings(const running_node& at, const std::string& b
 result<empty_object> record_backup(const running_node& at, const admin::backup::record_request& backup) {
   const auto security = at.child("security");
   if (!security)
-    return fail(ec::internal, "the service that records backups does not run");
+    return fail(ec::internal, "the service that records backups is not running");
   if (backup.files_missing > 0) // older commands report these, too
     return fail(ec::unavailable, "it lacks files, so it does not count as a backup");
   spdlog::info("backup_taken last_index={}", backup.index);
   caf::scoped_actor self(at.system);
   self->send(security, security_event_seen{std::string(name(security_kind::backup)), {}, {}, {}, {}});
-  result<empty_object> out = fail(ec::unknown_outcome, "the log takes nothing now");
+  result<empty_object> out = fail(ec::unknown_outcome, "the log is not accepting entries at the moment");
   self->request(security, drain_timeout, drain_atom_v).receive([&] { out = empty_object{}; }, [](const caf::error&) {});
   return out;
 }
@@ -78,7 +78,7 @@ constexpr admin::endpoint<crash_request, empty_object> crash_endpoint{"/test/cra
 result<empty_object> crash_service(const running_node& at, const crash_request& request) {
   const auto service = at.services.find(request.id);
   if (!service)
-    return fail(ec::not_found, "no such service runs");
+    return fail(ec::not_found, "no such service is running");
   supervision::send_exit_first(service, caf::exit_reason::kill);
   return empty_object{};
 }

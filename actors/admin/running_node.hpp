@@ -12,7 +12,7 @@
 namespace signet {
 
 class file_service_handle;
-class front_door;
+class client_listeners;
 class growth_watch;
 class live_settings;
 class node_clock;
@@ -31,7 +31,7 @@ struct running_node {
   const storage::environment& store;
   const trusted_bots& trusted;
   node_clock& clock;
-  const front_door& door;
+  const client_listeners& listeners;
   peering* peers;                ///< null: it stands alone
   const store_watch* disk_watch; ///< null: nobody could heal what it finds
   const reader_watch& readers;

@@ -53,7 +53,7 @@ void space_reclaimer::poll(const running_node& at) {
   if (said)
     std::filesystem::remove(request, ignored);
   else
-    spdlog::warn("compaction_failed reason=\"{}\" next=\"make room on the disk, then run: signet compact\"",
+    spdlog::warn("compaction_failed reason=\"{}\" next=\"free some disk space, then run: signet compact\"",
                  render(said.error()));
 }
 

@@ -31,7 +31,7 @@ std::vector<admin::watchers::watcher> list(const watch_desk& desk) {
 result<admin::watchers::permission> say(const watch_desk& desk, const std::string& watcher, wall_ms ends) {
   const auto named = permalink::parse(watcher);
   if (!named)
-    return fail(ec::configuration, "name the watcher by permalink");
+    return fail(ec::configuration, "specify the watcher by permalink");
   const auto& who = *named;
   const bool revokes = value(ends) == 0;
   for (int tries = 0;; ++tries, std::this_thread::sleep_for(100ms)) {
@@ -44,7 +44,7 @@ result<admin::watchers::permission> say(const watch_desk& desk, const std::strin
         what.step = standing->step + 1;
     }
     if (!cluster)
-      return fail(ec::not_leader, "no cluster is founded yet");
+      return fail(ec::not_leader, "the cluster is not bootstrapped yet");
     what.signature = desk.key->sign(label::grant, grant_content(*cluster, what));
     const auto answer = propose_and_wait(*desk.system, desk.replica, watch_granted_entry(what), revokes);
     if (!answer)
@@ -52,17 +52,18 @@ result<admin::watchers::permission> say(const watch_desk& desk, const std::strin
     if (answer->code == ec::ok)
       return permission_of(who, ends, answer->index);
     if (answer->code == ec::unknown_identity)
-      return fail(answer->code, "who is to watch must be known to the cluster; next, where their keys are: signet id publish NAME");
+      return fail(answer->code, "the watcher's identity is not published in this cluster; on the machine that has its keys, run: "
+                                "signet id publish NAME");
     if (answer->code == ec::not_found)
-      return fail(answer->code, "they were never allowed to watch; signet monitor list names who was");
+      return fail(answer->code, "this identity has never had a monitoring grant; signet monitor list shows the grants");
     if (answer->code != ec::version_conflict || tries == 20)
-      return fail(answer->code, "nothing was changed; look at signet monitor list, then give the same command again");
+      return fail(answer->code, "nothing was changed; check signet monitor list, then repeat the command");
   }
 }
 
 result<admin::watchers::permission> grant(const watch_desk& desk, const admin::watchers::grant_request& asked) {
   if (asked.days == 0 || asked.days > grant_days_max)
-    return fail(ec::configuration, "a grant lasts for 1 to " + std::to_string(grant_days_max) + " days");
+    return fail(ec::configuration, "a grant must last 1 to " + std::to_string(grant_days_max) + " days");
   return say(desk, asked.who, wall_ms{value(desk.clock->wall()) + asked.days * day_ms});
 }
 

@@ -60,8 +60,8 @@ void bot_state::prepare() {
     throw std::runtime_error("keys of bot " + name_ + ": " + render(here.error()));
   if (!here) {
     if (waits_because_.empty())
-      spdlog::warn("bot_waits bot={} reason=\"this node has not been given the secret of its cluster yet\"", name_);
-    waits_because_ = "this node has not been given the secret of its cluster yet";
+      spdlog::warn("bot_waits bot={} reason=\"this node has not received the cluster secret yet\"", name_);
+    waits_because_ = "this node has not received the cluster secret yet";
     self_->delayed_send(self_, look_again_after, tick_atom_v);
     return;
   }
@@ -77,7 +77,7 @@ void bot_state::prepare() {
     return row_is_bad(why);
   }
   if (!cluster)
-    throw std::runtime_error("bot " + name_ + " is deployed in no cluster");  // a deployment stands behind a founding
+    throw std::runtime_error("bot " + name_ + " cannot run before the cluster is bootstrapped");  // a deployment stands behind a founding
   core_ = std::make_unique<bot_core>(who_, *cluster, keys_->sign, *stored_, *services_.random, services_.rules);
   spdlog::info("bot_ready bot={} identity={}", name_, who_.hex());
   // FAN-OUT wakes at once, so nothing is missed between our first look and its first wake-up.
@@ -226,7 +226,7 @@ void bot_state::carry_out(const start_bot_host& order) {
   if (release->program.is_zero()) {
     const auto program = services_.trusted->find(name_);
     if (program == services_.trusted->end())
-      return refuse("it is to run within the node, and this one has no such program; name it in node.trusted_bots on every node");
+      return refuse("it is a trusted bot, but this node has not loaded its module; list it in node.trusted_bots on every node");
     hosts_within_.insert(order.host);
     hosts_[order.host] = start_trusted_host(program->second, listener(order.host));
     return;

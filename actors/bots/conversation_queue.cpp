@@ -100,25 +100,25 @@ conversation_queue::conversation& conversation_queue::reload(const permalink& us
     return gone;
   });
 
-  conversation anew;
-  anew.ahead = scene_.reads.conversation(user);
-  anew.party = scene_.reads.party(scene_.standing.id, user);
+  conversation fresh;
+  fresh.ahead = scene_.reads.conversation(user);
+  fresh.party = scene_.reads.party(scene_.standing.id, user);
   for (const auto& each : ended_)
     if (each.turn.user == user) {
-      storage::move_on(anew.ahead, each.turn);
-      follow_calls(anew, each.turn);
+      storage::move_on(fresh.ahead, each.turn);
+      follow_calls(fresh, each.turn);
       if (each.turn.state)
-        anew.memory = each.turn.state;
-      anew.told = std::max(anew.told, each.turn.cause.change);
-      ++anew.unwritten;
+        fresh.memory = each.turn.state;
+      fresh.told = std::max(fresh.told, each.turn.cause.change);
+      ++fresh.unwritten;
     }
-  anew.read = anew.ahead.handled;
+  fresh.read = fresh.ahead.handled;
   snapshot_.erase(user);
   timers_read_.reset(); // what else it had to do is read again
   timers_due_ = retries_asked_ = true;
   seals_read_.reset();
   seals_at_ = scene_.now.steady;
-  return conversations_[user] = std::move(anew);
+  return conversations_[user] = std::move(fresh);
 }
 
 /// This turn cannot count, so it has failed, and what its conversation did after it was in vain. The others stand.

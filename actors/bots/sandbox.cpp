@@ -73,12 +73,12 @@ void do_without_landlock() {
   const char* allowed = std::getenv(unconfined_bots_variable);
   const bool own_user = ::geteuid() == 0, trusted = allowed != nullptr && std::string_view{allowed} == "true";
   const std::string_view line =
-    own_user ? "sandbox: this kernel has no Landlock; only a user of its own keeps this bot from files\n"
+    own_user ? "sandbox: this kernel has no Landlock; only a separate user account restricts this bot's file access\n"
     : trusted
       ? "sandbox: node.unconfined_bots is set: this bot can read the node's keys and messages\n"
       : "sandbox: not started: without Landlock this program could read the keys and messages of the user who starts it. Next: allow "
-        "Landlock (Linux 5.13 or newer; landlock_create_ruleset in filters of system calls), or run the node as root, which gives "
-        "each bot a user of its own. If you trust all bots like the node: node.unconfined_bots = true in cluster.conf, and "
+        "Landlock (Linux 5.13 or newer; landlock_create_ruleset in seccomp filters), or run the node as root, which gives each bot a "
+        "user of its own. If you trust every bot as much as the node, set node.unconfined_bots = true in cluster.conf, and "
         "SIGNET_NODE_UNCONFINED_BOTS=true for signet's commands\n";
   [[maybe_unused]] auto written = ::write(STDERR_FILENO, line.data(), line.size());
   if (!own_user && !trusted)
@@ -242,7 +242,7 @@ std::string name_files_now() {
 
 int enter_sandbox(int argc, char** argv) {
   if (argc < 6)
-    give_up("it is started by the node only", EINVAL);
+    give_up("only the node can start this command", EINVAL);
   const std::string bot = argv[2];
   const auto memory_mib = std::strtoull(argv[3], nullptr, 10);
   const std::string grants = argv[4], files = grants.substr(std::min(grants.find(':'), grants.size() - 1) + 1);

@@ -39,7 +39,7 @@ std::string find_fault(void* loaded) {
   for (int version = 1; version <= module_versions_max; ++version)
     if (::dlsym(loaded, ("signet_bot_module_" + std::to_string(version)).c_str()) != nullptr)
       return std::string{" is a bot for another version of Signet"} + next;
-  return std::string{" holds no bot"} + next;
+  return std::string{" contains no bot"} + next;
 }
 
 } // namespace
@@ -62,7 +62,7 @@ status load_trusted_bots(const std::vector<std::string>& files, trusted_bots& in
       auto bot = open(*module());
       const auto name = bot.manifest.name;
       if (!into.emplace(name, std::move(bot)).second)
-        return refuse(" is called " + name + ", and so is another bot of this node; take one of them out");
+        return refuse(" is called " + name + ", like another bot of this node; remove one of them");
     } catch (const std::exception& why) {
       return refuse(std::string{": "} + why.what());
     }

@@ -76,7 +76,7 @@ tl::unexpected<error> cannot_listen(const listen_at& at, const boost::system::er
     text += "ports below 1024 need a privilege; set " + std::string{key} + " to a port above 1023, or give the program "
             "CAP_NET_BIND_SERVICE";
   else if (problem.value() == EADDRNOTAVAIL)
-    text += "no interface of this machine has that address; `ip address` lists them, 127.0.0.1 is always there";
+    text += "no interface of this machine has that address; `ip address` lists them, 127.0.0.1 is always available";
   else
     text += "check " + std::string{key};
   return fail(ec::io, text);
@@ -254,7 +254,7 @@ bridge::~bridge() { stop(); }
 status bridge::start(session_maker new_session) {
   auto& in = *inside_;
   if (in.started)
-    return fail(ec::internal, "the bridge has been started before");
+    return fail(ec::internal, "the bridge is already started");
   in.started = true;
   in.all->new_session = std::move(new_session);
   for (unsigned i = 0; i < in.all->settings.threads; ++i) {
@@ -307,7 +307,7 @@ void bridge::stop() {
     on_each([](connection::io_thread& home) { home.for_all([](connection& one) { one.close(); }); });
     std::this_thread::sleep_for(std::chrono::milliseconds{10});
   } while (in.all->entrance.connections() > 0 && std::chrono::steady_clock::now() < deadline);
-  on_each([](connection::io_thread& home) { home.end_all("the node stops"); });
+  on_each([](connection::io_thread& home) { home.end_all("the node is stopping"); });
   for (auto& each : in.threads)
     each.guard.reset();
   for (auto& each : in.threads)

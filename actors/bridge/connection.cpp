@@ -332,8 +332,8 @@ void connection::check_deadlines(steady_point now, std::chrono::milliseconds sin
     return;
   }
   if (!attached_ && now >= deadline_)
-    return session_ ? late(counters.authentication_late, "no authentication in time")
-                    : late(counters.first_packet_late, "no first packet in time");
+    return session_ ? late(counters.authentication_late, "authentication timed out")
+                    : late(counters.first_packet_late, "timed out waiting for the first packet");
   const bool head = websocket_ && websocket_->frames.started();
   if (decoder_.buffered() == 0 && !head) {
     started_from_ = no_packet;
@@ -349,7 +349,7 @@ void connection::check_deadlines(steady_point now, std::chrono::milliseconds sin
     const auto rate = std::max<std::size_t>(1, all_->settings.started_bytes_per_s_min);
     const auto allowed = all_->settings.started_grace + std::chrono::milliseconds{decoder_.buffered() * 1'000 / rate};
     if (now - started_at_ > allowed)
-      late(counters.packet_too_slow, "a packet that has begun does not go on");
+      late(counters.packet_too_slow, "timed out waiting for the rest of a packet");
   }
 }
 

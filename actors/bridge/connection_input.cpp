@@ -172,7 +172,7 @@ void connection::take_frames(std::span<std::uint8_t> data) {
     case websocket::frame_reader::end::text_frame:
       ++all_->counters.frame_violations;
       tell_refused("websocket");
-      return end("a WebSocket text frame: MQTT travels in binary frames");
+      return end("a WebSocket text frame: MQTT requires binary frames");
     default: ++all_->counters.frame_violations; return end("a WebSocket frame that breaks RFC 6455");
   }
 }

@@ -28,7 +28,7 @@ bool connection::offer(const mqtt::packet& packet) {
       return false;
     };
     if (gate_.may_leave(packet) != gate::verdict::pass)
-      return refuse("it may not leave in this state");
+      return refuse("the connection state does not allow this packet");
     if (out_.empty()) {
       out_.reserve(frame_room() + 256);
       out_.resize(frame_room());
@@ -43,7 +43,7 @@ bool connection::offer(const mqtt::packet& packet) {
     const auto size = out_.size() - before;
     if (gate_.may_leave(size) != gate::verdict::pass) {
       out_.resize(before);
-      return refuse("more than 512 bytes before the proof");
+      return refuse("more than 512 bytes before authentication");
     }
     if (queued_.load() + size > all_->settings.out_bytes_max) {
       out_.resize(before);

@@ -189,7 +189,7 @@ result<std::shared_ptr<const tls_context>> tls_context::load(const std::string& 
   out->native_.reset(SSL_CTX_new(TLS_server_method()));
   auto* context = out->native();
   if (!context)
-    return fail(ec::internal, "OpenSSL gives no context: " + openssl_reason());
+    return fail(ec::internal, "cannot create an OpenSSL context: " + openssl_reason());
   SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
   SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20");
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_NO_TICKET
@@ -209,12 +209,12 @@ result<std::shared_ptr<const tls_context>> tls_context::load(const std::string& 
   std::error_code unknown;
   if (const auto mode = std::filesystem::status(key, unknown).permissions();
       !unknown && (mode & (std::filesystem::perms::group_write | std::filesystem::perms::others_all)) != std::filesystem::perms::none)
-    return fail(ec::configuration, "others can read or change the key " + key + "; type: chmod 600 " + key + " (640, if the node reads it by its group)");
+    return fail(ec::configuration, "others can read or change the key " + key + "; run: chmod 600 " + key + " (640, if the node reads it by its group)");
   if (SSL_CTX_use_PrivateKey_file(context, key.c_str(), SSL_FILETYPE_PEM) != 1)
     return unusable("cannot use the key", key, "listen.key must be a readable PEM file without passphrase, the key of "
                     + certificate);
   if (SSL_CTX_check_private_key(context) != 1)
-    return unusable("the key does not belong to the certificate", certificate, "set listen.key to its own key, not "
+    return unusable("the key does not belong to the certificate", certificate, "set listen.key to the certificate's private key, not "
                     + key);
   return out;
 }

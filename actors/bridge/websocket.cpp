@@ -117,7 +117,7 @@ std::string forwarded_for(bytes_view request) {
 }
 
 answer too_large(const std::string& date) {
-  return refuse(431, "Request Header Fields Too Large", "The request is above 8 KiB: send fewer or shorter headers.",
+  return refuse(431, "Request Header Fields Too Large", "The request exceeds 8 KiB: send fewer or shorter headers.",
                 date);
 }
 
@@ -126,7 +126,7 @@ answer judge_request(bytes_view request, const std::vector<std::string>& origins
   const auto bad = [&](std::string_view sentence) { return refuse(400, "Bad Request", sentence, date); };
   const auto parsed = parse_request(request);
   if (!parsed)
-    return bad("This is no HTTP/1.1 request.");
+    return bad("This is not an HTTP/1.1 request.");
   const auto& asked = *parsed;
   if (asked.method() != http::verb::get)
     return refuse(405, "Method Not Allowed", "Open a WebSocket here: GET with Upgrade: websocket.", date,

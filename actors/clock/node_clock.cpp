@@ -124,7 +124,7 @@ void node_clock::tell(const std::optional<judged_clock::gap>& before, bool asked
   const auto& gap = judged_.machine();
   if (!near(moved_by, 0))
     spdlog::warn("clock_moved node={} by_s={} why=\"{}\"", name_, moved_by / 1'000,
-                 alone_ ? "the clock of this machine says so" : "a majority of the cluster says so");
+                 alone_ ? "following the system clock" : "following a majority of the cluster");
   if (before && before != gap) {
     past_ = past_jump{before->by_ms, before->since, now};
     if (!gap && near(moved_by, 0))
@@ -132,12 +132,13 @@ void node_clock::tell(const std::optional<judged_clock::gap>& before, bool asked
                    (signed_ms(now) - signed_ms(before->since)) / 1'000);
   }
   if (gap && gap != before)
-    spdlog::warn("clock_jumped node={} by_s={} next=\"nothing ends or is due by it yet; set the clock of this machine "
-                 "right: timedatectl\"",
+    spdlog::warn("clock_jumped node={} by_s={} next=\"expiry and timers ignore the jump for now; correct the system "
+                 "clock: timedatectl\"",
                  name_, gap->by_ms / 1'000);
   if (judged_.asks() && !asked)
-    spdlog::error("clock_in_doubt node={} by_s={} next=\"is the clock of this machine right? signet clock accept. Else "
-                  "set it: timedatectl\"",
+    spdlog::error("clock_in_doubt node={} by_s={} next=\"if the system clock is correct, run signet clock accept; "
+                  "otherwise set it "
+                  "with timedatectl\"",
                   name_, gap ? gap->by_ms / 1'000 : 0);
 }
 
@@ -173,9 +174,10 @@ result<admin::clock::accepted> node_clock::accept() {
   const auto before = judged_.machine();
   const auto expected = judged_.at(now);
   if (!before && near(signed_ms(sure_.time()), signed_ms(expected)))
-    return fail(ec::configuration, "nothing is to be decided: node " + name_ + " goes by the clock of this machine");
+    return fail(ec::configuration,
+                "there is no clock jump to accept: node " + name_ + " already follows the system clock");
   if (before && !judged_.accept())
-    return fail(ec::configuration, "the clocks of the other nodes say something else; set this one right: timedatectl");
+    return fail(ec::configuration, "the clocks of the other nodes disagree; correct this machine's clock: timedatectl");
   ahead_ = judged_.ahead();
   unknown_at_ = 0;
   sure_ = {now, judged_.at(now)};
@@ -183,7 +185,7 @@ result<admin::clock::accepted> node_clock::accept() {
   const auto moved_by = signed_ms(judged_.at(now)) - signed_ms(expected);
   if (before)
     past_ = past_jump{before->by_ms, before->since, now};
-  spdlog::warn("clock_moved node={} by_s={} why=\"the operator says so\"", name_, moved_by / 1'000);
+  spdlog::warn("clock_moved node={} by_s={} why=\"accepted by the operator\"", name_, moved_by / 1'000);
   keep();
   return admin::clock::accepted{.node = name_, .time_ms = value(judged_.at(now)), .moved_by_s = seconds(moved_by)};
 }

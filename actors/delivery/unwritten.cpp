@@ -3,11 +3,11 @@
 namespace signet {
 
 entry_result unwritten::open(const session_opening& what, wall_ms now) {
-  constexpr std::uint64_t tidy_every = 1'024;
+  constexpr std::uint64_t cleanup_every = 1'024;
   const std::lock_guard lock{mutex_};
   entry_result out;
   out.epoch = next_epoch_++;
-  if (out.epoch % tidy_every == 0)
+  if (out.epoch % cleanup_every == 0)
     std::erase_if(spent_until_, [&](const auto& each) { return each.second <= now; });
   const bool fresh = what.token.nonce.is_zero() ||
                      spent_until_.try_emplace({what.key.device, what.token.nonce}, what.token.ends).second;

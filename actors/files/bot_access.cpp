@@ -65,8 +65,8 @@ struct bot_file_access::work {
   std::uint64_t size() const { return static_cast<std::uint64_t>(::lseek(file.get(), 0, SEEK_END)); }
 };
 
-bot_file_access::bot_file_access(file_service& service, const file_service_handle& door)
-    : service_{service}, door_{door}, place_{door.lent_in} {
+bot_file_access::bot_file_access(file_service& service, const file_service_handle& handle)
+    : service_{service}, handle_{handle}, place_{handle.lent_in} {
   empty_lending_place(place_);
 }
 bot_file_access::~bot_file_access() { empty_lending_place(place_); }
@@ -78,7 +78,7 @@ void bot_file_access::take_back() {
 }
 
 void bot_file_access::go_on(void (bot_file_access::*step)(const work_ptr&), const work_ptr& what) const {
-  door_.post([step, what](file_service&, bot_file_access& bot_access) { (bot_access.*step)(what); });
+  handle_.post([step, what](file_service&, bot_file_access& bot_access) { (bot_access.*step)(what); });
 }
 
 void bot_file_access::serve(const job& asked) {
@@ -148,7 +148,7 @@ void bot_file_access::store(const work_ptr& what) {
                               .dump());
     if (!standing)
       return what->answer(tl::make_unexpected(standing.error()));
-    door_.post([what, &name, first = standing->held](file_service& service, bot_file_access& bot_access) {
+    handle_.post([what, &name, first = standing->held](file_service& service, bot_file_access& bot_access) {
       const auto put = what->tree->read(first, piece_blocks_max).and_then([&](const bytes& blocks) {
         return service.put(name.owner, name.id(), first, blocks);
       });

@@ -16,7 +16,7 @@ result<std::filesystem::path> make_lending_directory(const std::filesystem::path
 class bot_file_access {
 public:
   /// Both take back all that is lent.
-  bot_file_access(file_service& service, const file_service_handle& door);
+  bot_file_access(file_service& service, const file_service_handle& handle);
   ~bot_file_access();
   bot_file_access(const bot_file_access&) = delete;
 
@@ -40,7 +40,7 @@ private:
   void go_on(void (bot_file_access::*step)(const work_ptr&), const work_ptr& what) const;
 
   file_service& service_;
-  const file_service_handle& door_;
+  const file_service_handle& handle_;
   std::filesystem::path place_;
   std::map<std::filesystem::path, steady_ms> lent_;
 };

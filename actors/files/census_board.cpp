@@ -24,12 +24,12 @@ storage::file_answer census_board::judge(const storage::file_question& question,
   const auto found = ask(question.ordered, now);
   const auto was_asked = [&](const raft::member& each) { return found.census->asked.contains(each.address); };
   if (!found.census || !std::ranges::all_of(question.next, was_asked))
-    return {"the nodes verify their copies of files: " + std::to_string(found.files_done) + " of " +
+    return {"the nodes are verifying their copies of files: " + std::to_string(found.files_done) + " of " +
                 std::to_string(files),
             found.blocks_done};
   auto objection = found.census->objection(question.members, question.next, question.accepted_loss);
   if (objection.empty() && !found.is_fresh)
-    return {"the nodes count their copies of files again", found.blocks_done};
+    return {"the nodes are recounting their copies of files", found.blocks_done};
   return {std::move(objection),
           found.census->partial_blocks + (found.census->endangered(question.members, question.next).count << 32)};
 }

@@ -20,9 +20,9 @@ bool is_plain_media_type(std::string_view text) {
   });
 }
 
-std::optional<file_ticket> read_ticket(const file_service_handle& door, std::string_view text) {
+std::optional<file_ticket> read_ticket(const file_service_handle& handle, std::string_view text) {
   const auto opened =
-      door.ticket_key.decrypt({}, from_base64url(text.substr(0, text.find_first_of("/?"))).value_or(bytes{}));
+      handle.ticket_key.decrypt({}, from_base64url(text.substr(0, text.find_first_of("/?"))).value_or(bytes{}));
   if (!opened)
     return std::nullopt;
   const auto raw = opened->view();
@@ -45,11 +45,11 @@ std::string response_head(std::string_view status, std::string_view type, std::u
 /// On the file service's thread.
 class file_download : public std::enable_shared_from_this<file_download> {
 public:
-  file_download(std::shared_ptr<file_service_handle> door, websocket::plain_request request)
-      : door_{std::move(door)}, request_{std::move(request)} {}
+  file_download(std::shared_ptr<file_service_handle> handle, websocket::plain_request request)
+      : handle_{std::move(handle)}, request_{std::move(request)} {}
 
   void ask(const http_part& then) {
-    door_->post(
+    handle_->post(
         [self = shared_from_this(), then](file_service& service, bot_file_access&) { self->next(service, then); });
   }
 
@@ -75,12 +75,13 @@ private:
 
   void next(file_service& service, const http_part& then) {
     if (!has_begun_)
-      ticket_ = read_ticket(*door_, std::string_view{request_.target}.substr(files_path.size()));
+      ticket_ = read_ticket(*handle_, std::string_view{request_.target}.substr(files_path.size()));
     if (!ticket_ || (!has_begun_ && ticket_->ends <= service.ports().clock.steady()))
-      return refuse(then, "403 Forbidden", "This ticket is over, or of another node. Ask for a new one.");
+      return refuse(then, "403 Forbidden",
+                    "This download ticket has expired or was issued by another node. Request a new one.");
     const auto row = find(service.ports().disk.read());
     if (!row)
-      return refuse(then, "404 Not Found", "This file has gone.");
+      return refuse(then, "404 Not Found", "This file has been deleted.");
     std::string head;
     if (!has_begun_) {
       const auto size = row->name.size_bytes;
@@ -90,7 +91,7 @@ private:
                         (at_ < end_ ? std::to_string(at_) + "-" + std::to_string(end_ - 1) : "*") + "/" +
                         std::to_string(size) + "\r\n";
       if (range && at_ == end_)
-        return refuse(then, "416 Range Not Satisfiable", "The file is shorter.", part);
+        return refuse(then, "416 Range Not Satisfiable", "The requested range is beyond the end of the file.", part);
       head =
           response_head(range ? "206 Partial Content" : "200 OK", ticket_->media_type, end_ - at_, range ? part : "");
       if (request_.is_head)
@@ -108,7 +109,7 @@ private:
     if (!chunks)
       return chunks.error().code == ec::overloaded
                  ? ask(then)
-                 : refuse(then, "503 Service Unavailable", "No node that can be reached has this file.");
+                 : refuse(then, "503 Service Unavailable", "No reachable node has this file.");
     chunks->erase(chunks->begin(), chunks->begin() + static_cast<std::ptrdiff_t>(at_ % chunk_bytes));
     chunks->resize(std::min(chunks->size(), end_ - at_));
     at_ += chunks->size();
@@ -117,7 +118,7 @@ private:
     then(std::move(*chunks), at_ == end_);
   }
 
-  std::shared_ptr<file_service_handle> door_;
+  std::shared_ptr<file_service_handle> handle_;
   websocket::plain_request request_;
   std::optional<file_ticket> ticket_;
   std::uint64_t at_ = 0, end_ = 0;
@@ -126,13 +127,13 @@ private:
 
 } // namespace
 
-std::string path_of(const file_service_handle& door, const file_ticket& ticket) {
+std::string path_of(const file_service_handle& handle, const file_ticket& ticket) {
   bytes raw;
   for (const auto id : {ticket.file.view(), ticket.who.view(), ticket.device.view()})
     append(raw, id);
   append_u64(raw, value(ticket.ends));
   append(raw, as_bytes(is_plain_media_type(ticket.media_type) ? ticket.media_type : "application/octet-stream"));
-  return std::string{files_path} + to_base64url(door.ticket_key.encrypt({}, raw, system_random()));
+  return std::string{files_path} + to_base64url(handle.ticket_key.encrypt({}, raw, system_random()));
 }
 
 std::optional<std::pair<std::uint64_t, std::uint64_t>> read_range(std::string_view header, std::uint64_t size) {
@@ -151,11 +152,11 @@ std::optional<std::pair<std::uint64_t, std::uint64_t>> read_range(std::string_vi
   return first <= last ? std::optional{std::pair{std::min(first, size), last < size ? last + 1 : size}} : std::nullopt;
 }
 
-http_parts answer_download(const std::shared_ptr<file_service_handle>& door, bytes_view request) {
+http_parts answer_download(const std::shared_ptr<file_service_handle>& handle, bytes_view request) {
   auto asked = websocket::read_plain_request(request);
   if (!asked || !asked->target.starts_with(files_path))
     return nullptr;
-  return [download = std::make_shared<file_download>(door, std::move(*asked))](const http_part& then) {
+  return [download = std::make_shared<file_download>(handle, std::move(*asked))](const http_part& then) {
     download->answer_part(then);
   };
 }

@@ -16,13 +16,13 @@ struct file_ticket {
   std::string media_type;
 };
 /// The path of its URL.
-std::string path_of(const file_service_handle& door, const file_ticket& ticket);
+std::string path_of(const file_service_handle& handle, const file_ticket& ticket);
 
 /// Bytes [first, end) of a file of this size that a Range header asks for. Nothing: all, as if there were none. Empty:
 /// it lies outside.
 std::optional<std::pair<std::uint64_t, std::uint64_t>> read_range(std::string_view header, std::uint64_t size);
 
 /// Null: this request is not for a file.
-http_parts answer_download(const std::shared_ptr<file_service_handle>& door, bytes_view request);
+http_parts answer_download(const std::shared_ptr<file_service_handle>& handle, bytes_view request);
 
 } // namespace signet

@@ -29,7 +29,7 @@ void give_blocks(file_service& service, const storage::file_row& row, const clie
 
 } // namespace
 
-void attend_to_file(file_service& service, const file_service_handle& door, const client_request& request) {
+void attend_to_file(file_service& service, const file_service_handle& handle, const client_request& request) {
   if (request.has("limit"))
     return request.answer({{"limit", service.rules().file_bytes_max}});
   if (request.has("begin"))
@@ -46,9 +46,9 @@ void attend_to_file(file_service& service, const file_service_handle& door, cons
   if (!request.has("ticket"))
     return give_blocks(service, *row, request);
   const std::string type{request.has("type") ? json_fields::text(request.fields, "type") : ""};
-  request.answer(
-      {{"path", path_of(door, {id, request.who, request.device, service.ports().clock.steady() + ticket_ttl_ms, type})},
-       {"life_ms", ticket_ttl_ms}});
+  request.answer({{"path", path_of(handle, {id, request.who, request.device,
+                                            service.ports().clock.steady() + ticket_ttl_ms, type})},
+                  {"life_ms", ticket_ttl_ms}});
 }
 
 } // namespace signet

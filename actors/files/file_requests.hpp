@@ -7,6 +7,6 @@
 namespace signet {
 
 /// On the file service's thread.
-void attend_to_file(file_service& service, const file_service_handle& door, const client_request& request);
+void attend_to_file(file_service& service, const file_service_handle& handle, const client_request& request);
 
 } // namespace signet

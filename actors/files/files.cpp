@@ -65,10 +65,10 @@ public:
     sweep_.emplace(*files_, *service_);
     if (std::error_code none; services.settings.encrypted_by) // what a crash has left before it was encrypted
       std::filesystem::remove_all(lending_place(services.settings.data, false), none);
-    bot_access_.emplace(*service_, *services.door);
+    bot_access_.emplace(*service_, *services.handle);
     scrub_.emplace(*files_, *service_,
                    static_cast<std::uint64_t>(services.settings.storage.look_through_every_s) * 1'000);
-    census_.emplace(*service_, *scrub_, services.door->census);
+    census_.emplace(*service_, *scrub_, services.handle->census);
     self_->send(self_, tick_atom_v);
     return {[this](const file_job& job) {
               guarded([&] { job.work ? job.work(*service_, *bot_access_) : hear(job.from, job.frame); });
@@ -173,7 +173,7 @@ caf::actor spawn_files(caf::actor_system& system, const file_services& services)
   auto out = system.spawn<caf::detached>([](files_actor::stateful_pointer<files_state> self,
                                             const file_services& with) { return self->state.start(with); },
                                          services);
-  services.door->lead_to(out.address());
+  services.handle->lead_to(out.address());
   return caf::actor_cast<caf::actor>(out);
 }
 

@@ -51,7 +51,7 @@ struct file_services {
   const clock_source& clock;
   peering* peers; ///< null: this node stands alone
   replica_actor replica;
-  std::shared_ptr<file_service_handle> door;
+  std::shared_ptr<file_service_handle> handle;
   std::function<void(const std::string&)> fail_stop;
 };
 /// It also answers status_asked.

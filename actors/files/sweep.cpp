@@ -46,7 +46,7 @@ bool file_sweep::is_here(const storage::file_row& row) {
     return true;
   if (storage::stored_file{files_, row}.looks_whole())
     return opened_.insert(id).second;
-  service_.repair(row, "it is cut short, or does not open with the keys of this node");
+  service_.repair(row, "it is truncated, or cannot be decrypted with the keys of this node");
   return false;
 }
 

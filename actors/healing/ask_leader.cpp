@@ -77,20 +77,21 @@ void leader_asked::receive(const std::string& node, const shared_bytes& raw) {
   arrived_.notify_all();
 }
 
-leader_asked::answer leader_asked::ask(const std::string& text, std::chrono::milliseconds patience) {
+leader_asked::answer leader_asked::ask(const std::string& text, std::chrono::milliseconds timeout) {
   std::unique_lock lock{mutex_};
   text_ = text;
   ++number_; // answers to an earlier question count no more
   answer_.reset();
   for (const auto& [node, up] : up_)
     send(node);
-  arrived_.wait_for(lock, patience, [&] { return answer_.has_value(); });
+  arrived_.wait_for(lock, timeout, [&] { return answer_.has_value(); });
   text_.clear();
   if (answer_)
     return std::move(*answer_);
   return {{},
-          fail(ec::not_leader, up_.empty() ? "no other node can be reached"
-                                           : "no node leads: a majority of the voters must run and be linked")};
+          fail(ec::not_leader, up_.empty()
+                                   ? "no other node can be reached"
+                                   : "there is no leader: a majority of the voters must be running and connected")};
 }
 
 } // namespace signet

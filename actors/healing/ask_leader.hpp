@@ -23,7 +23,7 @@ public:
     result<std::string> what; ///< what it said, or why not
   };
   /// Asks every linked node, because any may lead; waits for so long at most.
-  answer ask(const std::string& text, std::chrono::milliseconds patience);
+  answer ask(const std::string& text, std::chrono::milliseconds timeout);
 
 private:
   leader_asked() = default;

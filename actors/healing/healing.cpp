@@ -76,8 +76,9 @@ std::string why_too_early(const node_settings& settings) {
       now_s - *last / 1'000 >= static_cast<std::uint64_t>(settings.storage.heal_every_s))
     return {};
   return "it was replaced " + std::to_string((now_s - *last / 1'000) / 60) +
-         " minutes ago, and storage.heal_every_s is " + std::to_string(settings.storage.heal_every_s) +
-         ". Next: another disk, then signet recover --config FILE --name " + settings.name;
+         " minutes ago, and storage.repair_min_interval_s (heal_every_s) is " +
+         std::to_string(settings.storage.heal_every_s) +
+         ". Next: replace the disk, then run signet recover --config FILE --name " + settings.name;
 }
 
 /// Records of this store have been put back for this very damage, and here it is again. So it is more than a record: a
@@ -150,7 +151,7 @@ status replace(const node_settings& settings, const std::string& damage, const s
       !told)
     spdlog::warn("healing_not_remembered reason=\"{}\"", render(told.error()));
   storage::forget_damage(settings.data);
-  spdlog::warn("store_replaced damage=\"{}\" from={} set_aside=\"{}\" next=\"look at the disk (dmesg, smartctl)\"",
+  spdlog::warn("store_replaced damage=\"{}\" from={} set_aside=\"{}\" next=\"check the disk (dmesg, smartctl)\"",
                damage, from, kept);
   return {};
 }
@@ -168,7 +169,7 @@ result<bytes> fetch_record(leader_asked& others, log_index index, log_index appl
     const auto said = parse_json(*answer.what);
     const auto part = said.is_object() ? from_base64url(said.value("part", std::string{})) : std::nullopt;
     if (!part || part->empty() || out.size() + part->size() > peer::frame_bytes_max)
-      return fail(ec::malformed, "node " + answer.node + " gave no log record");
+      return fail(ec::malformed, "node " + answer.node + " returned no log record");
     if (said.value("applied", std::uint64_t{0}) < value(applied)) // older releases do not say
       return fail(ec::overloaded, "node " + answer.node + " may still hold contents that are deleted here");
     append(out, *part);
@@ -182,12 +183,12 @@ result<bytes> fetch_record(leader_asked& others, log_index index, log_index appl
 status repair_log(const node_settings& settings, const std::vector<storage::damage_note>& notes,
                   const std::string& damage, leader_asked& others) {
   if (outlived_a_repair(settings.data, damage))
-    return fail(ec::corrupt, "putting log records back has not helped");
+    return fail(ec::corrupt, "restoring log records did not repair the store");
   std::set<log_index> which;
   for (const auto& each : notes) {
     const auto index = storage::find_damaged_record(each.what);
     if (!index)
-      return fail(ec::corrupt, "more is damaged than log records");
+      return fail(ec::corrupt, "the damage is not limited to log records");
     which.insert(*index);
   }
   // A damaged row keeps its key in a free page. The request comes first, so that no repair is left without a
@@ -206,7 +207,7 @@ status repair_log(const node_settings& settings, const std::vector<storage::dama
   (void)remember(settings.data,
                  {.time_ms = value(system_clock().wall()), .damage = damage, .healed = what, .from = from});
   storage::forget_damage(settings.data);
-  spdlog::warn("log_repaired records=\"{}\" from={} next=\"look at the disk (dmesg, smartctl)\"", what, from);
+  spdlog::warn("log_repaired records=\"{}\" from={} next=\"check the disk (dmesg, smartctl)\"", what, from);
   return {};
 }
 
@@ -229,9 +230,9 @@ result<healing> heal_store(const node_settings& settings, bool unusable) {
   const auto lately =
       std::count_if(notes.begin(), notes.end(), [&](const auto& each) { return each.time_s + restarts_s > now_s; });
   unusable = unusable || static_cast<std::size_t>(lately) >= restarts_max;
-  spdlog::error("store_damaged damage=\"{}\" next=\"the other nodes are asked whether they can do without this one; "
-                "then it gets a new "
-                "store from them\"",
+  spdlog::error("store_damaged damage=\"{}\" next=\"the store is rebuilt from the other nodes as soon as they have a "
+                "quorum without "
+                "this one\"",
                 damage);
   const auto cannot = [&](const std::string& why) -> result<healing> {
     spdlog::warn("store_not_replaced reason=\"{}\"", why);

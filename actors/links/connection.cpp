@@ -23,7 +23,7 @@ unsigned long openssl_number(const boost::system::error_code& problem) {
 
 std::string text_of(const boost::system::error_code& problem) {
   if (problem == asio::error::eof || problem == asio::ssl::error::stream_truncated)
-    return "the other side closed";
+    return "the peer closed the connection";
   if (problem.category() == asio::error::get_ssl_category())
     return tls_problem(openssl_number(problem));
   return problem.message();

@@ -260,7 +260,7 @@ void links::inside::remove(const desk_ptr& of) {
   // Also those that have not said hello yet: the key stands for nobody now.
   for (const auto& each : std::set<link_connection_ptr>{connections})
     if (each->peer == of->config.name)
-      each->end(link_refusal::removed, "the node table does not name it any more");
+      each->end(link_refusal::removed, "it is no longer in the node table");
   of->in.reset();
   of->out.reset();
   of->account->close();
@@ -385,7 +385,7 @@ void links::inside::install(const desk_ptr& at, link_connection& on, const peer:
   if (strangers.erase(&on) > 0)
     entrance.leave(on.remote(), false);
   if (at->in)
-    at->in->end(link_refusal::replaced, "a newer connection took its place");
+    at->in->end(link_refusal::replaced, "replaced by a newer connection");
   at->in = on.shared_from_this();
   on.say(link_frame_kind::welcome, hello_to(on.peer));
   on.stand();
@@ -393,7 +393,7 @@ void links::inside::install(const desk_ptr& at, link_connection& on, const peer:
     on.pause();
   // The peer is there: no reason to wait with our own dial, nor for one that hangs.
   if (at->out && !at->out->standing() && since(at->out->since(), steady::now()) > dial_stale_after)
-    at->out->end(std::nullopt, "dialed again: the peer has called");
+    at->out->end(std::nullopt, "redialed after the peer connected");
   at->redial.forget();
   if (!at->out)
     dial(at);
@@ -501,8 +501,8 @@ void links::inside::report(link_refusal reason, const std::string& name_of_peer,
     ++refusals[static_cast<std::size_t>(reason)];
   }
   if (const auto count = quiet.note(reason, steady::now()))
-    spdlog::warn("link_refused reason={} peer={} address={} count={} next=\"compare [nodes.*] link, link_key and "
-                 "[cluster] id of all nodes; unknown callers: close the port to them\"", name(reason),
+    spdlog::warn("link_refused reason={} peer={} address={} count={} next=\"compare [nodes.*] link, link_key and [cluster] id of all "
+                 "nodes; block unknown hosts from this port\"", name(reason),
                  name_of_peer.empty() ? "?" : name_of_peer, address, *count);
   if (handlers.refused)
     handlers.refused(reason, name_of_peer, address);
@@ -547,7 +547,7 @@ void links::inside::tick() {
     if (each->paused())
       each->silence().heard();  // it is this node that does not listen
     else if (each->silence().passed(passed, settings.heartbeat)) {
-      each->end(link_refusal::silent, "nothing heard for " + std::to_string(settings.silence_max().count()) + " ms");
+      each->end(link_refusal::silent, "nothing received for " + std::to_string(settings.silence_max().count()) + " ms");
       continue;
     }
     if (!ping_turn)
@@ -566,7 +566,7 @@ void links::inside::shut() {
   accept_timer.cancel();
   tick_timer.cancel();
   for (const auto& each : std::set<link_connection_ptr>{connections})
-    each->end(std::nullopt, "the node stops");
+    each->end(std::nullopt, "the node is stopping");
   connections.clear();
   const std::lock_guard lock{mutex};
   for (const auto& [name, at] : desks) {

@@ -66,7 +66,7 @@ link_probe probe_link(const endpoint& at, const link_tls& self, std::chrono::mil
   if (!good) {
     const auto number = ERR_peek_last_error();
     out.refused = out.key && is_tls_alert(number);
-    out.problem = number != 0 ? tls_problem(number) : "it does not speak TLS as nodes do";
+    out.problem = number != 0 ? tls_problem(number) : "its TLS handshake is not that of a Signet node";
   }
   ERR_clear_error();
   return out;

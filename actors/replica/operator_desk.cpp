@@ -19,10 +19,10 @@ std::string as_text(const error& what) {
 error as_error(const std::string& text) {
   const auto said = parse_json(text);
   if (!said.is_object() || !said.contains("code") || !said["code"].is_number_unsigned())
-    return {ec::malformed, "the leader's answer cannot be read"};
+    return {ec::malformed, "cannot parse the leader's response"};
   const auto code = said["code"].get<std::uint64_t>();
   if (code == 0 || code > static_cast<std::uint64_t>(ec::internal))
-    return {ec::malformed, "the leader's answer cannot be read"};
+    return {ec::malformed, "cannot parse the leader's response"};
   return {static_cast<ec>(code), said.value("context", json()).is_string() ? said["context"].get<std::string>() : ""};
 }
 
@@ -48,9 +48,9 @@ std::uint64_t operator_desk::ask(const std::string& text, steady_ms now) {
     if (action == admin::cluster::show.action)
       here();
     else
-      ready_.push_back({number, fail(ec::not_leader, "no node leads: a majority of the voters must run and be linked")});
+      ready_.push_back({number, fail(ec::not_leader, "there is no leader: a majority of the voters must be running and connected")});
   } else if (text.size() > peer::text_bytes_max || forwarded_.size() >= pending_max) {
-    ready_.push_back({number, fail(ec::overloaded, "too much is under way to the leader")});
+    ready_.push_back({number, fail(ec::overloaded, "the request is too large, or too many requests to the leader are pending")});
   } else if (!replicator_.send(picture.leader, peer::admin_request{number, text})) {
     ready_.push_back({number, fail(ec::not_leader, "no link to the leader, " + picture.leader)});
   } else {
@@ -65,7 +65,7 @@ void operator_desk::receive(const storage::peer_request& what, steady_ms now) {
     auto done = request->text.starts_with(record_question) ? record_part(request->text)
                 : replicator_.cluster().self.role == raft::role::leader && !replicator_.joining()
                   ? answer_here(request->text, now)
-                  : result<std::string>{fail(ec::not_leader, "this node does not lead any more; ask again")};
+                  : result<std::string>{fail(ec::not_leader, "this node is no longer the leader; try again")};
     (void)replicator_.send(what.from, peer::admin_answer{request->number, done.has_value(), done ? *done : as_text(done.error())});
   } else if (const auto* answer = std::get_if<peer::admin_answer>(&what.what)) {
     if (forwarded_.erase(answer->number) == 0)
@@ -87,7 +87,7 @@ std::vector<operator_desk::answered> operator_desk::answers(steady_ms now) {
       ++at;
       continue;
     }
-    ready_.push_back({at->first, fail(ec::unknown_outcome, "the leader did not answer in time; ask again")});
+    ready_.push_back({at->first, fail(ec::unknown_outcome, "the leader did not answer in time; try again")});
     at = forwarded_.erase(at);
   }
   return std::exchange(ready_, {});
@@ -99,7 +99,7 @@ result<std::string> operator_desk::answer_here(const std::string& text, steady_m
   if (request.on(api::show, &operator_desk::status, this, now).is_answered())
     return request.answer();
   if (replicator_.joining())
-    return fail(ec::not_leader, "this node is no member yet; ask a node of the cluster");
+    return fail(ec::not_leader, "this node has not joined the cluster yet; run the command on a node that has");
   const auto leave = [&](const api::node_request& asked) {  // asked by a member whose store is damaged: actors/healing
     return replicator_.grant_leave(asked.node, now).map([] { return api::leave_answer{}; });
   };
@@ -121,7 +121,7 @@ result<std::string> operator_desk::answer_here(const std::string& text, steady_m
 
 result<admin::cluster::started> operator_desk::begin(member_order::kind what, steady_ms now, const admin::cluster::node_request& asked) {
   if (asked.node.empty() || asked.node.size() > peer::node_name_bytes_max)
-    return fail(ec::configuration, "name the node");
+    return fail(ec::configuration, "specify a node name");
   return replicator_.order({what, asked.node, asked.votes}, now).map([](std::uint64_t number) { return admin::cluster::started{.number = number}; });
 }
 

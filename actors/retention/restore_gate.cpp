@@ -11,7 +11,7 @@
 namespace signet {
 namespace {
 
-constexpr const char* waits_for_deletion = "wait: it deletes what has expired or was erased since the backup";
+constexpr const char* waits_for_deletion = "wait: the node is deleting what has expired or was erased since the backup";
 
 } // namespace
 
@@ -36,15 +36,14 @@ std::optional<bytes> restore_gate::step(const storage::read_txn& txn, node_clock
   const auto restored = storage::find_restored(txn).value_or(log_index{});
   // The first entry of a new term commits what the backup held beyond its applied state.
   if (!has_majority || storage::read_applied(txn).index <= restored)
-    return wait("start the other restored nodes: a majority must run");
+    return wait("start the other restored nodes: a majority must be running");
   if (!clock.count_downtime())
     return wait("if the clock of this machine is right: signet clock accept");
   if (value(until_) == 0)
     until_ = clock.wall();
   const bool knows_copies = storage::find_level(txn) >= storage::level_of_copies;
   if (erasures_done_ < erasures_.size() && !knows_copies)
-    return wait(
-        "start all members with this release, or remove those that are gone: the listed erasures need feature level 3");
+    return wait("upgrade and start all nodes, or remove those that are lost: the listed erasures need feature level 3");
   wait(waits_for_deletion);
   if (erasures_done_ < erasures_.size())
     return erasures_restored_entry(std::span{erasures_}.subspan(

@@ -128,7 +128,7 @@ const stations = [
    about: (s) => some(get(s, 'connections.open'), 'connection'),
    waits: value_of('connections.strangers'), queue: 'logging in'},
   {id: 'session', name: 'Session', flow: value_of('connections.packets_in'), unit: 'clients',
-   figure: (s) => count(get(s, 'sessions.attached')), about: (s) => `${count(get(s, 'sessions.parked'))} parked`,
+   figure: (s) => count(get(s, 'sessions.attached')), about: (s) => `${count(get(s, 'sessions.parked'))} disconnected`,
    waits: value_of('sessions.verifications_waiting'), queue: 'to be verified'},
   {id: 'sender', name: 'Sender', flow: (s) => sum(get(s, 'senders.messages')), unit: 'messages/s',
    about: (s) => some(get(s, 'senders.running'), 'author'),
@@ -254,9 +254,9 @@ function state_of_bot(bot, leader) {
   if (bot.paused) return {text: 'paused', state: 'warn'};
   if (!bot.here) return {text: 'does not answer', state: 'warn'};
   if (bot.here.phase !== 'working') return leader ? `works on ${leader}` : bot.here.phase;
-  if (bot.here.in_outage > 0) return {text: `${count(bot.here.in_outage)} wait for a service`, state: 'warn'};
-  if (bot.here.never_rests) return {text: 'never rests', state: 'warn'};
-  return bot.here.host === 'ready' ? {text: 'works', state: 'good'} : {text: `process: ${bot.here.host}`, state: 'warn'};
+  if (bot.here.in_outage > 0) return {text: `${count(bot.here.in_outage)} waiting for a service`, state: 'warn'};
+  if (bot.here.never_rests) return {text: 'possible loop', state: 'warn'};
+  return bot.here.host === 'ready' ? {text: 'running', state: 'good'} : {text: `process: ${bot.here.host}`, state: 'warn'};
 }
 function draw_bots(status) {
   const elsewhere = get(status, 'replica.role') === 'leader' ? '' : get(status, 'replica.leader');

@@ -1,7 +1,7 @@
 #pragma once
-// FRONT DOOR: holds the bridge while it runs. Last in the tree: whenever something in front of it is started anew, so
-// is the bridge, and every client attaches anew to actors that live. On a node that is still joining it waits for
-// membership and a leader first.
+// Holds the bridge while it runs. It is last in the supervision tree, so it restarts whenever a service before it does,
+// and every client then reconnects to running actors. On a node that is still joining, it first waits for membership
+// and a leader.
 
 #include "actors/bridge/bridge.hpp"
 #include "actors/session/session.hpp"
@@ -12,7 +12,7 @@
 namespace signet {
 
 /// Outlives its actors. Any thread may ask.
-class front_door {
+class client_listeners {
 public:
   /// Starts the actor, and listens unless the node is joining or restoring. Throws if a listener cannot be opened.
   caf::actor open(caf::actor_system& system, const node_settings& settings,

@@ -15,8 +15,8 @@
 
 namespace signet {
 
-/// All of it outlives the desk. One thread at a time.
-struct bot_desk {
+/// All of it outlives the route. One thread at a time.
+struct bots_route {
   caf::actor_system* system = nullptr;
   const storage::environment* store = nullptr;
   replica_actor replica;

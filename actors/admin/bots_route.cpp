@@ -1,4 +1,4 @@
-#include "actors/admin/bot_desk.hpp"
+#include "actors/admin/bots_route.hpp"
 
 #include "actors/admin/actor_queries.hpp"
 #include "actors/admin/invocation_queries.hpp"
@@ -45,7 +45,7 @@ api::turn_cause describe(const bot_cause& cause) {
 
 class answering {
 public:
-  explicit answering(const bot_desk& desk) : desk_{desk}, txn_{desk.store->read()} {}
+  explicit answering(const bots_route& route) : route_{route}, txn_{route.store->read()} {}
 
   result<std::string> answer(const std::string& body) {
     using kind = bot_order_given::kind;
@@ -54,7 +54,9 @@ public:
     if (!named)
       return tl::make_unexpected(named.error());
     name_ = named->bot;
-    request.on(api::list, &answering::list, this).on(api::store, &answering::store_part, this).on(api::deploy, &answering::deploy, this);
+    request.on(api::list, &answering::list, this)
+        .on(api::store, &answering::store_part, this)
+        .on(api::deploy, &answering::deploy, this);
     if (request.is_answered())
       return request.answer();
     const auto& what = request.action();
@@ -62,29 +64,31 @@ public:
     const bool is_of_removal = what == api::holdings.action || what == api::remove.action;
     if (!bot || (storage::is_removed_bot(txn_, *bot) && what != api::hand_over.action &&
                  !(is_of_removal && storage::is_removal_unfinished(txn_, *bot))))
-      return fail(ec::not_found, "no bot " + name_ + "; signet bot list names them");
+      return fail(ec::not_found, "no bot " + name_ + "; signet bot list shows the deployed bots");
     who_ = *bot;
     if ((is_of_removal || what == api::move.action) && storage::find_level(txn_) < storage::level_of_journals)
-      return fail(ec::configuration, "this needs all nodes of the cluster at this release; finish the upgrade first");
+      return fail(ec::configuration,
+                  "this command needs a higher cluster feature level; finish the rolling upgrade first");
     return request.on(api::show, [&](const auto&) { return show(who_, *storage::find_bot(txn_, who_)); })
-      .on(api::releases, [&](const auto&) { return releases(); })
-      .on(api::tail, &answering::tail, this)
-      .on(api::conversation, &answering::conversation, this)
-      .on(api::dead_letters, &answering::dead_letters, this)
-      .on(api::program, &answering::program_part_now, this)
-      .on(api::actors, [&](const auto& asked) { return list_actors(txn_, who_, asked.kind, id<permalink>(asked.after)); })
-      .on(api::settings, [&](const auto&) { return show_settings(storage::read_settings(txn_, who_)); })
-      .on(api::holdings, [&](const auto&) { return show_holdings(txn_, who_); })
-      .on(api::configure, &answering::configure, this)
-      .on(api::release, &answering::release, this)
-      .on(api::remove, [&](const auto&) { return remove(); })
-      .on(api::move, &answering::move, this)
-      .on(api::pause, &answering::order, this, kind::pause)
-      .on(api::resume, &answering::order, this, kind::resume)
-      .on(api::hand_over, &answering::order, this, kind::hand_over)
-      .on(api::retry, &answering::order, this, kind::retry)
-      .on(api::drop, &answering::order, this, kind::drop)
-      .answer();
+        .on(api::releases, [&](const auto&) { return releases(); })
+        .on(api::tail, &answering::tail, this)
+        .on(api::conversation, &answering::conversation, this)
+        .on(api::dead_letters, &answering::dead_letters, this)
+        .on(api::program, &answering::program_part_now, this)
+        .on(api::actors,
+            [&](const auto& asked) { return list_actors(txn_, who_, asked.kind, id<permalink>(asked.after)); })
+        .on(api::settings, [&](const auto&) { return show_settings(storage::read_settings(txn_, who_)); })
+        .on(api::holdings, [&](const auto&) { return show_holdings(txn_, who_); })
+        .on(api::configure, &answering::configure, this)
+        .on(api::release, &answering::release, this)
+        .on(api::remove, [&](const auto&) { return remove(); })
+        .on(api::move, &answering::move, this)
+        .on(api::pause, &answering::order, this, kind::pause)
+        .on(api::resume, &answering::order, this, kind::resume)
+        .on(api::hand_over, &answering::order, this, kind::hand_over)
+        .on(api::retry, &answering::order, this, kind::retry)
+        .on(api::drop, &answering::order, this, kind::drop)
+        .answer();
   }
 
 private:
@@ -103,9 +107,17 @@ private:
 
   api::description show(const permalink& who, const storage::bot_row& row) {
     const auto charter = storage::read_charter(txn_, who);
-    api::description out{.name = row.name, .bot = who.hex(), .owner = or_null(charter.owner), .paused = row.paused,
-                         .release = value(row.release), .before = value(release_before(who, row.release)), .step = charter.steps,
-                         .epoch = row.epoch, .turns = row.turns, .failures = row.failures, .dead_letters = row.dead_letters,
+    api::description out{.name = row.name,
+                         .bot = who.hex(),
+                         .owner = or_null(charter.owner),
+                         .paused = row.paused,
+                         .release = value(row.release),
+                         .before = value(release_before(who, row.release)),
+                         .step = charter.steps,
+                         .epoch = row.epoch,
+                         .turns = row.turns,
+                         .failures = row.failures,
+                         .dead_letters = row.dead_letters,
                          .letters_dropped = charter.letters_dropped};
     if (auto release = storage::find_release(txn_, who, row.release))
       out.deployed = describe(*release);
@@ -118,7 +130,10 @@ private:
     std::vector<api::release_entry> out;
     const auto runs = storage::find_bot(txn_, who_)->release;
     for (const auto& each : storage::read_releases(txn_, who_))
-      out.push_back({.release = value(each.index), .time_ms = value(each.row.time), .runs = each.index == runs, .deployed = describe(each.row)});
+      out.push_back({.release = value(each.index),
+                     .time_ms = value(each.row.time),
+                     .runs = each.index == runs,
+                     .deployed = describe(each.row)});
     show_pins(txn_, who_, out);
     return out;
   }
@@ -135,10 +150,11 @@ private:
     const auto said = ask_runner(name_, bot_log_asked{});
     const auto status = ask_runner(name_, status_asked{});
     if (!said || !status)
-      return fail(ec::not_found, "the bot does not run on this node yet");
+      return fail(ec::not_found, "the bot is not running on this node yet");
     auto lines = read_json_text<std::vector<admin::bot_log_line>>(*said);
     std::erase_if(lines, [&](const auto& each) { return each.number <= asked.after; });
-    return api::log_lines{.lines = std::move(lines), .runs_here = read_json_text<admin::runner_status>(*status).phase == "working"};
+    return api::log_lines{.lines = std::move(lines),
+                          .runs_here = read_json_text<admin::runner_status>(*status).phase == "working"};
   }
 
   api::conversation_state conversation(const api::conversation_request& asked) {
@@ -146,8 +162,11 @@ private:
     const auto row = storage::read_conversation(txn_, who_, user);
     const auto memory = storage::find_bot_memory(txn_, who_, user);
     const auto waiting = storage::read_bot_queue(txn_, who_, user, row.handled, 1'000);
-    api::conversation_state out{.user = user.hex(), .status = std::string{storage::name(row.status)}, .turn = row.turn,
-                                .attempts = row.attempts, .waiting = waiting.size()};
+    api::conversation_state out{.user = user.hex(),
+                                .status = std::string{storage::name(row.status)},
+                                .turn = row.turn,
+                                .attempts = row.attempts,
+                                .waiting = waiting.size()};
     if (row.letter != 0)
       out.letter = row.letter;
     if (memory)
@@ -155,12 +174,13 @@ private:
     if (const auto* within = memory && !memory->json ? find_trusted() : nullptr)
       out.shown = raw_json{within->show_state(memory->data)};
     storage::scan<storage::table::bot_timer_names>(
-      txn_, storage::encode_key(storage::bot_user_key{who_, user}), [&](const storage::bot_timer_name_key& key, const storage::due_row& due) {
-        if (key.bot != who_ || key.user != user)
-          return false;
-        out.timers.push_back({.name = std::string{shown_name(key.name)}, .due_ms = value(due.due)});
-        return out.timers.size() < 100;
-      });
+        txn_, storage::encode_key(storage::bot_user_key{who_, user}),
+        [&](const storage::bot_timer_name_key& key, const storage::due_row& due) {
+          if (key.bot != who_ || key.user != user)
+            return false;
+          out.timers.push_back({.name = std::string{shown_name(key.name)}, .due_ms = value(due.due)});
+          return out.timers.size() < 100;
+        });
     show_actor(txn_, who_, user, asked.table, asked.after, out);
     show_invocation(txn_, who_, user, out);
     return out;
@@ -170,8 +190,8 @@ private:
   const trusted_bot* find_trusted() {
     const auto bot = storage::find_bot(txn_, who_);
     const auto release = storage::find_release(txn_, who_, bot->release);
-    const auto found = desk_.trusted->find(bot->name);
-    return release && release->program.is_zero() && found != desk_.trusted->end() ? &found->second : nullptr;
+    const auto found = route_.trusted->find(bot->name);
+    return release && release->program.is_zero() && found != route_.trusted->end() ? &found->second : nullptr;
   }
 
   std::vector<api::dead_letter> dead_letters(const api::dead_letters_request& asked) {
@@ -190,7 +210,8 @@ private:
     return out;
   }
 
-  // -- orders ----------------------------------------------------------------------------------------------------------
+  // -- orders
+  // ----------------------------------------------------------------------------------------------------------
 
   result<api::applied> order(bot_order_given::kind what, const api::control_request& asked) {
     using kind = bot_order_given::kind;
@@ -199,27 +220,32 @@ private:
     given.user = id<permalink>(asked.user);
     given.number = asked.letter;
     if (given.user.is_zero() && !asked.user.empty())
-      return fail(ec::configuration, "'" + asked.user + "' is no permalink; nothing was done");
+      return fail(ec::configuration, "'" + asked.user + "' is not a permalink; nothing was changed");
     given.what = what;
     if ((what == kind::retry || what == kind::drop) && given.number == 0)
-      return fail(ec::configuration, "name a dead letter by its number");
-    if (const auto letter = storage::find_dead_letter(txn_, who_, given.number); what == kind::retry && letter && bots::is_rejection(letter->error))
-      return fail(ec::configuration, "dead letter " + std::to_string(given.number) + " cannot be retried: " + letter->error);
-    return propose(bot_ordered_entry(given), given.number != 0    ? "dead letter " + std::to_string(given.number)
+      return fail(ec::configuration, "specify the dead letter by its number");
+    if (const auto letter = storage::find_dead_letter(txn_, who_, given.number);
+        what == kind::retry && letter && bots::is_rejection(letter->error))
+      return fail(ec::configuration,
+                  "dead letter " + std::to_string(given.number) + " cannot be retried: " + letter->error);
+    return propose(bot_ordered_entry(given), given.number != 0      ? "dead letter " + std::to_string(given.number)
                                              : given.user.is_zero() ? "the bot"
                                                                     : "this user");
   }
 
   result<api::moved_invocations> move(const api::move_request& asked) {
     const auto target = asked.index != 0 ? log_index{asked.index} : storage::find_bot(txn_, who_)->release;
-    const auto releases = "; signet bot releases " + name_ + " shows what there is";
+    const auto releases = "; signet bot releases " + name_ + " lists the releases";
     if (!storage::find_release(txn_, who_, target))
       return fail(ec::not_found, "there is no release " + to_string(target) + releases);
     const auto count = count_movable(txn_, who_, id<permalink>(asked.user), log_index{asked.from}, target);
     if (count == 0)
-      return fail(ec::not_found, "no such invocation is pinned to another release than " + to_string(target) + releases);
-    return propose(bot_ordered_entry({who_, bot_order_given::kind::move, value(target), id<permalink>(asked.user), asked.from}), "these invocations have ended")
-      .map([&](const auto&) { return api::moved_invocations{.moved = count, .release = value(target)}; });
+      return fail(ec::not_found,
+                  "no such invocation is pinned to another release than " + to_string(target) + releases);
+    return propose(bot_ordered_entry(
+                       {who_, bot_order_given::kind::move, value(target), id<permalink>(asked.user), asked.from}),
+                   "these invocations have ended")
+        .map([&](const auto&) { return api::moved_invocations{.moved = count, .release = value(target)}; });
   }
 
   /// Deletes a part. The caller repeats it until there is no such bot.
@@ -229,12 +255,16 @@ private:
 
   result<api::applied> configure(const api::configure_request& asked) {
     if (storage::find_level(txn_) == level_first)
-      return fail(ec::configuration, "settings need all nodes of the cluster at this release; finish the upgrade first");
-    return find_settings_key(desk_.keys, name_)
-      .and_then([&](const data_key& key) { return read_setting_changes(asked, storage::read_settings(txn_, who_), key); })
-      .and_then([&](const std::vector<bot_setting>& changes) {
-        return propose(bot_ordered_entry({.bot = who_, .what = bot_order_given::kind::configure, .user = {}, .settings = changes}), "the bot");
-      });
+      return fail(ec::configuration,
+                  "bot settings need a higher cluster feature level; finish the rolling upgrade first");
+    return find_settings_key(route_.keys, name_)
+        .and_then(
+            [&](const data_key& key) { return read_setting_changes(asked, storage::read_settings(txn_, who_), key); })
+        .and_then([&](const std::vector<bot_setting>& changes) {
+          return propose(bot_ordered_entry(
+                             {.bot = who_, .what = bot_order_given::kind::configure, .user = {}, .settings = changes}),
+                         "the bot");
+        });
   }
 
   /// 0: there is none.
@@ -247,12 +277,15 @@ private:
   }
 
   result<api::applied> release(const api::release_request& asked) {
-    const auto index = asked.index != 0 ? log_index{asked.index} : release_before(who_, storage::find_bot(txn_, who_)->release);
+    const auto index =
+        asked.index != 0 ? log_index{asked.index} : release_before(who_, storage::find_bot(txn_, who_)->release);
     if (value(index) == 0)
       return fail(ec::not_found, "this is the first release of the bot; there is none before it");
     const auto name = name_;
     bot_order_given order{who_, bot_order_given::kind::release, value(index), {}};
-    const auto signed_by = sign(order, name, asked.owner, [&](const cluster_id& cluster) { return rollback_content(cluster, name, order.step, index); });
+    const auto signed_by = sign(order, name, asked.owner, [&](const cluster_id& cluster) {
+      return rollback_content(cluster, name, order.step, index);
+    });
     if (!signed_by)
       return tl::make_unexpected(signed_by.error());
     auto done = say(bot_ordered_entry(order), "release " + to_string(index));
@@ -271,8 +304,8 @@ private:
       return {};
     const auto cluster = storage::find_cluster(txn_);
     if (!cluster)
-      return fail(ec::not_leader, "no cluster is founded yet");
-    const auto bot = find_bot_identity(desk_.keys, name);
+      return fail(ec::not_leader, "the cluster is not bootstrapped yet");
+    const auto bot = find_bot_identity(route_.keys, name);
     if (!bot)
       return tl::make_unexpected(bot.error());
     what.step = storage::read_charter(txn_, bot->who).steps + 1;
@@ -292,13 +325,15 @@ private:
     switch (done.error().code) {
       case ec::not_authorized:
         return fail(ec::already_exists, name + " belongs to " +
-                                          (owner == bot ? "those who run the cluster: leave --as out" : "identity " + owner.hex() + ": add --as OWNER") +
-                                          "; or hand it over first: signet bot hand-over " + name + " --to NAME");
+                                            (owner == bot ? "the cluster's operators: omit --as"
+                                                          : "identity " + owner.hex() + ": add --as OWNER") +
+                                            "; or hand it over first: signet bot hand-over " + name + " --to NAME");
       case ec::unknown_identity:
-        return fail(ec::unknown_identity, "who signs must be known to the cluster; next: signet id publish NAME");
+        return fail(ec::unknown_identity,
+                    "the signing identity is not published in this cluster; next: signet id publish NAME");
       case ec::version_conflict:
-        return fail(ec::version_conflict, "somebody else has just changed what " + name + " runs; look at signet bot releases " + name +
-                                            ", then give the same command again");
+        return fail(ec::version_conflict, "another command has just changed the release that " + name +
+                                              " runs; check signet bot releases " + name + ", then repeat the command");
       default: return done;
     }
   }
@@ -310,7 +345,7 @@ private:
     part.part = asked.part;
     auto data = from_base64url(asked.data);
     if (!data || part.program.is_zero())
-      return fail(ec::configuration, "a part of a program needs its program and its data");
+      return fail(ec::configuration, "a program chunk needs the fields program and data");
     part.data = std::move(*data);
     return propose(program_stored_entry(part), "the program");
   }
@@ -323,22 +358,28 @@ private:
     try {
       const auto manifest = bots::read_manifest(what.manifest);
       if (manifest.name != what.name)
-        return fail(ec::configuration, "the program calls itself " + manifest.name);
+        return fail(ec::configuration, "the program declares the bot name " + manifest.name);
       if (manifest.is_of_actors() && storage::find_level(txn_) == level_first)
-        return fail(ec::configuration, "actors, signatures() and handlers of dead letters need all nodes of the cluster at this release; finish the upgrade first");
+        return fail(ec::configuration,
+                    "actors, signatures() and dead-letter handlers need a higher cluster feature level; finish the "
+                    "rolling upgrade first");
       if (manifest.network && !asked.allow_network)
-        return fail(ec::configuration, "this program asks for the network; if it shall have it: signet bot deploy --allow-network");
+        return fail(ec::configuration,
+                    "this program requires network access; to grant it: signet bot deploy --allow-network");
     } catch (const std::invalid_argument& why) {
       return fail(ec::configuration, why.what());
     }
-    auto bot = find_bot_identity(desk_.keys, what.name);
+    auto bot = find_bot_identity(route_.keys, what.name);
     if (!bot)
       return tl::make_unexpected(bot.error());
     if (storage::is_removal_unfinished(txn_, bot->who))
-      return fail(ec::configuration, "the removal of " + what.name + " was interrupted; finish it first: signet bot remove " + what.name);
+      return fail(ec::configuration,
+                  "the removal of " + what.name + " was interrupted; finish it first: signet bot remove " + what.name);
     what.bot = bot->who;
     what.identity = to_bytes(bot->first.serialised());
-    if (const auto signed_by = sign(what, what.name, asked.owner, [&](const cluster_id& cluster) { return deployment_content(cluster, what); }); !signed_by)
+    if (const auto signed_by = sign(what, what.name, asked.owner,
+                                    [&](const cluster_id& cluster) { return deployment_content(cluster, what); });
+        !signed_by)
       return tl::make_unexpected(signed_by.error());
     auto done = say(bot_deployed_entry(what), "the program, or its signature");
     if (done) {
@@ -349,7 +390,7 @@ private:
   }
 
   result<api::applied> propose(bytes entry, const std::string& about) {
-    const auto answer = propose_and_wait(*desk_.system, desk_.replica, std::move(entry));
+    const auto answer = propose_and_wait(*route_.system, route_.replica, std::move(entry));
     if (!answer)
       return tl::make_unexpected(answer.error());
     if (answer->code != ec::ok)
@@ -359,27 +400,28 @@ private:
 
   template <class Question>
   std::optional<std::string> ask_runner(const std::string& name, const Question& question) {
-    if (!desk_.supervisor)
+    if (!route_.supervisor)
       return std::nullopt;
-    caf::scoped_actor self{*desk_.system};
+    caf::scoped_actor self{*route_.system};
     bot_actor runner;
-    self->request(desk_.supervisor, bots_timeout, supervision::find_child{name})
-      .receive([&](const caf::actor& found) { runner = caf::actor_cast<bot_actor>(found); }, [](const caf::error&) {});
+    self->request(route_.supervisor, bots_timeout, supervision::find_child{name})
+        .receive([&](const caf::actor& found) { runner = caf::actor_cast<bot_actor>(found); },
+                 [](const caf::error&) {});
     std::optional<std::string> out;
     if (runner)
       self->request(runner, bots_timeout, question)
-        .receive([&](const std::string& said) { out = said; }, [](const caf::error&) {});
+          .receive([&](const std::string& said) { out = said; }, [](const caf::error&) {});
     return out;
   }
 
-  const bot_desk& desk_;
+  const bots_route& route_;
   storage::read_txn txn_;
-  std::string name_;  // of the bot that the request is about
+  std::string name_; // of the bot that the request is about
   permalink who_;
 };
 
 } // namespace
 
-result<std::string> bot_desk::answer(const std::string& request) const { return answering{*this}.answer(request); }
+result<std::string> bots_route::answer(const std::string& request) const { return answering{*this}.answer(request); }
 
 } // namespace signet

@@ -1,4 +1,4 @@
-#include "actors/listeners/front_door.hpp"
+#include "actors/listeners/client_listeners.hpp"
 
 #include "actors/files/download.hpp"
 #include "actors/session/admission.hpp"
@@ -47,17 +47,17 @@ bridge_settings bridge_settings_from(const node_settings& settings) {
   return out;
 }
 
-struct front_door_state {
+struct client_listeners_state {
   static inline const char* name = "front door";
   std::shared_ptr<bridge> held;
   std::function<std::shared_ptr<bridge>()> open;
-  ~front_door_state() {
+  ~client_listeners_state() {
     if (held)
       held->stop();
   }
 };
-caf::behavior keep_door(caf::stateful_actor<front_door_state>* self, std::shared_ptr<bridge> held,
-                        std::function<std::shared_ptr<bridge>()> open, replica_actor replica) {
+caf::behavior keep_listeners(caf::stateful_actor<client_listeners_state>* self, std::shared_ptr<bridge> held,
+                             std::function<std::shared_ptr<bridge>()> open, replica_actor replica) {
   supervision::guard(self);
   self->state.held = std::move(held);
   self->state.open = std::move(open);
@@ -71,8 +71,8 @@ caf::behavior keep_door(caf::stateful_actor<front_door_state>* self, std::shared
 
 } // namespace
 
-caf::actor front_door::open(caf::actor_system& system, const node_settings& settings,
-                            const std::shared_ptr<session_services>& services) {
+caf::actor client_listeners::open(caf::actor_system& system, const node_settings& settings,
+                                  const std::shared_ptr<session_services>& services) {
   {
     const std::lock_guard lock(mutex_);
     take(settings, *services);
@@ -85,7 +85,7 @@ caf::actor front_door::open(caf::actor_system& system, const node_settings& sett
     if (opened)
       bridge_ = made;
     lock.unlock();
-    tell_first(opened); // after the door stands: whoever waits asks at once where it listens
+    tell_first(opened); // after the bridge has started: whoever waits asks at once where it listens
     if (!opened)
       throw std::runtime_error(render(opened.error()));
     restoring = false;
@@ -99,19 +99,19 @@ caf::actor front_door::open(caf::actor_system& system, const node_settings& sett
     tell_first({});
   else
     made = open();
-  return system.spawn<caf::detached>(keep_door, made, std::function<std::shared_ptr<bridge>()>{open},
+  return system.spawn<caf::detached>(keep_listeners, made, std::function<std::shared_ptr<bridge>()>{open},
                                      services->replica);
 }
 
-void front_door::take(const node_settings& settings, session_services services) {
+void client_listeners::take(const node_settings& settings, session_services services) {
   how_ = bridge_settings_from(settings);
-  how_.downloads = [door = services.files](bytes_view request) { return answer_download(door, request); };
+  how_.downloads = [files = services.files](bytes_view request) { return answer_download(files, request); };
   services.settings = session_settings_from(settings);
   services.gate->set_limits(admission_settings_from(settings));
   services_ = std::make_shared<const session_services>(std::move(services));
 }
 
-status front_door::reload(const node_settings& settings) {
+status client_listeners::reload(const node_settings& settings) {
   const std::lock_guard lock(mutex_);
   if (bridge_)
     if (auto taken = bridge_->reload(bridge_settings_from(settings)); !taken)
@@ -121,18 +121,18 @@ status front_door::reload(const node_settings& settings) {
   return {};
 }
 
-void front_door::tell_first(const status& opened) {
+void client_listeners::tell_first(const status& opened) {
   if (!std::exchange(first_told_, true))
     first_.set_value(opened);
 }
 
-status front_door::wait_for_first() {
+status client_listeners::wait_for_first() {
   if (first_known_.wait_for(std::chrono::seconds{30}) != std::future_status::ready)
     return fail(ec::internal, "the actors did not start within 30 s");
   return first_known_.get();
 }
 
-void front_door::close() {
+void client_listeners::close() {
   const std::lock_guard lock(mutex_);
   if (bridge_)
     bridge_->stop();
@@ -140,15 +140,15 @@ void front_door::close() {
   services_.store(nullptr); // they hold actors
 }
 
-std::shared_ptr<bridge> front_door::standing() const {
+std::shared_ptr<bridge> client_listeners::standing() const {
   const std::lock_guard lock(mutex_);
   return bridge_;
 }
 
-std::vector<std::pair<std::string, std::uint16_t>> front_door::listening() const {
+std::vector<std::pair<std::string, std::uint16_t>> client_listeners::listening() const {
   std::vector<std::pair<std::string, std::uint16_t>> out;
-  if (const auto door = standing())
-    for (const auto& at : door->listening()) {
+  if (const auto open_bridge = standing())
+    for (const auto& at : open_bridge->listening()) {
       const bool v6 = at.address.find(':') != std::string::npos;
       out.push_back({std::string(scheme_of(at.kind)) + "://" + (v6 ? "[" + at.address + "]" : at.address) + ":" +
                          std::to_string(at.port),
