@@ -26,9 +26,9 @@ signet::bots::time_point start_of(context& c, const std::string& day, int slot) 
 }
 
 /// Checked before an actor is made of it.
-std::string day_of(context& c, auto wish) {
-  start_of(c, wish.getDay(), 0);
-  return wish.getDay();
+std::string day_of(context& c, auto request) {
+  start_of(c, request.getDay(), 0);
+  return request.getDay();
 }
 
 bool is_staff(context& c) { return c.config("staff", "").find(c.user().hex()) != std::string::npos; }
@@ -55,8 +55,8 @@ bool leave_waiting_list(context& c, int slot) {
 } // namespace
 
 SIGNET_BOT(clinic) {
-  const auto ask_day = [](context& c, auto wish) -> dialogue {
-    c.reply(co_await c.call("day", day_of(c, wish), wish));
+  const auto ask_day = [](context& c, auto request) -> dialogue {
+    c.reply(co_await c.call("day", day_of(c, request), request));
   };
   on<Book>(ask_day);
   on<Cancel>(ask_day);
@@ -65,22 +65,22 @@ SIGNET_BOT(clinic) {
   on_text([](context& c) { c.ask<Book>("When would you like to come?"); });
 
   // A refusal ends the handler, so the old slot is given up only for a new one.
-  on<Move>([](context& c, Move::Reader wish) -> dialogue {
-    c.validate(!wish.getTo().getWait(), "A move cannot wait.");
-    co_await c.call("day", day_of(c, wish.getFrom()), wish);
-    c.reply(co_await c.call("day", day_of(c, wish.getTo()), wish.getTo()));
-    c.tell("day", wish.getFrom().getDay(), wish.getFrom());
+  on<Move>([](context& c, Move::Reader request) -> dialogue {
+    c.validate(!request.getTo().getWait(), "A move cannot wait.");
+    co_await c.call("day", day_of(c, request.getFrom()), request);
+    c.reply(co_await c.call("day", day_of(c, request.getTo()), request.getTo()));
+    c.tell("day", request.getFrom().getDay(), request.getFrom());
   });
 
   auto& day = actor_kind("day");
-  day.on<Book>([](context& c, Book::Reader wish) {
-    const int slot = wish.getSlot();
+  day.on<Book>([](context& c, Book::Reader request) {
+    const int slot = request.getSlot();
     c.validate(start_of(c, c.key().text(), slot) > c.now(), "That time is over.");
     const auto taken = c.table<Visit>("slots").find(slot);
     if (!taken)
       return c.reply(give(c, slot, c.user()));
     c.validate(patient_of(*taken) != c.user(), "That slot is yours already.");
-    c.validate(wish.getWait(), "That slot is taken.");
+    c.validate(request.getWait(), "That slot is taken.");
     leave_waiting_list(c, slot);
     c.validate(c.table<Visit>("waiting").under(slot).size() < 100, "Its waiting list is full.");
     auto state = c.state<Day>();
@@ -89,13 +89,13 @@ SIGNET_BOT(clinic) {
     c.reply("Waiting for: " + slot_name(c, slot));
   });
 
-  day.on<Move>([](context& c, Move::Reader wish) {
-    const auto visit = c.table<Visit>("slots").find(wish.getFrom().getSlot());
+  day.on<Move>([](context& c, Move::Reader request) {
+    const auto visit = c.table<Visit>("slots").find(request.getFrom().getSlot());
     c.validate(visit && patient_of(*visit) == c.user(), "That slot is not yours.");
   });
 
-  day.on<Cancel>([](context& c, Cancel::Reader wish) {
-    const int slot = wish.getSlot();
+  day.on<Cancel>([](context& c, Cancel::Reader request) {
+    const int slot = request.getSlot();
     c.reply("Cancelled: " + slot_name(c, slot));
     if (leave_waiting_list(c, slot))
       return;

@@ -250,12 +250,12 @@ class Person:
         troubles = "".join(
             f"; {each['actor']} has failed: {each['error']}\n{each['trace']}" for each in self._world.dead_letters()
         )
-        raise AssertionError(f"{self.name} expects the {type} {expected!r} and has got {came or 'nothing'}{troubles}")
+        raise AssertionError(f"{self.name} expects the {type} {expected!r} but received {came or 'nothing'}{troubles}")
 
     def got_nothing(self) -> None:
         self._world.settle()
         if self._inbox:
-            raise AssertionError(f"{self.name} expects nothing more and has got {self._inbox[0]}")
+            raise AssertionError(f"{self.name} expects nothing more but received {self._inbox[0]}")
 
 
 class World:
@@ -366,10 +366,10 @@ class World:
             if again != result:
                 why = (
                     again.get("trace")
-                    or "the program remembers something between turns, or asks something that cannot be watched"
+                    or "the program keeps state between turns, or uses an untraceable nondeterministic source"
                 )
                 raise AssertionError(
-                    f"turn {request['number']} of {request.get('actor', request['user'])} does something else when it runs again: {why}"
+                    f"turn {request['number']} of {request.get('actor', request['user'])} behaves differently when it is replayed: {why}"
                 )
 
     def explore(self, runs: int, scenario: Callable[["World"], None]) -> None:
@@ -380,7 +380,7 @@ class World:
             try:
                 scenario(world)
             except AssertionError as why:
-                raise AssertionError(f"{why}; again: World(…, seed={seed})") from why
+                raise AssertionError(f"{why}; to reproduce it: World(…, seed={seed})") from why
 
     def _at(self, bot: str, name: str) -> _Conversation:
         return self._conversations.setdefault((bot, name), _Conversation(bot, name))
@@ -426,7 +426,7 @@ class World:
 
     def _deliver(self, bot: str, author: str, message: Json) -> None:
         if author in self._erased:
-            raise AssertionError("this person was erased, and can send nothing")
+            raise AssertionError("this person was erased and cannot send messages")
         number = next(self._count)
         place = {"link": _id_of(str(number)), "position": number, "index": number, "time_ms": self.now_ms}
         self._add_task(self._at(bot, "user/" + author), {"message": {"type": "text", **message, **place}})
@@ -448,7 +448,7 @@ class World:
         while (first := min((each.next()[0] for each in self._conversations.values()), default=NEVER)) <= end_ms:
             turns, self.now_ms = (0, int(first)) if first > self.now_ms else (turns + 1, self.now_ms)
             if turns > TURNS_AT_ONCE_MAX:
-                raise AssertionError("this never ends: turns go on and on, and no time passes")
+                raise AssertionError("endless loop: turns keep running without time advancing")
             due = [
                 (each, task)
                 for each in self._conversations.values()
@@ -669,7 +669,7 @@ class World:
         """Adds the answer to `outside`, or gives the error and what it changes of the rule."""
         name = asked["name"]
         if name not in self.services:
-            raise AssertionError(f"a world makes no requests: set services[{name!r}]")
+            raise AssertionError(f"the test environment makes no real requests: set services[{name!r}]")
         if earlier := next(
             (each for each in outside if re.fullmatch("signet:rejected(-safe)?/" + re.escape(name), each["name"])), None
         ):

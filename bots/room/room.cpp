@@ -57,7 +57,7 @@ bool is_moderator(context& c) { return c.state<Room>().getModerator().cStr() == 
 
 SIGNET_BOT(room) {
   signatures();
-  const auto tell_room = [](context& c, auto wish) { c.tell("room", wish.getRoom(), wish); };
+  const auto tell_room = [](context& c, auto request) { c.tell("room", request.getRoom(), request); };
   on<Join>(tell_room);
   on<Leave>(tell_room);
   on<History>(tell_room);
@@ -66,12 +66,12 @@ SIGNET_BOT(room) {
     c.validate(person_named(ban.getWho()).has_value(), "Name a person by their permalink.");
     tell_room(c, ban);
   });
-  on<Admit>([=](context& c, Admit::Reader wish) {
-    c.validate(wish.getAdd().size() + wish.getRemove().size() <= admitted_max, "That is too many at a time.");
-    for (const auto list : {wish.getAdd(), wish.getRemove()})
+  on<Admit>([=](context& c, Admit::Reader request) {
+    c.validate(request.getAdd().size() + request.getRemove().size() <= admitted_max, "That is too many at a time.");
+    for (const auto list : {request.getAdd(), request.getRemove()})
       for (const auto who : list)
         c.validate(person_named(who).has_value(), "Name a person by their permalink.");
-    tell_room(c, wish);
+    tell_room(c, request);
   });
   on<Say>([](context& c, Say::Reader say) {
     c.validate(say.getText().size() <= text_bytes_max && c.message().signed_by_author.size() <= signed_bytes_max,
@@ -104,11 +104,11 @@ SIGNET_BOT(room) {
       c.reply("Left: " + c.key().text());
   });
 
-  each.on<Admit>([](context& c, Admit::Reader wish) {
+  each.on<Admit>([](context& c, Admit::Reader request) {
     c.validate(owner_of(c) == c.user(), "That is for the owner of a closed room.");
-    for (const auto who : wish.getRemove())
+    for (const auto who : request.getRemove())
       c.table<Member>("members").erase(*person_named(who));
-    for (const auto who : wish.getAdd())
+    for (const auto who : request.getAdd())
       c.table<Member>("members").put(*person_named(who), *person_named(who)).setSince(c.state<Room>().getSaid());
   });
 
@@ -128,9 +128,9 @@ SIGNET_BOT(room) {
     send_on(c);
   });
 
-  each.on<History>([](context& c, History::Reader wish) {
+  each.on<History>([](context& c, History::Reader request) {
     need_member(c);
-    for (const auto& [number, said] : c.table<Said>("history").after(wish.getAfter(), history_page))
+    for (const auto& [number, said] : c.table<Said>("history").after(request.getAfter(), history_page))
       c.send({c.user(), "Said", "application/json", signet::bots::parcel{said}.body, {}, {}});
   });
 
@@ -142,10 +142,10 @@ SIGNET_BOT(room) {
     c.reply("Banned: " + who.hex());
   });
 
-  each.on<Remove>([](context& c, Remove::Reader wish) {
-    const auto said = c.table<Said>("history").find(wish.getNumber());
+  each.on<Remove>([](context& c, Remove::Reader request) {
+    const auto said = c.table<Said>("history").find(request.getNumber());
     c.validate(said && (is_moderator(c) || said->getAuthor().cStr() == c.user().hex()), "That is not yours to remove.");
-    c.table<Said>("history").erase(wish.getNumber());
-    c.reply("Removed: " + std::to_string(wish.getNumber()));
+    c.table<Said>("history").erase(request.getNumber());
+    c.reply("Removed: " + std::to_string(request.getNumber()));
   });
 }

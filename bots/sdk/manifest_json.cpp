@@ -43,7 +43,7 @@ program_manifest read_manifest(std::string_view text) {
   program_manifest out;
   out.name = fields.get_text("name");
   if (!is_name(out.name))
-    fields.refuse("name", "is not 1 to 64 of a-z 0-9 - _");
+    fields.refuse("name", "is not 1 to 64 characters from a-z 0-9 - _");
   if (const auto* version = fields.find_text("version"))
     out.version = *version;
   if (out.version.size() > version_bytes_max)
@@ -57,7 +57,7 @@ program_manifest read_manifest(std::string_view text) {
   out.network = fields.find_bool("network").value_or(out.network);
   each(fields.find("actors"), "actors", [&](const json& kind) {
     if (!kind.is_string() || !is_name(kind.get<std::string>()) || kind == "user")
-      fields.refuse("actors", "has a kind that is not 1 to 64 of a-z 0-9 - _, or is \"user\"");
+      fields.refuse("actors", "has a kind that is not 1 to 64 characters from a-z 0-9 - _, or is \"user\"");
     out.actors.push_back(kind.get<std::string>());
   });
   out.last_word = fields.find_bool("last_word").value_or(false);

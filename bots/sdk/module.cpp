@@ -8,7 +8,7 @@ namespace {
 
 const program& the_bot() {
   if (registration::all().size() != 1)
-    throw std::logic_error{"a module holds one SIGNET_BOT"};
+    throw std::logic_error{"a module must contain exactly one SIGNET_BOT"};
   return registration::all().front()();
 }
 

@@ -111,10 +111,10 @@ std::vector<std::pair<typed_key, any_object*>> any_table::read(const std::string
   return out;
 }
 
-any_object& any_table::write(const typed_key& key, const permalink& about, bool anew) const {
+any_object& any_table::write(const typed_key& key, const permalink& about, bool replace) const {
   auto& turn = of_->parts_;
   const auto name = key.encoded();
-  if (anew || read(name, name + '\1', 1).empty())
+  if (replace || read(name, name + '\1', 1).empty())
     turn.rows[prefix_ + name] = {{}, &turn.forgotten.emplace_back(), type_};
   auto& row = turn.rows.at(prefix_ + name);
   row.changed = true;

@@ -16,7 +16,7 @@ void check_capture(const bots::program& program, const std::string& file) {
       throw failure{"turn " + std::to_string(request.number) + " of " + file + ": " + *difference};
   }
   if (turns == 0)
-    throw failure{file + " holds no turn; signet capture writes such files"};
+    throw failure{file + " contains no turn; signet capture writes such files"};
 }
 
 } // namespace signet::testing

@@ -24,7 +24,7 @@ std::optional<std::string> find_failure(world& in, const std::function<void(worl
   } catch (const std::exception& why) {
     return why.what();
   } catch (...) {
-    return "an exception that is no std::exception";
+    return "an exception that is not a std::exception";
   }
 }
 
@@ -48,10 +48,10 @@ played simplify(played worst, const player& play) {
 
 std::string describe(const played& worst, std::uint64_t seed) {
   auto out = *worst.failed;
-  out += worst.told.empty() ? "\n  It takes nothing: the scenario fails also if all goes well." : "\n  What it takes:";
+  out += worst.told.empty() ? "\n  No fault is needed: the scenario also fails without injected faults." : "\n  Faults that cause the failure:";
   for (const auto& sentence : worst.told)
     out += "\n  - " + sentence;
-  return out + "\n  Again: repeat(" + std::to_string(seed) + ", scenario) in place of explore.";
+  return out + "\n  To reproduce it, call repeat(" + std::to_string(seed) + ", scenario) in place of explore.";
 }
 
 } // namespace

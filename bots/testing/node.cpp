@@ -61,7 +61,7 @@ node::node(std::vector<const bots::program*> bots, std::uint64_t seed, fate ahea
     const auto& name = program->manifest().name;
     const auto id = id_of("bot ", name);
     if (!names_.emplace(id, name).second)
-      throw failure{"two bots of this world are called " + name};
+      throw failure{"two bots in this test environment are named " + name};
     bots_.push_back({id, name, program, {}, {}, {}, 0, 0});
   }
 }
@@ -106,7 +106,7 @@ link node::send(const permalink& from, const permalink& to, bots::outgoing messa
   const auto name = draw_id<link>();
   attachments.note(message);
   if (erased_.contains(from))
-    throw failure{name_of(from) + " was erased, and can send nothing"};
+    throw failure{name_of(from) + " was erased and cannot send messages"};
   if (erased_.contains(to))
     return name;
   std::erase_if(message.audience, [&](const permalink& who) { return erased_.contains(who); });
@@ -257,7 +257,7 @@ void node::run(conversation& where) {
   auto& bot = *find_bot(where.bot);
   const auto cause = choose_cause(where);
   if (cause.depth > depth_max)
-    throw failure{"this never ends: " + bot.name + " and " + name_of(where.user) + " go on and on, and no time passes"};
+    throw failure{"endless loop: " + bot.name + " and " + name_of(where.user) + " keep running turns without time advancing"};
   const auto plan = plan_turn(bot, where, cause);
   if (!has_handler(plan)) {
     reject(bot, where, cause, plan);
@@ -271,11 +271,11 @@ void node::run(conversation& where) {
   enum : std::uint32_t { all_is_well, node_dies, two_nodes, endings };
   const auto ending = fate_.choose(endings, 15);
   if (ending == node_dies) {
-    fate_.tell("the node dies when " + name_of(request) + " has run, before the log has it");
+    fate_.tell("the node crashes after " + name_of(request) + " has run, before it is committed");
     return list(where);  // the cause still waits
   }
   if (ending == two_nodes) {
-    fate_.tell(name_of(request) + " runs on another node too, which does not know yet that it no longer counts");
+    fate_.tell(name_of(request) + " also runs on a deposed leader");
     auto late = request;
     late.seed = draw_id<digest>().raw;
     call(where, cause, plan, late, false);

@@ -111,7 +111,8 @@ std::string node::call_server(const bots::http_wanted& wanted, bool may_fail) {
       wanted.name, wanted.key,
       [&](const std::string& key) {
         if (!effect.server)
-          throw failure{"a world makes no requests: say answers(\"" + wanted.name + "\", …) or serves(…)"};
+          throw failure{"the test environment makes no real requests: define answers(\"" + wanted.name +
+                        "\", …) or serves(…)"};
         auto request = wanted.request;
         request.headers.emplace("Idempotency-Key", key);
         const auto response = follow_redirects(effect.server, std::move(request));

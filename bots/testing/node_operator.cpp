@@ -36,7 +36,7 @@ bot_at_work& node::bot(std::string_view name) {
   for (auto& bot : bots_)
     if (name.empty() || bot.name == name)
       return bot;
-  throw failure{"this world has no bot called " + std::string{name}};
+  throw failure{"this test environment has no bot named " + std::string{name}};
 }
 
 bot_at_work* node::find_bot(const permalink& id) {

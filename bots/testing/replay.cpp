@@ -17,7 +17,7 @@ constexpr std::uint32_t usual_rounds = 3;
 constexpr std::uint32_t suspicious_rounds = 32;
 
 std::string no_call(std::string_view name, const std::string&, const std::function<std::string(const std::string&)>&) {
-  throw bots::error{"it calls " + std::string{name} + ", and did not the first time"};
+  throw bots::error{"it calls " + std::string{name} + ", but did not in the first run"};
 }
 
 bots::turn_request with_all_answers(const turn_done& turn) {
@@ -70,13 +70,14 @@ std::string find_hidden_cause(const turn_done& turn) {
   const auto usual = run_in_copy(turn, 0);
   for (std::uint32_t copy = 0; copy < suspicious_rounds; ++copy)
     if (run_in_copy(turn, 0) != usual)
-      return "it asks something that cannot be watched: a file, another thread, the processor's own clock or random numbers, or "
-             "std::random_device in a program linked without the options of signet_bot. Ask in c.effect(), or use c.random()";
+      return "it uses a nondeterministic source that cannot be traced: a file, another thread, the processor's own clock or random "
+             "numbers, or std::random_device in a program linked without the options of signet_bot. Move the call into c.effect(), or "
+             "use c.random()";
   for (std::uint64_t disguise = 1; disguise <= suspicious_rounds; ++disguise)
     if (run_in_copy(turn, disguise) != usual)
       return "it depends on the order of addresses: something is sorted by pointers, kept in a container whose keys are pointers, "
              "or shown as one. Sort by a value";
-  return "the program remembers something between turns, in a global, a static, or what a handler captures: use c.state()";
+  return "the program keeps state between turns, in a global, a static, or what a handler captures: use c.state()";
 }
 
 std::string cause_of(const bots::turn_cause& cause) {
@@ -113,7 +114,7 @@ void world::check_replay() {
       const auto again = witness_turn(*turn.program, request, ++disguise, no_call);
       if (const auto difference = find_difference(turn.result, again.result))
         throw failure{node_->name_of(turn.request) + " (" + cause_of(turn.request.cause) +
-                      ") does something else when it runs again: " + *difference + explain(turn, again.asked)};
+                      ") behaves differently when it is replayed: " + *difference + explain(turn, again.asked)};
       if (!again.asked.empty())
         rounds = suspicious_rounds;
     }

@@ -11,7 +11,7 @@ std::vector<const bots::program*> listed(std::initializer_list<std::reference_wr
   for (const auto& each : bots)
     out.push_back(&each.get());
   if (out.empty())
-    throw failure{"a world without a bot"};
+    throw failure{"a test environment needs at least one bot"};
   return out;
 }
 
@@ -45,7 +45,7 @@ void person::sends_file(std::string_view name, std::string_view content) { node_
 std::string person::got_file() {
   const auto came = next("a file");
   if (came.type != "signet.file")
-    throw failure{name_ + " expects a file and has got the " + came.type + " " + std::string{came.text()}};
+    throw failure{name_ + " expects a file but received the " + came.type + " " + std::string{came.text()}};
   return node_.attachments.content_of(came.body);
 }
 
@@ -59,7 +59,7 @@ received person::next(const std::string& expected) {
   auto& inbox = node_.inbox(id_, bot_);
   if (inbox.empty()) {
     const auto trouble = node_.trouble_of(id_, bot_);
-    throw failure{name_ + " expects " + expected + " of " + node_.name_of(bot_) + ", and nothing has come" +
+    throw failure{name_ + " expects " + expected + " of " + node_.name_of(bot_) + ", but received nothing" +
                   (trouble.empty() ? "" : "; " + trouble)};
   }
   auto out = std::move(inbox.front());
@@ -71,7 +71,7 @@ bots::any_object person::got(const bots::object_type& type) {
   const auto message = got_message();
   const auto wanted = bots::name_of(type);
   if (message.type != wanted)
-    throw failure{name_ + " expects a message of type " + wanted + " and has got " + describe(message)};
+    throw failure{name_ + " expects a message of type " + wanted + " but received " + describe(message)};
   auto value = bots::read_object(message.body, type, message.content_type);
   if (!value)
     throw failure{name_ + " cannot read as " + wanted + ": " + describe(message)};
@@ -81,20 +81,20 @@ bots::any_object person::got(const bots::object_type& type) {
 std::string person::got_text() {
   const auto message = got_message();
   if (message.type != "text")
-    throw failure{name_ + " expects a text and has got " + describe(message)};
+    throw failure{name_ + " expects a text but received " + describe(message)};
   return std::string{message.text()};
 }
 
 void person::got(std::string_view text) {
   const auto message = next("the text \"" + std::string{text} + "\"");
   if (message.type != "text" || message.text() != text)
-    throw failure{name_ + " expects the text \"" + std::string{text} + "\" and has got " + describe(message)};
+    throw failure{name_ + " expects the text \"" + std::string{text} + "\" but received " + describe(message)};
 }
 
 void person::got_nothing() {
   node_.settle();
   if (const auto& inbox = node_.inbox(id_, bot_); !inbox.empty())
-    throw failure{name_ + " expects nothing more of " + node_.name_of(bot_) + " and has got " + describe(inbox.front())};
+    throw failure{name_ + " expects no more messages from " + node_.name_of(bot_) + " but received " + describe(inbox.front())};
 }
 
 // ---- world -----------------------------------------------------------------------------------------------------------
@@ -112,7 +112,7 @@ person& world::user(std::string_view name, std::string_view bot) {
       return *known;
   for (const auto& each : node_->bots())
     if (each.name == name)
-      throw failure{std::string{name} + " is a bot of this world; a person needs another name"};
+      throw failure{std::string{name} + " is the name of a bot in this test environment; choose another name for the person"};
   const auto id = node_->know(name);
   return *people_.emplace_back(new person{*node_, std::string{name}, id, talks_with});
 }
@@ -122,7 +122,7 @@ const permalink& world::bot(std::string_view name) const { return node_->bot(nam
 time_point world::now() const { return time_point{milliseconds{node_->now_ms()}}; }
 void world::advance(milliseconds by) {
   if (by < milliseconds{0})
-    throw failure{"time does not run backwards"};
+    throw failure{"cannot advance time by a negative duration"};
   node_->advance(static_cast<std::uint64_t>(by.count()));
 }
 void world::settle() { node_->settle(); }

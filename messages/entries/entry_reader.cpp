@@ -253,7 +253,7 @@ bot_deployment read_bot_deployed(field_reader& fields, schema::BotDeployed::Read
 
 started_content read_bot_started(field_reader& fields, schema::BotStarted::Reader in) {
   if (in.getRules() > bot_rules_newest) {
-    fields.too_new = "a bot that is judged by rules " + std::to_string(in.getRules());
+    fields.too_new = "a bot that uses rules version " + std::to_string(in.getRules());
     return {};
   }
   return {fields.as<permalink>(in.getBot()), in.getRules()};
@@ -330,7 +330,7 @@ result<entry_content> read_content(schema::LogEntry::Reader in) {
   if (!fields.too_new.empty())
     return fail(ec::wrong_format, fields.too_new);
   if (!fields.good)
-    return fail(ec::malformed, std::string{name(out.kind)} + " with a field that does not follow its grammar");
+    return fail(ec::malformed, std::string{name(out.kind)} + " with a field that is malformed");
   return out;
 }
 

@@ -28,7 +28,7 @@ result<message_header> header_of(schema::MessageBody::Reader body) {
   const auto author = required_id<permalink>(body.getAuthor());
   const auto recipient = required_id<permalink>(body.getRecipient());
   if (!cluster || !author || !recipient)
-    return fail(ec::malformed, "cluster, author and recipient must be named");
+    return fail(ec::malformed, "cluster, author and recipient must be specified");
   out.cluster = *cluster;
   out.author = *author;
   out.recipient = *recipient;

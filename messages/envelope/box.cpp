@@ -51,12 +51,12 @@ reading_secret::reading_secret(secret_bytes from) : secret{std::move(from)} {
 
 result<box_key> make_box_key(std::span<const reading_key> readers) {
   if (readers.empty() || readers.size() > box_readers_max)
-    return fail(ec::malformed, "a private message has 1 to 32 readers");
+    return fail(ec::malformed, "a private message must have 1 to 32 readers");
   box_key out{random_id<digest>(system_random()), {box_for_devices, static_cast<std::uint8_t>(readers.size())}};
   for (const auto& each : readers) {
     std::array<std::uint8_t, sealed_key_bytes> sealed{};
     if (crypto_box_seal(sealed.data(), out.secret.raw.data(), digest::size, each.raw.data()) != 0)
-      return fail(ec::malformed, "the reading key " + each.hex());
+      return fail(ec::malformed, "the encryption key " + each.hex());
     append(out.head, each.view().first(key_hint_bytes));
     append(out.head, sealed);
   }

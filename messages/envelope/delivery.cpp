@@ -169,7 +169,7 @@ result<unverified_bundle> read_bundle(schema::Bundle::Reader from) {
   for (const auto message : messages) {
     const auto leaf = message.getLeaf();
     if (leaf >= out.leaf_count || (!out.messages.empty() && leaf <= out.messages.back().leaf))
-      return fail(ec::malformed, "leaves must rise");
+      return fail(ec::malformed, "leaf indexes must increase");
     out.messages.push_back({inbox_position{message.getPosition()}, leaf, to_bytes(view_of(message.getBody()))});
   }
   out.proof.reserve(proof.size());
@@ -211,14 +211,14 @@ result<std::vector<delivery_item>> open_delivery(bytes_view raw) {
             return tl::make_unexpected(std::move(bundle).error());
           for (const auto& message : bundle->messages)
             if (!follows(message.position))
-              return fail(ec::malformed, "positions must rise by one");
+              return fail(ec::malformed, "positions must be consecutive");
           out.emplace_back(std::move(*bundle));
         } else if (item.isReference()) {
           auto reference = read_reference(item.getReference());
           if (!reference)
             return tl::make_unexpected(std::move(reference).error());
           if (!follows(reference->position))
-            return fail(ec::malformed, "positions must rise by one");
+            return fail(ec::malformed, "positions must be consecutive");
           out.emplace_back(*reference);
         } else {
           return fail(ec::malformed, "unknown item");
@@ -242,7 +242,7 @@ result<std::vector<delivered_message>> verify_bundle(const unverified_bundle& bu
   }
   const auto root = merkle_rebuild(bundle.leaf_count, chosen, links, bundle.proof);
   if (!root)
-    return fail(ec::malformed, "the proof does not fit the leaves");
+    return fail(ec::malformed, "the proof does not match the leaves");
   if (!verify(bundle.signer, label::batch, {root->view(), big_endian(std::uint64_t{bundle.leaf_count})},
               bundle.proof_signature))
     return fail(ec::bad_signature, "bundle at index " + to_string(bundle.index));

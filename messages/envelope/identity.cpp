@@ -53,14 +53,14 @@ result<parsed_body> read_identity_body(schema::IdentityBody::Reader body) {
     if (!raw || purpose > static_cast<std::uint16_t>(key_purpose::encrypt))
       return fail(ec::malformed, "key " + std::to_string(out.keys.size()));
     if (std::any_of(out.keys.begin(), out.keys.end(), [&](const auto& other) { return other.key == *raw; }))
-      return fail(ec::malformed, "key " + std::to_string(out.keys.size()) + " stands there twice");
+      return fail(ec::malformed, "key " + std::to_string(out.keys.size()) + " is listed twice");
     const identity_key entry{static_cast<key_purpose>(purpose), *raw};
     can_update = can_update || entry.purpose == key_purpose::update;
     can_sign = can_sign || entry.purpose == key_purpose::sign;
     out.keys.push_back(entry);
   }
   if (!can_update || !can_sign)
-    return fail(ec::malformed, "an identity holds at least one update key and one sign key");
+    return fail(ec::malformed, "an identity must have at least one update key and one sign key");
   out.profile = to_bytes(view_of(body.getProfile()));
   out.equals = read_equals(body);
   return out;
@@ -179,7 +179,7 @@ public_key identity_version::recovery_key() const {
 status check_equals(const identity_version* previous, const identity_version& next) {
   const bool is_bound = previous != nullptr && previous->equals();
   if (!next.equals())
-    return is_bound ? fail(ec::bad_signature, "equal devices stay so") : status{};
+    return is_bound ? fail(ec::bad_signature, "an identity with equal devices cannot stop using them") : status{};
   const auto& [absent, recovery, leaving] = *next.equals();
   const auto devices = next.devices();
   const std::set<public_key> all{devices.begin(), devices.end()};
@@ -191,11 +191,11 @@ status check_equals(const identity_version* previous, const identity_version& ne
   const auto before = previous != nullptr ? previous->devices() : std::vector<public_key>{};
   const auto stood = [&](const public_key& key) { return std::ranges::count(before, key) > 0; };
   if (!std::ranges::all_of(std::span{devices}.last(absent.size() / public_key::size), stood) || (leaving && (all.empty() || !stood(signers.back().key))))
-    return fail(ec::malformed, "a key is absent or leaves that was no device, or none stays");
+    return fail(ec::malformed, "an absent or removed key was not a device, or no device remains");
   if (!is_bound)
     return {};
   if (next.keys().front() != previous->keys().front() || std::ranges::none_of(signers, stood, &identity_key::key))
-    return fail(ec::bad_signature, "no device of the version before has signed it");
+    return fail(ec::bad_signature, "it is not signed by a device of the previous version");
   if (const auto paper = previous->recovery_key(); !paper.is_zero() && recovery != previous->equals()->recovery && !next.has(paper, key_purpose::sign))
     return fail(ec::bad_signature, "only the recovery key can replace itself");
   return {};
@@ -217,7 +217,7 @@ status check_succession(const identity_version& previous, const identity_version
   // A key that was kept secret until now proves with the new version that somebody holds it.
   if (committed && std::any_of(next.keys().begin(), next.keys().end(), has_signed))
     return {};
-  return fail(ec::bad_signature, "no key that may sign this version has signed it");
+  return fail(ec::bad_signature, "it is not signed by a key that is authorized for this version");
 }
 
 result<std::vector<identity_version>> verify_chain(std::span<const bytes> versions, const permalink& who) {
@@ -228,7 +228,7 @@ result<std::vector<identity_version>> verify_chain(std::span<const bytes> versio
       return tl::make_unexpected(std::move(version).error());
     if (out.empty()) {
       if (!version->is_first() || version->permalink() != who)
-        return fail(ec::version_conflict, "the chain does not begin with the identity asked for");
+        return fail(ec::version_conflict, "the chain does not begin with the requested identity");
     } else if (auto good = check_succession(out.back(), *version); !good) {
       return tl::make_unexpected(std::move(good).error());
     }

@@ -97,7 +97,7 @@ result<signing_key> signing_key::load(const std::filesystem::path& file, const d
   auto seed = read_seed_line(line->view(), clear_head, seed_size);
   if (const auto box = read_seed_line(line->view(), encrypted_head, box_size)) {
     if (encrypted_by == nullptr)
-      return fail(ec::configuration, file.string() + " is encrypted; name the key of this data directory: --key-file FILE");
+      return fail(ec::configuration, file.string() + " is encrypted; specify the key of this data directory: --key-file FILE");
     seed = encrypted_by->decrypt(as_bytes(file.filename().string()), box->view());
     if (!seed)
       return fail(ec::configuration, file.string() + " was encrypted for another data directory, or has been changed; put back the copy "

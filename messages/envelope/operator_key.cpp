@@ -34,7 +34,7 @@ result<operator_key> operator_key::from_text(bytes_view text) {
       sodium_hex2bin(raw.span().data(), raw.span().size(), line.data() + key_file_head.size(), 2 * data_key::size, nullptr, &decoded,
                      nullptr) != 0 ||
       decoded != data_key::size)
-    return fail(ec::malformed, "a key file that was cut short or changed; take a copy of it");
+    return fail(ec::malformed, "the key file is truncated or modified; use a backup copy of it");
   return operator_key{data_key::from_bytes(raw.view().first<data_key::size>())};
 }
 
@@ -56,14 +56,14 @@ result<data_key> operator_key::unlock(std::string_view lock) const {
   const auto box = wants_key || lock.starts_with(by_passphrase) ? from_hex(lock.substr((wants_key ? by_key : by_passphrase).size()))
                                                                 : std::nullopt;
   if (!box)
-    return fail(ec::malformed, "no lock of a data key, or one of a newer signet");
+    return fail(ec::malformed, "not an encrypted data key, or written by a newer version of signet");
   if (wants_key && !key_)
-    return fail(ec::configuration, "it was locked with a key file, and this is a passphrase");
+    return fail(ec::configuration, "it was encrypted with a key file, and this is a passphrase");
   auto opened = wants_key ? key_->decrypt(as_bytes(lock_head), *box) : std::nullopt;
   if (wants_key && !opened)
-    return fail(ec::configuration, "this key does not open it");
+    return fail(ec::configuration, "this key does not decrypt it");
   if (!wants_key) {
-    auto unlocked = key_ ? fail(ec::configuration, "it was locked with a passphrase, and this is a key file") : unlock_secret(*passphrase_, *box);
+    auto unlocked = key_ ? fail(ec::configuration, "it was encrypted with a passphrase, and this is a key file") : unlock_secret(*passphrase_, *box);
     for (auto other = spellings_.begin(); !unlocked && other != spellings_.end(); ++other)
       if (auto fits = unlock_secret(*other, *box))
         unlocked = std::move(fits);
@@ -72,7 +72,7 @@ result<data_key> operator_key::unlock(std::string_view lock) const {
     opened = std::move(*unlocked);
   }
   if (opened->view().size() != data_key::size)
-    return fail(ec::malformed, "the lock holds no data key");
+    return fail(ec::malformed, "the decrypted contents are not a data key");
   return data_key::from_bytes(opened->view().first<data_key::size>());
 }
 

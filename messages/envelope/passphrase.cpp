@@ -15,7 +15,7 @@ result<secret_bytes> key_of(const secret_bytes& passphrase, const std::uint8_t* 
   const auto text = passphrase.view();
   if (crypto_pwhash(out.span().data(), out.span().size(), reinterpret_cast<const char*>(text.data()), text.size(), salt, passes,
                     memory_bytes, crypto_pwhash_ALG_ARGON2ID13) != 0)
-    return fail(ec::overloaded, "a passphrase takes 256 MiB of memory for a moment, and they are not free");
+    return fail(ec::overloaded, "deriving a key from a passphrase needs 256 MiB of memory, which is not available");
   return out;
 }
 
@@ -36,16 +36,16 @@ result<bytes> lock_secret(const secret_bytes& passphrase, bytes_view secret, ran
 
 result<secret_bytes> unlock_secret(const secret_bytes& passphrase, bytes_view locked) {
   if (!locked.empty() && locked[0] != version)
-    return fail(ec::wrong_format, "locked in a newer way; use the signet that wrote it");
+    return fail(ec::wrong_format, "encrypted in a newer format; use the version of signet that wrote it");
   if (locked.size() < box_at + crypto_secretbox_MACBYTES)
-    return fail(ec::malformed, "the locked part is too short");
+    return fail(ec::malformed, "the encrypted data is truncated");
   auto key = key_of(passphrase, locked.data() + salt_at);
   if (!key)
     return tl::make_unexpected(key.error());
   secret_bytes out{locked.size() - box_at - crypto_secretbox_MACBYTES};
   if (crypto_secretbox_open_easy(out.span().data(), locked.data() + box_at, locked.size() - box_at, locked.data() + nonce_at,
                                  key->view().data()) != 0)
-    return fail(ec::configuration, "this passphrase does not open it");
+    return fail(ec::configuration, "this passphrase does not decrypt it");
   return out;
 }
 

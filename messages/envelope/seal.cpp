@@ -52,11 +52,11 @@ status verify(const seal& what, std::span<const public_key> trusted) {
   const link links[] = {what.message};
   const auto batch_root = merkle_rebuild(what.leaf_count, chosen, links, what.batch_path);
   if (!batch_root)
-    return fail(ec::malformed, "the path within the batch does not fit");
+    return fail(ec::malformed, "the Merkle path within the batch is invalid");
   if (!verify(what.signer, label::batch, {batch_root->view(), as_u64(what.leaf_count)}, what.proof))
     return fail(ec::bad_signature, "of the message's author");
   if (!names(what.accepted, what.leaf))
-    return fail(ec::malformed, "this message stands in the log, and was not accepted");
+    return fail(ec::malformed, "this message is in the log, but was not accepted");
   const auto leaf = event_log_tree::leaf(what.record, what.signer, what.proof, what.accepted);
   const auto root = log_tree::root_by_inclusion<event_log_tree>(value(what.index) - 1, what.head.size, leaf, what.path);
   if (root != what.head.root)

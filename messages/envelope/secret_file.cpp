@@ -64,7 +64,7 @@ result<secret_bytes> read_secret_file(const std::filesystem::path& file, std::si
     if (code == ENOENT)
       return fail(ec::not_found, file.string());
     if (code == ELOOP)
-      return fail(ec::configuration, file.string() + " is a symbolic link; name the key file itself");
+      return fail(ec::configuration, file.string() + " is a symbolic link; specify the key file itself");
     return io_failure(file, "open", code);
   }
   struct stat about {};
@@ -73,9 +73,9 @@ result<secret_bytes> read_secret_file(const std::filesystem::path& file, std::si
   if (!S_ISREG(about.st_mode))
     return fail(ec::configuration, file.string() + " is not a regular file");
   if ((about.st_mode & 077) != 0)
-    return fail(ec::configuration, "others may read the key file; type: chmod 600 " + file.string());
+    return fail(ec::configuration, "others may read the key file; run: chmod 600 " + file.string());
   if (about.st_uid != ::geteuid())
-    return fail(ec::configuration, file.string() + " belongs to another user; type: chown to the user of this program");
+    return fail(ec::configuration, file.string() + " belongs to another user; use chown to give it to the user who runs this program");
   secret_bytes content{bytes_max + 1};
   const auto size = read_some(in.get(), content.span());
   if (size > bytes_max)

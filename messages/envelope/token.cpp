@@ -53,9 +53,9 @@ private:
 
 result<std::string> make_token(const signing_key& key, const permalink& who, const token_claims& claims) {
   if (!life_is_possible(claims))
-    return fail(ec::malformed, "a token's life is 1 to 300 s, of a reusable one up to 12 h");
+    return fail(ec::malformed, "a token's lifetime must be 1 to 300 s, or up to 12 h for a reusable token");
   if (!client_id_is_possible(claims.client_id))
-    return fail(ec::malformed, "a client id has 1 to 128 bytes of UTF-8");
+    return fail(ec::malformed, "a client id must have 1 to 128 bytes of UTF-8");
   if (claims.device_key != key.public_half())
     return fail(ec::malformed, "the device key must be the one that signs");
   if (!nonce_is_possible(claims))
@@ -106,10 +106,10 @@ result<unverified_token> parse_token(std::string_view text) {
     out.claims_.identity = to_bytes(fields.take_sized(2));
   }
   if (fields.left() != signature::size || (version == newcomer_version) == out.claims_.identity.empty() || !hand_in_is_possible(out.claims_))
-    return fail(ec::malformed, "a token's length must fit its fields");
+    return fail(ec::malformed, "the token's length does not match its fields");
   out.proof_ = fields.take_id<signature>();
   if (!life_is_possible(out.claims_) || !client_id_is_possible(out.claims_.client_id) || !nonce_is_possible(out.claims_))
-    return fail(ec::malformed, "life, client id or nonce out of range");
+    return fail(ec::malformed, "lifetime, client id or nonce out of range");
   out.signed_part_ = to_bytes(bytes_view{*raw}.first(raw->size() - signature::size));
   return out;
 }

@@ -12,18 +12,18 @@ status verify(const tree_head& head, const std::optional<sealing_key_claim>& vou
     return {};
   if (vouched && vouched->key == head.key && is_trusted(vouched->node) && verify(*vouched, head.cluster))
     return {};
-  return fail(ec::not_authorized, "the tree head is signed by " + head.key.hex() + ", which is none of the keys trusted here");
+  return fail(ec::not_authorized, "the tree head is signed by " + head.key.hex() + ", which is not a trusted key");
 }
 
 status verify(const consistency_proof& what, const std::optional<tree_head>& kept, std::span<const public_key> trusted) {
   if (auto good = verify(what.head, what.vouched, trusted); !good)
     return good;
   if (what.old_size != (kept ? kept->size : 0))
-    return fail(ec::malformed, "it starts from a tree head of size " + std::to_string(what.old_size) + ", not from the one that was kept");
+    return fail(ec::malformed, "it starts from a tree head of size " + std::to_string(what.old_size) + ", not from the saved one");
   if (kept && kept->cluster != what.head.cluster)
-    return fail(ec::malformed, "the tree head that was kept is of cluster " + kept->cluster.hex());
+    return fail(ec::malformed, "the saved tree head belongs to cluster " + kept->cluster.hex());
   if (!log_tree::is_consistent<event_log_tree>(what.old_size, kept ? kept->root : digest{}, what.head.size, what.head.root, what.path))
-    return fail(ec::malformed, "the log of this tree head does not begin with that of the one that was kept: keep both, they show two histories");
+    return fail(ec::malformed, "this tree head does not extend the saved one; keep both as evidence of two conflicting histories");
   return {};
 }
 

@@ -16,7 +16,7 @@ result<bytes> read_exactly(const descriptor& from, std::uint64_t at, std::size_t
   for (std::size_t done = 0; done < size;) {
     const auto more = TEMP_FAILURE_RETRY(::pread(from.get(), &out[done], size - done, static_cast<off_t>(at + done)));
     if (more <= 0)
-      return more == 0 ? fail(ec::corrupt, "a file is shorter than it was") : io_failure("reading a file");
+      return more == 0 ? fail(ec::corrupt, "the file was truncated while it was read") : io_failure("reading a file");
     done += static_cast<std::size_t>(more);
   }
   return out;

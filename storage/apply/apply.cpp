@@ -27,7 +27,7 @@ namespace {
 /// Gathers every write of one entry, in order, for the state hash. Bytes of one write:
 ///   1 ‖ slot u8 ‖ key size u16 ‖ key ‖ value size u32 ‖ value      a put
 ///   0 ‖ slot u8 ‖ key size u16 ‖ key                               an erasure
-class state_fold : public write_observer {
+class state_hasher : public write_observer {
 public:
   /// From level 2 on, contents are left out: a node may never have had them.
   void clear(std::uint32_t level) {
@@ -65,9 +65,9 @@ private:
 /// Tells the transaction's changes to the fold as long as it lives.
 class observed {
 public:
-  observed(write_txn& txn, state_fold& fold, std::uint32_t level) : txn_{txn} {
-    fold.clear(level);
-    txn_.observe(&fold);
+  observed(write_txn& txn, state_hasher& hashing, std::uint32_t level) : txn_{txn} {
+    hashing.clear(level);
+    txn_.observe(&hashing);
   }
   ~observed() { txn_.observe(nullptr); }
   observed(const observed&) = delete;
@@ -195,7 +195,7 @@ void applying::note(security_kind kind, bytes_view subject, bytes_view object, s
 }
 
 struct applier::state {
-  state_fold fold;
+  state_hasher hashing;
   batch_plan batches;
   redaction_listener on_redaction;
   digest state_hash; ///< after the newest entry
@@ -212,15 +212,15 @@ struct applier::state {
     row.reserve(8 + 32 + 8);
     state_hash = known ? hash(label::state, {head, writes}) : digest{};
     applied_row{index, state_hash, now}.encode(row);
-    fold.earlier.note(txn, table::state::ref, as_bytes("applied"), row);
+    hashing.earlier.note(txn, table::state::ref, as_bytes("applied"), row);
     put<table::state>(txn, {"applied"}, {row});
-    fold.earlier.finish(txn);
+    hashing.earlier.finish(txn);
   }
 
   static bool is_known(const applied_state& at) { return value(at.index) == 0 || !at.state_hash.is_zero(); }
 
   applied_state expect(const write_txn& txn, log_index index) {
-    fold.earlier.begin(txn);
+    hashing.earlier.begin(txn);
     auto before = read_applied(txn);
     if (index != next(before.index))
       throw storage_failure(ec::internal,
@@ -241,7 +241,7 @@ entry_result applier::apply(write_txn& txn, log_index index, bytes_view entry, c
   auto content = read_entry(entry);
   if (!content && content.error().code == ec::wrong_format)
     throw storage_failure(ec::wrong_format, content.error().context + " at index " + to_string(index) +
-                                                ": this version cannot go on; install the newer one");
+                                                ": this version cannot apply the entry; upgrade this node");
 
   entry_result out;
   out.index = index;
@@ -256,9 +256,9 @@ entry_result applier::apply(write_txn& txn, log_index index, bytes_view entry, c
               content ? *content : unreadable,
               find_level(txn),
               state_->on_redaction,
-              state_->fold.earlier};
+              state_->hashing.earlier};
   {
-    observed while_applying{txn, state_->fold, at.level};
+    observed while_applying{txn, state_->hashing, at.level};
     if (content) {
       out.kind = content->kind;
       apply_content(at, out);
@@ -273,7 +273,7 @@ entry_result applier::apply(write_txn& txn, log_index index, bytes_view entry, c
   const auto& left = at.entry.left;
   const bool rises = at.level == level_first && out.kind == entry_kind::level_raised && out.code == ec::ok;
   const bool lacks = at.level == level_first && left && (!left->items.empty() || left->batch_bytes == 0);
-  state_->write_applied(txn, index, now, rises ? digest{} : before.state_hash, state_->fold.writes(),
+  state_->write_applied(txn, index, now, rises ? digest{} : before.state_hash, state_->hashing.writes(),
                         rises || (state::is_known(before) && !lacks));
   return out;
 }

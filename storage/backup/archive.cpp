@@ -58,7 +58,8 @@ private:
 
   void take_subtree(reader& in) {
     const unsigned level = in.u8();
-    insist(level < 62 && tree_.size() >> 62 == 0 && tree_.size() % (std::uint64_t{1} << level) == 0, "is no subtree");
+    insist(level < 62 && tree_.size() >> 62 == 0 && tree_.size() % (std::uint64_t{1} << level) == 0,
+           "is not a valid subtree");
     tree_.add(in.as<digest>(), level);
     chain_.reset();
   }
@@ -67,13 +68,13 @@ private:
     const log_index index{tree_.size() + 1};
     const auto record = log_record::decode(in.raw(in.u32()));
     const auto accepted = in.raw(in.u16());
-    insist(record && in.good(), "is no record");
-    insist(!chain_ || record->previous == *chain_, "does not name its hash");
+    insist(record && in.good(), "is not a valid record");
+    insist(!chain_ || record->previous == *chain_, "does not contain its hash");
     const auto proven = record->type == 1 ? check_proofs(record->payload) : proofs_checked{};
-    insist(proven.has_value(), "holds what nobody has signed");
+    insist(proven.has_value(), "contains data without a valid signature");
     chain_ = record_hash(index, *record);
     std::erase_if(how_.heads, [&](const known_head& each) {
-      insist(each.index != index || each.hash == *chain_, "is another record than when this head was taken");
+      insist(each.index != index || each.hash == *chain_, "has changed since this head was recorded");
       return each.index == index;
     });
     const auto loaded = record->type == 1 ? load_batch(record->payload) : std::nullopt;
@@ -86,15 +87,15 @@ private:
 
   void take_head(reader& in) {
     const auto head = tree_head_row::decode(in.raw(in.u16()));
-    insist(head && tree_.size() > 0, "is no tree head");
+    insist(head && tree_.size() > 0, "is not a valid tree head");
     found.head = {found.head.cluster, tree_.size(), tree_.root(), head->time, head->key, head->proof};
-    insist(signet::verify(found.head), "is a tree head that was signed over other records");
+    insist(signet::verify(found.head), "is a tree head that does not match the log records");
   }
 
   void compare_roots() {
     std::erase_if(how_.checkpoints, [&](const tree_head& each) {
       insist(each.size != tree_.size() || (each.root == tree_.root() && each.cluster == found.head.cluster),
-             "goes on from another log than the tree head that was kept");
+             "does not extend the log of the saved tree head");
       return each.size == tree_.size();
     });
   }
@@ -110,8 +111,9 @@ bytes earlier_leaves(const read_txn& txn, std::uint64_t& size, const digest& roo
   if (!has_root(txn, size))
     size = value(find_pruned(txn, log_index{size})->last);
   else if (size > value(read_applied(txn).index) || (size != 0 && tree.root(txn, size) != root))
-    throw storage_failure(ec::version_conflict, "this log does not go on from the newest file there: it is behind, or "
-                                                "was restored; wait, or name another directory");
+    throw storage_failure(ec::version_conflict,
+                          "this log does not continue the newest archive file there: it is behind, or was "
+                          "restored; wait, or choose another directory");
   bytes out;
   for (unsigned level = 64; level-- > 0;)
     if ((size >> level & 1) != 0)
@@ -129,8 +131,9 @@ void add_leaves(bytes& out, const read_txn& txn, std::uint64_t& size, std::uint6
     }
     size = value(pruned->last);
     if (pruned->first() != index || size > end)
-      throw storage_failure(ec::overloaded,
-                            "records were folded while they were read; type it again, and archive earlier");
+      throw storage_failure(
+          ec::overloaded,
+          "records were pruned while they were read; repeat the command, and archive earlier in future");
     add_subtree(out, pruned->root.level, pruned->root.hash);
   }
 }

@@ -60,7 +60,7 @@ bytes read_part(const read_txn& txn, event_log::head& behind, log_index end, log
     throw storage_failure(ec::corrupt, "log record " + to_string(next(behind.index)) + " is missing");
   if (records.front().record.previous != behind.hash)
     throw storage_failure(ec::corrupt, "log record " + to_string(next(behind.index)) +
-                                           " does not name the hash of the one before it");
+                                           " does not contain the hash of the previous record");
   for (const auto& each : records) {
     append_to_log_part(out, each.record);
     needed = std::max(needed, let_go_by(each.record));
@@ -147,7 +147,7 @@ private:
         return added;
     } while (!part.next.empty());
     if (found != manifest_.base_snapshot)
-      throw storage_failure(ec::corrupt, "the rows with which the log begins do not have the digest that it names");
+      throw storage_failure(ec::corrupt, "the snapshot does not match its recorded digest");
     return reach_the_end();
   }
 
@@ -217,7 +217,7 @@ result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options
   const auto end = runs(options.data) ? applied.index : event_log::find_head(txn).index;
   const auto last = applied.index == log_index{} ? std::nullopt : event_log::find_linked(txn, end);
   if (!format || !whose || !members || !last)
-    return fail(ec::not_found, options.data.string() + " holds no store that has ever run");
+    return fail(ec::not_found, options.data.string() + " contains no store that has ever been started");
   backup_manifest out;
   out.written_by = SIGNET_VERSION;
   out.store = *format;
@@ -239,7 +239,7 @@ result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options
 
 result<backup_manifest> take_backup(const backup_options& options) {
   if (options.keys != nullptr && options.locked_with == nullptr)
-    return fail(ec::configuration, "keys are only kept in a backup that is locked");
+    return fail(ec::configuration, "keys can only be included in an encrypted backup");
   if (auto whole = check_length_at_rest(options.data); !whole)
     return tl::make_unexpected(whole.error());
   auto store = environment::open({.directory = options.data, .read_only = true, .encrypted_by = options.encrypted_by},

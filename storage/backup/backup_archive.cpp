@@ -90,7 +90,7 @@ backup_manifest manifest_of(const ordered_json& from) {
 tl::unexpected<error> refused(const fs::path& file, const char* doing, int code) {
   const bool full = code == ENOSPC || code == EDQUOT || code == EFBIG;
   return fail(full ? ec::disk_full : ec::io, std::string("cannot ") + doing + " " + file.string() + ": " + std::strerror(code) +
-                                               (full ? "; make space there, or name another place" : ""));
+                                               (full ? "; free some space there, or choose another location" : ""));
 }
 
 result<bytes> read_at(const descriptor& in, const fs::path& file, std::uint64_t at, std::size_t size) {
@@ -102,7 +102,7 @@ result<bytes> read_at(const descriptor& in, const fs::path& file, std::uint64_t 
     if (more < 0)
       return refused(file, "read", errno);
     if (more == 0)
-      return fail(ec::malformed, file.string() + " has been cut short");
+      return fail(ec::malformed, file.string() + " is truncated");
     got += static_cast<std::size_t>(more);
   }
   return out;
@@ -141,14 +141,14 @@ std::string to_text(const backup_manifest& what) {
 result<backup_manifest> read_backup_manifest(std::string_view text) {
   const auto from = parse_json<ordered_json>(text);
   if (!from.is_object())
-    return fail(ec::malformed, "the manifest is no JSON object");
+    return fail(ec::malformed, "the manifest is not a JSON object");
   try {
     auto out = manifest_of(from);
     if (out.store.min_reader > format_version)
       return fail(ec::wrong_format, "it was written by signet " + out.written_by + "; restore it with that version or a newer one");
     return out;
   } catch (const wrong_field& field) {
-    return fail(ec::malformed, std::string("the manifest has no good field ") + field.name);
+    return fail(ec::malformed, std::string("the manifest has a missing or invalid field ") + field.name);
   }
 }
 
@@ -202,7 +202,8 @@ result<backup_writer> backup_writer::create(const fs::path& file, const operator
   if (::fstat(out.out_.get(), &about) != 0)
     return refused(partial, "write", errno);
   if (about.st_uid != ::geteuid() || about.st_nlink != 1)
-    return fail(ec::already_exists, partial.string() + " belongs to another user, or has a second name; remove it, or name another place");
+    return fail(ec::already_exists, partial.string() + " belongs to another user, or has a second hard link; remove it, or choose "
+                                                       "another location");
   if (::fchmod(out.out_.get(), 0600) != 0)
     return refused(partial, "write", errno);
   out.partial_ = std::move(partial);
@@ -278,8 +279,8 @@ result<backup_reader> backup_reader::open(const fs::path& file) {
   if (!head)
     return tl::make_unexpected(head.error());
   if (as_text(*head) != magic && as_text(*head) != magic_of_locked)
-    return fail(ec::malformed, file.string() + " is no backup of signet, or of a newer one");
-  const auto incomplete = [&] { return fail(ec::malformed, file.string() + " has no manifest at its end: it was cut short, or changed"); };
+    return fail(ec::malformed, file.string() + " is not a Signet backup, or was written by a newer version");
+  const auto incomplete = [&] { return fail(ec::malformed, file.string() + " has no manifest at its end: it is truncated or modified"); };
   if (size < magic.size() + footer_bytes)
     return incomplete();
   const auto footer = read_at(out.in_, file, size - footer_bytes, footer_bytes);
@@ -306,7 +307,7 @@ result<backup_reader> backup_reader::open(const fs::path& file) {
     at += part.size_bytes;
   }
   if (at != parts_end)
-    return fail(ec::corrupt, file.string() + " has other parts than its manifest says");
+    return fail(ec::corrupt, file.string() + " has parts that do not match its manifest");
   return out;
 }
 
@@ -323,14 +324,16 @@ result<bytes> backup_reader::read(std::size_t part) const {
   auto out = read_at(in_, file_, offsets_.at(part), expected.size_bytes);
   if (out && hash(label::backup, *out) != expected.hash)
     return fail(ec::corrupt, file_.string() + ", part " + std::to_string(part + 1) + " of " + std::to_string(manifest_.parts.size()) +
-                               ": these bytes are not those that were written. Next: take another backup, or another copy of this one");
+                               ": the data is corrupt. Next: use another backup, or another copy of this one");
   if (!out || !locked())
     return out;
   if (!key_)
-    return fail(ec::configuration, file_.string() + " is locked; name what opens it: --passphrase-file FILE or --key-file FILE");
+    return fail(ec::configuration, file_.string() + " is encrypted; specify its passphrase or key: --passphrase-file FILE or "
+                                                    "--key-file FILE");
   bytes content(out->size() - std::min(out->size(), data_key::box_overhead));
   if (!key_->decrypt(as_bytes(about_part(part)), *out, content.data()))
-    return fail(ec::corrupt, file_.string() + ", part " + std::to_string(part + 1) + " does not belong there. Next: take another copy of this backup");
+    return fail(ec::corrupt, file_.string() + ", part " + std::to_string(part + 1) + " does not belong there. Next: use another copy "
+        "of this backup");
   return content;
 }
 

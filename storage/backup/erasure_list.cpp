@@ -152,7 +152,7 @@ result<erasure_list> read_erasure_list(std::string_view text) try {
   const auto said = parse_json(text);
   if (said.is_discarded())
     return fail(ec::malformed,
-                check_json_limits(text) ? "it is not JSON, or is cut short" : "it is too large, or nested too deeply");
+                check_json_limits(text) ? "it is not JSON, or is truncated" : "it is too large, or nested too deeply");
   if (said.at("format") != erasure_list_format || !said.at("erasures").is_array())
     return fail(ec::malformed, "its format is not " + std::string{erasure_list_format});
   erasure_list out{id_in<cluster_id>(said, "cluster"), wall_ms{said.at("since_ms").get<std::uint64_t>()},

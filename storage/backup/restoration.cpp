@@ -35,7 +35,7 @@ status check_empty(const fs::path& data) {
     if (each->path().filename() != "keys" && each->path().filename() != "files" && each->path() != restoring_in(data) &&
         each->path().filename() != restore_note_name)
       return fail(ec::already_exists, data.string() + " is not empty: it holds " + each->path().filename().string() +
-                                        ". Name another directory; nothing is restored over what stands");
+                                        ". Choose another directory; a restore never overwrites existing files");
   return failed ? fail(ec::io, "read " + data.string() + ": " + failed.message()) : status{};
 }
 
@@ -45,20 +45,21 @@ result<std::string> choose_member(const raft::configuration& members, const std:
   if (known)
     return node;
   if (!node.empty())
-    return fail(ec::configuration, "node " + node + " is no member of this backup's cluster; there are: " + node_names(members));
+    return fail(ec::configuration, "node " + node + " is not in this backup's cluster; its nodes are: " + node_names(members));
   if (members.size() == 1)
     return members.front().address;
   return fail(ec::configuration,
               "this backup is of a cluster of several nodes: " + node_names(members) +
-                ". While others live, a lost one is not restored: signet recover --config FILE --name NODE. If all are lost: keep every "
-                "one stopped, restore this backup for each, with --name NODE, then start them");
+                ". If other nodes survive, do not restore a lost node; run: signet recover --config FILE --name NODE. If all are lost: "
+                "keep every one stopped, restore this backup for each, with --name NODE, then start them");
 }
 
 } // namespace
 
 result<restoration> restoration::begin(const backup_reader& from, restore_options options) {
   if (from.manifest().size_bytes(backup_part_kind::tree) > 0)
-    return fail(ec::configuration, "this is a file of signet archive, from which no store can be made; name one of signet backup");
+    return fail(ec::configuration, "this file was written by signet archive and cannot be restored; specify a file written by signet "
+                                   "backup");
   auto node = choose_member(from.manifest().members, options.node);
   if (!node)
     return tl::make_unexpected(node.error());
@@ -69,7 +70,7 @@ result<restoration> restoration::begin(const backup_reader& from, restore_option
   if (!lock)
     return fail(ec::io, "open " + data.string() + ": " + std::strerror(errno));
   if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
-    return fail(ec::locked, "another restore works in " + data.string());
+    return fail(ec::locked, "another restore is running in " + data.string());
   if (auto empty = check_empty(data); !empty)
     return tl::make_unexpected(empty.error());
   std::error_code failed;
@@ -125,13 +126,13 @@ result<std::uint64_t> restoration::replay(environment& into) {
   const auto refuse = [](log_index index, const std::string& why) { throw storage_failure(ec::corrupt, "log record " + to_string(index) + " " + why); };
   const auto check = [&](log_index index, const log_record& record) {
     if (index == next(head.index) && record.previous != head.hash)
-      refuse(index, "does not name the hash of the one before it");
+      refuse(index, "does not contain the hash of the previous record");
     if (record.term < head.term || record.type < 1 || record.type > 3)
-      refuse(index, "has no good term or type");
+      refuse(index, "has an invalid term or type");
     if (record.type == 1) {
       const auto proven = check_proofs(record.payload);
       if (!proven)
-        refuse(index, "holds what nobody has signed: " + proven.error().context);
+        refuse(index, "contains data without a valid signature: " + proven.error().context);
       signatures += proven->verified;
     } else if (record.type == 3) {
       members_index = index;
@@ -143,11 +144,11 @@ result<std::uint64_t> restoration::replay(environment& into) {
   bool begun = false;
   const auto take = [&](log_replay& store, const log_record& record) {
     if (!std::exchange(begun, true) && !store.begin(manifest.base_snapshot))
-      refuse(head.index, "is not the beginning that the manifest names");
+      refuse(head.index, "is not the snapshot that the manifest names");
     check(next(head.index), record);
     store.take(head.index, record);
     if (head.index == manifest.applied && (store.state_hash() != manifest.state_hash || members != raft::encode(manifest.members)))
-      refuse(head.index, "leads to another state than the node had");
+      refuse(head.index, "produces a state that differs from the node's");
     return true;
   };
 
@@ -164,7 +165,7 @@ result<std::uint64_t> restoration::replay(environment& into) {
       return tl::make_unexpected(content.error());
     if (kind == backup_part_kind::rows ? begun || !store.load(manifest.base_snapshot.index, *content, check)
                                        : !read_log_part(*content, [&](const log_record& record) { return take(store, record); }))
-      return fail(ec::corrupt, "behind log record " + to_string(head.index) + " stands none");
+      return fail(ec::corrupt, "after log record " + to_string(head.index) + " there is no record");
     if (options_.progress)
       options_.progress(value(head.index), value(manifest.index));
   }
@@ -176,16 +177,16 @@ result<std::uint64_t> restoration::replay(environment& into) {
                                ", and the manifest says " + to_string(manifest.index) + ":" + manifest.head.hex() + " in term " +
                                to_string(manifest.term));
   if (!begun || read_pruning(txn).base_snapshot != manifest.base_snapshot)
-    return fail(ec::corrupt, "the log names another beginning than the manifest");
+    return fail(ec::corrupt, "the log and the manifest name different snapshots");
   if (!heads.empty())
     return fail(ec::corrupt, "the head " + to_string(heads.front().index) + ":" + heads.front().hash.hex() +
-                               " does not stand in this log: it is older than that head, has folded that record, or has been rewritten");
+                               " is not in this log: the log is older than that head, has pruned that record, or has been rewritten");
   if (find_cluster(txn).value_or(manifest.cluster) != manifest.cluster)
-    return fail(ec::corrupt, "the log is one of another cluster");
+    return fail(ec::corrupt, "the log belongs to another cluster");
   const auto here = raft::decode_configuration(members).value_or(raft::configuration{});
   const auto self = std::find_if(here.begin(), here.end(), [&](const auto& each) { return each.address == options_.node; });
   if (self == here.end())
-    return fail(ec::configuration, "the end of this log takes node " + options_.node + " out of the cluster");
+    return fail(ec::configuration, "the end of this log removes node " + options_.node + " from the cluster");
   put_format(txn);
   put_identity(txn, {manifest.cluster, self->id});
   put_store_id(txn, random_id<peer::store_id>(*options_.random));
@@ -215,7 +216,7 @@ status restoration::publish() {
   const auto made = restoring_in(options_.data) / "data.mdb", place = options_.data / "data.mdb";
   std::error_code failed;
   if (fs::exists(place, failed))
-    return fail(ec::already_exists, place.string() + " has been made meanwhile");
+    return fail(ec::already_exists, place.string() + " was created during the restore");
   // The file is synced. A crash before this: no store stands; after it: all of it.
   if (::rename(made.c_str(), place.c_str()) != 0)
     return fail(ec::io, "rename " + made.string() + ": " + std::strerror(errno));

@@ -86,9 +86,9 @@ void replicator::state::note_room(const std::string& node, peer::room room, repl
   if (room > before)
     out.alarms.push_back("the disk or the map of node " + node +
                          (room == peer::room::full
-                              ? " is full: it takes no new entries, and catches up when there is room"
+                              ? " is full: it accepts no new entries, and catches up once space is free"
                               : " is nearly full") +
-                         ". Next: make room there, or raise storage.map_bytes and restart it");
+                         ". Next: free some disk space there, or raise storage.map_bytes and restart it");
   before = room;
 }
 

@@ -34,7 +34,7 @@ status replicator::state::may_spare(const std::string& node, steady_ms now) cons
   if (const auto change = changes.current())
     return refused("node " + change->order.node + " is being changed: " + change->step);
   if (core.members_index() > core.commit_index())
-    return refused("a change of the members is under way");
+    return refused("a membership change is in progress");
   std::size_t voters = 0, whole = 0;
   std::string lacking;
   for (const auto& member : core.members()) {
@@ -42,7 +42,7 @@ status replicator::state::may_spare(const std::string& node, steady_ms now) cons
     const bool here = member.id == core.leader();
     if (!here && member.address != node && found != known.all().end() && found->second.position &&
         found->second.position->joining)
-      return refused("node " + member.address + " waits to be taken in");
+      return refused("node " + member.address + " is waiting to be added");
     if (member.role != raft::member_role::voter)
       continue;
     ++voters;
@@ -56,20 +56,20 @@ status replicator::state::may_spare(const std::string& node, steady_ms now) cons
       lacking += (lacking.empty() ? "" : ", ") + member.address + (linked ? " lags behind" : " is not linked");
   }
   if (whole < voters / 2 + 1)
-    return refused("the others cannot do without node " + node + ": " +
-                   (lacking.empty() ? "they would be no majority" : lacking));
+    return refused("the cluster cannot spare node " + node + ": " +
+                   (lacking.empty() ? "the other nodes would have no quorum" : lacking));
   return {};
 }
 
 status replicator::grant_leave(const std::string& node, steady_ms now) {
   auto& s = *state_;
   if (!s.leads() || !s.store->consensus().leads_surely())
-    return fail(ec::not_leader, "only the leader knows who can be spared");
+    return fail(ec::not_leader, "only the leader can decide whether a node may replace its store");
   const auto& members = s.store->consensus().members();
   const auto standing =
       std::find_if(members.begin(), members.end(), [&](const auto& each) { return each.address == node; });
   if (standing == members.end() || standing->id == s.self())
-    return fail(ec::configuration, "node " + node + (standing == members.end() ? " is no member" : " leads"));
+    return fail(ec::configuration, "node " + node + (standing == members.end() ? " is not in the cluster" : " leads"));
   if (auto good = s.may_spare(node, now); !good)
     return good;
   s.leave = state::leave_of_member{node, standing->id, standing->role, now};

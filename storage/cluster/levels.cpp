@@ -24,9 +24,9 @@ void replicator::state::raise_level(replicator_turn& out) {
     return;
   for (const auto& [node, each] : known.all())
     if (each.linked && each.reads != 0 && each.reads < level_wanted())
-      alarm(out, "node " + node + " runs an older release, which reads logs up to level " + std::to_string(each.reads) +
-                     ", and this cluster is at " + std::to_string(level_wanted()) +
-                     ": it is sent nothing. Next: install the release of the other nodes there");
+      alarm(out, "node " + node + " runs an older release, which supports cluster feature levels up to " +
+                     std::to_string(each.reads) + ", and this cluster is at " + std::to_string(level_wanted()) +
+                     ": replication to it is suspended. Next: install the release of the other nodes there");
   if (level_wanted() >= options.reads || core.members_index() > store->applied())
     return;
   auto all_read = options.reads;

@@ -43,13 +43,14 @@ result<std::uint64_t> member_changes::begin(const member_order& order, const lea
   const auto* standing = find_member(view.core.members(), order.node);
   const bool blank = view.find(order.node).joining;
   if (order.what == kind::add && standing == nullptr && !blank)
-    return fail(ec::not_found, "node " + order.node + " is not linked with a blank store; on it: signet node init, then start it");
+    return fail(ec::not_found, "node " + order.node + " is not connected with an empty store; run signet node init on that node, then "
+                                                      "start it");
   if (order.what == kind::promote && standing == nullptr)
     return fail(ec::not_found, "node " + order.node + " is not a member; add it first");
   if (order.what == kind::remove && standing != nullptr && standing->id == view.core.leader())
-    return fail(ec::configuration, "node " + order.node + " leads; hand leadership over first: signet cluster transfer");
+    return fail(ec::configuration, "node " + order.node + " is the leader; transfer leadership first: signet cluster transfer");
   if (order.what == kind::recover && (standing == nullptr || !blank))
-    return fail(ec::not_found, "node " + order.node + " is not a member whose store is blank");
+    return fail(ec::not_found, "node " + order.node + " is not a member whose store is empty");
   const bool votes = order.what == kind::recover ? standing->role == member_role::voter : order.votes || order.what == kind::promote;
   take_up({order.what, order.node, votes}, view, now);
   return current_->number;
@@ -142,7 +143,7 @@ std::optional<member_changes::finished> member_changes::step(const leader_view& 
   };
   const bool comes = each.order.what != member_order::kind::remove && each.at != stage::done;
   const bool stays = comes && view.orders.contains(each.order.node);
-  const auto stands_on = "; the order stands and goes on by itself. To take it back: signet cluster remove " + each.order.node;
+  const auto stands_on = "; the change stays pending and resumes automatically. To cancel it: signet cluster remove " + each.order.node;
   if (const auto who = view.find(each.order.node); comes && who.linked) {
     each.linked = now;
     // Its disk was lost once more; or it has its id after all.
@@ -154,7 +155,7 @@ std::optional<member_changes::finished> member_changes::step(const leader_view& 
 
   auto moved = log_agrees(each, view, now) ? advance(each, view, now) : status{};
   if (moved && each.moved + limits_.patience_ms <= now) {
-    moved = fail(ec::overloaded, "nothing has moved for " + std::to_string(limits_.patience_ms / 1'000) + " s" +
+    moved = fail(ec::overloaded, "no progress for " + std::to_string(limits_.patience_ms / 1'000) + " s" +
                                    (each.last_refusal.empty() ? "" : ": " + each.last_refusal) + (stays ? stands_on : ""));
   }
   if (!moved) {
@@ -175,7 +176,8 @@ std::optional<member_changes::finished> member_changes::leadership_lost() {
   if (!current_)
     return std::nullopt;
   finished out{current_->number, current_->order,
-               fail(ec::not_leader, "leadership was lost on the way; signet cluster status shows whether the next leader goes on with it")};
+               fail(ec::not_leader, "leadership was lost during the change; signet cluster status shows whether the next leader "
+                                    "continues it")};
   current_.reset();
   return out;
 }
@@ -256,7 +258,7 @@ status member_changes::advance(order_under_way& each, const leader_view& view, s
       }
       auto who = view.find(each.order.node);
       if (!who.linked || !who.joining || who.store != each.store) {
-        each.last_refusal = "node " + each.order.node + " is not linked with the blank store it had";
+        each.last_refusal = "node " + each.order.node + " is no longer connected with the same empty store";
         return {};
       }
       each.id = raft::server_id{added_ids_from + value(core.last_index()) + 1};
@@ -281,7 +283,7 @@ status member_changes::advance(order_under_way& each, const leader_view& view, s
     }
     case stage::catch_up: {
       if (find_member(members, each.id) == nullptr)
-        return fail(ec::not_found, "node " + each.order.node + " is no member any more");
+        return fail(ec::not_found, "node " + each.order.node + " is no longer in the cluster");
       auto match = core.match_index(each.id);
       const bool is_nearly_there = value(match) + limits_.nearly_there_entries >= value(core.last_index());
       if (is_nearly_there && !files_allow(each, view, with_vote(members, each.id), now))
@@ -309,7 +311,7 @@ status member_changes::advance(order_under_way& each, const leader_view& view, s
     case stage::promote: {
       const auto* standing = find_member(members, each.id);
       if (standing == nullptr)
-        return fail(ec::not_found, "node " + each.order.node + " is no member any more");
+        return fail(ec::not_found, "node " + each.order.node + " is no longer in the cluster");
       if (standing->role == member_role::voter) {
         if (committed)
           enter(each, stage::done, now);
@@ -337,13 +339,13 @@ std::optional<member_changes::picture> member_changes::current() const {
     return std::nullopt;
   auto step = [&]() -> std::string {
     switch (current_->at) {
-      case stage::take_out: return "taking server " + to_string(current_->id) + " out";
-      case stage::take_in: return "taking it in";
+      case stage::take_out: return "removing server " + to_string(current_->id) + " from the configuration";
+      case stage::take_in: return "adding it to the configuration";
       case stage::assign:
-        return current_->arrived_bytes == 0 ? "telling it that it is server " + to_string(current_->id)
-                                            : "it takes the beginning of the log: " + std::to_string(current_->arrived_bytes >> 20) + " MiB so far";
+        return current_->arrived_bytes == 0 ? "assigning it server id " + to_string(current_->id)
+                                            : "installing the snapshot: " + std::to_string(current_->arrived_bytes >> 20) + " MiB so far";
       case stage::catch_up: return "bringing it up to date";
-      case stage::promote: return "giving it a vote";
+      case stage::promote: return "promoting it to voter";
       case stage::done: return "done";
     }
     return "";

@@ -93,9 +93,9 @@ void replicator::state::take_removal(const std::string& from, const peer::member
   // A configuration that we have ourselves says it better, and may be newer.
   if (store->joining() || store->consensus().members_index() >= said.index)
     return;
-  alarm(out, "node " + from + " leads, and this node is no member since log index " + to_string(said.index) +
-               ": it learns nothing new and takes no messages. Next: stop it and take it out of the node table; to take "
-               "it in again: signet recover --config FILE --name " + options.node + ", start it, and signet cluster add " +
+  alarm(out, "node " + from + " is the leader, and this node was removed from the cluster at log index " + to_string(said.index) +
+               ": it receives no entries and accepts no messages. Next: stop it and remove it from the node table; to add it again: "
+               "signet recover --config FILE --name " + options.node + ", start it, and signet cluster add " +
                options.node);
 }
 
@@ -104,7 +104,7 @@ void replicator::accept_file_loss(const std::string& node, std::string token) { 
 result<std::uint64_t> replicator::order(const member_order& what, steady_ms now) {
   auto& s = *state_;
   if (!s.leads() || (!s.store->consensus().leads_surely() && !SIGNET_BUG("CHANGE_EARLY")))
-    return fail(ec::not_leader, "only the leader changes the members");
+    return fail(ec::not_leader, "only the leader can change the membership");
   return s.changes.begin(what, s.leader_view(now), now);
 }
 

@@ -200,7 +200,7 @@ void proposal_desk::lost(position which, steady_ms now) {
   if (which->second.what.idempotent)
     queue_again(which, now, true);
   else
-    answer(which, fail(ec::unknown_outcome, "the link to the leading node was lost; send it again"));
+    answer(which, fail(ec::unknown_outcome, "the link to the leader was lost; send it again"));
 }
 
 void proposal_desk::unsend(held& which) {

@@ -52,7 +52,7 @@ void replicator::state::take_consensus(const std::string& from, peer::frame& wha
   if (store->joining() || what.to != self())
     return;
   if (!known.admit(from, what.from)) {
-    out.refused.push_back("node " + from + " speaks as server " + to_string(what.from) + ", which it is not");
+    out.refused.push_back("node " + from + " claims to be server " + to_string(what.from) + ", which it is not");
     return;
   }
   if (std::holds_alternative<raft::install_snapshot>(said.message)) {

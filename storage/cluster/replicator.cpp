@@ -198,7 +198,7 @@ result<std::unique_ptr<replicator>> replicator::open(replicator_options options,
 result<proposal_ticket> replicator::propose(proposal what, steady_ms now, std::shared_ptr<const verified_batch> verified) {
   auto& s = *state_;
   if (s.store->joining())
-    return fail(ec::not_leader, "this node has not been taken into the cluster yet");
+    return fail(ec::not_leader, "this node has not been added to the cluster yet");
   if (auto good = s.store->proposable(*what.entry, what.from_reserve, s.leads()); !good)
     return tl::make_unexpected(good.error());
   if (verified)
@@ -328,7 +328,7 @@ bool replicator::work_queued(steady_ms now) const {
 status replicator::hand_over(const std::string& to, steady_ms now) {
   auto& s = *state_;
   if (!s.leads())
-    return fail(ec::not_leader, "only the leader hands leadership over");
+    return fail(ec::not_leader, "only the leader can transfer leadership");
   raft::server_id id{};
   for (const auto& member : s.store->consensus().members())
     if (member.address == to)

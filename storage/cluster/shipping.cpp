@@ -46,7 +46,8 @@ void replicator::state::begin_shipment(const std::string& node, signet::term at,
     return;
   if (constexpr int overtaken_max = 50; where.applied < store->base_snapshot().standing.index) {
     if (++found->second.told_too_little == overtaken_max)
-      alarm(out, "node " + node + " stands before the beginning of the log: its disk was put back. Next: signet recover --config FILE --name " + node);
+      alarm(out, "node " + node + " is behind the snapshot from which the log starts: its disk was rolled back. Next: signet recover "
+                                  "--config FILE --name " + node);
     return;
   }
   peer::log_shipper shipper(where);

@@ -55,9 +55,9 @@ void replicator::state::advance_snapshot(steady_ms now, replicator_turn& out) {
   if (std::ranges::any_of(holders, [](const snapshot_holder& each) { return each.why <= why::digests_found; }))
     return;
   if (const auto odd = std::ranges::find(holders, why::other_rows, &snapshot_holder::why); odd != holders.end())
-    return alarm(out, "node " + odd->node + " had other rows at log index " + to_string(cut) +
-                          " than the others: nothing more is folded. Next: stop it, "
-                          "signet verify, then signet recover");
+    return alarm(
+        out, "node " + odd->node + " had a different state at log index " + to_string(cut) +
+                 " than the other nodes: pruning is suspended. Next: stop it, run signet verify, then signet recover");
   const bool agreed = holders.empty() || SIGNET_BUG("CONTENTS_UNASKED");
   if (!agreed && now < next_cut)
     return;

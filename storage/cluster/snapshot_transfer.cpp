@@ -66,8 +66,10 @@ void replicator::state::arrive(steady_ms now, replicator_turn& out) {
   }
   if (const auto size = at.rows->store()->measure();
       store->room() >= peer::room::scarce || size.map_bytes - size.map_used_bytes < 16 * snapshot_chunk_bytes)
-    return alarm(out, "the disk or the map of this node has no room for the beginning of the log. Next: make room, or "
-                      "raise storage.map_bytes and restart it");
+    return alarm(
+        out,
+        "the disk or the map of this node has no free space for the snapshot. Next: free some disk space, or raise "
+        "storage.map_bytes and restart it");
   at.source += std::exchange(at.answered, false) ? 0 : 1;
   at.due = now + chunk_timeout_ms;
   send(out, from[at.source % from.size()], {},
@@ -89,8 +91,10 @@ void replicator::state::take_chunk(const std::string& from, peer::chunk_sent& wh
   std::string givers;
   for (const auto& each : std::exchange(at.givers, {}))
     givers += (givers.empty() ? "" : ", ") + each;
-  alarm(out, "the beginning that came from node " + givers +
-                 " is not what a majority holds; it is taken again from another. Next: signet verify there");
+  alarm(out, "the snapshot from node " + givers +
+                 " differs from that of the majority; it is fetched again from another node. Next: run signet verify "
+                 "on the node that "
+                 "sent it");
   at.rows.reset();
   snapshot_install::forget(options.store.directory);
 }

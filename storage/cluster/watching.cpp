@@ -54,8 +54,8 @@ void replicator::state::take_reminder(const std::string& from, const peer::rolle
   fenced = error{ec::corrupt,
                  "node " + from + " remembers this store with term " + to_string(said.term_seen) + " and log index " +
                    to_string(said.index_seen) + ", and it shows term " + to_string(store->consensus().current_term()) +
-                   " and " + to_string(end.last) + ": the disk was put back to an older state, or this is a copy. Next: "
-                   "signet recover --config FILE --name " + options.node};
+                   " and " + to_string(end.last) + ": the disk was rolled back to an older state, or this is a copy. Next: signet "
+                                                   "recover --config FILE --name " + options.node};
 }
 
 /// Whether what a peer appends may go to consensus: it continues our log by content, and holds nothing that its authors have
@@ -74,7 +74,7 @@ bool replicator::state::believable(const std::string& from, const peer::consensu
                                         });
   if (diverged) {
     // Whose fault it is, the checkpoints of all nodes tell.
-    alarm(out, "node " + from + " leads with another log: " + *diverged);
+    alarm(out, "node " + from + " is the leader but has a different log: " + *diverged);
     return false;
   }
   auto index = append->prev_index;
@@ -84,7 +84,7 @@ bool replicator::state::believable(const std::string& from, const peer::consensu
       continue;
     if (auto good = check_readable(e.payload, options.reads); !good) {
       alarm(out, "node " + from + " appends at index " + to_string(index) + " " + good.error().context +
-                   ": this node takes nothing more. Next: install the release of the other nodes here");
+                   ": this node accepts no more entries. Next: install the release of the other nodes here");
       return false;
     }
     if (!trusted.empty() && index <= trusted.back().index)
@@ -92,7 +92,7 @@ bool replicator::state::believable(const std::string& from, const peer::consensu
     if (auto here = index <= end.last ? store->find_record(index) : std::nullopt; here && here->term == e.term)
       continue;  // the same entry stands here already
     if (auto good = check_proofs(e.payload, &store->proven()); !good) {
-      alarm(out, "node " + from + " appends at index " + to_string(index) + " what nobody has signed: " + render(good.error()));
+      alarm(out, "node " + from + " appends at index " + to_string(index) + " data without a valid signature: " + render(good.error()));
       return false;
     }
   }

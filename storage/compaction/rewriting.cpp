@@ -18,7 +18,7 @@ constexpr std::size_t copied_bytes_per_commit = 32U << 20;
 fs::path workshop_of(const fs::path& data) { return data / "rewriting"; }
 
 [[noreturn]] void refuse_copy() {
-  throw storage_failure(ec::io, "the new store does not hold what the old one does; the old one stands as it was");
+  throw storage_failure(ec::io, "the compacted store differs from the original; the original is unchanged");
 }
 
 } // namespace
@@ -28,9 +28,9 @@ rewriter::rewriter(environment& store, environment_options to)
   forget_rewriting(data_);
   const auto txn = store.read();
   if (const auto live = txn.live_bytes(all_tables()), free = store.measure().disk_free_bytes; free < live + live / 2)
-    throw storage_failure(
-        ec::disk_full, data_.string() + " needs room for a second store: " + std::to_string((live >> 20) * 3 / 2 + 1) +
-                           " MiB, and " + std::to_string(free >> 20) + " are free");
+    throw storage_failure(ec::disk_full, data_.string() + " needs free space for a second copy of the store: " +
+                                             std::to_string((live >> 20) * 3 / 2 + 1) + " MiB, and " +
+                                             std::to_string(free >> 20) + " are free");
   for (const auto where : all_tables())
     total_ += 2 * txn.count(where);
   to.with_row_keys = to.with_row_keys || txn.has_row_keys();
@@ -128,7 +128,7 @@ status rewrite_store(const rewriting_options& options) try {
   // Another version may have tables that this one would leave behind.
   if (const auto format = find_format((*old)->read()); !format || format->min_reader > format_version)
     return fail(ec::wrong_format, "the store in " + options.data.string() +
-                                      " was written by another version of signet; type this with that one");
+                                      " was written by another version of signet; run this command with that version");
   snapshot_install::forget(options.data); // it has the old key
   rewriter work{**old,
                 {.directory = options.data,

@@ -172,7 +172,7 @@ status stored_file::add(std::uint32_t first, bytes_view blocks) {
     return why;
   }
   if (::rename(store_.path_of(id_, false).c_str(), store_.path_of(id_, true).c_str()) != 0)
-    return io_failure("naming a file");
+    return io_failure("renaming a file");
   is_whole_ = true;
   SIGNET_FAILPOINT("file_whole");
   return sync_directory(store_.directory()).and_then([&] { return checked; });

@@ -26,7 +26,7 @@ void each_stored_file(const environment& store, const std::function<bool(const f
 
 result<copy_check::piece> copy_check::read_next() {
   if (file_.held() < file_.name().blocks())
-    return fail(ec::not_found, "it is missing, or a part of it");
+    return fail(ec::not_found, "it is missing or incomplete");
   const auto count = std::min(piece_blocks_max, file_.held() - checked_);
   return file_.read(checked_, count).map([&](bytes blocks) {
     return piece{std::exchange(checked_, checked_ + count), std::move(blocks)};

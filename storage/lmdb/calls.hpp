@@ -35,11 +35,11 @@ inline std::string sentence(int rc, std::string_view doing) {
   std::string out{doing};
   out.append(": ").append(mdb_strerror(rc));
   if (rc == MDB_MAP_FULL)
-    out +=
-        ". The data file has reached the size of its map. Nothing committed is lost. Next: raise the map size in the "
-        "storage part of cluster.conf, check that the disk has room, and start the node again";
+    out += ". The data file has reached the size of its map. Nothing committed is lost. Next: raise storage.map_bytes "
+           "in cluster.conf, "
+           "check that the disk has free space, and start the node again";
   else if (rc == MDB_READERS_FULL)
-    out += ". Too many programs read this store at once. Next: end some of them; fuser -v DATA/data.mdb names them";
+    out += ". Too many programs read this store at once. Next: stop some of them; fuser -v DATA/data.mdb lists them";
   return out;
 }
 

@@ -137,10 +137,10 @@ status check_length(const std::filesystem::path& path) {
   free_pages free{file, first->page_bytes, pages_here};
   if (free.walk(newest.free_root) && free.count() == newest.last_page + 1 - pages_here)
     return {};
-  return fail(ec::corrupt, path.string() + " has been cut short: it has " + std::to_string(size) + " bytes and should have " +
+  return fail(ec::corrupt, path.string() + " is truncated: it has " + std::to_string(size) + " bytes and should have " +
                              std::to_string((newest.last_page + 1) * first->page_bytes) +
-                             ". Next: put a whole copy in its place, or, as a member of a cluster: signet recover --config "
-                             "FILE --name NODE");
+                             ". Next: replace it with a complete copy, or, on a node of a cluster: signet recover --config FILE --name "
+                             "NODE");
 }
 
 status check_length_at_rest(const std::filesystem::path& directory) {

@@ -20,7 +20,7 @@ environment::~environment() = default;
 result<std::unique_ptr<environment>> environment::open(const environment_options& options,
                                                        std::span<const table_ref> tables) try {
   if (sodium_init() < 0)
-    return fail(ec::internal, "libsodium does not start");
+    return fail(ec::internal, "cannot initialize libsodium");
   if (auto sound = check_tables(tables); !sound)
     return tl::make_unexpected(sound.error());
   auto s = std::make_unique<state>();

@@ -26,15 +26,15 @@ void on_fault(int number, siginfo_t* about, void*) {
     return;
   }
   [[maybe_unused]] const auto written = ::write(STDERR_FILENO, line.data(), line_bytes);
-  leave_damaged(number == SIGBUS ? "a page of data.mdb cannot be read" : "a page of data.mdb leads out of the file", exit_storage);
+  leave_damaged(number == SIGBUS ? "a page of data.mdb cannot be read" : "a page of data.mdb points outside the file", exit_storage);
 }
 
 } // namespace
 
 void exit_on_map_fault(const std::filesystem::path& data_directory) {
-  const auto text = "signet: input or output failed: the disk gave no page of " + (data_directory / "data.mdb").string() +
-                    " (it is damaged, or was cut short while it was read). Next: signet verify " + data_directory.string() +
-                    "; a cluster member is then rebuilt from its peers\n";
+  const auto text = "signet: input or output failed: cannot read a page of " + (data_directory / "data.mdb").string() +
+                    " (it is damaged, or was truncated while it was read). Next: signet verify " + data_directory.string() +
+                    "; a node of a cluster is then rebuilt from its peers\n";
   line_bytes = text.copy(line.data(), line.size());
   struct sigaction action {};
   action.sa_sigaction = on_fault;

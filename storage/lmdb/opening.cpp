@@ -147,19 +147,18 @@ status check_key(MDB_env* env, const environment_options& options) {
   if (!*mark && key == nullptr)
     return {};
   if (!*mark)
-    return fail(ec::configuration, "the store in " + data + " is not encrypted, but " + data +
-                                       "/keys/data.key stands: encrypting or "
-                                       "decrypting it has broken off. Next: signet encryption on, or off, --data " +
-                                       data);
+    return fail(ec::configuration,
+                "the store in " + data + " is not encrypted, but " + data +
+                    "/keys/data.key exists: encryption or decryption was interrupted. Next: signet encryption on, "
+                    "or off, --data " +
+                    data);
   if (key == nullptr)
-    return fail(ec::configuration, "the store in " + data + " is encrypted, and " + data +
-                                       "/keys/data.key, which opens it, is not there; "
-                                       "put it back from your copy of the keys");
+    return fail(ec::configuration,
+                "the store in " + data + " is encrypted, and " + data +
+                    "/keys/data.key, which decrypts it, is missing; restore it from your copy of the keys");
   if (!key->decrypt(row_name{mark_table, as_bytes(mark_key)}.view(), **mark))
     return fail(ec::configuration, "the store in " + data + " was encrypted with another data.key than the one in " +
-                                       data +
-                                       "/keys; put "
-                                       "back the one that belongs to it");
+                                       data + "/keys; restore the one that belongs to it");
   return {};
 }
 

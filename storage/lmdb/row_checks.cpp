@@ -30,9 +30,10 @@ std::string about(table_ref where, bytes_view key) {
 }
 
 void refuse_row(table_ref where, bytes_view key) {
-  throw storage_failure(ec::corrupt, about(where, key) +
-                                         ". Next: stop the node and run: signet verify DATA; a cluster member is then "
-                                         "rebuilt from its peers");
+  throw storage_failure(
+      ec::corrupt, about(where, key) +
+                       ". Next: stop the node and run: signet verify DATA; a node of a cluster is then rebuilt from "
+                       "its peers");
 }
 
 bytes_view checked(table_ref where, bytes_view key, bytes_view stored) {

@@ -33,7 +33,7 @@ void apply_key(bytes_view key, bytes_view in, std::uint8_t* out) {
   int size = 0;
   if (EVP_EncryptInit_ex2(cipher.get(), nullptr, key.data(), from_zero.data(), nullptr) != 1 ||
       EVP_EncryptUpdate(cipher.get(), out, &size, in.data(), static_cast<int>(in.size())) != 1)
-    throw storage_failure(ec::internal, "OpenSSL does not encrypt a row");
+    throw storage_failure(ec::internal, "OpenSSL failed to encrypt a row");
 }
 
 bytes_view get_raw(MDB_txn* txn, MDB_dbi table, bytes_view key) {

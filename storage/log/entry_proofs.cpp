@@ -60,7 +60,7 @@ result<proofs_checked> check_proofs(bytes_view payload, proven_batches* known) {
   if (trailer_of(payload)) {
     const auto redacted = load_batch(payload);
     if (redacted && !verify(redacted->batch.signer(), label::batch, {redacted->batch.tree().root().view(), big_endian(std::uint64_t{redacted->batch.size()})}, redacted->batch.proof()))
-      return fail(ec::bad_signature, "what is left of the batch is not what its signing key has signed");
+      return fail(ec::bad_signature, "the redacted batch does not match its signature");
     return proofs_checked{redacted ? 1U : 0U};
   }
   std::optional<aligned_bytes> copy;
@@ -70,7 +70,7 @@ result<proofs_checked> check_proofs(bytes_view payload, proven_batches* known) {
   } else if (auto batch = parts.batch.empty() ? fail(ec::not_found) : unverified_batch::open(parts.batch)) {
     auto verified = verify(std::move(*batch));
     if (!verified)
-      return fail(ec::bad_signature, "the batch is not what its signing key has signed");
+      return fail(ec::bad_signature, "the batch does not match its signature");
     ++out.verified;
     if (known != nullptr)
       known->keep(std::make_shared<const verified_batch>(std::move(*verified)));
@@ -80,7 +80,7 @@ result<proofs_checked> check_proofs(bytes_view payload, proven_batches* known) {
     if (version)
       out.verified += static_cast<std::uint32_t>(version->keys().size());
     else if (version.error().code == ec::no_possession)
-      return fail(ec::no_possession, "a key of this identity version does not prove its possession");
+      return fail(ec::no_possession, "a key of this identity version has no valid proof of possession");
   }
   return out;
 }

@@ -27,7 +27,7 @@ constexpr log_index before(log_index index) { return log_index{value(index) - 1}
 
 void must_name(const stored_record& earlier, log_index index, const log_record& later) {
   if (later.previous != earlier.hash)
-    break_chain(index, "does not name the hash of the record before it: one of the two has been changed");
+    break_chain(index, "does not contain the hash of the previous record: one of the two has been changed");
 }
 
 } // namespace

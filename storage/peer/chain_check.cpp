@@ -20,11 +20,11 @@ std::optional<std::string> find_divergence(const raft::append_entries& append, c
       return std::nullopt;  // a gap: the core refuses it, and is told what lies before
     if (before->term != append.prev_term) {
       if (append.prev_index <= applied)
-        return differs(append.prev_index, "is applied, and the leader has one of another term");
+        return differs(append.prev_index, "is applied, but the leader's record has a different term");
       return std::nullopt;
     }
     if (!prev_chain.is_zero() && before->chain != prev_chain)
-      return differs(append.prev_index, "has the same term as the leader's and another hash");
+      return differs(append.prev_index, "has the same term as the leader's record but a different hash");
   }
   const bool comparable = append.prev_index == log_index{} || !prev_chain.is_zero();
   auto chain = prev_chain;
@@ -36,7 +36,7 @@ std::optional<std::string> find_divergence(const raft::append_entries& append, c
       return std::nullopt;  // from here on everything is new
     if (mine->term != e.term) {
       if (index <= applied)
-        return differs(index, "is applied, and the leader has one of another term");
+        return differs(index, "is applied, but the leader's record has a different term");
       return std::nullopt;  // the core truncates from here on
     }
     if (!comparable)
@@ -48,7 +48,7 @@ std::optional<std::string> find_divergence(const raft::append_entries& append, c
     record.payload = e.payload;
     chain = storage::record_hash(index, record);
     if (chain != mine->chain)
-      return differs(index, "has the same term as the leader's and another hash");
+      return differs(index, "has the same term as the leader's record but a different hash");
   }
   return std::nullopt;
 }

@@ -110,8 +110,7 @@ divergence divergence_watch::judge() const {
       break;
     }
     out.why += agreed ? "; a majority of the voters agrees with this node"
-                      : "; no majority of the voters agrees, so nobody can tell who is right. Next: run signet verify on "
-                        "each of them";
+                      : "; no majority of the voters agrees, so the correct state is unknown. Next: run signet verify on each of them";
   }
   return out;
 }

@@ -71,7 +71,7 @@ member_judgement member_memory::judge(const std::string& node, raft::server_id i
   if (where.store != row.store) {
     if (std::find(row.older_stores.begin(), row.older_stores.end(), where.store) != row.older_stores.end())
       return refuse(member_verdict::old_store,
-                    "it has come back with a store that it had given up: a copy, or the old disk was put back");
+                    "it has returned with a store that was already replaced: a copy, or the old disk");
     if (id != raft::server_id{} && value(id) == row.server_id)
       return refuse(member_verdict::rolled_back, "another store claims server id " + to_string(id) +
                                                    ", which belongs to the store that was lost");

@@ -299,8 +299,8 @@ struct core::state {
         others += (others.empty() ? "" : ", ") + to_string(m.id);
     }
     if (auto voters = voters_in(next); ready <= voters / 2)
-      return fail(ec::overloaded, "of the " + std::to_string(voters) + " voters that it leaves, only " + std::to_string(ready) +
-                                    " would be there and up to date, without server " + others + "; bring one back first");
+      return fail(ec::overloaded, "of the " + std::to_string(voters) + " voters that would remain, only " + std::to_string(ready) +
+                                    " would be reachable and up to date, without server " + others + "; bring one back first");
     return {};
   }
 
@@ -310,16 +310,16 @@ struct core::state {
       case SHIM_NOTHING:
         return {};
       case SHIM_NOT_LEADER:
-        return fail(ec::not_leader, leads() ? "leadership is being handed over" : "this server is not the leader");
+        return fail(ec::not_leader, leads() ? "a leadership transfer is in progress" : "this server is not the leader");
       case SHIM_BUSY:
-        return fail(ec::overloaded, "another change of the configuration is under way");
+        return fail(ec::overloaded, "another membership change is in progress");
       case SHIM_NO_MEMBER:
-        return fail(ec::configuration, "no such member in the role that this needs");
+        return fail(ec::configuration, "no node with this id has the required role");
       case SHIM_CONFLICT:
         dead = error{ec::corrupt, "a committed entry conflicts with the leader's log"};
         return tl::make_unexpected(*dead);
       case SHIM_DEAD:
-        dead = error{ec::internal, "consensus stopped; begin again from durable state"};
+        dead = error{ec::internal, "consensus has stopped; restart the node"};
         return tl::make_unexpected(*dead);
       case SHIM_OK:
         break;
@@ -662,10 +662,10 @@ result<update> core::change(const configuration& next, steady_ms now) {
     return fail(ec::configuration, "transfer leadership first: a leader does not remove or demote itself");
   auto before = voters_in(s.newest), after = voters_in(next);
   if (std::min(before, after) == 1 && std::max(before, after) == 2)
-    return fail(ec::configuration, "from one to two voters or back only while the cluster stands still");
+    return fail(ec::configuration, "a change from one voter to two, or back, is only possible while the cluster is stopped");
 
   if (!leads_surely() && !SIGNET_BUG("CHANGE_EARLY"))
-    return fail(ec::overloaded, "no entry of this leadership is committed yet");
+    return fail(ec::overloaded, "the leader has not yet committed an entry in its term");
   if (s.newest_index > commit_index() || shim_pending_change(s.engine.get()) != 0)
     return fail(ec::overloaded, "the last change is not committed yet");
   if (step->changed && step->changed->second.role == member_role::voter &&

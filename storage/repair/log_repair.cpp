@@ -41,7 +41,7 @@ status put_back(environment& store, const std::set<log_index>& which, given_reco
   for (auto at = which.rbegin(); at != which.rend(); ++at) {
     const auto behind = event_log::find(txn, next(*at));
     if (!behind)
-      return fail(ec::not_found, "no record names log record " + to_string(*at));
+      return fail(ec::not_found, "no record contains the hash of log record " + to_string(*at));
     const auto named = behind->previous;
     if (!given.contains(*at)) {
       auto fetched = fetch(*at, read_retention(txn).newest);
@@ -52,7 +52,7 @@ status put_back(environment& store, const std::set<log_index>& which, given_reco
     const auto record = log_record::decode(given.at(*at));
     if (!record || record_hash(*at, *record) != named)
       return fail(ec::bad_signature,
-                  "what another node holds as log record " + to_string(*at) + " is not what stood here");
+                  "another node's copy of log record " + to_string(*at) + " does not match the local hash chain");
     put<table::log>(txn, {*at}, *record);
   }
   // If a length on the page was hit, too, putting the record has moved its neighbours.

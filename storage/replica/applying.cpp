@@ -69,7 +69,7 @@ void replica_store::state::apply_next(write_txn& to) {
     if (proposal.term == e->term || SIGNET_BUG("ANSWER_BY_INDEX"))
       answer(proposal.ticket, proposal.size_bytes, outcome);
     else
-      answer(proposal.ticket, proposal.size_bytes, fail(ec::not_leader, "another entry stands in its place"));
+      answer(proposal.ticket, proposal.size_bytes, fail(ec::not_leader, "another entry was committed at its index"));
   }
   waiting.erase(first, last);
   SIGNET_FAILPOINT("after_apply");

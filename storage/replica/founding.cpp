@@ -32,7 +32,7 @@ status in_one_transaction(const replica_options& options, F&& write) {
 
 status begin_store(write_txn& txn, const replica_options& options, const identity_of_store& whose) {
   if (holds_format(txn))
-    return fail(ec::already_exists, options.directory.string() + " holds a store already");
+    return fail(ec::already_exists, options.directory.string() + " already contains a store");
   put_format(txn);
   put_identity(txn, whose);
   put_store_id(txn, random_id<peer::store_id>(*options.random));
@@ -68,7 +68,7 @@ status replica_store::found(const replica_options& options, const founding& what
     return good;
   auto self = options.consensus.self;
   if (std::none_of(what.members.begin(), what.members.end(), [&](const auto& m) { return m.id == self; }))
-    return fail(ec::configuration, "node " + to_string(self) + " is not among the founding members");
+    return fail(ec::configuration, "node " + to_string(self) + " is not one of the founders");
   return in_one_transaction(options, [&](write_txn& txn) -> status {
     if (auto begun = begin_store(txn, options, {what.cluster, self}); !begun)
       return begun;
@@ -92,13 +92,13 @@ status grow(const replica_options& options, const std::vector<std::string>& vote
   if (voters.size() < 3 || voters.size() % 2 == 0)
     return fail(ec::configuration, "a cluster grows to 3 or 5 voters, not to " + std::to_string(voters.size()));
   if (!replica_store::present(options.directory))
-    return fail(ec::not_found, options.directory.string() + " holds no store");
+    return fail(ec::not_found, options.directory.string() + " contains no store");
   return in_one_transaction(options, [&](write_txn& txn) -> status {
     auto whose = find_identity(txn);
     auto stored = find_hard_state(txn);
     auto standing = find_members(txn);
     if (!holds_format(txn) || !whose || !stored || !standing)
-      return fail(ec::not_found, options.directory.string() + " holds no store that has ever run");
+      return fail(ec::not_found, options.directory.string() + " contains no store that has ever been started");
     if (options.expected_cluster && *options.expected_cluster != whose->cluster)
       return fail(ec::configuration, options.directory.string() + " belongs to cluster " + whose->cluster.hex());
     auto head = event_log::find_head(txn);

@@ -96,7 +96,7 @@ status replica_store::state::may_propose(bytes_view entry, bool from_reserve, bo
     return room() == peer::room::full ? fail(ec::disk_full, std::string{left_behind}) : status{};
   const auto refused_at = !from_reserve ? peer::room::low : is_routine(entry) ? peer::room::scarce : peer::room::full;
   if (majority.room >= refused_at)
-    return fail(ec::disk_full, "no majority has room for it: " + majority.short_of);
+    return fail(ec::disk_full, "no majority of the voters has enough free space: " + majority.short_of);
   const auto parts = refused_at == peer::room::full        ? last_parts
                      : from_reserve || majority.of_several ? routine_parts
                                                            : 1;

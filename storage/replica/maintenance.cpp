@@ -49,7 +49,7 @@ bool replica_store::state::continue_digest() {
   }
   auto read = read_chunk(env->read(), begins.cut, digesting->next, options.maintenance_bytes);
   if (!add_to_digest(digesting->so_far, read.rows))
-    stop(ec::corrupt, "a row does not have the shape of its table; run: signet verify DATA");
+    stop(ec::corrupt, "a row does not match the format of its table; run: signet verify DATA");
   digesting->done = read.next.empty();
   digesting->next = std::move(read.next);
   return true;
@@ -62,7 +62,7 @@ bool replica_store::state::compact_on() {
   bool whole = false;
   try {
     if (measured().disk_free_bytes < std::max(left_free_bytes, options.reserve_bytes / 4))
-      stop(ec::disk_full, "the disk has no room for a second store");
+      stop(ec::disk_full, "the disk has no free space for a second copy of the store");
     auto how = environment_options_of(options);
     how.with_row_keys = level > level_first;
     whole = (rewriting ? *rewriting : rewriting.emplace(*env, how)).step(8 * options.maintenance_bytes);

@@ -13,12 +13,12 @@ using raft::entry_type;
 result<std::optional<raft::boot>> replica_store::state::read_store() {
   auto from = env->read();
   if (!holds_format(from))
-    return fail(ec::not_found, options.directory.string() + " holds no founded store");
+    return fail(ec::not_found, options.directory.string() + " contains no initialized store");
   auto version = find_format(from);
   if (!version || version->min_reader > format_version)
     return fail(ec::wrong_format, options.directory.string() + " was written by a newer version of signet");
   if (version->version < format_oldest)
-    return fail(ec::wrong_format, options.directory.string() + " was written by a version before the first release; found a new store");
+    return fail(ec::wrong_format, options.directory.string() + " was written by a version before the first release; create a new store");
   auto whose = find_identity(from);
   auto stored = find_hard_state(from);
   auto named = find_store_id(from);

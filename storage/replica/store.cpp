@@ -41,7 +41,7 @@ result<std::unique_ptr<replica_store>> replica_store::open(replica_options optio
   if (options.start_tail_entries <= options.consensus.in_flight_entries_max)
     return fail(ec::configuration, "start_tail_entries must be larger than in_flight_entries_max");
   if (!present(options.directory))
-    return fail(ec::not_found, options.directory.string() + " holds no store");
+    return fail(ec::not_found, options.directory.string() + " contains no store");
   auto env = environment::open(environment_options_of(options), all_tables());
   if (!env)
     return tl::make_unexpected(env.error());
@@ -70,7 +70,7 @@ status replica_store::proposable(bytes_view entry, bool from_reserve, bool leadi
 result<proposal_ticket> replica_store::propose(bytes_view entry, bool from_reserve) {
   auto& s = *state_;
   if (!s.core)
-    return fail(ec::not_leader, "this node has not been taken into the cluster yet");
+    return fail(ec::not_leader, "this node has not been added to the cluster yet");
   if (auto good = proposable(entry, from_reserve, true); !good)
     return tl::make_unexpected(good.error());
   auto copy = to_bytes(entry);
@@ -91,14 +91,14 @@ proposal_ticket replica_store::await(log_index index, term at) {
   }
   auto record = event_log::find(s.env->read(), index);
   if (record && record->term != at) {
-    s.carried.answers.push_back({ticket, fail(ec::not_leader, "another entry stands in its place")});
+    s.carried.answers.push_back({ticket, fail(ec::not_leader, "another entry was committed at its index")});
     return ticket;
   }
   auto known = std::find_if(s.recent.begin(), s.recent.end(), [&](const auto& each) { return each.index == index; });
   if (record && known != s.recent.end())
     s.carried.answers.push_back({ticket, *known});
   else
-    s.carried.answers.push_back({ticket, fail(ec::unknown_outcome, "applied, but what came of it is forgotten")});
+    s.carried.answers.push_back({ticket, fail(ec::unknown_outcome, "the entry was applied, but its result is no longer available")});
   return ticket;
 }
 
@@ -282,19 +282,19 @@ replica_status replica_store::picture() const {
 status replica_store::change_members(const raft::configuration& next, steady_ms now) {
   SIGNET_FAILPOINT("conf_change_before");
   if (joining())
-    return fail(ec::not_leader, "this node has not been taken into the cluster yet");
+    return fail(ec::not_leader, "this node has not been added to the cluster yet");
   auto done = state_->step_between_turns(state_->core->change(next, now), now);
   SIGNET_FAILPOINT("conf_change_after");
   return done;
 }
 status replica_store::catch_up(raft::server_id learner, steady_ms now) {
   if (joining())
-    return fail(ec::not_leader, "this node has not been taken into the cluster yet");
+    return fail(ec::not_leader, "this node has not been added to the cluster yet");
   return state_->step_between_turns(state_->core->catch_up(learner, now), now);
 }
 status replica_store::hand_over(raft::server_id to, steady_ms now) {
   if (joining())
-    return fail(ec::not_leader, "this node has not been taken into the cluster yet");
+    return fail(ec::not_leader, "this node has not been added to the cluster yet");
   return state_->step_between_turns(state_->core->transfer(to, now), now);
 }
 

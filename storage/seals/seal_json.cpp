@@ -125,11 +125,11 @@ result<Out> open(std::string_view text, std::size_t bytes_max, Read&& read) {
     return fail(ec::too_large, "such a document has at most " + std::to_string(bytes_max) + " bytes");
   const auto from = parse_json<json>(text);
   if (!from.is_object())
-    return fail(ec::malformed, "this is no JSON object");
+    return fail(ec::malformed, "the document is not a JSON object");
   try {
     return read(from);
   } catch (const wrong_field& wrong) {
-    return fail(ec::malformed, "\"" + std::string{wrong.name} + "\" is missing, or not what it must be");
+    return fail(ec::malformed, "\"" + std::string{wrong.name} + "\" is missing or invalid");
   }
 }
 

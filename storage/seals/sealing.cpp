@@ -191,7 +191,7 @@ result<digest> root_to_sign(const environment& store, std::uint64_t size) {
         before->size, [&](unsigned level, std::uint64_t number) { return tree.subtree(txn, level, number); }};
       if (again.root() != before->root || !log_tree::is_consistent<event_log_tree>(before->size, before->root, size, root,
                                                                                    tree.consistency_path(txn, before->size, size)))
-        return fail(ec::corrupt, "the log does not go on from the tree head of size " + std::to_string(before->size));
+        return fail(ec::corrupt, "the log does not extend the tree head of size " + std::to_string(before->size));
     }
   }
   while (again.size() < size) {

@@ -51,8 +51,8 @@ result<endpoint> parse_endpoint(std::string_view text) {
   if (::strcasecmp(out.host.c_str(), "localhost") == 0)
     out.host = "127.0.0.1";
   if (out.host == "*")
-    return badly_written(text,
-                         "names no address; all of this machine are \"0.0.0.0:" + std::to_string(out.port) + "\"");
+    return badly_written(
+        text, "has no address; for all addresses of this machine, write \"0.0.0.0:" + std::to_string(out.port) + "\"");
   if (!is_ip_address(out.host) && !is_host_name(out.host))
     return badly_written(
         host, "is neither an IP address nor a host name of A-Z a-z 0-9 . -; write other letters in their xn-- form");
@@ -62,9 +62,9 @@ result<endpoint> parse_endpoint(std::string_view text) {
 result<endpoint> parse_listener(std::string_view text) {
   auto at = parse_endpoint(text);
   if (at && !is_ip_address(at->host))
-    return badly_written(at->host,
-                         "is no IP address; write one of this machine (`ip address` lists them), or \"0.0.0.0:" +
-                             std::to_string(at->port) + "\" for all of them");
+    return badly_written(
+        at->host, "is not an IP address; write an address of this machine (`ip address` lists them), or \"0.0.0.0:" +
+                      std::to_string(at->port) + "\" for all of them");
   return at;
 }
 
@@ -102,7 +102,7 @@ result<address_range> parse_address_range(const std::string& text) {
   if (::inet_pton(AF_INET6, ((four ? "::ffff:" : "") + text.substr(0, slash)).c_str(), out.first.data()) != 1 ||
       (four && text.find('.') == std::string::npos) ||
       (slash != std::string::npos && !read_number(text.substr(slash + 1), out.bits)) || out.bits > width)
-    return badly_written(text, "is no IP address or range; write \"10.0.0.5\" or \"10.0.0.0/24\"");
+    return badly_written(text, "is not an IP address or range; write \"10.0.0.5\" or \"10.0.0.0/24\"");
   out.bits += 128 - width;
   return out;
 }

@@ -11,7 +11,7 @@ constexpr std::uint8_t purpose_update = 1, purpose_sign = 2;
 
 status check_name(std::string_view name) {
   if (!is_bot_name(name))
-    return fail(ec::configuration, "bot name: 1 to 64 of a-z 0-9 - _");
+    return fail(ec::configuration, "a bot name must have 1 to 64 characters from a-z 0-9 - _");
   return {};
 }
 

@@ -54,7 +54,7 @@ status hand_lock_to_stores_aside(const fs::path& data) {
     if (auto kept = write_secret_file(own_lock_of(each->path()), lock->view(), standing_file::stays); !kept)
       return kept;
   }
-  return failed ? fail(ec::io, "look into " + data.string() + ": " + failed.message()) : status{};
+  return failed ? fail(ec::io, "inspect " + data.string() + ": " + failed.message()) : status{};
 }
 
 shared_key share(data_key key) { return std::make_shared<const data_key>(std::move(key)); }
@@ -103,13 +103,14 @@ status decrypt_seeds(const fs::path& keys, const data_key& with) {
 
 status may_change(const fs::path& data) {
   if (was_set_aside(data))
-    return fail(ec::configuration, data.string() + " was set aside: it stays as it is, and is read with the key of the directory around it");
+    return fail(ec::configuration, data.string() + " was set aside: it is left unchanged, and is read with the key of its parent "
+                                                   "directory");
   struct stat about {};
   if (::stat(data.c_str(), &about) != 0 || about.st_uid == ::geteuid())
     return {};  // what is not there is said by others
   const auto* who = ::getpwuid(about.st_uid);
   const auto owner = who ? std::string{who->pw_name} : std::to_string(about.st_uid);
-  return fail(ec::configuration, data.string() + " belongs to " + owner + ", who runs the node. Next: type the same as " + owner + ": runuser -u " +
+  return fail(ec::configuration, data.string() + " belongs to " + owner + ", who runs the node. Next: run the same command as " + owner + ": runuser -u " +
                                    owner + " -- signet …");
 }
 
@@ -132,11 +133,11 @@ result<shared_key> open_data_key(const fs::path& data, const operator_key& with)
 result<shared_key> open_or_make_data_key(const fs::path& data, const operator_key& with, bool store_goes) {
   if (!holds_data_key(data)) {
     if (!store_goes && is_surely(true, data))
-      return fail(ec::configuration, "the store in " + data.string() + " is encrypted, and " + own_lock_of(data).string() + ", which opens it, is not "
-                                       "there. Next: put it back from your copy of the keys");
+      return fail(ec::configuration, "the store in " + data.string() + " is encrypted, and " + own_lock_of(data).string() + ", which "
+          "decrypts it, is missing. Next: restore it from your copy of the keys");
     if (!store_goes && storage::replica_store::present(data))
       return fail(ec::configuration, "storage.key_file is set, and the store in " + data.string() + " is not encrypted. Next: signet encryption on "
-                                       "--data " + data.string() + " --key-file FILE; or take the key out of the configuration");
+                                       "--data " + data.string() + " --key-file FILE; or remove storage.key_file from the configuration");
     for (const auto& directory : {data, data / "keys"})
       if (auto made = make_private_directory(directory); !made)
         return tl::make_unexpected(made.error());
@@ -156,7 +157,7 @@ status encrypt_data(const encryption_options& options, const operator_key& with)
   if (auto may = may_change(data); !may)
     return may;
   if (!storage::replica_store::present(data))
-    return fail(ec::not_found, data.string() + " holds no store; a new one is encrypted when storage.key_file is set");
+    return fail(ec::not_found, data.string() + " contains no store; a new one is encrypted when storage.key_file is set");
   const auto encrypted = storage::environment::encrypted(data);
   if (!encrypted)
     return tl::make_unexpected(encrypted.error());
@@ -184,7 +185,7 @@ status encrypt_data(const encryption_options& options, const operator_key& with)
                                    if (!stands)
                                      return tl::make_unexpected(stands.error());
                                    if (!std::ranges::equal((*stands)->raw(), (*key)->raw()))
-                                     return fail(ec::configuration, "another command has encrypted " + data.string() + " meanwhile; type this again");
+                                     return fail(ec::configuration, "another command has encrypted " + data.string() + " in the meantime; repeat the command");
                                    SIGNET_FAILPOINT("data_key_made");
                                    return encrypt_seeds(data / "keys", **key);
                                  }});

@@ -67,11 +67,11 @@ status make_private_directory(const fs::path& directory) {
   if (fs::create_directories(directory, problem))
     fs::permissions(directory, fs::perms::owner_all, problem);
   if (problem)
-    return fail(ec::io, "cannot make " + directory.string() + ": " + problem.message());
+    return fail(ec::io, "cannot create " + directory.string() + ": " + problem.message());
   // One that was there already keeps its mode, but must not let others in: keys will stand below it.
   const auto mode = fs::status(directory, problem).permissions();
   if (problem || (mode & (fs::perms::group_all | fs::perms::others_all)) != fs::perms::none)
-    return fail(ec::configuration, directory.string() + " is open to others; name another data directory, or: chmod 700 " +
+    return fail(ec::configuration, directory.string() + " is accessible to other users; choose another data directory, or: chmod 700 " +
                                      directory.string());
   return {};
 }
@@ -123,7 +123,7 @@ result<signing_key> load_link_key(const node_settings& settings) {
   if (const auto* own = settings.own(); own && own->link_key && *own->link_key != key->public_half())
     return fail(ec::configuration, "nodes." + settings.name + ".link_key is not the key in " + file.string() +
                                      "; that one is " + key->public_half().hex() +
-                                     ". Name it in the file; a founded node that lost its disk: signet recover --config FILE "
+                                     ". Put it in the file; or, if an initialized node has lost its disk: signet recover --config FILE "
                                      "--name " + settings.name);
   return key;
 }
@@ -182,16 +182,16 @@ result<initialised> init_node(const node_settings& settings) {
     out.lines = {"[nodes." + settings.name + "]", "link_key = \"" + out.link_key.hex() + "\""};
   if (*standing) {
     if (out.lines.empty())
-      return fail(ec::already_exists, "a store stands in " + settings.data.string() + "; it is left as it is");
+      return fail(ec::already_exists, "a store already exists in " + settings.data.string() + "; it is left unchanged");
     return out;
   }
   std::error_code ignored;
   if (fs::exists(mark_of(settings), ignored))
     return fail(ec::configuration,
-                "the store of " + settings.data.string() + " is gone, and this node has made promises that it held; " +
+                "the store of " + settings.data.string() + " is missing, and it held this node's votes and acknowledged entries; " +
                   (linked ? "let it join again: signet recover --config FILE --name " + settings.name
-                          : std::string("restore a backup into another directory: signet restore BACKUP --data DIR; to begin a "
-                                        "new cluster, name another one, too")));
+                          : std::string("restore a backup into another directory: signet restore BACKUP --data DIR; a new cluster also "
+                                        "needs another directory")));
   if (founders.size() != 1) {
     const auto joins = founders.empty();
     const auto& known = joins ? settings.nodes : founders;
@@ -212,8 +212,8 @@ result<initialised> init_node(const node_settings& settings) {
                          "cluster.id, printed by: signet node init --config FILE --name " + founders.front().name);
     }
     if (out.cluster && !joins && is_of_one(*out.cluster))
-      return fail(ec::configuration, "cluster.id is that of a cluster which one node has founded; nodes that join it need "
-                                     "founder = false. For a new cluster empty cluster.id");
+      return fail(ec::configuration, "cluster.id belongs to a cluster that was bootstrapped by a single node; nodes that join it need "
+                                     "founder = false. For a new cluster, leave cluster.id empty");
     if (!out.missing.empty())
       return out;
     if (joins) {
@@ -240,7 +240,7 @@ result<initialised> init_node(const node_settings& settings) {
 status may_recover(const node_settings& settings) {
   const auto* own = settings.own();
   if (!own || own->link.empty() || !links_others(settings))
-    return fail(ec::configuration, "no other node could bring this one up to date; a node alone is restored from a backup: signet restore "
+    return fail(ec::configuration, "no other node could bring this one up to date; restore a single node from a backup: signet restore "
                                    "BACKUP --data DIR");
   if (!cluster_id::parse(settings.cluster))
     return fail(ec::configuration, "cluster.id is empty in the file; take it from another node: signet status");
@@ -290,9 +290,9 @@ status check_restored(const node_settings& settings) {
   if (!*alone)
     return {};
   return fail(ec::configuration,
-              "the store in " + settings.data.string() + " is from a backup of node " + settings.name + " alone, and the file links other "
-                "nodes. If one of them lives, the cluster goes on there, and this node joins it again: signet recover --config FILE "
-                "--name " + settings.name + ". If all of them are gone for good, take them out of the file, and start this node");
+              "the store in " + settings.data.string() + " is from a backup of node " + settings.name + " alone, and the file links "
+                  "other nodes. If one of them survives, the cluster continues there; rejoin it with: signet recover --config FILE "
+                  "--name " + settings.name + ". If all of them are permanently lost, remove them from the file, and start this node");
 }
 
 result<std::vector<std::string>> grow_node(const node_settings& settings) {

@@ -36,7 +36,7 @@ status put_back_keys(const key_folder& keys, const secret_bytes& kept) {
     at -= key_bytes;
     const std::size_t which = all[at];
     if (which < 1 || which > seed_files.size())
-      return fail(ec::malformed, "a key of a kind that is not known");
+      return fail(ec::malformed, "a key of an unknown kind");
     const auto key = signing_key::from_seed(all.subspan(at + 1).first<signing_key::seed_size>());
     if (auto saved = keys.save(seed_files[which - 1], key); !saved) {
       const auto standing = saved.error().code == ec::already_exists ? keys.load(seed_files[which - 1]) : fail(saved.error().code);

@@ -48,12 +48,13 @@ void start_logging(const std::string& level, const std::string& format) {
 void stop_process(int code, const std::string& why) {
   // Nothing may be committed after a failed write or sync, so nothing is tidied up either.
   if (storage::begins_anew())
-    spdlog::error("store_damage_met reason=\"{}\" next=\"this process begins anew by itself and heals\"", why);
+    spdlog::error("store_damage_met reason=\"{}\" next=\"the process restarts automatically and repairs the store\"",
+                  why);
   else if (code == 72)
-    spdlog::critical(
-        "fenced reason=\"{}\" exit=72 next=\"keep the data directory for whoever looks into it, then: signet recover "
-        "--config FILE --name NODE; the other nodes go on\"",
-        why);
+    spdlog::critical("fenced reason=\"{}\" exit=72 next=\"keep the data directory for investigation, then: signet "
+                     "recover --config FILE --name "
+                     "NODE; the other nodes keep running\"",
+                     why);
   else
     spdlog::critical(
         "{} reason=\"{}\" exit={} next=\"{}, then start the node again; what was acknowledged is durable\"",

@@ -195,7 +195,7 @@ bool is_replicated(table_ref where) { return table_definitions[where.slot].repli
 namespace detail {
 void throw_undecodable(table_ref where, bytes_view key) {
   throw storage_failure(ec::corrupt, "table " + std::string{where.name} + ", key " + to_hex(key) +
-                                         ": the row does not have the shape of its table; run: signet verify DATA");
+                                         ": the row does not match the format of its table; run: signet verify DATA");
 }
 bytes& value_buffer() {
   thread_local bytes buffer;

@@ -36,16 +36,16 @@ void strike_off(write_txn& txn, log_index index, const redacted_parts& parts) {
 
 std::string redaction_problem::text() const {
   switch (what) {
-    case kind::still_there: return "holds contents that entry " + to_string(by) + " has let go";
-    case kind::unasked: return "lacks contents that no entry has let go";
+    case kind::still_there: return "contains contents that entry " + to_string(by) + " has deleted";
+    case kind::unasked: return "lacks contents that no entry has deleted";
     case kind::ahead:
       return "lacks contents for entry " + to_string(by) +
-             ", which this log does not reach; a member of a cluster must catch up first";
+             ", which this log does not reach; a node of a cluster must catch up first";
     case kind::bare_row:
-      return "is a beginning with a row that lacks its contents; a member of a cluster must catch up first";
+      return "is a snapshot with a row that lacks its contents; a node of a cluster must catch up first";
     case kind::unsealed: break;
   }
-  return "is a tree head that was signed over other records";
+  return "is a tree head that does not match the log records";
 }
 
 redaction_audit::redaction_audit(applier& apply, listener tell) : tell_{std::move(tell)} {

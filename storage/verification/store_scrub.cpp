@@ -18,7 +18,7 @@ store_scrub::slice store_scrub::next(std::uint64_t bytes_max) {
         if (rows == 0 && as_text(each.key) == as_text(from_))
           return true; // read by the slice before
         throw storage_failure(ec::corrupt, "table " + std::string{table.name} + ": key " + to_hex(each.key) +
-                                               " stands behind " + to_hex(from_));
+                                               " is out of order after " + to_hex(from_));
       }
       from_.assign(each.key.begin(), each.key.end());
       ++rows;
@@ -31,7 +31,7 @@ store_scrub::slice store_scrub::next(std::uint64_t bytes_max) {
       return out;
     if (whole && rows != txn.count(table))
       throw storage_failure(ec::corrupt, "table " + std::string{table.name} + " has " + std::to_string(rows) +
-                                             " rows, and says " + std::to_string(txn.count(table)));
+                                             " rows, but its row count is " + std::to_string(txn.count(table)));
     from_.clear();
     if (++table_ == tables.size()) {
       table_ = 0;

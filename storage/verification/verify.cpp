@@ -118,8 +118,8 @@ public:
     if (auto replayed = replay_and_compare(txn, applied.index); !replayed)
       return tl::make_unexpected(replayed.error());
     if (pruned_head_ && report_.level == verify_level::clean)
-      return fail(ec::not_found, "the store is sound, but the head at " + to_string(*pruned_head_) + " was not compared: that record is folded. Next: "
-                                 "name a newer one, or the last tree head of a day, or check it against an archive");
+      return fail(ec::not_found, "the store is intact, but the head at " + to_string(*pruned_head_) + " was not compared: that record "
+          "is pruned. Next: specify a newer one, or the last tree head of a day, or check it against an archive");
     return report_;
   }
 
@@ -174,7 +174,7 @@ private:
     }
     if (rows != expected)
       note(verify_level::needs_resync, "structure", where.name, {},
-           "a scan gives " + std::to_string(rows) + " rows, the table says " + std::to_string(expected));
+           "a scan finds " + std::to_string(rows) + " rows, but the table's row count is " + std::to_string(expected));
     return rows == expected;
   }
 
@@ -192,20 +192,20 @@ private:
     each_row(txn, table::members_seen::ref, verify_level::needs_resync, [&](const row& found) {
       if (!table::members_seen::key::decode(found.key) || !table::members_seen::value::decode(found.value))
         note(verify_level::needs_resync, "local", table::members_seen::ref.name, to_hex(found.key),
-             "the row does not have the shape of its table");
+             "the row does not match the format of its table");
     });
     report_.base_snapshot = snapshot_.index;
     for (const auto where : {table::earlier::ref, table::pending_deletions::ref})
       each_row(txn, where, verify_level::needs_resync, [](const row&) {});
     if (format && (format->min_reader > format_version || format->version < format_oldest))
       return fail(ec::wrong_format, "the store has format " + std::to_string(format->version) + ", this program reads " +
-                                      std::to_string(format_version) + "; use the signet that wrote it");
+                                      std::to_string(format_version) + "; use the version of signet that wrote it");
     if (!format)
       note(verify_level::needs_resync, "local", table::meta::ref.name, to_hex(as_bytes("format")),
-           "the format row is missing or makes no sense");
+           "the format row is missing or invalid");
     if (!stored_term_)
       note(verify_level::needs_resync, "local", table::meta::ref.name, to_hex(as_bytes("hard-state")),
-           "term and vote are missing or make no sense");
+           "term and vote are missing or invalid");
     return {};
   }
 
@@ -234,7 +234,7 @@ private:
       auto applied = stored ? applied_row::decode(*stored) : applied_row{};
       if (!applied) {
         note(verify_level::tampering, "state_hash", "state", key_of("applied"),
-             "the row does not have the shape of its table");
+             "the row does not match the format of its table");
         return {};
       }
       const bool empty = std::all_of(all_tables().begin(), all_tables().end(), [&](table_ref where) {
@@ -264,7 +264,7 @@ private:
       auto key = log_key::decode(found.key);
       auto record = log_record::decode(found.value);
       if (!key || !record) {
-        note(verify_level::tampering, "row", "log", to_hex(found.key), "the row does not have the shape of a log record");
+        note(verify_level::tampering, "row", "log", to_hex(found.key), "the row is not a valid log record");
         return;
       }
       const auto at = to_string(key->index);
@@ -276,7 +276,7 @@ private:
         note(verify_level::tampering, "chain", "log", to_string(next(last)),
              "records " + to_string(next(last)) + " to " + std::to_string(value(key->index) - 1) + " are missing");
       else if (record->previous != hash)
-        note(verify_level::tampering, "chain", "log", at, "the record does not name the hash of the one before it");
+        note(verify_level::tampering, "chain", "log", at, "the record does not contain the hash of the previous record");
       if (record->term < newest)
         note(verify_level::tampering, "chain", "log", at, "the record has a smaller term than the one before it");
       if (record->type < 1 || record->type > 3)
@@ -309,7 +309,7 @@ private:
       else if (std::find(heads_seen_.begin(), heads_seen_.end(), head.index) == heads_seen_.end())
         note(verify_level::tampering, "head", "log", to_string(head.index),
              head.index > report_.head ? "the log ends before this known head"
-                                       : "the log has another record here than when this head was taken");
+                                       : "this record has changed since the head was recorded");
   }
 
   /// False: noted.
@@ -323,7 +323,7 @@ private:
     } while (good && !read.next.empty());
     if (good && entries.begin(snapshot_))
       return true;
-    note(verify_level::tampering, "beginning", "log", to_string(snapshot_.index), "the rows with which the log begins do not have the digest that it names");
+    note(verify_level::tampering, "beginning", "log", to_string(snapshot_.index), "the snapshot does not match its recorded digest");
     return false;
   } catch (const storage_failure& failure) {
     if (failure.code() != ec::corrupt)
@@ -335,9 +335,10 @@ private:
   /// The snapshot is what the log says, and what is kept and what is pruned are together the tree that was signed.
   void check_snapshot(const read_txn& replayed) {
     if (const auto named = read_pruning(replayed).base_snapshot; named.index < snapshot_.index)
-      note(verify_level::needs_resync, "beginning", "log", to_string(snapshot_.index), "no entry names this beginning; a member of a cluster must catch up first");
+      note(verify_level::needs_resync, "beginning", "log", to_string(snapshot_.index), "no log entry refers to this snapshot; a node "
+          "of a cluster must catch up first");
     else if (named != snapshot_)
-      note(verify_level::tampering, "beginning", "log", to_string(snapshot_.index), "the log names another beginning");
+      note(verify_level::tampering, "beginning", "log", to_string(snapshot_.index), "the log refers to a different snapshot");
     const auto newest = find_tree_head(replayed).value_or(tree_head{});
     log_tree::accumulator<event_log_tree> tree;
     for (std::uint64_t steps = 0; tree.size() < value(report_.applied); replayed.forget_rows()) {
@@ -349,7 +350,7 @@ private:
       tick("tree", ++steps, 0);
     }
     if (roots_[newest.size] != newest.root || !signet::verify(newest))
-      note(verify_level::tampering, "beginning", "log", std::to_string(newest.size), "the newest tree head was signed over other records");
+      note(verify_level::tampering, "beginning", "log", std::to_string(newest.size), "the newest tree head does not match the log records");
   }
 
   /// Fills `into` by applying the log up to `end`. False: an entry stopped it (noted).
@@ -371,7 +372,7 @@ private:
         if (failure.code() == ec::io || failure.code() == ec::disk_full)
           throw;
         note(failure.code() == ec::wrong_format ? verify_level::needs_resync : verify_level::tampering, "view", "log",
-             to_string(index), std::string{"the entry cannot be applied again: "} + failure.what());
+             to_string(index), std::string{"the entry cannot be replayed: "} + failure.what());
         return false;
       }
       from.forget_rows();
@@ -387,7 +388,7 @@ private:
     if (!signet::verify(kept))
       return refuse("the checkpoint is not signed by the key that it names");
     if (kept.cluster.hex() != report_.cluster)
-      return refuse("the checkpoint is one of another cluster");
+      return refuse("the checkpoint belongs to another cluster");
     if (kept.size > value(applied))
       return refuse("the log ends before this checkpoint");
     if (replayed == nullptr)
@@ -395,7 +396,7 @@ private:
     if (!has_root(replayed->read(), kept.size))
       pruned_head_ = log_index{kept.size};
     else if ((roots_.empty() ? stored_tree{}.root(replayed->read(), kept.size) : roots_[kept.size]) != kept.root)
-      refuse("the log is another one than when this checkpoint was signed");
+      refuse("the log has changed since this checkpoint was signed");
   }
 
   status replay_and_compare(const read_txn& txn, log_index applied) {
@@ -440,7 +441,7 @@ private:
   void note_row(table_ref where, bytes_view key, const char* what) {
     const bool hash = where.slot == table::state::ref.slot && as_text(key) == "applied";
     note(verify_level::tampering, hash ? "state_hash" : "view", where.name, to_hex(key),
-         hash ? "applied index, state hash and time are not those that the log gives" : what);
+         hash ? "applied index, state hash and time differ from the result of replaying the log" : what);
   }
 
   /// Both in key order, side by side.
@@ -458,10 +459,10 @@ private:
       for (; wanted && less(wanted->key, found.key); wanted = right.next())
         missing.push_back(to_bytes(wanted->key));
       if (!wanted || less(found.key, wanted->key)) {
-        note_row(where, found.key, "the log gives no such row");
+        note_row(where, found.key, "replaying the log does not produce this row");
       } else {
         if (!std::equal(found.value.begin(), found.value.end(), wanted->value.begin(), wanted->value.end()))
-          note_row(where, found.key, "the row is another than the log gives");
+          note_row(where, found.key, "the row differs from the result of replaying the log");
         computed.forget_rows();
         wanted = right.next();
       }
@@ -727,7 +728,7 @@ result<verify_report> verify(const fs::path& data, const verify_options& options
   if (!hears.finished) {
     std::string what = stalled ? "the reader hung and was killed"
                        : WIFSIGNALED(ended)
-                         ? std::string{"the file killed its reader with "} + ::strsignal(WTERMSIG(ended))
+                         ? std::string{"the process that reads the file crashed with "} + ::strsignal(WTERMSIG(ended))
                          : "the reader ended before it was done";
     report.level = std::max(report.level, verify_level::needs_resync);
     ++report.findings_total;

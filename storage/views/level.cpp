@@ -48,14 +48,15 @@ status check_readable(bytes_view entry, std::uint32_t level) {
 
 status check_writable(bytes_view entry, std::uint32_t level) {
   if (trailer_of(entry))
-    return fail(ec::malformed, "a husk is no new entry");
+    return fail(ec::malformed, "a redacted record cannot be proposed as a new entry");
   if (auto good = check_readable(entry); !good)
     return good;
   const auto kind = static_cast<entry_kind>(entry_kind_number(entry).value_or(0));
   if (level_of(kind) > level)
-    return fail(ec::wrong_format, std::string{name(kind)} + " needs level " + std::to_string(level_of(kind)) +
-                                      ", and the cluster is at " + std::to_string(level) +
-                                      ": a member runs an older release; see signet cluster status");
+    return fail(ec::wrong_format, std::string{name(kind)} + " needs cluster feature level " +
+                                      std::to_string(level_of(kind)) + ", and the cluster is at " +
+                                      std::to_string(level) +
+                                      ": a node runs an older release; see signet cluster status");
   return {};
 }
 

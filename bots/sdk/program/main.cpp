@@ -40,7 +40,8 @@ std::uint64_t read_number(std::string_view text) {
   std::uint64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc{} || end != text.data() + text.size())
-    throw std::invalid_argument{"--witness takes a whole number: 0 changes nothing, each other one the clock and the order of addresses"};
+    throw std::invalid_argument{"--witness takes a whole number: 0 changes nothing, and any other value varies the clock and the order "
+                                "of memory addresses"};
   return number;
 }
 
@@ -61,7 +62,8 @@ flags read_flags(std::span<char*> words) {
     else if (word == "--witness" && i + 1 < words.size())
       out.witness = read_number(words[++i]);
     else
-      throw std::invalid_argument{"unknown argument; there are --describe, --show-state, --shapes, --bot NAME, --witness NUMBER and --help"};
+      throw std::invalid_argument{"unknown argument; the options are --describe, --show-state, --shapes, --bot NAME, --witness NUMBER "
+                                  "and --help"};
   }
   return out;
 }
@@ -78,7 +80,7 @@ const program& choose(const std::string& name) {
   if (found && (!name.empty() || registration::all().size() == 1))
     return *found;
   if (names.empty())
-    throw std::invalid_argument{"this program holds no bot; link a file with a SIGNET_BOT"};
+    throw std::invalid_argument{"this program contains no bot; link a file with a SIGNET_BOT"};
   throw std::invalid_argument{"choose a bot of this program with --bot NAME:" + names};
 }
 
@@ -86,8 +88,8 @@ void explain(const program& bot, const char* file) {
   std::cout << bot.manifest().name << " is a bot for Signet. A node runs it:\n"
             << "  signet bot run " << file << "      here, to try it\n"
             << "  signet bot deploy " << file << "   in a cluster\n"
-            << "  " << file << " --describe          shows what a node will know of it\n"
-            << "Started with an input that is no terminal, it answers requests, one JSON line each.\n";
+            << "  " << file << " --describe          prints the bot's manifest\n"
+            << "If standard input is not a terminal, it answers requests, one JSON line each.\n";
 }
 
 struct protocol {

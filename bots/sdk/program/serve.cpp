@@ -107,7 +107,7 @@ public:
 private:
   /// What a handler has leaked is gone until this process is: the turns of others would fail for it.
   [[noreturn]] static void make_room() {
-    constexpr std::string_view words = "no memory is left: this process ends, for another to begin\n";
+    constexpr std::string_view words = "out of memory: this process exits and is restarted\n";
     static_cast<void>(!::write(STDERR_FILENO, words.data(), words.size()));
     std::_Exit(0);
   }

@@ -229,7 +229,7 @@ public:
     what.personal = false;
     return what;
   }
-  /// c.tell("day", day, c.make<Book>([&](auto wish) { wish.setHour(9); }))
+  /// c.tell("day", day, c.make<Book>([&](auto request) { request.setHour(9); }))
   template <class T, class Fill>
   parcel make(Fill&& fill) const {
     any_object value;

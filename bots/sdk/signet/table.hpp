@@ -62,7 +62,7 @@ protected:
   /// `from` and `before` are encoded keys; an empty `before` is the end.
   std::vector<std::pair<typed_key, any_object*>> read(const std::string& from, const std::string& before,
                                                       std::size_t max) const;
-  any_object& write(const typed_key& key, const permalink& about, bool anew) const;
+  any_object& write(const typed_key& key, const permalink& about, bool replace) const;
 
 private:
   context* of_;
