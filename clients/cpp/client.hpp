@@ -95,8 +95,6 @@ public:
   const public_key& device() const { return device_; }
   std::size_t packet_bytes_max() const { return packet_bytes_max_; }  ///< that the node takes
   std::chrono::milliseconds timeout() const { return options_.patience; }
-  const std::string& client_id() const { return options_.client_id; }
-  bool session_present() const { return session_present_; }
 
 private:
   client(client_options options);
@@ -127,7 +125,7 @@ private:
   std::size_t packet_bytes_max_ = 0;
   mqtt::packet_id last_id_ = 0;
   std::uint64_t last_correlation_ = 0;
-  bool session_present_ = false, has_pinged_ = false;
+  bool has_pinged_ = false;
   deadline moving_until_{};            // a long packet has made progress: no answer is late before
   std::chrono::steady_clock::time_point last_sent_{}, last_received_{}, pinged_at_{};
 };

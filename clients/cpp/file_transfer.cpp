@@ -61,7 +61,7 @@ off_t trusted_bytes(const descriptor& part, const attachment_metadata& metadata)
   return about.st_mtime > std::time(nullptr) - up.tv_sec ? about.st_size : std::max<off_t>(0, about.st_size - unsynced);
 }
 
-bool hold_the_same(const fs::path& one, const fs::path& other) {
+bool have_same_contents(const fs::path& one, const fs::path& other) {
   std::error_code none;
   if (fs::file_size(one, none) != fs::file_size(other, none))
     return false;
@@ -69,13 +69,13 @@ bool hold_the_same(const fs::path& one, const fs::path& other) {
   return second && std::equal(std::istreambuf_iterator<char>{first}, {}, std::istreambuf_iterator<char>{second});
 }
 
-result<fs::path> give_name(const fs::path& part, const fs::path& name) {
+result<fs::path> move_to_free_name(const fs::path& part, const fs::path& name) {
   for (int number = 1;; ++number) {
     auto path = part.parent_path() /
                 (number == 1 ? name.string()
                              : name.stem().string() + " (" + std::to_string(number) + ")" + name.extension().string());
     std::error_code none;
-    if (fs::exists(fs::symlink_status(path, none)) && !hold_the_same(part, path))
+    if (fs::exists(fs::symlink_status(path, none)) && !have_same_contents(part, path))
       continue;
     if (::rename(part.c_str(), path.c_str()) != 0)
       return io_failure(path.string());
@@ -116,20 +116,20 @@ file_transfer::stream(const file_name& of, std::uint32_t first,
   };
   std::deque<request> asked;
   pace link{2 * piece_blocks_max, 50};
-  auto piece_max =
+  auto request_blocks_max =
       static_cast<std::uint32_t>(std::max<std::size_t>(1, (node_->packet_bytes_max() - 256) / chunk_bytes));
-  for (auto next = first, under_way = 0U; first < of.blocks() || !asked.empty();) {
-    while (const auto count = std::min({link.room(under_way), of.blocks() - next, piece_max})) {
+  for (auto next = first, in_flight = 0U; first < of.blocks() || !asked.empty();) {
+    while (const auto count = std::min({link.room(in_flight), of.blocks() - next, request_blocks_max})) {
       const auto id = ask(next, count);
       if (!id)
         return tl::make_unexpected(id.error());
       asked.push_back({*id, next, count, system_clock().steady()});
       next += count;
-      under_way += count;
+      in_flight += count;
     }
     const auto oldest = asked.front();
     asked.pop_front();
-    under_way -= oldest.count;
+    in_flight -= oldest.count;
     const auto reached = node_->answer_to(oldest.id).and_then(
         [&](const client::json_answer& answer) { return oldest.first == first ? take(first, answer) : first; });
     if (!reached)
@@ -140,7 +140,7 @@ file_transfer::stream(const file_name& of, std::uint32_t first,
       return fail(ec::unknown_outcome, "the file transfer makes no progress");
     link.answered(of.offset_of(first + oldest.count) - of.offset_of(first),
                   value(system_clock().steady()) - value(oldest.at));
-    piece_max = *reached < first + oldest.count ? *reached - first : piece_max;
+    request_blocks_max = *reached < first + oldest.count ? *reached - first : request_blocks_max;
     first = std::min(*reached, of.blocks());
     next = first == oldest.first + oldest.count ? std::max(next, first) : first;
     gives_up_at_ = in(3 * timeout_);
@@ -158,11 +158,11 @@ status file_transfer::put(const file_tree& tree) {
   };
   // Other nodes may copy it more slowly than it came.
   for (const std::chrono::microseconds copying{name.size_bytes}; in({}) < gives_up_at_ + copying;) {
-    auto standing = node_->ask_json("file", {{"begin", name.root.hex()}, {"size", name.size_bytes}});
-    if (!standing)
-      return tl::make_unexpected(standing.error());
-    const auto held = std::min(block_number(*standing, "have"), name.blocks());
-    if (held == name.blocks() && standing->fields["stored"] == true)
+    auto upload_state = node_->ask_json("file", {{"begin", name.root.hex()}, {"size", name.size_bytes}});
+    if (!upload_state)
+      return tl::make_unexpected(upload_state.error());
+    const auto held = std::min(block_number(*upload_state, "have"), name.blocks());
+    if (held == name.blocks() && upload_state->fields["stored"] == true)
       return {};
     if (auto sent =
             stream(name, held, ask,
@@ -254,7 +254,7 @@ result<fs::path> file_transfer::download(const attachment_metadata& metadata, co
   });
   if (!got && (got.error().code == ec::not_found || ::lseek(into.get(), 0, SEEK_END) == 0))
     ::unlink(part.c_str());
-  return got.and_then([&] { return give_name(part, safe_file_name(metadata.name)); });
+  return got.and_then([&] { return move_to_free_name(part, safe_file_name(metadata.name)); });
 }
 
 } // namespace signet::client_core

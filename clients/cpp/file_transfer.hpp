@@ -1,10 +1,8 @@
 #pragma once
 // Uploads and downloads, on a connection of their own that is made again when it breaks. After a crash the same command
-// goes on where it was.
+// resumes the transfer.
 //
-//   HOME/identities/NAME/uploads/HASH   the attachment metadata of a private file, for a day: with the same key it is
-//   the same file to
-//                                       the cluster
+//   HOME/identities/NAME/uploads/HASH   the metadata of a private file, kept for a day so that its upload can resume
 //   DIRECTORY/.HASH.part                a download
 
 #include "clients/cpp/attachment_metadata.hpp"

@@ -5,7 +5,7 @@ namespace {
 
 /// How many versions of our identity stand at the node. Its chain must hold, and be the beginning of ours or go on from
 /// it.
-result<std::size_t> count_standing(const client::identity_answer& answer, const own_identity& who) {
+result<std::size_t> count_published(const client::identity_answer& answer, const own_identity& who) {
   if (answer.versions.empty())
     return 0;
   const auto chain = verify_chain(answer.versions, who.who());
@@ -27,8 +27,8 @@ result<client::identity_answer> publish_missing(client& to, const own_identity& 
   auto answer = to.lookup(who.who());
   if (!answer)
     return answer;
-  auto standing = count_standing(*answer, who);
-  for (auto k = standing.value_or(0); standing && k < who.versions.size(); ++k) {
+  auto published = count_published(*answer, who);
+  for (auto k = published.value_or(0); published && k < who.versions.size(); ++k) {
     const auto version = "version " + std::to_string(k + 1) + " of " + who.name;
     answer = to.publish_identity(who.versions[k]);
     if (!answer)
@@ -36,16 +36,16 @@ result<client::identity_answer> publish_missing(client& to, const own_identity& 
     if (answer->code != "ok") {
       // Our versions are checked when they are made. Only one refusal can be right, and it can be shown.
       if (auto shown = to.lookup(who.who()))
-        if (auto other = count_standing(*shown, who); !other)
+        if (auto other = count_published(*shown, who); !other)
           return tl::make_unexpected(other.error());
       return fail(ec::unknown_outcome, "the node answers \"" + answer->code + "\" to " + version);
     }
-    standing = count_standing(*answer, who);
-    if (standing && *standing <= k)
+    published = count_published(*answer, who);
+    if (published && *published <= k)
       return fail(ec::unknown_outcome, "the node says that " + version + " is published, but does not return it");
   }
-  if (!standing)
-    return tl::make_unexpected(standing.error());
+  if (!published)
+    return tl::make_unexpected(published.error());
   return answer;
 }
 

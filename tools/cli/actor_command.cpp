@@ -1,4 +1,4 @@
-// signet actor: looks into the keyed actors of a bot, stops one, lets it go on.
+// signet actor: inspects, stops and resumes the keyed actors of a bot.
 #include "messages/entries/actor_parts.hpp"
 #include "tools/cli/bot_asking.hpp"
 #include "tools/cli/bot_commands.hpp"
@@ -35,14 +35,14 @@ int list_actors(const bot_flags& flags, const common_flags& common) {
   return exit_good;
 }
 
-/// Its failures as they happen, and how it stands whenever that has changed.
+/// Prints its failures as they happen, and its state after each change.
 int tail_actor(const bot_flags& flags, const permalink& who, const common_flags& common) {
-  nlohmann::json stood;
+  nlohmann::json previous;
   for (std::uint64_t seen = 0;; std::this_thread::sleep_for(std::chrono::milliseconds{300})) {
-    const auto stands = of_bots::ask(flags, admin::bots::conversation, {.user = who.hex()});
-    if (!stands)
-      return report(stands.error(), common);
-    if (std::exchange(stood, stands->raw) == stands->raw)
+    const auto current = of_bots::ask(flags, admin::bots::conversation, {.user = who.hex()});
+    if (!current)
+      return report(current.error(), common);
+    if (std::exchange(previous, current->raw) == current->raw)
       continue;
     (void)print_bot_log(flags.data, flags.bot, seen, common, of_bots::encoded_key(flags.user) + ": ");
     if (const auto code = of_bots::show_one(flags, who, common); code != exit_good || !flags.follow)
@@ -51,7 +51,7 @@ int tail_actor(const bot_flags& flags, const permalink& who, const common_flags&
   }
 }
 
-auto order_actor(const admin::bots::control_endpoint& to, const char* done) {
+auto control_actor(const admin::bots::control_endpoint& to, const char* done) {
   return [=](const bot_flags& flags, const permalink& who, const common_flags& common) {
     return of_bots::control(flags, common, to, {.user = who.hex()}, done);
   };
@@ -60,8 +60,8 @@ auto order_actor(const admin::bots::control_endpoint& to, const char* done) {
 result<permalink> find_actor(const bot_flags& flags) {
   const auto who = id_of_actor(of_bots::encoded_key(flags.user));
   return of_bots::ask(flags, admin::bots::conversation, {.user = who.hex()})
-      .and_then([&](const admin::bots::conversation_state& stands) -> result<permalink> {
-        if (!stands.actor && stands.turn == 0)
+      .and_then([&](const admin::bots::conversation_state& current) -> result<permalink> {
+        if (!current.actor && current.turn == 0)
           return fail(ec::not_found, "no message has been sent to actor " + flags.user +
                                          "; to list the actors, run: signet actor list " + flags.bot);
         return who;
@@ -98,8 +98,8 @@ void add_actor_commands(CLI::App& app, invocation& call) {
   auto* tail = of_one("tail", "Print an actor's failures and its current state", tail_actor);
   tail->add_flag("-f,--follow", flags->follow, "Print again after each change, until interrupted");
   of_one("stop", "Stop an actor from starting new turns; its messages wait",
-         order_actor(admin::bots::pause, "stopped: a running turn finishes, and new messages wait"));
-  of_one("resume", "Resume a stopped actor", order_actor(admin::bots::resume, "resumed"));
+         control_actor(admin::bots::pause, "stopped: a running turn finishes, and new messages wait"));
+  of_one("resume", "Resume a stopped actor", control_actor(admin::bots::resume, "resumed"));
 }
 
 } // namespace signet::cli

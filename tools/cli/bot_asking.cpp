@@ -20,9 +20,7 @@ int control(const bot_flags& flags, const common_flags& common, const admin::bot
 CLI::App* add_subcommand(CLI::App& to, bot_flags& flags, invocation& call, const char* name, const char* help,
                          const std::string& shown, std::function<int()> run) {
   auto* out = to.add_subcommand(name, help);
-  out->add_option("--data", flags.data, "Data directory of a node that is running on this machine")
-      ->capture_default_str()
-      ->option_text("DIR");
+  add_data_of_running_node(*out, flags.data);
   add_json(*out, call);
   example(*out, shown);
   out->callback([run = std::move(run), &call] { call.code = run(); });

@@ -59,9 +59,8 @@ void show_bot(const admin::bots::description& bot) {
     std::cout << "  runs on the leader, which is another node (see signet cluster status)\n";
     return;
   }
-  std::cout << "  runs on this node, epoch " << here.details.epoch << ", process " << harmless(here.activity.host) << "\n  conversations "
-      "at work "
-            << here.activity.conversations << ", turns running " << here.activity.running << ", waiting to retry "
+  std::cout << "  runs on this node, epoch " << here.details.epoch << ", process " << harmless(here.activity.host)
+            << "\n  conversations at work " << here.activity.conversations << ", turns running " << here.activity.running << ", waiting to retry "
             << here.activity.backing_off << "\n  since it started on this node: turns " << here.details.turns << ", messages "
             << here.details.messages << ", failures " << here.details.failures << ", processes lost "
             << here.activity.hosts_lost << "\n";
@@ -255,9 +254,8 @@ int deploy(bot_flags flags, const common_flags& common) {
   if (trouble.empty())
     std::cout << "  next:  signet send --as NAME --to " << alias << " \"hello\"   signet bot tail " << flags.bot << "\n";
   else
-    std::cout << paint(colour::red, "  the new release is failing: ") << trouble << "\n  to return to the previous release:  signet bot "
-        "rollback "
-              << flags.bot << "\n";
+    std::cout << paint(colour::red, "  the new release is not working: ") << trouble
+              << "\n  to return to the previous release:  signet bot rollback " << flags.bot << "\n";
   return trouble.empty() ? exit_good : exit_refused;
 }
 
@@ -416,7 +414,7 @@ void add_bot_commands(CLI::App& app, invocation& call) {
                                  "signet bot hand-over greeter --to bob",
                                  [=, &call] { return order(*flags, call.flags, admin::bots::hand_over, flags->bot + " has a new owner"); }));
   given->add_option("--to", flags->user, "Identity name, alias or permalink of the new owner (default: the cluster operator)")
-    ->check(not_empty())->check(not_empty())
+    ->check(not_empty())
     ->option_text("WHO");
   add_home(*given, call);
   named(subcommand("releases", "List the releases of a bot and the invocations that are pinned to each", "signet bot releases greeter",
@@ -441,19 +439,20 @@ void add_bot_commands(CLI::App& app, invocation& call) {
                    [=, &call] { return print_answer(ask(*flags, admin::bots::dead_letters, {.from = flags->letter}), call.flags, show_letters); }))
     ->add_option("--from", flags->letter, "Start at this dead letter number; at most 100 are listed")->option_text("N");
   for_letter(subcommand("retry", "Retry a dead letter on the current release, resuming where it stopped", "signet bot retry greeter 3",
-                        [=, &call] { return order_letters(*flags, call.flags, admin::bots::retry, "retrying; check the result with: "
-                            "signet bot dead-letters " + flags->bot); }));
+                        [=, &call] { return order_letters(*flags, call.flags, admin::bots::retry,
+                              "retrying; check the result with: signet bot dead-letters " + flags->bot); }));
   for_letter(subcommand("drop", "Discard a dead letter, so that its conversation continues", "signet bot drop greeter 3",
                         [=, &call] { return order_letters(*flags, call.flags, admin::bots::drop, "dropped; the conversation continues"); }));
   for_user(named(subcommand("pause",
                             "Pause a bot, or only its conversation with --user; running turns finish and messages wait",
                             "signet bot pause greeter --user alice",
-                            [=, &call] { return order(*flags, call.flags, admin::bots::pause, "paused: running turns finish, and new "
-                                "messages wait"); })),
+                            [=, &call] { return order(*flags, call.flags, admin::bots::pause,
+                              "paused: running turns finish, and new messages wait"); })),
            false);
   for_user(named(subcommand("resume", "Resume a paused bot, or only its conversation with --user", "signet bot resume greeter --user alice",
-                            [=, &call] { return order(*flags, call.flags, admin::bots::resume, flags->user.empty() ? "resumed, except for "
-                                "users who were paused individually" : "resumed, unless the whole bot is paused"); })),
+                            [=, &call] { return order(*flags, call.flags, admin::bots::resume,
+                              flags->user.empty() ? "resumed, except for users who were paused individually"
+                                                  : "resumed, unless the whole bot is paused"); })),
            false);
 }
 

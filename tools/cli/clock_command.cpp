@@ -1,4 +1,4 @@
-// signet clock: by which time the node of this machine goes, and the operator's word on it.
+// signet clock: shows cluster time on the local node, and lets the operator confirm a clock jump.
 
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
@@ -45,13 +45,13 @@ int accept(const std::string& data, const common_flags& common) {
 
 void add_clock_commands(CLI::App& app, invocation& call) {
   const auto data = std::make_shared<std::string>("signet-data");
-  const auto add_data = [&](CLI::App& command) {
-    command.add_option("--data", *data, "Data directory of the node")->capture_default_str()->option_text("DIR");
+  const auto add_flags = [&](CLI::App& command) {
+    add_data(command, *data);
     add_json(command, call);
   };
   auto* clock = app.add_subcommand(
       "clock", "Compare cluster time, which does not follow clock jumps at once, with this machine's clock");
-  add_data(*clock);
+  add_flags(*clock);
   example(*clock, "signet clock --data signet-data");
   clock->callback([=, &call] {
     if (clock->get_subcommands().empty())
@@ -59,7 +59,7 @@ void add_clock_commands(CLI::App& app, invocation& call) {
   });
   auto* accepted = clock->add_subcommand(
       "accept", "Confirm that this machine's clock is correct after a jump, so that the node follows it");
-  add_data(*accepted);
+  add_flags(*accepted);
   example(*accepted, "signet clock accept --data signet-data");
   accepted->callback([=, &call] { call.code = accept(*data, call.flags); });
 }

@@ -237,8 +237,7 @@ void add_cluster_commands(CLI::App& app, invocation& call) {
   auto* cluster = app.add_subcommand("cluster", "Show the cluster's status, add and remove nodes, and transfer leadership");
   cluster->require_subcommand(1);
   const auto common = [&](CLI::App& command) {
-    command.add_option("--data", flags->data, "Data directory of a node that is running on this machine")
-      ->capture_default_str()->option_text("DIR");
+    add_data_of_running_node(command, flags->data);
     add_json(command, call);
   };
   const auto patient = [&](CLI::App& command) {

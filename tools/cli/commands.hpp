@@ -22,8 +22,13 @@ void add_json(CLI::App& command, invocation& call);
 void add_privacy(CLI::App& command, std::string& into, const std::string& means);
 void add_home(CLI::App& command, invocation& call);
 void add_node(CLI::App& command, invocation& call);
+/// Adds --ca and --insecure.
+void add_trust(CLI::App& command, tls_trust& trust);
 /// Both, and how the node's certificate is judged.
 void add_network(CLI::App& command, invocation& call, tls_trust& trust);
+/// Add --data, for a node that may be stopped or one that must be running.
+void add_data(CLI::App& command, std::string& into);
+void add_data_of_running_node(CLI::App& command, std::string& into);
 /// Adds --key-file, where the command reads a data directory.
 void add_key_file(CLI::App& command, invocation& call);
 /// For an option whose absence has a meaning that an unset shell variable must not get.

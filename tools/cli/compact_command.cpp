@@ -18,8 +18,8 @@
 namespace signet::cli {
 namespace {
 
-/// Before that the release before must be able to open it again.
-result<bool> has_risen(const storage::rewriting_options& of) {
+/// Until the feature level rises, the previous release must still be able to open the store.
+result<bool> is_upgraded(const storage::rewriting_options& of) {
   return storage::environment::open({.directory = of.data, .read_only = true, .encrypted_by = of.from},
                                     storage::all_tables())
       .map([](const auto& store) { return storage::find_level(store->read()) > level_first; });
@@ -32,9 +32,9 @@ status compact_at_rest(const std::filesystem::path& data, const common_flags& co
       .and_then([&](const unlocked_data& unlocked) {
         storage::rewriting_options how{
             .data = data, .from = unlocked.key, .to = unlocked.key, .progress = rewriting_progress(common)};
-        return has_risen(how).and_then([&](bool risen) {
-          how.adds_row_keys = risen;
-          if (!risen)
+        return is_upgraded(how).and_then([&](bool upgraded) {
+          how.adds_row_keys = upgraded;
+          if (!upgraded)
             std::cerr << "signet: not all nodes have run this release yet. Compact again once they have, so that "
                          "deleted contents leave no trace in this store\n";
           return storage::rewrite_store(how);
@@ -61,9 +61,9 @@ status wait_for_node(const std::string& data, result<node_answer<admin::cluster:
 /// The old file holds the keys of its rows until the node has overwritten it, which waits for processes that still read
 /// it.
 void wait_for_shredding(const std::string& data) {
-  constexpr int looks_max = 100;
-  for (int looks = 0; storage::has_replaced_file(data); ++looks) {
-    if (looks == looks_max)
+  constexpr int polls_max = 100;
+  for (int polls = 0; storage::has_replaced_file(data); ++polls) {
+    if (polls == polls_max)
       return void(std::cerr << "signet: the old data file is not overwritten and released yet; the node does that, and "
                                "signet status names it until then\n");
     std::this_thread::sleep_for(std::chrono::milliseconds{100});
@@ -94,7 +94,7 @@ void add_compact_command(CLI::App& app, invocation& call) {
   const auto data = std::make_shared<std::string>("signet-data");
   auto* command = app.add_subcommand(
       "compact", "Shrink the store of a running or stopped node; if interrupted, the old store is left unchanged");
-  command->add_option("--data", *data, "Data directory of the node")->capture_default_str()->option_text("DIR");
+  add_data(*command, *data);
   add_key_file(*command, call);
   add_json(*command, call);
   example(*command, "signet compact --data signet-data");

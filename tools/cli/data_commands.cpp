@@ -213,7 +213,7 @@ void add_data_commands(CLI::App& app, invocation& call) {
                    "  signet verify signet-data");
   verified->callback([flags, &call] { call.code = verify(*flags, call.flags); });
   auto* shown = app.add_subcommand("status", "Show the state and the problems of a node that is running on this machine");
-  shown->add_option("--data", flags->data, "Data directory of the node")->capture_default_str()->option_text("DIR");
+  add_data(*shown, flags->data);
   shown->add_flag("--ready", flags->ready, "Check only whether the node serves clients; exit with 0 if it does");
   shown->add_flag("--tree", flags->tree, "Include the supervision tree");
   add_json(*shown, call);

@@ -116,7 +116,7 @@ void add_encryption_commands(CLI::App& app, invocation& call) {
     return out;
   };
   const auto of_data = [&](CLI::App* command) {
-    command->add_option("--data", flags->data, "Data directory of the node")->capture_default_str()->option_text("DIR");
+    add_data(*command, flags->data);
     add_key_file(*command, call);
     return command;
   };

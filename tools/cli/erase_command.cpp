@@ -1,4 +1,4 @@
-// signet erase: a person lets one message go, or an inbox.
+// signet erase: erases one message, or empties an inbox.
 
 #include "clients/cpp/erasure.hpp"
 #include "clients/cpp/unsent.hpp"
@@ -31,10 +31,10 @@ int erase(const message_flags& flags, const common_flags& common) {
          "name a message with --index N, and --link with 64 hexadecimal digits if you have it; or use --inbox"},
         common);
   if (!flags.to.empty()) {
-    auto plea = flags;
-    plea.type = erase_type;
-    plea.text = std::to_string(flags.index);
-    return send(plea, common);
+    auto request = flags;
+    request.type = erase_type;
+    request.text = std::to_string(flags.index);
+    return send(request, common);
   }
   const auto where = home::find(common.home);
   const auto own = where.load(flags.as);

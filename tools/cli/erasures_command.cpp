@@ -2,7 +2,6 @@
 
 #include "storage/backup/erasure_list.hpp"
 #include "storage/lmdb/map_fault.hpp"
-#include "storage/tables/tables.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/unlocking.hpp"
 
@@ -11,10 +10,7 @@ namespace {
 
 int print_erasures(const std::string& data, const common_flags& common) {
   storage::exit_on_map_fault(data);
-  const auto store = unlock_data(data, common).and_then([&](const unlocked_data& unlocked) {
-    return storage::environment::open({.directory = data, .read_only = true, .encrypted_by = unlocked.key},
-                                      storage::all_tables());
-  });
+  const auto store = open_store(data, common);
   if (!store)
     return report(store.error(), common);
   const auto list = storage::export_erasures(**store);
@@ -32,7 +28,7 @@ void add_erasures_command(CLI::App& retention, invocation& call) {
   const auto data = std::make_shared<std::string>("signet-data");
   auto* command = retention.add_subcommand(
       "erasures", "Export the erasure list of a running or stopped node, for signet restore --erasures");
-  command->add_option("--data", *data, "Data directory of the node")->capture_default_str()->option_text("DIR");
+  add_data(*command, *data);
   add_key_file(*command, call);
   add_json(*command, call);
   example(*command, "signet retention erasures --data signet-data > erasures.json");

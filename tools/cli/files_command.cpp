@@ -16,12 +16,12 @@ struct files_flags {
 
 std::string files_text(std::uint64_t count) { return std::to_string(count) + (count == 1 ? " file" : " files"); }
 
-result<node_answer<admin::files::census_answer>> take_census(const files_flags& flags) {
+result<node_answer<admin::files::census_answer>> verify_all_copies(const files_flags& flags) {
   const auto& endpoint = flags.token.empty() ? admin::files::census : admin::files::accept_loss;
   admin::files::census_request request{.token = flags.token};
   auto said = ask_node(flags.data, endpoint, request);
-  for (int looks = 1; said && !said->done; ++looks) {
-    if (looks % 50 == 0)
+  for (int polls = 1; said && !said->done; ++polls) {
+    if (polls % 50 == 0)
       std::cerr << "signet: the nodes are verifying their copies; " << said->progress.files_done << " files are done\n";
     std::this_thread::sleep_for(std::chrono::milliseconds{100});
     request.since = said->progress.since;
@@ -67,7 +67,7 @@ void print_census(const admin::files::census_result& said) {
 }
 
 int check_files(const files_flags& flags, const common_flags& common) {
-  const auto said = take_census(flags);
+  const auto said = verify_all_copies(flags);
   if (!said)
     return report(said.error(), common);
   if (common.json)
@@ -87,9 +87,7 @@ void add_files_command(CLI::App& cluster, invocation& call) {
   const auto flags = std::make_shared<files_flags>();
   auto* command = cluster.add_subcommand(
       "files", "Verify the file attachments on every node; exit with 1 unless each is on a majority of the voters");
-  command->add_option("--data", flags->data, "Data directory of a node that is running on this machine")
-      ->capture_default_str()
-      ->option_text("DIR");
+  add_data_of_running_node(*command, flags->data);
   command
       ->add_option("--accept-file-loss", flags->token,
                    "Record the files that have no good copy as lost; a run without this option prints TOKEN")

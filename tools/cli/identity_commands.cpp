@@ -15,8 +15,8 @@ namespace {
 
 struct identity_flags {
   std::string name, as, client_id, permalink, save, invitation, privacy;
-  std::string ca;
-  bool insecure = false, reusable = false, options = false, permalink_only = false;
+  tls_trust trust;
+  bool reusable = false, options = false, permalink_only = false;
   std::uint32_t life_s = 300;
 };
 
@@ -48,7 +48,7 @@ void show(const own_identity& who, const common_flags& flags) {
 }
 
 client_options options_from(const identity_flags& flags, const common_flags& common) {
-  auto out = options_for({flags.ca, flags.insecure}, common);
+  auto out = options_for(flags.trust, common);
   out.invitation = flags.invitation;
   return out;
 }
@@ -203,11 +203,6 @@ int token(const identity_flags& flags, const common_flags& common) {
 
 void add_identity_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<identity_flags>();
-  auto trust = [flags](CLI::App& command) {
-    command.add_option("--ca", flags->ca, "PEM file of the certificate authority that signed the node's TLS certificate")
-      ->option_text("FILE");
-    command.add_flag("--insecure", flags->insecure, "Skip TLS certificate verification; the node must still prove its node key");
-  };
   auto for_newcomers = [flags, &call](CLI::App* command, int (*run)(const identity_flags&, const common_flags&)) {
     command->add_option("--invitation", flags->invitation, "Invitation word or link, for joining a cluster that requires one")
       ->option_text("WORD|LINK");
@@ -231,7 +226,7 @@ void add_identity_commands(CLI::App& app, invocation& call) {
   shown->add_flag("--permalink", flags->permalink_only, "Print only the permalink of NAME");
   add_home(*shown, call);
   add_node(*shown, call);
-  trust(*shown);
+  add_trust(*shown, flags->trust);
   add_json(*shown, call);
   example(*shown, "signet id show alice --permalink");
   shown->callback([flags, &call] { call.code = id_show(*flags, call.flags); });
@@ -242,7 +237,7 @@ void add_identity_commands(CLI::App& app, invocation& call) {
               "preferred or required announces an encryption key; off withdraws it, so that senders use plaintext");
   add_home(*published, call);
   add_node(*published, call);
-  trust(*published);
+  add_trust(*published, flags->trust);
   add_json(*published, call);
   example(*published, "signet id publish alice --node mqtt://127.0.0.1:1883");
   for_newcomers(published, id_publish);
@@ -251,7 +246,7 @@ void add_identity_commands(CLI::App& app, invocation& call) {
   rotated->add_option("NAME", flags->name, "Name of a local identity")->required();
   add_home(*rotated, call);
   add_node(*rotated, call);
-  trust(*rotated);
+  add_trust(*rotated, flags->trust);
   add_json(*rotated, call);
   example(*rotated, "signet id rotate alice");
   rotated->callback([flags, &call] { call.code = id_rotate(*flags, call.flags); });
@@ -285,7 +280,7 @@ void add_identity_commands(CLI::App& app, invocation& call) {
     ->option_text("FILE");
   add_home(*tokens, call);
   add_node(*tokens, call);
-  trust(*tokens);
+  add_trust(*tokens, flags->trust);
   add_json(*tokens, call);
   example(*tokens, "mosquitto_sub $(signet token --as bob --options) -t signet/v1/inbox -q 1");
   for_newcomers(tokens, token);

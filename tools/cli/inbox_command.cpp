@@ -66,10 +66,10 @@ private:
     if (!opened)
       return tl::make_unexpected(opened.error());
     saved_file file;
-    if (const auto card = save ? opened->attachment() : std::nullopt) {
+    if (const auto metadata = save ? opened->attachment() : std::nullopt) {
       // What may work next time stops us here. What will not must not hold up the inbox.
       constexpr std::array for_good{ec::not_found, ec::bad_signature};
-      const auto& saved = file.emplace(save(*card));
+      const auto& saved = file.emplace(save(*metadata));
       if (!saved && std::ranges::count(for_good, saved.error().code) == 0)
         return fail(saved.error().code, saved.error().context + (saved.error().context.empty() ? "" : "; ") + "the file at position " +
                                           to_string(message.position) + " was not saved, and its message is not acknowledged. Try again, "
@@ -108,7 +108,7 @@ int inbox(const message_flags& flags, const common_flags& common) {
   if (!flags.save.empty()) {
     if (std::error_code why; !std::filesystem::create_directories(flags.save, why) && why)
       return report({ec::configuration, "--save " + flags.save + ": " + why.message()}, common);
-    out.save = [&](const attachment_metadata& card) { return files.download(card, flags.save); };
+    out.save = [&](const attachment_metadata& metadata) { return files.download(metadata, flags.save); };
   }
   const auto wait = std::chrono::milliseconds(static_cast<std::int64_t>(flags.wait_s * 1000));
   while (flags.limit == 0 || out.printed < flags.limit) {

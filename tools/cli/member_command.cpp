@@ -68,7 +68,7 @@ struct member_run {
     return ask_node(flags.data, to, request);
   }
 
-  void say(const json& facts, const std::string& words) const {
+  void print_result(const json& facts, const std::string& words) const {
     common.json ? print(facts) : void(std::cout << words << "\n");
   }
   static void warn(const std::string& words) {
@@ -108,11 +108,11 @@ struct member_run {
         flags.rule.empty() ? ask(admin::roster::show) : ask(admin::roster::admission, {.rule = flags.rule});
     return said.map([&](const admin::roster::state& done) {
       const auto& rule = done.admission;
-      say({{"admission", rule}},
-          rule == "open" ? "open: anybody who can reach a node may join"
-          : rule == "closed"
-              ? "closed: existing members stay; nobody joins unless you add them: signet member add PERMALINK"
-              : "invitation: existing members stay; new members need an invitation: signet member invite");
+      print_result({{"admission", rule}},
+                   rule == "open" ? "open: anybody who can reach a node may join"
+                   : rule == "closed"
+                       ? "closed: existing members stay; nobody joins unless you add them: signet member add PERMALINK"
+                       : "invitation: existing members stay; new members need an invitation: signet member invite");
     });
   }
 
@@ -130,7 +130,8 @@ struct member_run {
           const auto number = done.number.value_or(0), ends_ms = done.ends_ms.value_or(0);
           const auto url = flags.url.empty() ? url_for_link(done.listening) : flags.url;
           const auto link = to_text({word, url, {*cluster_id::parse(done.cluster), *public_key::parse(done.node_key)}});
-          say({{"number", number},
+          print_result(
+              {{"number", number},
                {"word", word},
                {"link", url.empty() ? json() : json(link)},
                {"uses", flags.uses},
@@ -164,12 +165,12 @@ struct member_run {
   }
 
   template <class Request>
-  status decide(const admin::endpoint<Request, admin::roster::state>& to, const std::string& outcome,
-                const Request& request = {}) const {
+  status apply_change(const admin::endpoint<Request, admin::roster::state>& to, const std::string& outcome,
+                      const Request& request = {}) const {
     return ask(to, request).map([&, what = to.action](const admin::roster::state& done) {
       const auto index = done.index.value_or(0);
-      say({{"done", what}, {"index", index}, {"admission", done.admission}},
-          fmt::format("{}, from log index {} on", outcome, index));
+      print_result({{"done", what}, {"index", index}, {"admission", done.admission}},
+                   fmt::format("{}, from log index {} on", outcome, index));
       if (what == "ban" && done.admission == "open")
         warn("this cluster is open, so they can rejoin with a new identity. Next: signet member admission invitation");
       else if (what == "ban" && done.admission == "invitation" && !done.invitations.empty())
@@ -177,10 +178,10 @@ struct member_run {
              "signet member withdraw NUMBER");
     });
   }
-  status withdraw() const { return decide(admin::roster::withdraw, "withdrawn", {.number = flags.number}); }
-  status add() const { return decide(admin::roster::add, flags.who + " may join"); }
-  status ban() const { return decide(admin::roster::ban, flags.who + " is banned"); }
-  status unban() const { return decide(admin::roster::unban, flags.who + " may log in"); }
+  status withdraw() const { return apply_change(admin::roster::withdraw, "withdrawn", {.number = flags.number}); }
+  status add() const { return apply_change(admin::roster::add, flags.who + " may join"); }
+  status ban() const { return apply_change(admin::roster::ban, flags.who + " is banned"); }
+  status unban() const { return apply_change(admin::roster::unban, flags.who + " may log in"); }
 
   status quota() const {
     admin::roster::quota_request request;
@@ -203,7 +204,7 @@ struct member_run {
                              !amount                        ? "unlimited"
                              : name.starts_with("messages") ? std::to_string(*amount)
                                                             : size_text(*amount));
-      say(done.raw.at("quotas"), words);
+      print_result(done.raw.at("quotas"), words);
     });
   }
 };
@@ -218,9 +219,7 @@ void add_member_commands(CLI::App& app, invocation& call) {
   const auto add = [&](const std::string& name, const char* what, const char* arguments,
                        status (member_run::*run)() const) {
     auto* command = member->add_subcommand(name, what);
-    command->add_option("--data", flags->data, "Data directory of a node that is running on this machine")
-        ->capture_default_str()
-        ->option_text("DIR");
+    add_data_of_running_node(*command, flags->data);
     add_json(*command, call);
     example(*command, "signet member " + name + arguments + " --data signet-data");
     command->callback([flags, run, &call] {
@@ -229,7 +228,7 @@ void add_member_commands(CLI::App& app, invocation& call) {
     });
     return command;
   };
-  const auto about_somebody = [&](CLI::App* command) {
+  const auto add_person = [&](CLI::App* command) {
     add_home(*command, call);
     return command->add_option("PERMALINK", flags->who, "Permalink of the person, or a local identity name or alias")
         ->check(not_empty());
@@ -260,18 +259,18 @@ void add_member_commands(CLI::App& app, invocation& call) {
   add("withdraw", "Revoke an invitation; people who have already joined remain members", " 41", &member_run::withdraw)
       ->add_option("NUMBER", flags->number, "Number of the invitation, as printed by signet member invitations")
       ->required();
-  about_somebody(add("add", "Allow an identity to join without an invitation, even if the cluster is closed", " bob",
-                     &member_run::add))
+  add_person(add("add", "Allow an identity to join without an invitation, even if the cluster is closed", " bob",
+                 &member_run::add))
       ->required();
-  about_somebody(add("ban", "Ban a person: close their sessions and refuse their logins and new messages", " bob",
-                     &member_run::ban))
+  add_person(add("ban", "Ban a person: close their sessions and refuse their logins and new messages", " bob",
+                 &member_run::ban))
       ->required();
-  about_somebody(add("unban", "Lift a ban; messages that arrived in the meantime are still in the inbox", " bob",
-                     &member_run::unban))
+  add_person(add("unban", "Lift a ban; messages that arrived in the meantime are still in the inbox", " bob",
+                 &member_run::unban))
       ->required();
   auto* quota = add("quota", "Show or set the quotas of one person, or of everybody if PERMALINK is omitted",
                     " --bytes-per-day 50MB", &member_run::quota);
-  about_somebody(quota);
+  add_person(quota);
   quota
       ->add_option("--messages-per-day", flags->limits["messages_per_day"],
                    "Messages that a person can send per UTC day: a number, \"unlimited\" or \"default\"")

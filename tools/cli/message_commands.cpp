@@ -26,9 +26,7 @@ void add_message_commands(CLI::App& app, invocation& call) {
   };
   auto network = [flags](CLI::App& command) {
     command.add_option("--client-id", flags->client_id, "MQTT client identifier (default: a random one)")->option_text("ID");
-    command.add_option("--ca", flags->ca, "PEM file of the certificate authority that signed the node's TLS certificate")
-      ->option_text("FILE");
-    command.add_flag("--insecure", flags->insecure, "Skip TLS certificate verification; the node must still prove its node key");
+    add_trust(command, flags->trust);
     command.add_option("--timeout,--patience", flags->patience_s, "Seconds to wait for a response from the node")
       ->capture_default_str()->option_text("S");
   };

@@ -11,11 +11,11 @@ namespace signet::cli {
 
 struct message_flags {
   std::string as, to, text, type = "text", content_type, client_id, reply_to, expires = "forever";
-  std::vector<std::string> recipients;
   std::string file, save;
   std::optional<attachment_metadata> uploaded;  ///< `file`, once it is stored
-  std::string ca, privacy = "preferred";
-  bool insecure = false, follow = false, lines = false, hex = false, no_wait = false, whole_inbox = false;
+  tls_trust trust;
+  std::string privacy = "preferred";
+  bool follow = false, lines = false, hex = false, whole_inbox = false;
   bool lacks_text = false;  ///< the command line has no TEXT, not even an empty one
   std::uint32_t count = 1, limit = 0;
   std::uint64_t from = 0, index = 0, up_to = UINT64_MAX;

@@ -43,8 +43,8 @@ int say(const monitor_flags& flags, const common_flags& common, bool grants) {
   else if (!done->ends_ms)
     std::cout << flags.who << " may no longer monitor the cluster\n";
   else
-    std::cout << flags.who << " may monitor the cluster " << until(*done) << "\nnext, on the machine with their keys:  signet monitor "
-        "--as NAME --node URL\n";
+    std::cout << flags.who << " may monitor the cluster " << until(*done)
+              << "\nnext, on the machine with their keys:  signet monitor --as NAME --node URL\n";
   return exit_good;
 }
 
@@ -160,8 +160,7 @@ void add_monitor_commands(CLI::App& app, invocation& call) {
 
   const auto at_node = [&](const char* name, const char* about, const std::string& shown) {
     auto* command = monitor->add_subcommand(name, about);
-    command->add_option("--data", flags->data, "Data directory of a node that is running on this machine")
-      ->capture_default_str()->option_text("DIR");
+    add_data_of_running_node(*command, flags->data);
     add_home(*command, call);
     add_json(*command, call);
     example(*command, shown);

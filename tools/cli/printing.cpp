@@ -17,22 +17,24 @@ const char* word(authorship verdict) {
   return "";
 }
 
-std::string shown_of(const opened_message& opened, const saved_file& saved, inbox_position position) {
-  const auto card = opened.attachment();
+std::string body_text(const opened_message& opened, const saved_file& saved, inbox_position position) {
+  const auto metadata = opened.attachment();
   if (!opened.unreadable.empty())
     return "(cannot be read: " + std::string{opened.unreadable} + ")";
-  if (!card)
+  if (!metadata)
     return readable_body(opened.contents.type, opened.contents.body);
-  const auto fate = !saved   ? "fetch it with --save DIR --from " + to_string(position)
-                    : *saved ? "saved as " + (*saved)->string()
-                             : "not saved: " + render(saved->error());
-  return "(file " + safe_file_name(card->name) + ", " + std::to_string(card->size_bytes) + " bytes; " + harmless(fate) +
-         ") " + readable_body("text", as_bytes(card->text));
+  const auto download = !saved   ? "fetch it with --save DIR --from " + to_string(position)
+                        : *saved ? "saved as " + (*saved)->string()
+                                 : "not saved: " + render(saved->error());
+  return "(file " + safe_file_name(metadata->name) + ", " + std::to_string(metadata->size_bytes) + " bytes; " +
+         harmless(download) + ") " + readable_body("text", as_bytes(metadata->text));
 }
 
-nlohmann::json file_json(const attachment_metadata& card, const saved_file& saved) {
-  nlohmann::json out{
-      {"id", card.stored().id().hex()}, {"name", card.name}, {"size_bytes", card.size_bytes}, {"text", card.text}};
+nlohmann::json file_json(const attachment_metadata& metadata, const saved_file& saved) {
+  nlohmann::json out{{"id", metadata.stored().id().hex()},
+                     {"name", metadata.name},
+                     {"size_bytes", metadata.size_bytes},
+                     {"text", metadata.text}};
   if (saved && *saved)
     out["saved"] = (*saved)->string();
   else if (saved)
@@ -91,8 +93,8 @@ void print_message(const delivered_message& message, const opened_message& opene
       line["version"] = {{"object", header.version.object.hex()},
                          {"number", header.version.number},
                          {"link", header.version.own.hex()}};
-    if (const auto card = opened.attachment()) // not its body, which holds its key
-      line["file"] = file_json(*card, saved);
+    if (const auto metadata = opened.attachment()) // not its body, which holds its key
+      line["file"] = file_json(*metadata, saved);
     else if (text)
       line["text"] = std::string(as_text(object.body));
     else
@@ -107,7 +109,7 @@ void print_message(const delivered_message& message, const opened_message& opene
                 : with_recipient            ? " to " + where.name_of(header.recipient).substr(0, 16)
                                             : "")
             << "  n " << value(header.n) << (opened.is_private ? "  private, " : "  ") << mark << "  "
-            << shown_of(opened, saved, message.position) << "\n";
+            << body_text(opened, saved, message.position) << "\n";
   if (object.type == erase_type)
     std::cout << "   asks you to erase a message. If it is theirs and you agree: signet erase --as NAME --index "
               << std::strtoull(std::string(as_text(object.body)).c_str(), nullptr, 10) << " --link "

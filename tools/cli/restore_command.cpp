@@ -52,7 +52,7 @@ status unlock(storage::backup_reader& backup, const restore_flags& flags, const 
 }
 
 /// The data key of the directory that is restored; null: it shall be in the clear.
-result<std::shared_ptr<const data_key>> settle_data_key(const restore_flags& flags, const common_flags& common,
+result<std::shared_ptr<const data_key>> choose_data_key(const restore_flags& flags, const common_flags& common,
                                                         bool was_encrypted) {
   const auto file = key_file_of(common);
   if (flags.clear && !holds_data_key(flags.data))
@@ -66,8 +66,8 @@ result<std::shared_ptr<const data_key>> settle_data_key(const restore_flags& fla
   return with ? open_or_make_data_key(flags.data, *with) : tl::make_unexpected(with.error());
 }
 
-/// Puts the keys in their place. They stand before the store does: a store without its keys is a copy.
-result<public_key> settle_keys(const key_folder& keys, const std::optional<secret_bytes>& kept) {
+/// Puts the keys in their place. They are written before the store: a store without its keys is a copy.
+result<public_key> install_keys(const key_folder& keys, const std::optional<secret_bytes>& kept) {
   if (auto made = make_private_directory(keys.path); !made)
     return tl::make_unexpected(made.error());
   if (kept)
@@ -156,13 +156,13 @@ int restore(const restore_flags& flags, const common_flags& common) {
   auto keys = find_keys(flags, *from, work->node());
   if (!keys)
     return report(keys.error(), common);
-  const auto data_key = settle_data_key(flags, common, manifest.encrypted_store);
+  const auto data_key = choose_data_key(flags, common, manifest.encrypted_store);
   if (!data_key)
     return report(data_key.error(), common);
   const auto signatures = work->rebuild(*data_key);
   if (!signatures)
     return report(signatures.error(), common);
-  const auto link_key = settle_keys({fs::path(flags.data) / "keys", *data_key}, *keys);
+  const auto link_key = install_keys({fs::path(flags.data) / "keys", *data_key}, *keys);
   if (!link_key)
     return report(link_key.error(), common);
   const auto left = work->complete(*data_key, erased->erasures, system_clock().wall());

@@ -1,4 +1,4 @@
-// signet retention, signet member erase: how long contents are kept, and forgetting a person.
+// signet retention, signet member erase: how long contents are kept, and the erasure of a person.
 
 #include "messages/entries/retention_command.hpp"
 #include "messages/admin/retention.hpp"
@@ -35,7 +35,7 @@ struct retention_run {
   const retention_flags& flags;
   const common_flags& common;
 
-  void say(const admin::retention::state& facts, const json& as_json, const std::string& words) const {
+  void print_result(const admin::retention::state& facts, const json& as_json, const std::string& words) const {
     common.json ? print(as_json) : void(std::cout << words << std::flush);
     for (const auto& each : facts.leftovers)
       std::cerr << "signet: warning: " << harmless(each.what) << ". Next: " << harmless(each.next) << "\n";
@@ -44,18 +44,18 @@ struct retention_run {
                 << " s late. Next: if this machine's clock is correct, run: signet clock accept\n";
   }
 
-  status say_rules(const admin::retention::state& facts, const json& as_json) const {
+  status print_rules(const admin::retention::state& facts, const json& as_json) const {
     std::string words;
     for (std::size_t i = 0; i < ttl_fields.size(); ++i)
       if (const auto rule = facts.lives_s.find(std::string{ttl_fields[i].first}); rule != facts.lives_s.end())
         words += fmt::format("{:<8} {:<12} {}\n", rule->first, span_text(rule->second), ttl_meanings[i]);
-    say(facts, as_json, words);
+    print_result(facts, as_json, words);
     return {};
   }
 
   status show() const {
     const auto said = ask_node(flags.data, admin::retention::show);
-    return said ? say_rules(*said, said->raw) : tl::make_unexpected(said.error());
+    return said ? print_rules(*said, said->raw) : tl::make_unexpected(said.error());
   }
 
   status set() const {
@@ -74,12 +74,12 @@ struct retention_run {
     const auto said = ask_node(flags.data, admin::retention::set, request);
     if (!said)
       return tl::make_unexpected(said.error());
-    std::string doubts;
-    for (const auto& doubt : said->doubts)
-      doubts += doubt + "; ";
-    if (!doubts.empty())
-      return fail(ec::configuration, doubts + "nothing was changed. To apply the rules anyway, add --yes");
-    return say_rules(said->now, said->raw);
+    std::string objections;
+    for (const auto& objection : said->doubts)
+      objections += objection + "; ";
+    if (!objections.empty())
+      return fail(ec::configuration, objections + "nothing was changed. To apply the rules anyway, add --yes");
+    return print_rules(said->now, said->raw);
   }
 
   status erase() const {
@@ -90,8 +90,8 @@ struct retention_run {
       return tl::make_unexpected(erased.error());
     const auto index = erased->index.value_or(0);
     auto said = read_answer<admin::retention::state>(erased->raw);
-    for (int looks = 1; said && said->erased_up_to < index; ++looks) {
-      if (looks % 25 == 0)
+    for (int polls = 1; said && said->erased_up_to < index; ++polls) {
+      if (polls % 25 == 0)
         std::cerr << "signet: the erased contents are no longer served; " << said->records_to_search
                   << " records are left to search. "
                   << "The erasure continues if you interrupt this command; if it stalls, see signet status\n";
@@ -101,7 +101,8 @@ struct retention_run {
     if (!said)
       return fail(said.error().code,
                   said.error().context + "; the erasure is recorded in the log and continues in the background");
-    say(*said, {{"done", "erase"}, {"index", index}, {"leftovers", said->raw["leftovers"]}},
+    print_result(
+        *said, {{"done", "erase"}, {"index", index}, {"leftovers", said->raw["leftovers"]}},
         flags.who + " is erased, from log index " + std::to_string(index) +
             " on. Older backups still hold the contents: take a new one, and export the erasure list with signet "
             "retention erasures\n");
@@ -119,7 +120,7 @@ void add_retention_commands(CLI::App& app, invocation& call) {
       const auto done = (retention_run{*flags, call.flags}.*run)();
       call.code = done ? exit_good : report(done.error(), call.flags);
     });
-    command->add_option("--data", flags->data, "Data directory of the node")->capture_default_str()->option_text("DIR");
+    add_data(*command, flags->data);
     add_json(*command, call);
     example(*command, "signet " + to->get_name() + " " + name + arguments + " --data signet-data");
     return command;

@@ -21,13 +21,25 @@ void add_node(CLI::App& command, invocation& call) {
   command.add_option("--node", call.flags.node, "URL of a node (mqtt://, mqtts://, ws:// or wss://); overrides SIGNET_NODE")
     ->option_text("URL");
 }
-void add_network(CLI::App& command, invocation& call, tls_trust& trust) {
+void add_trust(CLI::App& command, tls_trust& trust) {
   command.add_option("--ca", trust.ca_file, "PEM file of the certificate authority that signed the node's TLS certificate")
     ->option_text("FILE");
   command.add_flag("--insecure", trust.insecure, "Skip TLS certificate verification; the node must still prove its node key");
+}
+
+void add_network(CLI::App& command, invocation& call, tls_trust& trust) {
+  add_trust(command, trust);
   add_home(command, call);
   add_node(command, call);
 }
+void add_data(CLI::App& command, std::string& into) {
+  command.add_option("--data", into, "Data directory of the node")->capture_default_str()->option_text("DIR");
+}
+
+void add_data_of_running_node(CLI::App& command, std::string& into) {
+  command.add_option("--data", into, "Data directory of a node that is running on this machine")->capture_default_str()->option_text("DIR");
+}
+
 void add_key_file(CLI::App& command, invocation& call) {
   command.add_option("--key-file", call.flags.key_file,
                      "Key file or passphrase file of an encrypted data directory; - prompts for a passphrase (default: "

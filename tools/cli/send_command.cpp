@@ -13,7 +13,7 @@
 namespace signet::cli {
 
 client_options options_from(const message_flags& flags, const common_flags& common) {
-  auto out = options_for({flags.ca, flags.insecure}, common);
+  auto out = options_for(flags.trust, common);
   out.client_id = flags.client_id;
   out.patience = std::chrono::milliseconds(static_cast<std::int64_t>(flags.patience_s * 1000));
   return out;
@@ -52,13 +52,13 @@ result<message_flags> upload_for(const home& where, const correspondence& betwee
   });
   const auto texts = readers.and_then([&](const auto&) { return texts_of(flags); });
   return texts.and_then([&](const auto&) { return make_file_transfer(where, between.who, options_from(flags, common)).upload(flags.file, !readers->empty()); })
-    .map([&](attachment_metadata card) {
+    .map([&](attachment_metadata metadata) {
       // The text has been read, and standard input cannot be read twice.
-      card.text = texts->front();
+      metadata.text = texts->front();
       flags.text.clear();
       flags.privacy = readers->empty() ? "off" : "required";  // its key never goes in the clear
       flags.file.clear();
-      flags.uploaded = std::move(card);
+      flags.uploaded = std::move(metadata);
       return flags;
     });
 }

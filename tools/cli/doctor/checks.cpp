@@ -115,8 +115,7 @@ std::vector<finding> check_disk(const node_settings& settings, const machine_fac
   if (times.empty()) {
     if (facts.foreign_files.empty())  // else they say it
       out.problem(facts.user + " cannot write in " + facts.data + ", which belongs to " + facts.owner + ". Next: run this command as " +
-          facts.owner +
-                  ", or name another data directory");
+                  facts.owner + ", or name another data directory");
     return out.take();
   }
   std::sort(times.begin(), times.end());
@@ -139,8 +138,7 @@ std::vector<finding> check_clock(const machine_facts& facts) {
         "not follow it without confirmation. Next: correct it with timedatectl");
   if (!facts.clock_synchronised)
     out.warning("not synchronised; connect tokens expire after five minutes, so the clocks of client and node must agree. Next: apt "
-        "install systemd-timesyncd, "
-                "or chrony");
+        "install systemd-timesyncd, or chrony");
   return out.take("synchronised");
 }
 
@@ -212,8 +210,7 @@ std::vector<finding> check_secrecy(const machine_facts& facts) {
   findings out{"secrecy"};
   if (!facts.plain_swap.empty())
     out.warning("messages may be written to " + joined(facts.plain_swap) + " unencrypted. Next: run the node as the service signet@NODE, "
-        "which is "
-                "never swapped; or encrypt or disable the swap space");
+        "which is never swapped; or encrypt or disable the swap space");
   if (!facts.core_handler.empty())
     out.warning("when a process crashes, " + facts.core_handler + " gets its memory, messages included. Next: change kernel.core_pattern, "
         "unless this handler discards the dumps of processes that disable them");
