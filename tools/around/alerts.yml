@@ -8,7 +8,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          next: "systemctl status signet@NODE; its log says why it has ended"
+          next: "systemctl status signet@NODE; its log says why it exited"
       - alert: SignetNotReady
         expr: signet_ready == 0
         for: 30s
@@ -21,35 +21,35 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "no node of {{ $labels.job }} leads"
-          next: "are a majority running and linked? signet cluster status"
+          summary: "{{ $labels.job }} has no leader"
+          next: "check that a majority is running and connected: signet cluster status"
       - alert: SignetLinkDown
         expr: signet_peer_linked == 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has no link to {{ $labels.peer }}"
-          next: "look at that node, the network, and its link_key in cluster.conf"
+          next: "check that node, the network, and its link_key in cluster.conf"
       - alert: SignetPeerBehind
         expr: signet_peer_lag_entries > 10000
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} waits for {{ $labels.peer }}"
-          next: "look at its disk and its network"
+          summary: "{{ $labels.instance }} is waiting for {{ $labels.peer }}"
+          next: "check its disk and its network"
       - alert: SignetSlowDisk
         expr: histogram_quantile(0.99, rate(signet_sync_seconds_bucket[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} syncs slowly"
-          next: "look at the disk; meanwhile signet cluster transfer"
+          next: "check the disk; meanwhile, move leadership with signet cluster transfer"
       - alert: SignetNoRoom
         expr: signet_disk_low == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has no room for messages"
+          summary: "{{ $labels.instance }} has no free space for messages"
           next: "signet status says whether it is the disk or the map"
       - alert: SignetMapFilling
         expr: signet_store_live_bytes / signet_map_bytes > 0.8
@@ -71,7 +71,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has entries that are not sealed"
-          next: "at seal_refused in the log of the leader, stop that node and run signet verify"
+          next: "if the leader's log shows seal_refused, stop that node and run signet verify"
       - alert: SignetClockWrong
         expr: signet_clock_ahead_seconds != 0
         for: 1m
@@ -97,12 +97,12 @@ groups:
         expr: signet_certificate_left_seconds < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has a certificate that ends within 14 days"
-          next: "renew its files; the node serves them by itself"
+          summary: "{{ $labels.instance }} has a certificate that expires within 14 days"
+          next: "renew its files; the node reloads them automatically"
       - alert: SignetLoginsFail
         expr: rate(signet_security_events_total{kind="login_failed"}[10m]) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} sees logins fail again and again"
-          next: "the lines `refused` in the logs of the nodes name reason and address"
+          summary: "{{ $labels.instance }} has many failed logins"
+          next: "the `refused` lines in the node logs give the reason and the address"

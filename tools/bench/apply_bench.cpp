@@ -61,7 +61,7 @@ void run(const workload& load, std::size_t entries, std::size_t body_size, std::
   world.commit();
   const auto whole = seconds_since(begin);
   const auto messages = static_cast<double>(entries * batch_size);
-  std::printf("%-8s commit every %4zu: %9.0f messages/s applied, %9.0f with commits, %6.1f us an entry\n", load.name,
+  std::printf("%-8s commit every %4zu: %9.0f messages/s applied, %9.0f with commits, %6.1f us per entry\n", load.name,
               commit_every, messages / applying, messages / whole, applying / static_cast<double>(entries) * 1e6);
 }
 

@@ -188,8 +188,8 @@ def neighbours(kinds):
 def measure_throughput():
     within = throughput({**SETTINGS, "node": {"trusted_bots": [str(BOTS / "counter/bot_counter.so")]}}, None)
     beside = throughput(SETTINGS, BOTS / "bot_counter")
-    print(f"| {USERS:,} users × {MESSAGES} messages that wait | answered a second |\n|---|---|")
-    print(f"| in a process of its own | {beside:,.0f} |\n| within the node | {within:,.0f} |\n", flush=True)
+    print(f"| {USERS:,} users × {MESSAGES} queued messages | answers per second |\n|---|---|")
+    print(f"| in a separate process | {beside:,.0f} |\n| inside the node | {within:,.0f} |\n", flush=True)
 
 
 def measure_timers():
@@ -198,12 +198,12 @@ def measure_timers():
 
 
 def measure_neighbours(kinds_in_turn):
-    print("| a bot that is told to | receipt, p99 ms alone | × beside it | × at first | chance | another bot's answer, alone | × beside it "
-          "| × at first | chance |")
+    print("| fault | receipt: baseline p99 ms | × steady | × initial | × noise | answer of another bot: baseline p99 ms | × steady "
+          "| × initial | × noise |")
     print("|---|---|---|---|---|---|---|---|---|")
     for kinds in kinds_in_turn:
         cells = [f"{usual:.1f} | {beside:.2f} | {at_first:.2f} | {chance:.2f}" for usual, beside, at_first, chance in neighbours(kinds)]
-        print(f"| {', '.join(kinds) if len(kinds) == 1 else 'do all of this'} | {' | '.join(cells)} |", flush=True)
+        print(f"| {', '.join(kinds) if len(kinds) == 1 else 'all faults'} | {' | '.join(cells)} |", flush=True)
 
 
 def main():

@@ -121,7 +121,7 @@ void run(const char* kind, const std::vector<raft::entry>& log, std::size_t mess
   }
   const auto used = cpu_seconds() - cpu, passed = wall_seconds() - wall;
   const auto n = static_cast<double>(log.size());
-  std::printf("%-7s %4zu message(s), %2zu frame(s) a turn, %-7s: %8.0f entries/s, %8.0f entries per CPU second, %6.2f us "
+  std::printf("%-7s %4zu message(s), %2zu frame(s) per turn, %-7s: %8.0f entries/s, %8.0f entries per CPU second, %6.2f us "
               "each, %4.0f bytes each, %zu commits\n",
               kind, messages, frames, proofs ? "proofs" : "trusted", n / passed, n / used, used / n * 1e6,
               static_cast<double>(wire_bytes) / n, commits);
@@ -238,9 +238,9 @@ void run_cluster(const char* kind, const std::vector<raft::entry>& log, const ch
   const auto used = cpu_seconds() - cpu, passed = wall_seconds() - wall;
   const auto n = static_cast<double>(value(three.nodes["c"].running->applied()));
   const auto lead = three.leader() == three.nodes["a"].running.get() ? "a" : "b";
-  std::printf("%-7s whole cluster, one thread, leader %s: %8.0f entries/s; per CPU second %8.0f in all, %8.0f of the follower, %8.0f of "
+  std::printf("%-7s whole cluster, one thread, leader %s: %8.0f entries/s; per CPU second %8.0f in total, %8.0f on the follower, %8.0f on "
               "the leader\n",
-              kind, remembers ? "remembers all" : "was restarted", n / passed, n / used, n / three.nodes["c"].cpu,
+              kind, remembers ? "not restarted" : "restarted", n / passed, n / used, n / three.nodes["c"].cpu,
               n / three.nodes[lead].cpu);
 }
 

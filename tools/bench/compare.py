@@ -197,7 +197,7 @@ def main():
         for pairs in (1, 50):
             windows = {}
             for name, make in makers.items():
-                say(f"{pairs} to {pairs}: {name}: which window")
+                say(f"{pairs} to {pairs}: {name}: choosing the window size")
                 windows[name] = best_window(make, name, pairs, ROWS[name][pairs])
             say(f"{pairs} to {pairs}: {RUNS} rounds of {len(makers)} rows")
             rounds = in_rounds(list(makers), lambda name: throughput_once(makers[name], name, pairs, windows[name], SECONDS))
@@ -232,10 +232,10 @@ def main():
 
 
 def report(results, probes, idle, others):
-    print(f"{SIZE} B, batches of {BATCH} (mosquitto: {BATCH} publishes), medians of {RUNS} rounds of {SECONDS:g} s, rows in turns, fresh servers; ratios are medians of "
-          f"each round's own; "
-          f"{os.cpu_count()} cores; others used {100 * others:.0f} % of the machine meanwhile")
-    print("\n| verified or plain messages received per s | window | msg/s | least–most | × mosquitto | × its wide window | ack p50 ms | end to end p50 ms | p99 ms | "
+    print(f"{SIZE} B, batches of {BATCH} (mosquitto: {BATCH} publishes), medians of {RUNS} rounds of {SECONDS:g} s, alternating, with fresh servers; ratios are medians of "
+          f"the per-round ratios; "
+          f"{os.cpu_count()} cores; other processes used {100 * others:.0f} % of the CPU")
+    print("\n| workload | window | received msg/s | min–max | × mosquitto | × mosquitto, wide window | ack p50 ms | end-to-end p50 ms | end-to-end p99 ms | "
           "server CPU µs/msg | generator CPU µs/msg |")
     print("|---|---|---|---|---|---|---|---|---|---|---|")
     for pairs in (1, 50):
@@ -247,7 +247,7 @@ def report(results, probes, idle, others):
             print(f"| {pairs} → {pairs}, {name} | {r['window']} {unit} | {r['received_per_s']:,.0f} | {r['spread'][0]:,.0f}–{r['spread'][1]:,.0f} | "
                   f"{ratio(r['runs'], base, received):.2f} | {ratio(r['runs'], wide, received):.2f} | {r['ack_p50'] / 1e3:.2f} | {r['e2e_p50'] / 1e3:.2f} | {r['e2e_p99'] / 1e3:.2f} | "
                   f"{r['server_us']:.1f} | {r['generator_us']:.1f} |")
-    print("\n| one message at a time | msg/s | ack p50 µs | ack p99 µs | end to end p50 µs | p99 µs |")
+    print("\n| one message at a time | msg/s | ack p50 µs | ack p99 µs | end-to-end p50 µs | end-to-end p99 µs |")
     print("|---|---|---|---|---|---|")
     for name in LATENCY_ROWS:
         r = results[name, "latency"]
@@ -258,16 +258,16 @@ def report(results, probes, idle, others):
         times = [ack_p50(run) / floor for run, floor in zip(results["signet", "latency"]["runs"], floors)]
         print(f"\nOne LMDB commit of 1 KiB alone: p50 {median('commit_p50_us'):,.0f} µs, p99 {median('commit_p99_us'):,.0f} µs; "
               f"a loopback round trip: p50 {median('round_trip_p50_us'):,.0f} µs. Signet's acknowledgement at p50 takes "
-              f"{statistics.median(times):.2f} × their sum, measured right beside it ({min(times):.2f}–{max(times):.2f}; aim: at most 2).")
-    print("\n| idle sessions, subscribed | attached | logins/s | server memory a session |")
+              f"{statistics.median(times):.2f} × their sum, measured in the same round ({min(times):.2f}–{max(times):.2f}; target: at most 2).")
+    print("\n| idle, subscribed sessions | sessions | logins/s | server memory per session |")
     print("|---|---|---|---|")
     for name, r in idle.items():
         print(f"| {name} | {r['idle_sessions']:,} | {r['idle_sessions'] / r['attach_seconds']:,.0f} | {r['bytes_per_session'] / 1024:.1f} KiB |")
     print("""
-Who fsyncs before it acknowledges: Signet always: PUBACK after the LMDB commit (fdatasync) that made the batch durable
-and applied, and after the signature was checked; its readers check signature, links, order and completeness. mosquitto
-never: its PUBACK says that the message is in memory; with Debian's defaults it saves every 30 minutes and at its end,
-with "save on change" soon after, without waiting for it and without fsync before the PUBACK.""")
+Durability: Signet sends PUBACK after it has checked the signature and after the LMDB commit (fdatasync) that stores and
+applies the batch. Its readers check signatures, links, order and completeness. mosquitto sends PUBACK once the message
+is in memory. With Debian's defaults, it saves every 30 minutes and at shutdown. With "save on change", it saves soon
+after each message, but the PUBACK does not wait for the write or for an fsync.""")
 
 
 if __name__ == "__main__":

@@ -114,7 +114,7 @@ def main():
     try:
         windows = {}
         for side in SIDES:
-            say(f"{side}: which window")
+            say(f"{side}: choosing the window size")
             windows[side] = best_windows(side, root, serial)
 
         def all_work(side):
@@ -122,10 +122,10 @@ def main():
                 return {**{pairs: one(servers, side, pairs, windows[side][pairs], SECONDS) for pairs in PAIRS},
                         "alone": alone(servers, side)}
 
-        say(f"{RUNS} rounds of {len(SIDES)} sides")
+        say(f"{RUNS} rounds of {len(SIDES)} systems")
         results = compare.in_rounds(SIDES, all_work)
         for restarted in (False, True):
-            say(f"an empty node takes over {CATCH_UP_ENTRIES} entries")
+            say(f"an empty node catches up on {CATCH_UP_ENTRIES} entries")
             caught_up[restarted] = catch_up(restarted)
     finally:
         shutil.rmtree(root, ignore_errors=True)
@@ -139,12 +139,12 @@ def main():
 def report(results, windows, caught_up, load, before):
     after = compare.steal()
     idle = (after[3] + after[4] - before[3] - before[4]) / (sum(after) - sum(before))
-    print(f"{SIZE} B, medians of {RUNS} rounds of {SECONDS:g} s, sides in turns, fresh servers in each round; ratios are "
-          f"medians of each round's own; {os.cpu_count()} cores, load average {load:.1f} before, idle {100 * idle:.0f} % of "
+    print(f"{SIZE} B, medians of {RUNS} rounds of {SECONDS:g} s, alternating, with fresh servers in each round; ratios are "
+          f"medians of the per-round ratios; {os.cpu_count()} cores, load average {load:.1f} before, idle {100 * idle:.0f} % of "
           "the time")
     base = results["JetStream, 3 replicas"]
     median = lambda values: statistics.median(list(values))
-    print("\n| | under way, each publisher | acknowledged msg/s | least–most | × JetStream | ack p50 ms | p99 ms | "
+    print("\n| workload | in flight per publisher | acknowledged msg/s | min–max | × JetStream | ack p50 ms | ack p99 ms | "
           "CPU of all servers µs/msg |")
     print("|---|---|---|---|---|---|---|---|")
     for work in (*PAIRS, "alone"):
@@ -158,16 +158,16 @@ def report(results, windows, caught_up, load, before):
             print(f"| {title}, {side} | {under_way} | {median(rates):,.0f} | {min(rates):,.0f}–{max(rates):,.0f} | "
                   f"{median(a / b[work]['acked_per_s'] for a, b in zip(rates, base)):.2f} | "
                   f"{ack('p50_us'):.2f} | {ack('p99_us'):.2f} | {median(run['servers_us'] for run in runs):.1f} |")
-    print("\n| an empty node takes over the log | entries | entries/s once it flows | seconds from its start | its CPU µs/entry |")
+    print("\n| catch-up of an empty node | entries | entries/s during the transfer | seconds from the node's start | the node's CPU µs/entry |")
     print("|---|---|---|---|---|")
     for restarted, r in caught_up.items():
-        print(f"| leader {'was restarted' if restarted else 'remembers all'} | {r['entries']:,} | {r['per_s']:,.0f} | "
+        print(f"| leader {'restarted' if restarted else 'not restarted'} | {r['entries']:,} | {r['per_s']:,.0f} | "
               f"{r['seconds']:.1f} | {r['us_empty']:.1f} |")
     print("""
-Who fsyncs before it acknowledges: Signet: a majority, always, beside checking each author's signature; the reader checks
-signatures, links, order and completeness. JetStream: nobody: a majority has handed the message to its kernel, and
-files are synced by a timer (strace sees no sync call while thousands are acknowledged), which nats-server 2.9 cannot be
-told otherwise. Its reader checks order and completeness, and keeps no durable place in the stream.""")
+Durability: Signet acknowledges after it has checked the author's signature and a majority has synced the batch to disk.
+Its reader checks signatures, links, order and completeness. JetStream acknowledges once a majority has passed the
+message to the kernel. It syncs files on a timer (strace shows no sync call during thousands of acknowledgements), and
+nats-server 2.9 has no setting to change that. Its reader checks order and completeness, and has no durable cursor.""")
 
 
 if __name__ == "__main__":

@@ -179,7 +179,7 @@ class JetStream:
                 self.leader = self.ports[int(cluster["leader"][1:])]
                 return
             time.sleep(0.2)
-        raise RuntimeError(f"nats-server makes no stream: {said}")
+        raise RuntimeError(f"nats-server did not create the stream: {said}")
 
     def running(self):
         return self.servers
