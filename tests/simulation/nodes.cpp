@@ -185,7 +185,7 @@ bool world::is_expected(const node& x, const std::string& alarm) const {
   return somebody_lies || some_node([](const node& each) { return each.rolled_back; }) ||
          (says("the disk or the map") && room_was_short_) ||
          // Who was taken out is there until somebody switches it off.
-         (says("is no member since") && (x.wanted == station::out || (x.arriving && !x.ordered))) ||
+         (says("was removed from the cluster") && (x.wanted == station::out || (x.arriving && !x.ordered))) ||
          (says("runs an older release") && frame_.begins_older);
 }
 

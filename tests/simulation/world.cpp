@@ -225,7 +225,7 @@ void world::insist_again(std::shared_ptr<errand> what) {
       return;
     }
     // A node that is catching up refuses entries above the feature level that it has applied so far.
-    if (outcome.error().code == ec::wrong_format && outcome.error().context.find(" needs level ") != std::string::npos)
+    if (outcome.error().code == ec::wrong_format && outcome.error().context.find(" needs cluster feature level ") != std::string::npos)
       return again(what->how.between(5, 40) * ms);
     switch (outcome.error().code) {
       case ec::io:

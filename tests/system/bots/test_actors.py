@@ -81,7 +81,7 @@ class OneNode(Juggling):
         self.assertEqual(self.order("actor", "state", "juggler", "box/#7")[0]["state"]["sum"], "1")
         rows = self.order("actor", "state", "juggler", r"box/a\,b", "--table", "notes", "--after", "#27")[0]["rows"]
         self.assertEqual([each["key"] for each in rows], ["#28", "#29"])
-        self.assertIn("nobody has spoken to box/z", self.shown("actor", "stop", "juggler", "box/z"))
+        self.assertIn("no message has been sent to actor box/z", self.shown("actor", "stop", "juggler", "box/z"))
         self.order("actor", "stop", "juggler", r"box/a\,b")
         self.assertIn("no answer in time", says("hurry a,b add 100", "call a,b add 1")[0])
         self.order("actor", "resume", "juggler", r"box/a\,b")

@@ -108,7 +108,7 @@ class Deploy(unittest.TestCase):
         script = self.cluster.directory / "nothing"
         script.write_text("#!/bin/sh\necho hello\n")
         script.chmod(0o755)
-        for file, sentence in ((script, "this is no program of a bot"), ("/nowhere/bot", "/nowhere/bot"),
+        for file, sentence in ((script, "it is not a valid bot program"), ("/nowhere/bot", "/nowhere/bot"),
                                (self.cluster.conf, "cannot be executed")):
             refused = self.cluster.signet("bot", "deploy", file, "--data", member.data, check=False)
             self.assertEqual(refused.returncode, 1 if file == "/nowhere/bot" else 73)

@@ -38,12 +38,12 @@ class Trusted(unittest.TestCase):
         for module, why in (("missing.so", "No such file"), (__file__, "cannot be loaded"),
                             (ctypes.util.find_library("c"), "cannot be loaded"),  # here, not among the libraries of the system
                             (os.environ["SIGNET_OLD_MODULE"], "is a bot for another version of Signet"),
-                            (self.library(), "holds no bot"), (f"{COUNTER},{COUNTER}", "so is another bot of this node")):
+                            (self.library(), "contains no bot"), (f"{COUNTER},{COUNTER}", "like another bot of this node")):
             with self.subTest(module):
                 said = self.refusal(module)
                 self.assertIn("node.trusted_bots: ", said)
                 self.assertIn(why, said)
-                self.assertRegex(said, "build it with signet_add_bot|take one of them out")
+                self.assertRegex(said, "build it with signet_add_bot|remove one of them")
 
     @staticmethod
     def library():

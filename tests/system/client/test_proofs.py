@@ -112,7 +112,7 @@ class Proofs(World):
         self.assertEqual(verified(document)["message"], link)
         self.node.signet("seal", "verify", self.node.directory / "document")  # by the key of the node that alice knows
         stranger = self.node.signet("seal", "verify", self.node.directory / "document", "--home", self.node.directory, check=False)
-        self.assertIn("none of the keys", stranger.stderr)
+        self.assertIn("not a trusted key", stranger.stderr)
         self.assertEqual(self.node.signet("seal", link, "--index", index, "--as", "bob", "--node", self.node.url).stdout, document)
         self.assertEqual(self.node.signet("seal", link, "--index", index, "--data", self.node.data).stdout, document)
 
@@ -133,7 +133,7 @@ class Proofs(World):
         monday.write_text(json.dumps(forged))
         done = self.node.signet("seal", "head", "--as", "bob", "--since", monday, "--node", self.node.url, check=False)
         self.assertEqual(done.returncode, 1)
-        self.assertIn("two histories", done.stderr)
+        self.assertIn("two conflicting histories", done.stderr)
 
 
 if __name__ == "__main__":

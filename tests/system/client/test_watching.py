@@ -184,7 +184,7 @@ class Watching(Watchers):
             node.signet("id", "publish", "carol", "--node", node.url)
             node.signet("monitor", "grant", "carol", "--data", node.data)
             watching = ("monitor", "--as", "carol", "--node", node.url)
-            self.assertIn("parts are left out", json.loads(node.signet(*watching, "--json").stdout)["problems"][-1]["what"])
+            self.assertIn("parts are omitted", json.loads(node.signet(*watching, "--json").stdout)["problems"][-1]["what"])
             self.assertIn("\nsignet_ready 1\n", node.signet(*watching, "--metrics").stdout)
 
     def test_stock_clients_need_only_a_subscription(self):

@@ -99,7 +99,7 @@ class ThreeNodes(Folding):
         wait_for(
             "its name",
             lambda: self.talk("id", "publish", "him")
-            and f"because of node {self.other.name}" in str(self.node.status()["problems"]),
+            and f"blocked by node {self.other.name}" in str(self.node.status()["problems"]),
         )
         self.other.start()
         self.fold(self.other)
@@ -146,7 +146,7 @@ class OneNode(Folding):
         self.order("backup", "after")
         for each in ("before", "after"):
             self.signet("restore", each, "--data", each + ".data", "--new-keys")
-            self.assertEqual("from the beginning" in self.signet("verify", each + ".data").stdout, each == "after")
+            self.assertEqual("from the snapshot" in self.signet("verify", each + ".data").stdout, each == "after")
 
         self.order("retention", "set", "--records", "forever")
         self.assertGreater(self.order("archive", "archives")[0]["missing"], 0)

@@ -93,7 +93,10 @@ class ThreeNodes(Talking):
         self.other.stop()
         self.signet("recover", "--config", self.cluster.conf, "--name", self.other.name)
         self.other.start()
-        wait_for("the old store is named", lambda: "keeps what is let go" in str(self.other.status().get("problems")))
+        wait_for(
+            "the old store is named",
+            lambda: "still contains deleted contents" in str(self.other.status().get("problems")),
+        )
 
     def test_under_load_what_is_over_goes_and_nothing_else(self):
         life, load = int(os.environ.get("LIFE_S", 2)), int(os.environ.get("LOAD_S", 8))
@@ -215,7 +218,7 @@ class OneNode(Talking):
             (("--unread", "1d"), "0 at once, of 3"),
             (("--read", "1d", "--backups", "1w"), "7 days against 1 day"),
             (("--read", "30"), "such as 30d"),
-            ((), "name a life"),
+            ((), "give at least one TTL"),
         ):
             self.assertRaisesRegex(RuntimeError, said, self.order, "retention", "set", *words)
         self.assertEqual(set(self.order("retention", "show")[0]["lives_s"].values()), {0, 90 * 86400})

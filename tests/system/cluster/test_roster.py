@@ -136,7 +136,7 @@ class Roster(Visited):
         self.member("ban", pupil.permalink.hex())
         self.assertEqual([self.closing(each) for each in devices], ["banned"] * 3)
         print(f"closed on three nodes within {time.monotonic() - begun:.2f} s")
-        self.assertIn("come back as somebody new", self.warning)
+        self.assertIn("rejoin with a new identity", self.warning)
         for at in self.cluster.members:
             self.assertEqual(self.refusal(lambda: self.attach(at, pupil)), (0x8A, "banned"))
         old = Client(self.a.address, pupil, version=4, client_id=devices[0].client_id)

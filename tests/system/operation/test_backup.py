@@ -97,14 +97,14 @@ class Backup(unittest.TestCase):
         other.write_text("correct horse batterie\n")
         self.refused(node, 73, "chmod 600", *restore, other)
         other.chmod(0o600)
-        self.refused(node, 73, "passphrase does not open", *restore, other)
+        self.refused(node, 73, "passphrase does not decrypt", *restore, other)
         damaged = folder / "damaged"
         content = bytearray(file.read_bytes())
         content[len(content) // 2] ^= 1
         damaged.write_bytes(content)
-        self.refused(node, 71, "part .* of .*not those that were written", "restore", damaged, *restore[2:], self.passphrase)
+        self.refused(node, 71, "part .* of .*the data is corrupt", "restore", damaged, *restore[2:], self.passphrase)
         damaged.write_bytes(content[:-1000])
-        self.refused(node, 1, "cut short", "restore", damaged, *restore[2:], self.passphrase)
+        self.refused(node, 1, "truncated", "restore", damaged, *restore[2:], self.passphrase)
         self.assertEqual(os.listdir(new), [])
 
         said = node.signet(*restore, self.passphrase, "--head", head).stdout
@@ -171,7 +171,7 @@ class Backup(unittest.TestCase):
         conf.write_text(alone + '[nodes.node-2]\nlink = "192.0.2.2:7600"\n')
         run = ["node", "--config", conf, "--name", "node-1"]
         for _ in range(2):
-            self.refused(node, 73, "signet recover.*take them out of the file", *run)
+            self.refused(node, 73, "signet recover.*remove them from the file", *run)
         # They are gone for good. Once it has run, it may grow again.
         node.command = lambda: [binary(), *map(str, run), "--json"]
         grown = conf.read_text()
@@ -196,7 +196,7 @@ class Backup(unittest.TestCase):
         full = subprocess.run([binary(), "backup", node.directory / "full", "--data", node.data], env=node.environment(),
                               capture_output=True, text=True, timeout=60, preexec_fn=little_room)
         self.assertEqual(full.returncode, 1)
-        self.assertRegex(full.stderr, "cannot write .*full.*make space there")
+        self.assertRegex(full.stderr, "cannot write .*full.*free some space there")
         self.assertEqual([each for each in os.listdir(node.directory) if each.startswith("full")], [])
 
 
@@ -242,7 +242,7 @@ class BackupOfACluster(unittest.TestCase):
         leader.wait_until_listening(leader.mqtt)  # a restored node leads before it accepts clients
         # Her next message follows one that is gone, and still stands with her: it goes first.
         again = cluster.signet("send", "--as", "alice", "--to", "bob", "--node", leader.url, "again")
-        self.assertIn("the node does not have 1 messages that it said it had taken", again.stderr)
+        self.assertIn("the node does not have 1 messages that it had accepted", again.stderr)
         read = cluster.signet("inbox", "--as", "bob", "--node", leader.url, "--json").stdout
         self.assertEqual([json.loads(line)["text"] for line in read.splitlines()], ["hello", "after the backup", "again"])
         cluster.wait_until_all_follow()

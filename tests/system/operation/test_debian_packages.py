@@ -29,7 +29,7 @@ class Packages(unittest.TestCase):
 
     @classmethod
     def build(cls, into):
-        env = {**os.environ, "DEB_BUILD_OPTIONS": "noautodbgsym"}
+        env = {**os.environ, "DEB_BUILD_OPTIONS": "noautodbgsym", "DPKG_DEB_COMPRESSOR_LEVEL": "0"}
         printed = run(SOURCE / "tools/package", cls.work / into, env=env).split()
         return {pathlib.Path(each).name.partition("_")[0]: pathlib.Path(each) for each in printed}
 
@@ -62,7 +62,7 @@ class Packages(unittest.TestCase):
     def test_the_configuration_belongs_to_the_operator_and_is_good_as_it_is(self):
         self.assertEqual((self.work / "signet/DEBIAN/conffiles").read_text().split(), ["/etc/signet/cluster.conf"])
         config = self.work / "signet/etc/signet/cluster.conf"
-        self.assertIn("is good for node node-1", run(binary(), "config", "check", config))
+        self.assertIn("is valid for node node-1", run(binary(), "config", "check", config))
         self.assertIn('\ndata = "/var/lib/signet/node-1"\n', config.read_text())
 
     def test_its_program_does_the_main_job(self):

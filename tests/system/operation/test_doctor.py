@@ -43,7 +43,7 @@ class Doctor(unittest.TestCase):
         before = sorted(self.node.data.rglob("*"))
         self.assertEqual(self.ask(), {})
         self.assertEqual(sorted(self.node.data.rglob("*")), before)
-        self.assertIn("it runs, and clients are served", self.ask("ok")["node"])
+        self.assertIn("running and serving clients", self.ask("ok")["node"])
         self.assertEqual(self.node.stop(), 0)
         self.assertEqual(self.ask(), {})
 
@@ -83,7 +83,7 @@ class Doctor(unittest.TestCase):
         self.node.start()
         self.node.stop()
         os.truncate(self.node.data / "data.mdb", 32768)
-        self.assertIn("cut short", self.ask()["store"])
+        self.assertIn("truncated", self.ask()["store"])
 
     def test_a_certificate_is_held_against_its_key_and_the_clock(self):
         def make(name):
@@ -111,7 +111,7 @@ class OfACluster(unittest.TestCase):
             # b as the file has it, with the key of c.
             cluster["b"].link_key, cluster["c"].link_key = cluster["c"].link_key, cluster["b"].link_key
             cluster.write()
-            self.assertIn(f"b (127.0.0.1:{cluster['b'].link}) answers with another key than the file has: {cluster['c'].link_key}",
+            self.assertIn(f"b (127.0.0.1:{cluster['b'].link}) answers with a key that differs from the one in the configuration: {cluster['c'].link_key}",
                           ask("problem")["link"])
 
 

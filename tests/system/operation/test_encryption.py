@@ -145,7 +145,7 @@ class Encryption(unittest.TestCase):
         commands = (["dev", "--data", node.data, "--mqtt", 0, "--ws", 0], ["log", node.data], ["verify", node.data], ["seal", "head", "--data", node.data],
                     ["backup", node.directory / "backup", "--data", node.data], ["encryption", "off", "--data", node.data])
         for command in commands:
-            self.refused(node, 73, "this key does not open it", *command)
+            self.refused(node, 73, "this key does not decrypt it", *command)
         del node.settings["storage.key_file"]
         for command in commands:
             self.refused(node, 73, "key.file", *command)
@@ -176,7 +176,7 @@ class Encryption(unittest.TestCase):
         node.signet("encryption", "change-key", "--data", node.data, "--new-key-file", passphrase)
         self.assertEqual(self.attach(node, alice, 1).messages(1)[0]["content"], b"a canary")
         self.assertEqual(node.stop(), 0)
-        self.refused(node, 73, "locked with a passphrase", "log", node.data)
+        self.refused(node, 73, "encrypted with a passphrase", "log", node.data)
         node.settings["storage.key_file"] = passphrase
         node.start()
         self.assertEqual(node.node_key, node_key)
@@ -196,12 +196,12 @@ class Encryption(unittest.TestCase):
         node.signet("send", "--as", "alice", "--to", "alice", "--node", node.url, "a canary", "--privacy", "off")
         locked, clear, new = node.directory / "locked", node.directory / "clear", node.directory / "new"
         node.signet("backup", locked, "--data", node.data, "--with-keys")
-        self.assertIn("in the clear", node.signet("backup", clear, "--data", node.data, "--clear").stdout)
+        self.assertIn("not encrypted", node.signet("backup", clear, "--data", node.data, "--clear").stdout)
         self.assertEqual([found(each, [b"a canary"]) for each in (locked, clear)], [0, 1])
         node.kill()
         key = node.settings.pop("storage.key_file")
         self.refused(node, 73, "passphrase of this backup", "restore", locked, "--data", new)
-        self.refused(node, 73, "--key-file FILE encrypts.*--clear", "restore", clear, "--data", new, "--new-keys")
+        self.refused(node, 73, "--key-file FILE to encrypt.*--clear", "restore", clear, "--data", new, "--new-keys")
         node.signet("restore", locked, "--data", new, "--key-file", key)
         self.assertEqual(found(new, [b"a canary"]), 0)
         node.settings["storage.key_file"] = key

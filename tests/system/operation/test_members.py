@@ -64,6 +64,39 @@ class Members(unittest.TestCase):
         self.assertEqual(self.roles(cluster, cluster["a"]), {"a": "voter", "b": "voter", "c": "voter"})
         self.assertNotEqual(self.cluster(cluster, cluster["a"], "add", "nobody", "--wait", "1", check=False).returncode, 0)
 
+    def test_an_unknown_name_is_refused_and_a_removal_can_be_repeated(self):
+        cluster = self.cluster_of("abc")
+        cluster.leader()
+        for command in ("add", "remove", "transfer"):
+            refused = self.cluster(cluster, cluster["a"], command, "typo", check=False)
+            self.assertEqual(refused.returncode, 73, command)
+            self.assertIn('unknown node "typo"; the known nodes are a, b, c', refused.stderr)
+        self.cluster(cluster, cluster["a"], "remove", "c")
+        removed = cluster["c"]
+        for member in cluster.members:
+            member.stop()
+        cluster.members.remove(removed)
+        cluster.write()
+        for member in cluster.members:
+            member.start()
+        # Only the log still knows that c was a member.
+        leader = cluster.leader()
+        self.cluster(cluster, leader, "remove", "c")
+        self.assertEqual(self.roles(cluster, leader), {"a": "voter", "b": "voter"})
+
+    def test_founders_are_not_counted_once_another_node_has_joined(self):
+        cluster = self.cluster_of("ab")
+        cluster.leader()
+
+        def advice():
+            done = cluster.signet("config", "check", cluster.conf, "--name", "a")
+            return done.stdout + done.stderr
+
+        self.assertIn("2 founders: an even number", advice())
+        cluster.add("c").start()
+        self.cluster(cluster, cluster["a"], "add", "c")
+        self.assertNotIn("founders", advice())
+
     def test_a_node_that_lost_its_disk_comes_back_as_a_voter_by_recover(self):
         cluster = self.cluster_of("abc")
         cluster.leader()

@@ -32,7 +32,7 @@ class ClusterConf(unittest.TestCase):
         node = ShippedNode()
         self.addCleanup(node.__exit__, None, None, None)
         node.settings = {}
-        self.assertIn("is good", node.signet("config", "check", node.config).stdout)
+        self.assertIn("is valid", node.signet("config", "check", node.config).stdout)
 
     def test_a_node_starts_with_it_and_carries_messages(self):
         node = ShippedNode()
@@ -122,7 +122,7 @@ class DataFileCutShort(unittest.TestCase):
         refused = subprocess.run(node.command(), env=node.environment(), cwd=node.directory, capture_output=True,
                                  text=True, timeout=60)
         self.assertEqual(refused.returncode, 71)
-        self.assertRegex(refused.stdout + refused.stderr, re.escape(f"{file} has been cut short") + ".*signet recover")
+        self.assertRegex(refused.stdout + refused.stderr, re.escape(f"{file} is truncated") + ".*signet recover")
         self.assertEqual(file.read_bytes(), left)
         file.write_bytes(whole)
         node.start()

@@ -17,14 +17,14 @@ from visitors import Visited  # noqa: E402
 MISTAKES = {
     '[listen]\nmqtt = "*:1883"': '"0.0.0.0:1883"',
     '[listen]\nmqtt = "mqtt://127.0.0.1:1883"': 'write only "127.0.0.1:1883"',
-    '[listen]\nmqtt = "node-1.example.org:1883"': "is no IP address",
-    '[admin]\nlisten = "node-1.example.org:9100"': "is no IP address",
-    '[listen]\nws = "0.0.0.0:1883"': "both take port 1883",
+    '[listen]\nmqtt = "node-1.example.org:1883"': "is not an IP address",
+    '[admin]\nlisten = "node-1.example.org:9100"': "is not an IP address",
+    '[listen]\nws = "0.0.0.0:1883"': "both use port 1883",
     '[listen]\nproxies = ["10.0.0.0/33"]': '"10.0.0.0/24"',
     "[listen]\nmqtt = 127.0.0.1:1883": 'write: mqtt = "127.0.0.1:1883"',
     '[listen]\nmqtt = "127.0.0.1:1883\nws = ""': 'write: mqtt = "127.0.0.1:1883"',
     "[listen]\nmqtt = “127.0.0.1:1883”": 'write: mqtt = "127.0.0.1:1883"',
-    '[cluster]\nid = ""\n[log]\n  [cluster]\n  id = ""': "[cluster] stands in line 1 already",
+    '[cluster]\nid = ""\n[log]\n  [cluster]\n  id = ""': "[cluster] appears in line 1 already",
     '[cluster]\nid = ""\nid = ""': "id stands twice",
     "[sessions]\nidle_s = 1.5": "1.5 days are 129600",
     "[sessions]\nidle_s = 1.5 days": "whole number without a unit",
@@ -138,7 +138,7 @@ class Running(Visited):
             return ssl.get_server_certificate(("127.0.0.1", node.ports["mqtts"]))
 
         first = served()
-        self.assertIn("the certificate ends in 3 days", str(node.status()["problems"]))
+        self.assertIn("the certificate expires in 3 days", str(node.status()["problems"]))
         key.write_text("half written")
         wait_for("a complaint", lambda: "certificate_not_read" in node.words())
         self.assertEqual(served(), first)

@@ -89,8 +89,8 @@ class Deletions(Operating):
         self.order("backup", self.here / "old")
         good = self.try_order("retention", "erasures").stdout
         for text, why in (
-            (good[:-10], "cut short"),
-            (good.replace(self.cluster.id, "ab" * 16), "is of cluster"),
+            (good[:-10], "truncated"),
+            (good.replace(self.cluster.id, "ab" * 16), "belongs to cluster"),
             ("[" * 100_000, "nested"),
         ):
             (self.here / "list").write_text(text)

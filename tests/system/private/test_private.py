@@ -144,7 +144,10 @@ class Private(Talking):
             "not_private",
         )
         self.assertTrue(self.send("alice", "bob", "one")["private"])
-        self.assertIn("in the clear from now on", self.signet("token", "--as", "bob", "--node", self.node.url).stderr)
+        self.assertIn(
+            "receives unencrypted messages from now on",
+            self.signet("token", "--as", "bob", "--node", self.node.url).stderr,
+        )
         self.assertIn("does not read private", self.signet(*words, "bob").stderr)
         self.inbox("bob")
         elsewhere = shutil.copytree(

@@ -303,7 +303,7 @@ BOOST_AUTO_TEST_CASE(what_cannot_be_bound_is_said_in_a_sentence_that_helps) {
   says(error_of(at), ec::io, "another program has that port");
   at.port = 0;
   at.address = "example.com";
-  says(error_of(at), ec::configuration, "is no IP address");
+  says(error_of(at), ec::configuration, "is not an IP address");
   at.address = "192.0.2.77";
   says(error_of(at), ec::io, "no interface of this machine has that address");
   at.address = "127.0.0.1";

@@ -157,7 +157,7 @@ BOOST_AUTO_TEST_CASE(a_lock_that_is_missing_is_asked_for_and_never_made_anew) {
   fs::remove(at.data / "keys/data.key");
   const auto opened = open_or_make_data_key(at.data, at.right);
   BOOST_REQUIRE(!opened.has_value());
-  BOOST_TEST(opened.error().context.find("put it back") != std::string::npos, opened.error().context);
+  BOOST_TEST(opened.error().context.find("restore it from your copy") != std::string::npos, opened.error().context);
   BOOST_TEST(!fs::exists(at.data / "keys/data.key"));
 }
 

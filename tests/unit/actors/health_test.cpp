@@ -84,8 +84,8 @@ BOOST_AUTO_TEST_CASE(when_no_further_voter_may_fail_it_says_so) {
 }
 
 BOOST_AUTO_TEST_CASE(each_problem_comes_with_the_next_step) {
-  BOOST_TEST(has(only_problem([](json& s) { s["replica"]["disk_low"] = true; }), "next", "make space"));
-  BOOST_TEST(has(only_problem([](json& s) { s["cluster_members"][0]["room"] = "full"; }), "what", "takes no new entries"));
+  BOOST_TEST(has(only_problem([](json& s) { s["replica"]["disk_low"] = true; }), "next", "free some space"));
+  BOOST_TEST(has(only_problem([](json& s) { s["cluster_members"][0]["room"] = "full"; }), "what", "accepts no new entries"));
   BOOST_TEST(has(only_problem([](json& s) { s["replica"]["map_used_bytes"] = 81; }), "what", "storage.map_bytes"));
   BOOST_TEST(has(only_problem([](json& s) { s["replica"]["waiting_to_join"] = {"d"}; }), "next", "signet cluster add d"));
   BOOST_TEST(has(only_problem([](json& s) { s["cluster_members"][0]["linked"] = false; }), "what", "no link to b"));

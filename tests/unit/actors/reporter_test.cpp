@@ -73,7 +73,7 @@ BOOST_AUTO_TEST_CASE(problems_are_told_in_full_but_for_what_is_withheld) {
   spoilt["tree"]["children"][0]["last_reason"] = "std::runtime_error: no lane of alice";
   const auto problems = status_for_watchers(spoilt)["problems"].dump();
   BOOST_TEST(problems.find("senders has failed") != std::string::npos);
-  BOOST_TEST(problems.find("bot greeter does not run: signal 9") != std::string::npos);
+  BOOST_TEST(problems.find("bot greeter is not running: signal 9") != std::string::npos);
   BOOST_TEST(problems.find("alice") == std::string::npos);
 }
 

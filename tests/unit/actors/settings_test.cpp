@@ -61,7 +61,7 @@ BOOST_AUTO_TEST_CASE(an_unknown_section_is_an_error_with_a_suggestion) {
 BOOST_AUTO_TEST_CASE(every_mistake_is_reported_at_once) {
   auto got = parse_settings("[sessions]\nidle_s = 1\n[listen]\nmqtt = \"nowhere\"\n[log]\nlevel = 3\n", "x.conf", "n", {});
   BOOST_REQUIRE(!got);
-  for (const char* part : {"sessions.idle_s is 1", "not host:port", "log.level must be a text"})
+  for (const char* part : {"sessions.idle_s is 1", "not host:port", "log.level must be a string"})
     BOOST_TEST(got.error().context.find(part) != std::string::npos, part);
 }
 
@@ -238,7 +238,7 @@ BOOST_AUTO_TEST_CASE(a_mistake_in_the_node_table_is_refused_with_what_to_do) {
   lines = three();
   lines[2].key = std::string(64, '0');
   BOOST_TEST(holds(refusal(table_of(lines)), "nodes.a.link_key is not a key"));
-  BOOST_TEST(holds(refusal("[nodes.\"a b\"]\nlink = \"\"\n", "a b"), "a node's name is"));
+  BOOST_TEST(holds(refusal("[nodes.\"a b\"]\nlink = \"\"\n", "a b"), "a node name must have"));
   BOOST_TEST(holds(refusal(table_of(three()) + "[nodes.a.cluster]\nid = \"\"\n"), "unknown key nodes.a.cluster"));
 }
 
@@ -272,12 +272,12 @@ BOOST_AUTO_TEST_CASE(what_is_seldom_meant_is_warned_of) {
   lines = three();
   lines[0].zone = lines[1].zone = "p";
   lines[2].zone = "q";
-  BOOST_TEST(holds(warnings_of(table_of(lines)), "zone p holds 2 of 3 founders: its loss loses the majority"));
+  BOOST_TEST(holds(warnings_of(table_of(lines)), "zone p holds 2 of 3 founders: if it fails, the cluster loses its quorum"));
   BOOST_TEST(!holds(warnings_of(table_of(lines)), "zone q"));
   lines[2].zone = "p";
   BOOST_TEST(holds(warnings_of(table_of(lines)), "all founders are in zone p"));
   lines[2].zone = "";
-  BOOST_TEST(holds(warnings_of(table_of(lines)), "name the zone of each"));
+  BOOST_TEST(holds(warnings_of(table_of(lines)), "set the zone of each"));
   lines = three();
   lines[1].key = "";
   lines[2].link = "";

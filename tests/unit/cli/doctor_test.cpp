@@ -111,7 +111,7 @@ BOOST_AUTO_TEST_CASE(who_may_not_look_into_the_data_directory_gets_no_other_advi
   w.facts.founded.reset();
   w.facts.commits_us.clear();
   w.facts.ports.clear();
-  w.expect(severity::problem, "data", "type this as root, or as signet");
+  w.expect(severity::problem, "data", "run this command as root, or as signet");
 }
 
 BOOST_AUTO_TEST_CASE(a_node_without_a_store_is_told_to_found_it_as_the_right_user) {
@@ -125,7 +125,7 @@ BOOST_AUTO_TEST_CASE(space_is_judged_by_the_reserve_below_which_messages_are_ref
   w.facts.disk_free_bytes = 11ULL << 30;
   BOOST_TEST(w.all_good());
   w.facts.disk_free_bytes = 9ULL << 30;
-  w.expect(severity::warning, "space", "make space soon");
+  w.expect(severity::warning, "space", "free disk space soon");
   w.facts.disk_free_bytes = 4ULL << 30;
   w.expect(severity::problem, "space", "below 5.0 GiB new messages are refused");
   w.settings.storage.free_percent_min = 1;
@@ -171,9 +171,9 @@ BOOST_AUTO_TEST_CASE(certificates_are_judged_by_their_dates) {
 BOOST_AUTO_TEST_CASE(a_taken_port_names_who_has_it) {
   world w;
   w.facts.ports = {{"listen.mqtt", "127.0.0.1:1883", EADDRINUSE, "mosquitto (process 812)"}};
-  w.expect(severity::problem, "port", "taken by mosquitto (process 812)");
+  w.expect(severity::problem, "port", "in use by mosquitto (process 812)");
   w.facts.ports = {{"listen.wss", "0.0.0.0:443", EACCES, {}}};
-  w.expect(severity::problem, "port", "signet may not take ports below 1024");
+  w.expect(severity::problem, "port", "signet may not bind ports below 1024");
 }
 
 BOOST_AUTO_TEST_CASE(a_peer_that_is_away_is_a_warning_and_one_with_another_key_a_problem) {
@@ -207,11 +207,11 @@ BOOST_AUTO_TEST_CASE(places_where_messages_could_be_left_are_named) {
 BOOST_AUTO_TEST_CASE(bots_need_a_sandbox_or_an_operator_who_does_without) {
   world w;
   w.facts.bot_sandbox = 126;
-  w.expect(severity::warning, "bots", "are not started on this machine");
+  w.expect(severity::warning, "bots", "cannot be started on this machine");
   w.settings.unconfined_bots = true;
-  w.expect(severity::warning, "bots", "lets them read the node's keys");
+  w.expect(severity::warning, "bots", "lets bots read the node's keys");
   w.facts.bot_sandbox = 0;
-  w.expect(severity::warning, "bots", "may be without need");
+  w.expect(severity::warning, "bots", "may be unnecessary");
 }
 
 BOOST_AUTO_TEST_CASE(only_the_libraft_that_storage_was_written_for_will_do) {

@@ -84,7 +84,7 @@ BOOST_AUTO_TEST_CASE(a_certificate_nobody_vouches_for_is_refused_unless_that_is_
     const auto refused = client_transport::connect(url, trust, soon());
     BOOST_REQUIRE(!refused);
     BOOST_TEST((refused.error().code == ec::io));
-    BOOST_TEST(refused.error().context.find("--ca") != std::string::npos);
+    BOOST_TEST(refused.error().context.find("options.ca_file") != std::string::npos);
   }
   tls_trust missing;
   missing.ca_file = files.certificate + ".missing";
@@ -117,7 +117,7 @@ BOOST_AUTO_TEST_CASE(nobody_there_is_said_in_a_sentence_that_helps) {
   const auto refused = client_transport::connect(url_of("mqtt", free_port), {}, soon());
   BOOST_REQUIRE(!refused);
   BOOST_TEST((refused.error().code == ec::io));
-  BOOST_TEST(refused.error().context.find("signet dev") != std::string::npos);
+  BOOST_TEST(refused.error().context.find("a node is running there") != std::string::npos);
 }
 
 BOOST_AUTO_TEST_CASE(addresses_are_read_with_their_usual_ports_and_refused_with_an_example) {

@@ -96,7 +96,7 @@ void check_refused(const json& v, const bytes& input) {
   }
   const auto& why = *got.error;
   const auto& wanted = v["refuse"];
-  BOOST_CHECK_MESSAGE(kind_name(why.kind) == wanted["kind"], v["name"] << ": " << kind_name(why.kind) << ", " << why.what);
+  BOOST_CHECK_MESSAGE(kind_name(why.kind) == wanted["kind"].get<std::string>(), v["name"] << ": " << kind_name(why.kind) << ", " << why.what);
   BOOST_CHECK_MESSAGE(static_cast<int>(why.code) == wanted["code"], v["name"] << ": " << name(why.code) << ", " << why.what);
   const auto answer = why.answer_as ? static_cast<int>(*why.answer_as) : 0;
   BOOST_CHECK_MESSAGE(answer == wanted.value("answer", 0), v["name"] << ": answered in form " << answer);

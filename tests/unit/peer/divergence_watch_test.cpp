@@ -170,7 +170,7 @@ BOOST_AUTO_TEST_CASE(one_against_one_is_an_alarm_and_nobody_is_the_odd_one) {
   three.apply(1'000);
   for (std::size_t i : {0U, 1U}) {
     BOOST_TEST((three[i].verdict.verdict == watch_verdict::alarm));
-    BOOST_TEST(three[i].verdict.why.find("nobody can tell") != std::string::npos);
+    BOOST_TEST(three[i].verdict.why.find("the correct state is unknown") != std::string::npos);
   }
   // c comes back, and its word decides.
   three.cut.clear();

@@ -217,10 +217,10 @@ BOOST_AUTO_TEST_CASE(a_forged_log_is_refused_though_its_hashes_are_in_order_and_
     *found = 'M';
     return log;
   }();
-  BOOST_TEST(try_it("altered", one.manifest, altered).find("nobody has signed") != std::string::npos);
+  BOOST_TEST(try_it("altered", one.manifest, altered).find("without a valid signature") != std::string::npos);
   auto gap = records;
   gap.erase(gap.end() - 2);
-  BOOST_TEST(try_it("gap", one.manifest, gap).find("hash of the one before") != std::string::npos);
+  BOOST_TEST(try_it("gap", one.manifest, gap).find("hash of the previous record") != std::string::npos);
   auto cut = records;
   cut.pop_back();
   BOOST_TEST(try_it("cut", one.manifest, cut).find("the manifest says") != std::string::npos);
@@ -228,7 +228,7 @@ BOOST_AUTO_TEST_CASE(a_forged_log_is_refused_though_its_hashes_are_in_order_and_
   const auto last = *log_record::decode(records.back());
   shorter.index = shorter.applied = log_index{value(one.manifest.index) - 1};
   shorter.head = last.previous;
-  BOOST_TEST(try_it("shorter", shorter, cut).find("another state") != std::string::npos);
+  BOOST_TEST(try_it("shorter", shorter, cut).find("a state that differs") != std::string::npos);
 }
 
 BOOST_AUTO_TEST_CASE(a_known_head_that_does_not_stand_in_the_backup_is_missed) {

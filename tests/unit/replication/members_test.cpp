@@ -120,7 +120,7 @@ BOOST_AUTO_TEST_CASE(a_change_that_waits_for_a_hand_over_keeps_the_leader_from_n
     return said != nullptr && std::holds_alternative<raft::timeout_now>(said->message);
   };
   BOOST_REQUIRE(leading.order({kind::add, "d", true}, steady_ms{w.now}).has_value());
-  const auto joins = [&] { return w.member("d") && leading.cluster().change->step.starts_with("telling it"); };
+  const auto joins = [&] { return w.member("d") && leading.cluster().change->step.starts_with("assigning it"); };
   BOOST_REQUIRE(w.run_until(joins, 1'000));
   BOOST_REQUIRE(leading.hand_over(w.another(leader), steady_ms{w.now}).has_value());  // which nobody ever hears
   BOOST_TEST(w.run_until([&] { return !w.changes.empty(); }, 5'000));
@@ -323,7 +323,7 @@ BOOST_AUTO_TEST_CASE(an_order_waits_for_its_node_holds_up_no_other_and_can_be_ta
     BOOST_REQUIRE(w.nodes[leader].running->order({kind::add, node, true}, steady_ms{w.now}).has_value());
     w.kill(node);
     w.run(6'000);
-    BOOST_TEST(text(w.changes.back().outcome).find("the order stands") != std::string::npos);
+    BOOST_TEST(text(w.changes.back().outcome).find("the change stays pending") != std::string::npos);
   }
   BOOST_TEST(orders(w) == 2);
   BOOST_TEST(w.order({kind::remove, "e", false}).has_value());

@@ -128,7 +128,7 @@ BOOST_AUTO_TEST_CASE(what_is_shipped_must_be_signed_as_long_as_nobody_else_vouch
   auto away = forge_what_is_shipped(w, hand, false);
   const auto complained = [&] {
     return std::any_of(w.alarms.begin(), w.alarms.end(), [](const std::string& each) {
-      return each.find("nobody has signed") != std::string::npos;
+      return each.find("without a valid signature") != std::string::npos;
     });
   };
   BOOST_TEST(w.run_until(complained, 5'000));
@@ -148,7 +148,7 @@ BOOST_AUTO_TEST_CASE(what_is_shipped_without_proofs_is_compared_with_what_a_majo
   BOOST_TEST(w.nodes[away].fenced->context.find("majority of the voters") != std::string::npos);
   BOOST_TEST((w.nodes[away].running->applied() >= hand.chain.begin()->first));  // it was appended, and found
   for (const auto& each : w.alarms)
-    BOOST_TEST(each.find("nobody has signed") == std::string::npos);
+    BOOST_TEST(each.find("without a valid signature") == std::string::npos);
   w.lose = nullptr;
   write_notes(w, w.wait_for_leader(), 2'000, 2'010);
 }
@@ -413,7 +413,7 @@ BOOST_AUTO_TEST_CASE(an_entry_that_nobody_signed_is_not_appended) {
   to.receive(leader, {self, before.self, core.current_term(), peer::consensus{append, {}}});
   auto done = to.turn(steady_ms{w.now}, testing::world_noon);
   BOOST_REQUIRE(done.alarms.size() == 1);
-  BOOST_TEST(done.alarms[0].find("nobody has signed") != std::string::npos);
+  BOOST_TEST(done.alarms[0].find("without a valid signature") != std::string::npos);
   BOOST_TEST((to.picture().last == before.last));
   // Nor does a leader take it from a follower.
   auto& lead = *w.nodes[leader].running;
@@ -446,7 +446,7 @@ BOOST_AUTO_TEST_CASE(who_speaks_for_another_server_is_refused) {
   to.receive(liar, {other, to.picture().self, vote.term, peer::consensus{vote, {}}});
   auto done = to.turn(steady_ms{w.now}, testing::world_noon);
   BOOST_REQUIRE(done.refused.size() == 1);
-  BOOST_TEST(done.refused[0].find("speaks as server") != std::string::npos);
+  BOOST_TEST(done.refused[0].find("claims to be server") != std::string::npos);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

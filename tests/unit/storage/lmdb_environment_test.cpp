@@ -359,7 +359,7 @@ BOOST_AUTO_TEST_CASE(a_full_map_says_what_to_do_and_nothing_may_be_written_after
     }
   };
   BOOST_CHECK_EXCEPTION(fill(), storage_failure, [](const storage_failure& failure) {
-    return failure.code() == ec::disk_full && std::string_view{failure.what()}.find("raise the map size") != std::string::npos;
+    return failure.code() == ec::disk_full && std::string_view{failure.what()}.find("raise storage.map_bytes") != std::string::npos;
   });
   BOOST_CHECK_THROW(env->write(), storage_failure);
   BOOST_TEST(get(*env, alpha, "kept").value() == "1");

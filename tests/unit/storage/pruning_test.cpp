@@ -299,12 +299,12 @@ BOOST_AUTO_TEST_CASE(verify_finds_what_was_changed_before_the_beginning) {
        "digest"},
       {[](pruning_fixture& in, log_index at) { erase<table::log>(in.txn(), {at}); }, "missing"},
       {redacted_by(0), "digest"},
-      {redacted_by(1), "no entry has let go"},
+      {redacted_by(1), "no entry has deleted"},
       {[&](pruning_fixture& in, log_index at) {
          ban(in, at);
          put_snapshot_mark(in.txn(), digested(in.txn(), read_snapshot_mark(in.txn()).index));
        },
-       "another beginning"}};
+       "different snapshot"}};
   for (const auto& [change, found] : all) {
     pruning_fixture in;
     in.deploy();

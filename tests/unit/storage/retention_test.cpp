@@ -112,14 +112,14 @@ BOOST_AUTO_TEST_CASE(verify_finds_contents_that_somebody_took_away) {
   redacted_parts more{{1}};
   const auto record = read_past(txn(), at);
   replace(at, *redact_entry(record.raw.view(), record.entry.left->hash, index(), more));
-  BOOST_TEST(verified() == "the record lacks contents that no entry has let go");
+  BOOST_TEST(verified() == "the record lacks contents that no entry has deleted");
 }
 
 BOOST_AUTO_TEST_CASE(verify_finds_contents_that_somebody_put_back) {
   const auto whole = read_past(txn(), send());
   erase_as(alice, whole.index);
   replace(whole.index, whole.raw.view());
-  BOOST_TEST(verified() == "the record holds contents that entry 6 has let go");
+  BOOST_TEST(verified() == "the record holds contents that entry 6 has deleted");
 }
 
 BOOST_AUTO_TEST_CASE(husks_do_not_depend_on_the_order_and_damaged_ones_are_read_without_harm) {

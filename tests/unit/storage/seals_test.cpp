@@ -243,8 +243,8 @@ BOOST_AUTO_TEST_CASE(a_seal_of_which_anything_is_changed_does_not_hold) {
 
 BOOST_AUTO_TEST_CASE(seals_are_read_with_a_sentence_for_what_is_wrong) {
   const auto why = [](std::string_view text) { return read_seal(text).error().context; };
-  BOOST_TEST(why("[]") == "this is no JSON object");
-  BOOST_TEST(why("{}") == "\"message\" is missing, or not what it must be");
+  BOOST_TEST(why("[]") == "the document is not a JSON object");
+  BOOST_TEST(why("{}") == "\"message\" is missing or invalid");
   BOOST_TEST((read_seal(std::string(seal_bytes_max + 1, ' ')).error().code == ec::too_large));
 }
 
@@ -264,7 +264,7 @@ BOOST_AUTO_TEST_CASE(a_checkpoint_finds_a_log_that_was_written_anew_with_all_key
       return report.findings.empty() ? "" : report.findings.front().what;
     };
     BOOST_TEST(found(heads.back()) == "");
-    BOOST_TEST((heads.size() == 1U || found(heads.front()) == "the log is another one than when this checkpoint was signed"));
+    BOOST_TEST((heads.size() == 1U || found(heads.front()) == "the log has changed since this checkpoint was signed"));
     auto later = heads.back();
     later.size += 100;
     BOOST_TEST(found(later) == "the checkpoint is not signed by the key that it names");

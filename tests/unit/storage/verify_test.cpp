@@ -617,7 +617,7 @@ BOOST_AUTO_TEST_CASE(random_damage_of_the_file_is_found_or_lies_in_unused_bytes)
     if (!report || report->level != verify_level::clean) {
       ++found;
       killed += report && std::any_of(report->findings.begin(), report->findings.end(), [](const auto& each) {
-                  return each.what.find("killed its reader") != std::string::npos;
+                  return each.what.find("reads the file crashed") != std::string::npos;
                 });
       continue;
     }

@@ -81,7 +81,7 @@ BOOST_AUTO_TEST_CASE(a_payment_that_a_crash_doubles_is_found_and_its_seed_shows_
   two_people_pay(w);  // all is well if nothing happens
   const auto why = failure_of([&] { w.explore(500, two_people_pay); });
   BOOST_TEST_INFO(why);
-  BOOST_TEST(why.starts_with("charged 3 times for 2 people\n  What it takes:\n  - "));
+  BOOST_TEST(why.starts_with("charged 3 times for 2 people\n  Faults that cause the failure:\n  - "));
   BOOST_TEST(std::count(why.begin(), why.end(), '\n') == 3);  // one misfortune is enough
   const auto seed = std::stoull(seed_in(why));
   BOOST_TEST(failure_of([&] { w.repeat(seed, two_people_pay); }) == why);
@@ -99,7 +99,7 @@ BOOST_AUTO_TEST_CASE(a_scenario_that_counts_on_the_order_of_people_is_found) {
   w.answers("take", [](const std::string& key) { return shop_till.known.insert(key).second ? shop_till.charge() : "1"; });
   const auto why = failure_of([&] { w.explore(500, alice_comes_first); });
   BOOST_TEST_INFO(why);
-  BOOST_TEST(has(why, "What it takes:\n  - bob is served before alice\n  Again:"));
+  BOOST_TEST(has(why, "Faults that cause the failure:\n  - bob is served before alice\n  To reproduce it, call"));
 }
 
 BOOST_AUTO_TEST_CASE(state_messages_and_timers_are_exact_whatever_happens) {
@@ -126,7 +126,7 @@ BOOST_AUTO_TEST_CASE(state_messages_and_timers_are_exact_whatever_happens) {
 
 BOOST_AUTO_TEST_CASE(what_fails_without_any_misfortune_is_said_to) {
   world w{sums_up_program()};
-  BOOST_TEST(has(failure_of([&] { w.explore(5, [](world& in) { in.user("alice").got("hello"); }); }), "It takes nothing"));
+  BOOST_TEST(has(failure_of([&] { w.explore(5, [](world& in) { in.user("alice").got("hello"); }); }), "No fault is needed"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

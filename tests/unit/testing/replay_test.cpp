@@ -121,7 +121,7 @@ BOOST_AUTO_TEST_CASE(a_handler_that_reads_the_clock_is_found_and_told_what_to_us
   const auto why = replay_of(reads_the_clock_program());
   BOOST_TEST_INFO(why);
   BOOST_TEST(
-    why.starts_with("turn 1 of user 0 with reads_the_clock (the text \"hello\") does something else when it runs again: "
+    why.starts_with("turn 1 of user 0 with reads_the_clock (the text \"hello\") behaves differently when it is replayed: "
                     "message 1: its body was \"it is "));
   BOOST_TEST(has(why, "why: it asks the system clock: use c.now()"));
   BOOST_TEST(has(replay_of(knows_day_and_night_program()), "it asks the system clock"));
@@ -143,11 +143,11 @@ BOOST_AUTO_TEST_CASE(a_handler_that_depends_on_the_order_of_addresses_is_found) 
 }
 
 BOOST_AUTO_TEST_CASE(what_cannot_be_watched_is_not_taken_for_something_else) {
-  BOOST_TEST(has(replay_of(reads_a_file_program()), "why: it asks something that cannot be watched: a file"));
+  BOOST_TEST(has(replay_of(reads_a_file_program()), "why: it uses a nondeterministic source that cannot be traced: a file"));
 }
 
 BOOST_AUTO_TEST_CASE(a_program_that_remembers_something_between_turns_is_found) {
-  BOOST_TEST(has(replay_of(counts_in_a_global_program()), "why: the program remembers something between turns"));
+  BOOST_TEST(has(replay_of(counts_in_a_global_program()), "why: the program keeps state between turns"));
 }
 
 BOOST_AUTO_TEST_CASE(a_clock_that_changes_nothing_is_no_failure) {

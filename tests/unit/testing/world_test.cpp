@@ -147,18 +147,18 @@ BOOST_AUTO_TEST_CASE(a_failure_says_what_came_instead_and_why_nothing_came) {
   world w{adder_program()};
   auto& alice = w.user("alice");
   alice.sends("5");
-  BOOST_TEST(failure_of([&] { alice.got("6"); }) == "alice expects the text \"6\" and has got the text \"5\"");
+  BOOST_TEST(failure_of([&] { alice.got("6"); }) == "alice expects the text \"6\" but received the text \"5\"");
   alice.sends("1");
   BOOST_TEST(failure_of([&] { alice.got<things::Verdict>(); }) ==
-             "alice expects a message of type Verdict and has got the text \"6\"");
+             "alice expects a message of type Verdict but received the text \"6\"");
   alice.sends("1");
-  BOOST_TEST(failure_of([&] { alice.got_nothing(); }) == "alice expects nothing more of adder and has got the text \"7\"");
+  BOOST_TEST(failure_of([&] { alice.got_nothing(); }) == "alice expects no more messages from adder but received the text \"7\"");
   alice.got("7");
   alice.sends("poison");
   BOOST_TEST(failure_of([&] { alice.got("?"); }) ==
-             "alice expects the text \"?\" of adder, and nothing has come; adder has failed 3 times: no number");
-  BOOST_TEST(has(failure_of([&] { w.user("adder"); }), "needs another name"));
-  BOOST_TEST(has(failure_of([&] { w.user("bob", "addder"); }), "no bot called addder"));
+             "alice expects the text \"?\" of adder, but received nothing; adder has failed 3 times: no number");
+  BOOST_TEST(has(failure_of([&] { w.user("adder"); }), "choose another name"));
+  BOOST_TEST(has(failure_of([&] { w.user("bob", "addder"); }), "no bot named addder"));
 }
 
 BOOST_AUTO_TEST_CASE(poison_stops_its_own_conversation_until_a_new_version_can_take_it) {
@@ -274,7 +274,7 @@ BOOST_AUTO_TEST_CASE(bots_write_to_each_other) {
 BOOST_AUTO_TEST_CASE(what_never_ends_is_a_failure) {
   world w{restless_program()};
   w.user("alice").sends("go");
-  BOOST_TEST(failure_of([&] { w.settle(); }) == "this never ends: restless and alice go on and on, and no time passes");
+  BOOST_TEST(failure_of([&] { w.settle(); }) == "endless loop: restless and alice keep running turns without time advancing");
 }
 
 BOOST_AUTO_TEST_CASE(a_simulated_day_of_hundreds_of_turns_costs_milliseconds) {

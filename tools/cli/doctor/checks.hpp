@@ -43,7 +43,7 @@ struct machine_facts {
   /// What parts of the node say when they are asked as at a start: the words of `good`, or their error.
   struct answer {
     std::string check;
-    status said;
+    signet::status said;
     std::string good;
   };
   std::vector<answer> answers;
