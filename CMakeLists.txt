@@ -16,8 +16,9 @@ set(SIGNET_SANITIZE "" CACHE STRING "Sanitizers, for example address,undefined")
 
 find_program(CCACHE ccache)
 if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  set(CMAKE_C_COMPILER_LAUNCHER "${CCACHE}")
-  set(CMAKE_CXX_COMPILER_LAUNCHER "${CCACHE}")
+  # In depend mode, a cache miss does not run the preprocessor a second time.
+  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_DEPEND=1 "${CCACHE}")
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_DEPEND=1 "${CCACHE}")
 endif()
 
 include(CompilerFlags)
@@ -43,7 +44,7 @@ find_path(XXHASH_INCLUDE_DIR xxhash.h REQUIRED)  # header only: inlined where ro
 find_package(Raft 0.22.1 REQUIRED)
 find_package(CAF 0.17.6 EXACT REQUIRED)
 find_package(OpenSSL 3 REQUIRED)
-find_package(Boost 1.74 REQUIRED COMPONENTS system)
+find_package(Boost 1.74 CONFIG REQUIRED COMPONENTS system)
 find_package(spdlog REQUIRED)
 find_package(CLI11 REQUIRED)
 find_package(tomlplusplus REQUIRED)

@@ -22,3 +22,6 @@ if(sources)
 endif()
 
 signet_compile_by_room(signet_decisions signet_actors)
+signet_precompile(signet_decisions capnp/message.h nlohmann/json.hpp tl/expected.hpp)
+signet_precompile(signet_actors caf/actor_system.hpp caf/event_based_actor.hpp caf/scoped_actor.hpp caf/send.hpp caf/stateful_actor.hpp
+  caf/typed_event_based_actor.hpp capnp/message.h nlohmann/json.hpp spdlog/spdlog.h tl/expected.hpp)

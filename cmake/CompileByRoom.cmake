@@ -17,3 +17,13 @@ function(signet_compile_by_room)
     endforeach()
   endforeach()
 endfunction()
+
+# signet_precompile(TARGET HEADER...): precompiles the common standard headers and these library headers for a target with many
+# translation units. Like the unity build, it is off with -DSIGNET_BY_ROOM=OFF, which therefore finds missing includes.
+function(signet_precompile target)
+  if(SIGNET_BY_ROOM)
+    foreach(header IN ITEMS algorithm chrono filesystem functional map memory mutex optional set span variant ${ARGN})
+      target_precompile_headers(${target} PRIVATE "$<$<COMPILE_LANGUAGE:CXX>:<${header}$<ANGLE-R>>")
+    endforeach()
+  endif()
+endfunction()

@@ -9,3 +9,4 @@ add_library(signet_setup STATIC ${setup})
 target_link_libraries(signet_setup PUBLIC signet_storage spdlog::spdlog tomlplusplus::tomlplusplus PRIVATE signet_flags)
 
 signet_compile_by_room(signet_storage signet_setup)
+signet_precompile(signet_storage capnp/message.h nlohmann/json.hpp tl/expected.hpp)

@@ -13,7 +13,7 @@ target_link_libraries(signet_bot_turn PUBLIC signet_bytes
 
 # signet_bot: what a bot is written against.
 signet_compile_schemas(schemas ${CMAKE_CURRENT_SOURCE_DIR}/signet/dialogue.capnp ${CMAKE_CURRENT_SOURCE_DIR}/kept.capnp)
-set_source_files_properties(${schemas} PROPERTIES COMPILE_OPTIONS -w)  # not our writing
+set_source_files_properties(${schemas} PROPERTIES COMPILE_OPTIONS -w SKIP_PRECOMPILE_HEADERS ON)  # not our writing
 add_library(signet_bot STATIC program.cpp context.cpp course.cpp dialogue.cpp state.cpp objects.cpp randomness.cpp
   run.cpp calls.cpp journal.cpp attachments.cpp table.cpp shapes.cpp unwitnessed.cpp ${schemas})
 target_include_directories(signet_bot PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/schema/bots/sdk>)
@@ -43,3 +43,4 @@ target_link_libraries(signet_bot_module PUBLIC signet_bot PRIVATE $<BUILD_INTERF
 add_library(Signet::bot_module ALIAS signet_bot_module)
 
 signet_compile_by_room(signet_bot_turn)
+signet_precompile(signet_bot capnp/dynamic.h nlohmann/json.hpp)

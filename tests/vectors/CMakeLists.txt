@@ -1,6 +1,7 @@
 # Test vectors: written by a program of ours, judged by one that shares no code with it.
 add_executable(make_envelope_vectors make_envelope_vectors.cpp client_vectors.cpp)
 target_link_libraries(make_envelope_vectors PRIVATE signet_storage nlohmann_json::nlohmann_json signet_flags)
+target_compile_options(make_envelope_vectors PRIVATE $<$<CONFIG:Dev>:-O0>)
 
 add_test(NAME envelope_vectors_are_those_the_code_makes
   COMMAND "${CMAKE_COMMAND}" "-DMAKER=$<TARGET_FILE:make_envelope_vectors>"
