@@ -160,6 +160,8 @@ endif()
 signet_python_test(operation encryption 300)
 signet_python_test(operation settings 200)
 signet_python_test(operation typed_input 120)
+signet_python_test(operation command_guidance 240)
+set_property(TEST system_command_guidance APPEND PROPERTY ENVIRONMENT "SIGNET_BUILD=${PROJECT_BINARY_DIR}")
 signet_python_test(operation reference 120)
 signet_python_test(operation room 400)
 signet_python_test(operation runbook 200)
@@ -172,3 +174,7 @@ set_tests_properties(system_cluster_demo PROPERTIES RESOURCE_LOCK ports_of_tools
 
 # The longest ones begin first, so that none of them is left alone at the end.
 set_tests_properties(javascript_packages system_limits system_javascript_thin PROPERTIES COST 120)
+set_tests_properties(system_retention system_file_inventory system_room system_tutorials PROPERTIES COST 50)
+if(NOT SIGNET_SANITIZE)
+  set_tests_properties(system_installing system_cpp_client system_debian_packages PROPERTIES COST 80)
+endif()

@@ -63,4 +63,5 @@ add_test(NAME system_bot_kill COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_S
 add_test(NAME system_bot_clinic COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/run" --cycles 8 --clinic)
 set_tests_properties(system_bot_kill system_bot_clinic PROPERTIES LABELS system TIMEOUT 300 ENVIRONMENT
   "SIGNET_BINARY=$<TARGET_FILE:signet>;SIGNET_BOTS=${PROJECT_BINARY_DIR}/bots;PYTHONDONTWRITEBYTECODE=1")
+set_tests_properties(system_bot_invocations system_bot_hostile system_bot_clinic system_bot_actors system_bot_room_deletion PROPERTIES COST 40)
 add_subdirectory(conformance)

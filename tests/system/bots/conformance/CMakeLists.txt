@@ -9,3 +9,4 @@ foreach(environment IN ITEMS InPythonWorld InCppWorld OnNodeInCpp OnNodeInPython
   set_tests_properties(system_conformance_${environment} PROPERTIES LABELS system TIMEOUT 900 ENVIRONMENT
     "SIGNET_BUILD=${PROJECT_BINARY_DIR};SIGNET_BINARY=$<TARGET_FILE:signet>;PYTHONDONTWRITEBYTECODE=1")
 endforeach()
+set_tests_properties(system_conformance_OnNodeInCpp system_conformance_OnNodeInPython PROPERTIES COST 70)
