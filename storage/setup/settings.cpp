@@ -272,9 +272,9 @@ void check_whole(const node_settings& s, std::vector<std::string>& problems) {
     problems.push_back("sessions.idle_s is longer than sessions.absolute_s");
   static const std::vector<std::string> levels{"trace", "debug", "info", "warn", "error"};
   if (std::find(levels.begin(), levels.end(), s.log_level) == levels.end())
-    problems.push_back("log.level must be one of trace, debug, info, warn, error");
+    problems.push_back("log.level must be one of trace, debug, info, warn, error, not \"" + s.log_level + "\"");
   if (s.log_format != "text" && s.log_format != "json")
-    problems.push_back("log.format must be text or json");
+    problems.push_back("log.format must be text or json, not \"" + s.log_format + "\"");
 }
 
 bool is_node_name(std::string_view name) {

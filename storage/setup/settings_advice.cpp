@@ -73,6 +73,8 @@ bool has_outgrown_founders(const node_settings& settings) {
 std::string advice_on_line(std::string_view text, std::size_t number, std::string_view complaint) {
   const auto lines = bare_lines(text, number);
   const auto& line = lines.back();
+  if (const auto at = line.find("\xc2\xa0"); at != std::string::npos && line.find_first_of("\"'") > at)
+    return "this line contains a no-break space (U+00A0), as copied from a web page; replace it with a normal space";
   const auto equals = line.find('=');
   const auto key = trimmed(line.substr(0, equals));
   if (complaint.find("redefine") != std::string_view::npos) {
