@@ -1,5 +1,7 @@
 #include "clients/cpp/lane_delivery.hpp"
 
+#include "clients/cpp/key_renewal.hpp"
+
 namespace signet::client_core {
 namespace {
 
@@ -28,12 +30,16 @@ status lane_delivery::append(std::span<const unsigned_message> messages, std::sp
   auto stored = append_to_lane(lane_, place_, messages, readers).and_then([&] { return place_.save(lane_); });
   if (stored)
     counted_.kept = messages.size();
+  has_delivered_ = false;
   return stored;
 }
 
 lane_delivery::delivery_result lane_delivery::deliver(client& node) {
   went_back_ = false;
   stop stopped;
+  if (std::exchange(has_delivered_, true) || lane_.waiting.size() > counted_.kept)
+    if (const auto renewed = renew_keys(node); !renewed)
+      stopped = renewed.error();
   while (!stopped && !lane_.waiting.empty())
     stopped = send_batch(node);
   return {std::move(stopped), place_.save(lane_)};
@@ -104,17 +110,51 @@ lane_delivery::stop lane_delivery::send_batch(client& node) {
   return *repaired ? std::nullopt : refuse_first(*refused);
 }
 
+bool lane_delivery::take_accepted(const std::optional<lane_tail>& end) {
+  std::vector<receipt::line> lines;
+  for (const auto& each : std::span(lane_.waiting).first(count_accepted(lane_, end)))
+    lines.push_back({{outcome_code::duplicate, {}, {}}, each.link});
+  take(lines);
+  return !lines.empty();
+}
+
+status lane_delivery::renew_keys(client& node) {
+  const auto readers = find_changed_readers(lane_, place_, node);
+  if (!readers || readers->empty())
+    return readers.map([](const auto&) {});
+  const auto end = ask_lane_end(node, place_.between.recipient);
+  if (!end)
+    return {}; // the connection has failed, which the next publication reports
+  if (is_renewed(lane_, place_))
+    if (const auto restored = restore_accepted_versions(end); !restored)
+      return tl::make_unexpected(restored.error());
+  take_accepted(end);
+  // Plaintext at the front keeps its bytes, so the first message that is replaced is a private one.
+  const std::vector outdated(std::ranges::find_if(lane_.waiting, is_private), lane_.waiting.end());
+  lane_.refuse(outdated.size());
+  return sign_or_undo(outdated, *readers);
+}
+
+result<bool> lane_delivery::restore_accepted_versions(const std::optional<lane_tail>& end) {
+  const auto last = std::ranges::find(lane_.refused, end->link, &lane_file::pending::link);
+  const auto count = last - lane_.refused.begin() + 1;
+  if (last == lane_.refused.end() || count > std::ssize(lane_.waiting))
+    return false;
+  const std::vector behind(lane_.waiting.begin() + count, lane_.waiting.end());
+  lane_.waiting.assign(lane_.refused.begin(), last + 1);
+  lane_.refused.clear();
+  lane_.tail = *end;
+  return sign_or_undo(behind).map([] { return true; });
+}
+
 result<bool> lane_delivery::repair_lane(client& node, const outcome& said) {
   // Numbers whose records are pruned are refused unless their batch reaches the end of the lane. The link there proves
   // all before it.
   const auto end = said.code == outcome_code::fork ? ask_lane_end(node, place_.between.recipient) : std::nullopt;
-  if (const auto accepted = count_accepted(lane_, end); accepted > 0) {
-    std::vector<receipt::line> lines;
-    for (const auto& each : std::span(lane_.waiting).first(accepted))
-      lines.push_back({{outcome_code::duplicate, {}, {}}, each.link});
-    take(lines);
+  if (take_accepted(end))
     return true;
-  }
+  if (end && is_renewed(lane_, place_))
+    return restore_accepted_versions(end);
   if (went_back_)
     return false;
   if (const auto count = said.code == outcome_code::gap ? lane_.take_back(said.expected) : 0; count > 0) {
@@ -159,8 +199,8 @@ status lane_delivery::refuse_waiting() {
   return sign_or_undo({}).map([&] { count_off(0, counted_.refused); });
 }
 
-status lane_delivery::sign_or_undo(std::span<const lane_file::pending> messages) {
-  auto done = sign_again(lane_, place_, messages).and_then([&] { return place_.save(lane_); });
+status lane_delivery::sign_or_undo(std::span<const lane_file::pending> messages, std::span<const reading_key> readers) {
+  auto done = sign_again(lane_, place_, messages, readers).and_then([&] { return place_.save(lane_); });
   if (!done)
     lane_ = place_.load().value_or(lane_);
   return done;

@@ -84,7 +84,13 @@ private:
   result<bool> repair_lane(client& node, const outcome& said);
   stop refuse_first(const receipt::line& line);
   /// Signs these messages as the next ones and saves the lane. If that fails, the lane is as it was last saved.
-  status sign_or_undo(std::span<const lane_file::pending> messages);
+  status sign_or_undo(std::span<const lane_file::pending> messages, std::span<const reading_key> readers = {});
+  /// Encrypts the waiting messages for their present readers. Those that the node already has are taken first.
+  status renew_keys(client& node);
+  /// Takes the waiting messages that a lane with this end holds. Whether there were any.
+  bool take_accepted(const std::optional<lane_tail>& end);
+  /// Puts back the versions from before renew_keys() that a lane with this end holds. Whether there were any.
+  result<bool> restore_accepted_versions(const std::optional<lane_tail>& end);
   void count_off(std::size_t still_waiting, std::size_t& into);
 
   own_lane place_;
@@ -94,6 +100,7 @@ private:
   counts counted_; // `kept`: so many of the last waiting messages are new
   std::string reason_;
   bool went_back_ = false;
+  bool has_delivered_ = false; // since the last append()
 };
 
 } // namespace signet::client_core

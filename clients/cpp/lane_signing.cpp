@@ -80,7 +80,8 @@ status append_to_lane(lane_file& lane, const own_lane& of, std::span<const unsig
   return {};
 }
 
-status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file::pending> messages) {
+status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file::pending> messages,
+                  std::span<const reading_key> readers) {
   const auto& signer = of.between.key.public_half();
   for (const auto& each : messages) {
     if (is_unsent(of.between.who, each.link))
@@ -110,7 +111,10 @@ status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file
         return fail(
             ec::corrupt,
             "a queued private message cannot be renumbered; rotate the keys with signet id rotate, then send it again");
-      draft = boxed(std::move(draft), *box, signer, lane.tail);
+      const auto key = readers.empty() ? result<box_key>{box->key} : make_box_key(readers);
+      if (!key)
+        return tl::make_unexpected(key.error());
+      draft = boxed(std::move(draft), {*key, box->contents}, signer, lane.tail);
     }
     auto made = make_message(draft, lane.tail);
     if (!made)

@@ -46,8 +46,9 @@ struct unsigned_message {
 status append_to_lane(lane_file& lane, const own_lane& of, std::span<const unsigned_message> messages,
                       std::span<const reading_key> readers = {});
 /// Signs the contents of these messages again, as the next ones of the lane. Those that their author has erased are
-/// left out.
-status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file::pending> messages);
+/// left out. With `readers`, the private ones get a new key for these.
+status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file::pending> messages,
+                  std::span<const reading_key> readers = {});
 bool is_private(const lane_file::pending& message);
 /// As many of `waiting` from `begin` on as one batch takes.
 result<built_batch> batch_of(const signing_key& key, const std::vector<lane_file::pending>& waiting, std::size_t begin,

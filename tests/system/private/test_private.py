@@ -160,6 +160,18 @@ class Private(Talking):
             [("one", True), ("hello", False), ("hello", True)],
         )
 
+    def test_a_queued_message_is_encrypted_for_the_key_that_its_recipient_has_when_it_leaves(self):
+        self.alone()
+        self.send("alice", "bob", "first")
+        self.signet("member", "quota", "--messages-per-day", "1", "--data", self.node.data)
+        queued = self.signet("send", "--as", "alice", "--to", "bob", "queued", "--node", self.node.url, check=False)
+        self.assertNotEqual(queued.returncode, 0)
+        shutil.rmtree(self.node.home / "identities/bob/reading")
+        self.talk("id", "publish", "bob")
+        self.signet("member", "quota", "--messages-per-day", "100", "--data", self.node.data)
+        self.send("alice", "bob", "last")
+        self.assertEqual(self.inbox("bob"), ["signet.private", "queued", "last"])
+
     def test_the_command_renews_and_forgets_its_keys(self):
         self.alone()
         self.send("alice", "bob", "to the old key")

@@ -1,0 +1,62 @@
+#include "clients/cpp/key_renewal.hpp"
+
+#include "clients/cpp/recipient_keys.hpp"
+
+namespace signet::client_core {
+namespace {
+
+std::optional<opened_box> open_own_box(const lane_file::pending& message, const own_lane& of) {
+  const auto header = read_header(message.body);
+  const auto object = read_object(message.body);
+  const auto keys = load_reading_keys(of.between.who, of.cluster);
+  if (!header || !object || !keys || object->type != private_type)
+    return std::nullopt;
+  auto box = open_box(object->body, *header, of.between.key.public_half(), *keys);
+  return box ? std::optional{std::move(*box)} : std::nullopt;
+}
+
+bool is_encrypted_to(const box_key& key, std::span<const reading_key> readers) {
+  constexpr std::size_t slots_at = 2, slot_bytes = 84, name_bytes = 4;
+  const auto has_slot = [&](const reading_key& reader) {
+    for (auto at = slots_at; at + slot_bytes <= key.head.size(); at += slot_bytes)
+      if (std::ranges::equal(bytes_view{key.head}.subspan(at, name_bytes), reader.view().first(name_bytes)))
+        return true;
+    return false;
+  };
+  return key.head.size() == slots_at + readers.size() * slot_bytes && std::ranges::all_of(readers, has_slot);
+}
+
+} // namespace
+
+result<std::vector<reading_key>> find_changed_readers(const lane_file& lane, const own_lane& of, client& node) {
+  const std::vector<reading_key> none;
+  // A message that a node has once accepted may have been read, so it keeps its bytes.
+  const auto was_accepted = [](const lane_file::pending& each) { return value(each.index) != 0; };
+  if (std::ranges::none_of(lane.waiting, is_private) || std::ranges::any_of(lane.waiting, was_accepted))
+    return none;
+  auto readers =
+      choose_readers(of.where, node, of.between.who.who(), of.between.recipient, "required", [](const auto&) {});
+  if (!readers)
+    return readers.error().code == ec::not_private ? result<std::vector<reading_key>>{none} : readers;
+  bool has_changed = false;
+  for (const auto& each : lane.waiting) {
+    const auto box = open_own_box(each, of);
+    if (is_private(each) && !box)
+      return none;
+    has_changed = has_changed || (box && !is_encrypted_to(box->key, *readers));
+  }
+  return has_changed ? *readers : none;
+}
+
+bool is_renewed(const lane_file& lane, const own_lane& of) {
+  if (lane.waiting.empty() || lane.refused.empty())
+    return false;
+  const auto &now = lane.waiting.front(), &before = lane.refused.front();
+  const auto header = read_header(now.body), earlier_header = read_header(before.body);
+  if (now.n != before.n || !header || !earlier_header || header->time != earlier_header->time)
+    return false;
+  const auto box = open_own_box(now, of), earlier_box = open_own_box(before, of);
+  return box && earlier_box && box->contents == earlier_box->contents;
+}
+
+} // namespace signet::client_core
