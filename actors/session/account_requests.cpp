@@ -11,8 +11,8 @@ namespace signet {
 namespace {
 
 constexpr std::size_t device_lanes_shown_max = 100, device_lanes_read_max = 20'000;
-/// Every revision must be exact as a number in JSON.
-constexpr std::uint64_t account_revision_max = (std::uint64_t{1} << 53) - 1;
+/// Revisions must be exact as numbers in JSON, and a stolen device must not be able to use them up.
+constexpr std::uint64_t account_revision_max = (std::uint64_t{1} << 53) - 1, account_revision_step_max = 1 << 20;
 
 client_request::json show_account(const storage::read_txn& txn, const permalink& who) {
   const auto head = storage::read_account(txn, who);
@@ -61,7 +61,8 @@ void save_account(request_context& context, const client_request& request) {
                              request.number("revision", account_revision_max),
                              request.number("replaces"),
                              static_cast<std::uint32_t>(request.number("identity_version", UINT32_MAX))};
-  if (what.revision <= what.replaces || what.file.is_zero())
+  if (what.revision <= what.replaces || what.revision - what.replaces > account_revision_step_max ||
+      what.file.is_zero())
     return request.answer(ec::malformed);
   if (!context.admit(context.account_writes, request))
     return;

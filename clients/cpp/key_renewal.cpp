@@ -28,7 +28,8 @@ bool is_encrypted_to(const box_key& key, std::span<const reading_key> readers) {
 
 } // namespace
 
-result<std::vector<reading_key>> find_changed_readers(const lane_file& lane, const own_lane& of, client& node) {
+result<std::vector<reading_key>> find_changed_readers(const lane_file& lane, const own_lane& of, client& node,
+                                                      const warning_handler& warn) {
   const std::vector<reading_key> none;
   // A message that a node has once accepted may have been read, so it keeps its bytes.
   const auto was_accepted = [](const lane_file::pending& each) { return value(each.index) != 0; };
@@ -36,13 +37,19 @@ result<std::vector<reading_key>> find_changed_readers(const lane_file& lane, con
     return none;
   auto readers =
       choose_readers(of.where, node, of.between.who.who(), of.between.recipient, "required", [](const auto&) {});
+  const auto keep_keys = [&](const std::string& because) {
+    warn("a queued private message is sent with its earlier keys, because " + because);
+    return none;
+  };
+  if (!readers && readers.error().code == ec::not_private)
+    return keep_keys("its recipient has no encryption key now");
   if (!readers)
-    return readers.error().code == ec::not_private ? result<std::vector<reading_key>>{none} : readers;
+    return readers;
   bool has_changed = false;
   for (const auto& each : lane.waiting) {
     const auto box = open_own_box(each, of);
     if (is_private(each) && !box)
-      return none;
+      return keep_keys("this home can no longer decrypt it");
     has_changed = has_changed || (box && !is_encrypted_to(box->key, *readers));
   }
   return has_changed ? *readers : none;

@@ -119,7 +119,7 @@ bool lane_delivery::take_accepted(const std::optional<lane_tail>& end) {
 }
 
 status lane_delivery::renew_keys(client& node) {
-  const auto readers = find_changed_readers(lane_, place_, node);
+  const auto readers = find_changed_readers(lane_, place_, node, warn_);
   if (!readers || readers->empty())
     return readers.map([](const auto&) {});
   const auto end = ask_lane_end(node, place_.between.recipient);
@@ -143,7 +143,7 @@ result<bool> lane_delivery::restore_accepted_versions(const std::optional<lane_t
   const std::vector behind(lane_.waiting.begin() + count, lane_.waiting.end());
   lane_.waiting.assign(lane_.refused.begin(), last + 1);
   lane_.refused.clear();
-  lane_.tail = *end;
+  lane_.tail = {lane_.waiting.back().n, lane_.waiting.back().link};
   return sign_or_undo(behind).map([] { return true; });
 }
 
