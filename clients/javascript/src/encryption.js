@@ -31,9 +31,10 @@ export class Encryption {
   }
 
   /** @param {any} message @returns {Choice} */
-  #forGroup({ group, sealed, isLast }) {
-    const { messenger } = this.#device
-    if (sealed && (!messenger || isLast)) return { sealed }
+  #forGroup({ group, sealed }) {
+    const { messenger, sender } = this.#device
+    // Posts that precede this identity's own leaving still go out, although it is no longer in the roster.
+    if (sealed && (!messenger || sender.isLeaving(group))) return { sealed }
     const secret = messenger.groups.currentKey(group)
     return { sealed: sealed?.secret === base64(secret) ? sealed : storedKey(keyForGroup(secret)) }
   }

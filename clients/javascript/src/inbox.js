@@ -227,6 +227,7 @@ export class Inbox {
       this.#readAgain()
       throw problem
     }
+    const before = { begun: this.#begun ?? entry.position - 1, last: this.#last }
     this.#begun = entry.position
     this.#last = markOf(entry)
     if (entry.gone) {
@@ -245,7 +246,13 @@ export class Inbox {
     if (reuse) this.#report(reuse)
     const reading = this.#reading
     const position = Math.max(entry.position, this.#given + 1)
-    await this.#handle({ ...entry, position })
+    try {
+      await this.#handle({ ...entry, position })
+    } catch (error) {
+      // The next connection delivers it again.
+      if (reading === this.#reading) [this.#begun, this.#last] = [before.begun, before.last]
+      throw error
+    }
     this.#given = position
     const handled = this.#lanes.noteHandled(entry)
     if (reading === this.#reading) this.#finish(entry, { ...handled, ...this.#lanes.follow(entry) })

@@ -63,6 +63,11 @@ export class Outbox {
     return [...this.#messages.values()].filter(({ outcome, isQuiet }) => !outcome && !isQuiet).length
   }
 
+  /** Whether the condition holds for a waiting message. */
+  some (condition) {
+    return [...this.#messages.values()].some(condition)
+  }
+
   /** Messages with an outcome that has turned out to be untrue take their place in the order again. */
   #sendAgain (messages) {
     if (messages.length === 0) return false

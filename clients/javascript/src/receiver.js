@@ -6,6 +6,8 @@ import { Message, factsOf, fromStored, toStored } from './message.js'
 import { attempt, isGroupId, textOf, wrong } from './values.js'
 
 const handlerRetryMs = [500, 60000]
+/** A message fails for these now, and maybe not on the next connection. */
+export const temporary = ['rate_limited', 'overloaded', 'unreachable', 'store_failed']
 
 /** Takes checked entries of the inbox to the application: opens them, keeps notes from it, and tries its handler until that is done. */
 export class Receiver {
@@ -72,8 +74,19 @@ export class Receiver {
     return entry
   }
 
-  /** @param {any} entry */
+  /** Rejects only if the entry is worth another try. Anybody can send one, so its content must never block the inbox. @param {any} entry */
   async take(entry) {
+    const { connection } = this.#device.attachment
+    try {
+      await this.#take(entry)
+    } catch (error) {
+      if (!connection || connection.isOver || this.#device.isClosing || temporary.includes(error.code)) throw error
+      this.refuse(factsOf(entry), 'malformed', `A message cannot be processed: ${error.what ?? error.message}`)
+    }
+  }
+
+  /** @param {any} entry */
+  async #take(entry) {
     const { messenger, removals, self } = this.#device
     if (messenger && entry.position <= self.stored.joined?.handed) return
     const outside = factsOf(entry)

@@ -4,6 +4,25 @@ import { isHexId } from './values.js'
 
 /** @typedef {import('./connection.js').Connection} Connection */
 
+/**
+ * Undefined if the cluster is below feature level 3.
+ * @param {Connection} connection @param {string} device
+ * @returns {Promise<{ lanes: import('./cutoff.js').Tail[], complete: boolean } | undefined>}
+ */
+async function lanesOf(connection, device) {
+  const answer = await connection.ask('account', { lanes_of: device }).catch((error) => {
+    if (error.code !== 'wrong_format') throw error
+  })
+  if (!answer) return undefined
+  const { lanes, complete } = answer
+  if (
+    !Array.isArray(lanes) ||
+    !lanes.every(({ to, n, link }) => isHexId(to) && isHexId(link) && Number.isSafeInteger(n) && n > 0)
+  )
+    throw new SignetError('untrue', 'The node describes the lanes of a device incorrectly')
+  return { lanes, complete: complete === true }
+}
+
 /** Writes the cutoff when this identity removes a device, and applies the cutoffs of others to their messages. */
 export class Removals {
   #device
@@ -19,31 +38,27 @@ export class Removals {
    */
   async describe(connection, removed, { links, bytesMax }) {
     const { account, directory, messenger, readers, self } = this.#device
-    const answer = await connection.ask('account', { lanes_of: removed }).catch((error) => {
-      if (error.code !== 'wrong_format') throw error
-    })
-    if (!answer) return undefined
-    /** @type {import('./cutoff.js').Tail[]} */
-    const lanes = answer.lanes
-    if (!Array.isArray(lanes) || !lanes.every(({ to, n, link }) => isHexId(to) && isHexId(link) && n > 0))
-      throw new SignetError('untrue', 'The node describes the lanes of a device incorrectly')
-    const open = [self.permalink, ...(messenger?.groups.rosters.bots ?? [])]
-    const others = lanes.filter(({ to }) => !open.includes(to))
+    const first = await lanesOf(connection, removed)
+    if (!first) return undefined
     await readers.refresh(
       connection,
-      others.map(({ to }) => to)
+      first.lanes.map(({ to }) => to)
     )
+    // Asked again, since whatever the device sends from now on is refused by its recipients.
+    const { lanes, complete } = await lanesOf(connection, removed)
+    const open = [self.permalink, ...(messenger?.groups.rosters.bots ?? [])]
+    const others = lanes.filter(({ to }) => !open.includes(to))
     const devicesOf = (/** @type {string} */ who) => {
       const { devices, paper } = directory.known(who)
       return readers.of(who).isBot ? [] : devices.filter((each) => each !== paper)
     }
-    const unused = (/** @type {string} */ to) => (answer.complete === true ? [{ to, n: 0, link: '' }] : [])
+    const unused = (/** @type {string} */ to) => (complete ? [{ to, n: 0, link: '' }] : [])
     return makeCutoff(removed, {
-      snapshot: account.known,
+      snapshot: { revision: account.known.highest, root: account.known.root },
       links,
       open: open.flatMap((to) => lanes.find((each) => each.to === to) ?? unused(to)),
       hidden: others.map((tail) => ({ ...tail, devices: devicesOf(tail.to) })),
-      isComplete: answer.complete === true,
+      isComplete: complete && lanes.length === first.lanes.length,
       bytesMax
     })
   }

@@ -52,6 +52,11 @@ export class Sender {
     return this.#outbox.size
   }
 
+  /** Whether the post with which this identity leaves a group is still waiting. @param {string} id */
+  isLeaving(id) {
+    return this.#outbox.some(({ group, isLast }) => isLast && group === id)
+  }
+
   /** @param {string} link of a message that this identity has erased */
   noteErased(link) {
     return this.#device.state.save(this.#outbox.markErased(link))

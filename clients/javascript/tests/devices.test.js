@@ -1,12 +1,14 @@
 // Losing, replacing and restoring devices, and leaving groups, against a real node that lies where a test makes it.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { memoryStore } from 'signet-client'
+import { SignetError, memoryStore } from 'signet-client'
 import { readSnapshot } from '../src/account/snapshot.js'
 import { Connection } from '../src/connection.js'
 import { keyPair, ready, unhex } from '../src/crypto.js'
 import { Directory } from '../src/directory.js'
+import { Messenger } from '../src/messenger/messenger.js'
 import { Posts } from '../src/messenger/posts.js'
+import { Receiver } from '../src/receiver.js'
 import { Removals } from '../src/removals.js'
 import { Sender } from '../src/sender.js'
 import { changeAnswers, crashingStore, has, messengers, rowsOf, texts } from './messengers.js'
@@ -375,4 +377,60 @@ test('an erased member is sent no further group key', async (t) => {
     (await rowsOf(store, 'groupkey/')).map(({ devices }) => devices.length),
     [2, 1]
   )
+})
+
+test('no note of a stranger blocks the inbox, and a post whose connection ends is read again', async (t) => {
+  const open = messengers(t, node)
+  const [stranger, owner, anna] = [await open(), await open(), await open()]
+  const id = await groupOf(owner, anna)
+  const odd = { toString: 0 }
+  for (const what of ['want', 'key', 'leave', 'who', 'roster', 'marks', 'back', 'handover']) {
+    const fields = { what, group: id, key: odd, changes: odd, count: odd, name: odd, read: odd, link: odd }
+    await stranger.send(anna.permalink, `${JSON.stringify(fields)}\n${'k'.repeat(32)}`, { type: 'signet.note' })
+  }
+  await stranger.send(anna.permalink, 'behind them')
+  await has(anna, 'behind them')
+  assert.ok(reasons(open).every((reason) => reason === 'malformed'))
+
+  await Promise.all([stranger.close(), owner.send(id, 'first').then(() => has(anna, 'first')), has(owner, 'first')])
+  const { check } = Receiver.prototype
+  const failing = t.mock.method(Receiver.prototype, 'check', function (signed) {
+    if (failing.mock.callCount() < 2) throw new SignetError('overloaded', 'The node is busy')
+    return check.call(this, signed)
+  })
+  await owner.send(id, 'second')
+  await Promise.all([has(anna, 'second'), has(owner, 'second')])
+})
+
+test('a malformed snapshot from a stolen device does not prevent a recovery', async (t) => {
+  const open = messengers(t, node)
+  const stolen = await open()
+  const recoveryKey = await stolen.makeRecoveryKey()
+  const forged = t.mock.getter(Messenger.prototype, 'snapshot', () => ({ contacts: [null] }))
+  await stolen.setContact(stolen.permalink, 'Me')
+  await stolen.close()
+  forged.mock.restore()
+  const found = await open({ recoveryKey })
+  await until(() => open.errors.length > 0)
+  await found.removeDevice(stolen.device)
+  const { id } = await found.createGroup('Again')
+  assert.deepEqual([(await open({ recoveryKey })).groups[0].id, reasons(open)], [id, ['account']])
+})
+
+test('a post that precedes leaving goes out, also after a crash', async (t) => {
+  const open = messengers(t, node)
+  const store = crashingStore()
+  const [owner, anna] = [await open(), await open({ store })]
+  const id = await groupOf(owner, anna)
+  // The store fails once both posts are in the outbox.
+  const arming = changeAnswers(t, (topic, request) => {
+    store.isArmed ||= topic === 'readers' && request.lanes?.length > 0
+  })
+  await Promise.allSettled([anna.send(id, 'goodbye'), anna.leaveGroup(id)])
+  arming.restore()
+  await anna.close()
+  await open({ store: store.disk })
+  await has(owner, 'goodbye')
+  await until(() => owner.groups[0].members.length === 1)
+  assert.deepEqual(reasons(open), ['store_failed'])
 })

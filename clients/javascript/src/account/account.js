@@ -13,8 +13,22 @@ import { makeSnapshot, readSnapshot } from './snapshot.js'
  */
 
 /** Another device has written at the same time, or this node is behind. */
-const conflicts = ['version_conflict', 'not_found', 'not_leader', 'unknown_outcome', 'no_quorum']
+const conflicts = [
+  'version_conflict',
+  'not_found',
+  'not_leader',
+  'unknown_outcome',
+  'no_quorum',
+  'behind',
+  'unavailable',
+  'wrong_hash'
+]
 const triesMax = 8
+/** After so many tries, an outdated or unavailable snapshot is reported. */
+const readsMax = 4
+/** A node accepts no larger step, so that a stolen device cannot use up the revisions. */
+const revisionStepMax = 2 ** 20
+const revisionMax = 2 ** 32
 const retryMs = 250
 /** Changes are collected for this long, and for longer if the snapshot is large. */
 const gatherMs = 200
@@ -70,7 +84,7 @@ export class Account {
 
   /** Merges the snapshot into this store. @param {Connection} connection @param {Pair} [pair] that opens it */
   load(connection, pair) {
-    return this.#persist(connection, () => this.#read(connection, pair))
+    return this.#persist(connection, (mayRetry) => this.#read(connection, mayRetry, pair))
   }
 
   /**
@@ -80,19 +94,21 @@ export class Account {
   async save(connection = this.#device.attachment.connection, without) {
     this.end()
     if (!connection) return
-    const saving = this.#persist(connection, () => this.#write(connection, without)).catch((cause) => {
-      const what = `The account snapshot was not saved, so a recovery would miss recent changes (${cause.code})`
-      throw new SignetError(cause.code, what, { cause })
-    })
+    const saving = this.#persist(connection, (mayRetry) => this.#write(connection, mayRetry, without)).catch(
+      (cause) => {
+        const what = `The account snapshot was not saved, so a recovery would miss recent changes (${cause.code})`
+        throw new SignetError(cause.code, what, { cause })
+      }
+    )
     await this.#device.onTheSide(connection, saving)
   }
 
-  /** @param {Connection} connection @param {() => Promise<unknown>} work */
+  /** @param {Connection} connection @param {(mayRetry: boolean) => Promise<unknown>} work */
   #persist(connection, work) {
     return this.#inTurn(async () => {
       for (let tries = 1; ; ++tries) {
         try {
-          return await work()
+          return await work(tries < readsMax)
         } catch (error) {
           if (error.code === 'wrong_format') return // the cluster is below feature level 3
           if (!conflicts.includes(error.code) || tries === triesMax || connection.isOver) throw error
@@ -102,43 +118,61 @@ export class Account {
     })
   }
 
-  /** Returns the revision that this device may replace; undefined if only others can open it. @param {Connection} connection @param {Pair} [pair] */
-  async #read(connection, pair = this.#device.self.pair) {
-    const { directory, self } = this.#device
+  /**
+   * Returns the revision that this device may replace; undefined if that could destroy what only a recovery can read.
+   * @param {Connection} connection @param {boolean} mayRetry whether a lagging node or a missing copy is worth another try
+   * @param {Pair} [pair]
+   */
+  async #read(connection, mayRetry, pair = this.#device.self.pair) {
+    const { directory, self, state, messenger } = this.#device
     /** @type {Head} */
     const head = await connection.ask('account', {})
     const { revision, root = '', size } = head
     if (!Number.isSafeInteger(revision) || (root && !(isHexId(root) && size >= 0 && size <= snapshotBytesMax)))
       throw new SignetError('untrue', 'The node describes the account snapshot incorrectly')
     if (revision === this.known.revision && root === this.known.root && revision >= this.#floor()) {
-      this.#merge(this.#device.state.get('account/others') ?? {})
+      this.#merge(state.get('account/others') ?? {})
       return revision
     }
-    const bytes = root && (await download(connection, { name: '', owner: self.permalink, root, size }))
+    if (revision < this.#floor() && mayRetry) throw new SignetError('behind', 'The account snapshot is outdated')
+    const isNewDevice = this.known.highest === 0 && !state.get('isHandedOver')
+    const bytes = root && (await this.#download(connection, head, mayRetry))
+    if (root && !bytes) this.#report('cannot be downloaded; if this is a recovery, repeat it later with a new store')
+    if (root && !bytes && isNewDevice) return undefined
     const versions = await directory.fetch(connection, unhex(self.permalink))
     const snapshot = bytes && readSnapshot({ cluster: connection.cluster, who: self.permalink, revision }, bytes, pair)
     const isAuthentic = snapshot && this.#isAuthentic(snapshot.signer, head, versions)
-    if (isAuthentic && !snapshot.contents && !this.#device.state.get('isHandedOver')) {
-      // A client of 0.2.0 has added this device. One that can open the snapshot encrypts it again.
-      if (versions.at(-1).devices.some(snapshot.isFor) && this.known.highest === 0) return undefined
+    if (isAuthentic && !snapshot.contents && isNewDevice) {
+      // For example, a client of 0.2.0 has added this device. One that can open the snapshot encrypts it again.
+      const { paper } = versions.at(-1)
+      if (messenger && !self.stored.joined?.expectsHistory) this.#report('is not encrypted to this device')
+      if (paper && snapshot.isFor(paper)) return undefined
     }
     if (revision < this.#floor()) this.#report(`is at revision ${revision}, but revision ${this.#floor()} was saved`)
     else if (revision > 0 && !root) this.#report('is lost')
     // A device may save once more while it is being removed. That matters only to a recovery, which has nothing else.
-    else if (root && !isAuthentic && self.stored.lockKey) this.#report('is not signed by a device of this identity')
-    const contents = isAuthentic ? snapshot.contents : undefined
-    if (contents) this.#merge(contents)
+    else if (bytes && !isAuthentic && self.stored.lockKey) this.#report('is not signed by a device of this identity')
+    const isMerged = isAuthentic && snapshot.contents && this.#merge(snapshot.contents)
     // An outdated snapshot is replaced even if this store adds nothing to it.
-    const digest = contents && revision >= this.#floor() ? digestOf(contents) : undefined
-    await this.#remember(revision, root, digest, isAuthentic ? revision : 0)
+    const digest = isMerged && revision >= this.#floor() ? digestOf(snapshot.contents) : undefined
+    await this.#remember(revision, root, digest, isMerged ? revision : 0)
     return revision
+  }
+
+  /** @param {Connection} connection @param {Head} head @param {boolean} mayRetry */
+  async #download(connection, { root, size }, mayRetry) {
+    try {
+      return await download(connection, { name: '', owner: this.#device.self.permalink, root, size })
+    } catch (error) {
+      if (mayRetry || !['unavailable', 'wrong_hash'].includes(error.code)) throw error
+    }
   }
 
   /** The highest revision that this device has seen, or that a removal names. */
   #floor() {
     const { directory, self } = this.#device
     const named = directory.versions(self.permalink).map(({ cutoff }) => readCutoff(cutoff)?.snapshot.revision ?? 0)
-    return Math.max(this.known.highest, ...named)
+    return Math.max(this.known.highest, ...named.filter((revision) => revision < revisionMax))
   }
 
   /** @param {string} signer @param {Head} head @param {{ devices: string[], cutoff?: Uint8Array }[]} versions */
@@ -168,29 +202,40 @@ export class Account {
     return this.#device.state.save({ account: { revision, root, digest, highest } })
   }
 
-  /** @param {Record<string, any>} contents */
+  /** Returns whether it was valid. A stolen device must not prevent a recovery by saving one that is not. @param {Record<string, any>} contents */
   #merge({ objects = [], ...sections }) {
     const { state, objectKeys, messenger } = this.#device
-    objectKeys.merge(objects)
     delete sections.devices
-    const others = messenger?.mergeSnapshot(sections) ?? sections
-    if (JSON.stringify(others) !== JSON.stringify(state.get('account/others') ?? {}))
-      state.set({ 'account/others': others })
+    try {
+      objectKeys.merge(objects)
+      const others = messenger?.mergeSnapshot(sections) ?? sections
+      if (JSON.stringify(others) !== JSON.stringify(state.get('account/others') ?? {}))
+        state.set({ 'account/others': others })
+      return true
+    } catch {
+      this.#report('is malformed')
+      return false
+    }
   }
 
-  /** @param {Connection} connection @param {string} [without] */
-  async #write(connection, without) {
+  /** @param {Connection} connection @param {boolean} mayRetry @param {string} [without] */
+  async #write(connection, mayRetry, without) {
     const { state, directory, messenger, objectKeys, readers, self, uploads } = this.#device
     await readers.refresh(connection, [self.permalink])
-    const replaces = await this.#read(connection)
+    const replaces = await this.#read(connection, mayRetry)
     if (replaces === undefined) return
     await objectKeys.prune(connection)
     const identity = directory.known(self.permalink)
     const sections = { objects: objectKeys.rows, ...state.get('account/others'), ...messenger?.snapshot }
     const contents = { devices: identity.devices.filter((each) => each !== without).sort(), ...sections }
-    const isEmpty = Object.values(sections).every((section) => section.length === 0)
-    if (digestOf(contents) === this.known.digest || (isEmpty && replaces === 0) || contents.devices.length === 0) return
-    const revision = Math.max(replaces, this.#floor()) + 1
+    const isEmpty = Object.values(sections).every((section) => !section?.length)
+    if (
+      digestOf(contents) === this.known.digest ||
+      (isEmpty && this.known.highest === 0) ||
+      contents.devices.length === 0
+    )
+      return
+    const revision = Math.min(Math.max(replaces, this.#floor()) + 1, replaces + revisionStepMax)
     const bytes = makeSnapshot({ cluster: connection.cluster, who: self.permalink, revision }, self.pair, contents)
     this.#size = bytes.length
     const file = await uploads.upload(connection, bytes)

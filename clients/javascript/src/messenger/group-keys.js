@@ -2,7 +2,7 @@ import { nameOfKey } from '../box.js'
 import { earliest, hasPassed } from '../clock.js'
 import { hash, hex, number, random, unhex } from '../crypto.js'
 import { graceMs } from '../reading-keys.js'
-import { dayMs, fingerprintOf } from '../values.js'
+import { dayMs, fingerprintOf, isHexId } from '../values.js'
 import { changesOf, membersOf, ownerOf } from './rosters.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
@@ -87,7 +87,17 @@ export class GroupKeys {
   /** @param {any} note @param {Uint8Array} secret @param {Facts} facts */
   take({ group, audience, announced, changes, isResent }, secret, { device, time }) {
     if (secret.length !== 32 || this.find(nameOfKey(secret))) return
-    const key = { group, secret: hex(secret), audience, announced, changes, came: Date.now() }
+    const digests = {
+      audience: isHexId(audience) ? audience : '',
+      announced: isHexId(announced) ? announced : undefined
+    }
+    const key = {
+      group,
+      secret: hex(secret),
+      ...digests,
+      changes: Number.isSafeInteger(changes) ? changes : 0,
+      came: Date.now()
+    }
     // The sender of a key that was asked for need not be its maker, so it is never used for a post.
     if (isResent) this.#put({ ...key, made: 0, position: 0 })
     else this.#put({ ...key, by: device, made: Math.min(time, Date.now()), position: this.#device.inbox.begun })
@@ -114,7 +124,7 @@ export class GroupKeys {
   async answer(group, name, { from, device }) {
     const { attachment, directory, messenger, readers, sender, self } = this.#device
     const { rosters } = messenger.groups
-    const key = this.find(String(name))
+    const key = typeof name === 'string' && this.find(name)
     if (key?.group !== group || device === self.key || !rosters.isMember(group, from)) return
     const members = membersOf(rosters.find(group))
     await readers.refresh(await attachment.attached(), key.devices ? [from] : members)

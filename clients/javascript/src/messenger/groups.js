@@ -281,7 +281,13 @@ export class Groups {
     } else if (note.what === 'who' && isOwner && roster?.counts[facts.from] > 0) {
       if (note.changes !== changesOf(roster)) this.#tellRoster(id, facts.from)
     } else if (note.what === 'roster' && facts.from === ownerOf(id)) {
-      if (typeof note.name !== 'string' || !isHexId(note.bot) || bytes.length % 36 !== 0) return
+      if (
+        typeof note.name !== 'string' ||
+        join(note.name).length > nameBytesMax ||
+        !isHexId(note.bot) ||
+        bytes.length % 36 !== 0
+      )
+        return
       this.#takeRoster(id, note, bytes, ['current', 'proven'].includes(standing))
       await messenger.posts.release(id)
     }

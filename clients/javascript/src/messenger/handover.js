@@ -95,7 +95,7 @@ export class Handover {
     const text = textOf(join(...finished.map(([, piece]) => unbase64(piece.bytes)), bytes.subarray(0, end)))
     for (const line of text.split('\n'))
       progress.isWhole = (await this.#takeLine(line, progress.isProven)) && progress.isWhole
-    await state.save({
+    state.set({
       ...Object.fromEntries(finished.map(([key]) => [`handover/${key}`, null])),
       ...(end < bytes.length && {
         [`handover/${String(note.part).padStart(9, '0')}`]: { bytes: base64(bytes.subarray(end)) }
@@ -103,6 +103,7 @@ export class Handover {
       handoverProgress: progress
     })
     if (isLast) this.#finish(progress.isWhole)
+    await state.save({})
     if (expires) await client.erase({ index, link }).catch(() => {}) // else it ends by itself
     if (isLast) await messenger.posts.release()
     if (isLast) this.#device.emit('history')

@@ -40,7 +40,7 @@ export class Messenger {
     const { state } = this.#device
     return {
       contacts: state.under('contact/').map(([, contact]) => contact),
-      groups: state.under('group/'),
+      groups: this.groups.rosters.rows,
       recoveryParts: this.handover.recoveryParts
     }
   }

@@ -3,6 +3,7 @@ import { keyNamedIn, noteType } from '../box.js'
 import { unbase64, unhex } from '../crypto.js'
 import { SignetError } from '../errors.js'
 import { factsOf } from '../message.js'
+import { temporary } from '../receiver.js'
 import { attempt, fingerprintOf, readLine, sortable, textOf } from '../values.js'
 import { changesOf, ownerOf } from './rosters.js'
 
@@ -15,8 +16,6 @@ import { changesOf, ownerOf } from './rosters.js'
 const heldMax = 1000
 /** So many posts of each device are remembered by their links, for the cutoff of its owner's membership. */
 const recentMax = 16
-/** A post fails for these now, and maybe not on the next connection. */
-const passing = ['rate_limited', 'overloaded', 'unreachable']
 
 /** Durable: `post/ID`, the number of the last post; `post/ID/DEVICE`, the last posts of a device; `held/…`, posts without their key or roster. */
 export class Posts {
@@ -110,9 +109,14 @@ export class Posts {
       if (entry.object.type !== 'Say' || say.room !== id || outside.to !== bot)
         throw new SignetError('moved', 'The post was sent to another group')
       if (!wasHeld) this.#noteArrival(outside)
-      return { entry, outside, box: unbase64(say.text), membership: say.membership }
+      return {
+        entry,
+        outside,
+        box: unbase64(say.text),
+        membership: typeof say.membership === 'string' ? say.membership : ''
+      }
     } catch (cause) {
-      if (!connection || connection.isOver || passing.includes(cause.code)) throw cause
+      if (!connection || connection.isOver || temporary.includes(cause.code)) throw cause
       const reason = cause.reason ?? cause.code ?? 'malformed'
       this.#device.report(
         new SignetError('unreadable', `A post of a group is invalid (${reason})`, { cause, group: id, reason })

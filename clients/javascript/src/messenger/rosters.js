@@ -12,6 +12,8 @@ import { fingerprintOf, isGroupId, isHexId } from '../values.js'
 
 /** Even, so that whoever is in can be put out. */
 const countMax = 0xfffffffe
+/** About 30 groups of the largest size. */
+const strangerBytesMax = 2 * 1024 * 1024
 
 export const isIn = (count = 0) => count % 2 === 1
 export const ownerOf = (/** @type {string} */ id) => id.slice(0, 64)
@@ -66,6 +68,25 @@ export class Rosters {
     return [...this.#rosters.keys()].filter((id) => this.isMember(id)).map((id) => this.show(id))
   }
 
+  /**
+   * For the account snapshot. Anybody can add this identity to a group, so those of strangers have a budget. They can be asked for again.
+   * @returns {[string, Roster][]}
+   */
+  get rows() {
+    const { self, state } = this.#device
+    let budget = strangerBytesMax
+    return [...this.#rosters]
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .filter(([id, roster]) => {
+        if (roster.counts[self.permalink] === undefined) return false
+        if (ownerOf(id) === self.permalink || state.get(`contact/${ownerOf(id)}`)?.name) return true
+        const size = JSON.stringify(roster).length
+        if (size > budget) return false
+        budget -= size
+        return true
+      })
+  }
+
   get bots() {
     return [...new Set([...this.#rosters.values()].map(({ bot }) => bot))]
   }
@@ -109,9 +130,13 @@ export class Rosters {
     }
     for (const [who, count] of Object.entries(counts)) {
       if (!Number.isInteger(count) || count < (before.counts[who] ?? 1) || count > countMax) continue
-      if (count > (before.counts[who] ?? 0)) delete next.cutoffs[who]
+      const isNews = count > (before.counts[who] ?? 0)
+      if (isNews) delete next.cutoffs[who]
       next.counts[who] = count
-      if (!isIn(count) && cutoffs[who]) next.cutoffs[who] = joinCutoffs(next.cutoffs[who], cutoffs[who])
+      // Release 0.2.0 kept no cutoffs. Its removals are final on the device that read them, and on others when they read them too.
+      const cutoff = cutoffs[who] ?? { isFinal: false, devices: {} }
+      if (!isIn(count) && (isNews || next.cutoffs[who] || cutoff.isFinal))
+        next.cutoffs[who] = joinCutoffs(next.cutoffs[who], cutoff)
     }
     const roster = { ...next, counts: sorted(next.counts), cutoffs: sorted(next.cutoffs) }
     if (changesOf(roster) === 0 || JSON.stringify(roster) === JSON.stringify(before)) return
