@@ -158,7 +158,8 @@ result<bool> lane_delivery::repair_lane(client& node, const outcome& said) {
   if (went_back_)
     return false;
   if (const auto count = said.code == outcome_code::gap ? lane_.take_back(said.expected) : 0; count > 0) {
-    warn_("the node does not have " + std::to_string(count) + " messages that it had accepted; they are sent again");
+    warn_("the node has lost " + std::to_string(count) + (count == 1 ? " message" : " messages") +
+          " that it had accepted; resending");
     return went_back_ = true;
   }
   if (said.code != outcome_code::fork || lane_.refused.empty() || lane_.refused.front().n != lane_.waiting.front().n)

@@ -67,6 +67,8 @@ public:
   /// The number of signatures that hold. corrupt: a part, the chain, a signature, a head or the state is not what it must be.
   /// wrong_format, disk_full, io. `encrypted_by`: the store that is made; null: in the clear.
   result<std::uint64_t> rebuild(std::shared_ptr<const data_key> encrypted_by = nullptr);
+  /// After rebuild(). configuration: the backup's log knows `node_key` as the key of another node.
+  status check_node_key(const public_key& node_key, const std::shared_ptr<const data_key>& encrypted_by) const;
   struct loose_ends {
     std::vector<file_row> missing_files;
     std::size_t erasures = 0;  ///< that the node will apply before it serves

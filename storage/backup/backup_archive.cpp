@@ -196,7 +196,7 @@ result<backup_writer> backup_writer::create(const fs::path& file, const operator
   // Under the lock: the one that held it may just have given this very file its name.
   std::error_code failed;
   if (fs::exists(fs::symlink_status(file, failed)))
-    return fail(ec::already_exists, file.string());
+    return fail(ec::already_exists, "cannot write " + file.string() + ": it already exists and was not overwritten; choose another name");
   // What stood there may have been made for this backup to write into, by somebody who wants to read it.
   struct stat about {};
   if (::fstat(out.out_.get(), &about) != 0)

@@ -50,8 +50,8 @@ result<std::string> choose_member(const raft::configuration& members, const std:
     return members.front().address;
   return fail(ec::configuration,
               "this backup is of a cluster of several nodes: " + node_names(members) +
-                ". If other nodes survive, do not restore a lost node; run: signet recover --config FILE --name NODE. If all are lost: "
-                "keep every one stopped, restore this backup for each, with --name NODE, then start them");
+                ". If a majority of the voters survives, do not restore a lost node; run: signet recover --config FILE --name NODE. "
+                "Otherwise stop every node, restore the same backup for each with --name NODE, and then start them (docs/backup.md)");
 }
 
 } // namespace
@@ -196,6 +196,26 @@ result<std::uint64_t> restoration::replay(environment& into) {
   put_restored(txn, head.index);
   txn.commit();
   return signatures;
+}
+
+status restoration::check_node_key(const public_key& node_key, const std::shared_ptr<const data_key>& encrypted_by) const try {
+  const auto store = environment::open({.directory = restoring_in(options_.data), .read_only = true, .encrypted_by = encrypted_by}, all_tables());
+  if (!store)
+    return tl::make_unexpected(store.error());
+  const auto txn = (*store)->read();
+  const auto is_key_of = [&](const std::string& name) {
+    const auto row = get<table::node_keys>(txn, {name});
+    return row && row->key == node_key;
+  };
+  if (is_key_of(node()))
+    return {};
+  for (const auto& each : from_->manifest().members)
+    if (is_key_of(each.address))
+      return fail(ec::configuration, (options_.data / "keys").string() + " holds the keys of node " + each.address + ", not " + node() +
+                                       ". Replace them with the saved keys of node " + node() + ", or give --name " + each.address);
+  return {};
+} catch (const storage_failure& failure) {
+  return tl::make_unexpected(failure.why());
 }
 
 result<restoration::loose_ends> restoration::complete(const std::shared_ptr<const data_key>& encrypted_by, std::vector<erasure> erasures, wall_ms now) try {

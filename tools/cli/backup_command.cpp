@@ -46,6 +46,9 @@ result<std::optional<operator_key>> choose_lock(const backup_flags& flags, std::
     return std::nullopt;
   if (flags.passphrase_file.empty() && (own || !flags.with_keys))
     return own;
+  if (flags.passphrase_file.empty() && !is_terminal(0))
+    return fail(ec::configuration, "--with-keys encrypts the backup, and there is no terminal to ask for the passphrase; "
+                                   "give --passphrase-file FILE");
   auto with = read_operator_key(flags.passphrase_file.empty() ? "-" : flags.passphrase_file, "passphrase of this backup", true);
   return with ? result<std::optional<operator_key>>{std::move(*with)} : tl::make_unexpected(with.error());
 }
@@ -82,13 +85,16 @@ int report_incomplete(const backup_flags& flags, fs::path file, const storage::b
     print(out);
   }
   std::cerr << "signet: the backup " << fs::absolute(file).string() << " is incomplete: it holds the whole log, and lacks " << missing.size()
-            << " files that are missing or damaged on this node. Take a backup on another node, or run: signet cluster files\n";
+            << " files that are missing or damaged on this node. Take a backup on another node, or run: signet cluster files --data "
+            << flags.data << "\n";
   list_missing_files(missing);
   return exit_refused;
 }
 
 int backup(const backup_flags& flags, const common_flags& common) {
   storage::exit_on_map_fault(flags.data);
+  if (std::error_code ignored; flags.file.ends_with('/') && !fs::exists(flags.file, ignored))
+    return report({ec::io, "cannot write a backup into " + flags.file + ": the directory does not exist; create it first"}, common);
   ::setpriority(PRIO_PROCESS, 0, 10);  // the node's threads go first
   storage::backup_options how;
   how.data = flags.data;

@@ -34,7 +34,8 @@ result<std::optional<secret_bytes>> find_keys(const restore_flags& flags, const 
   const auto& parts = from.manifest().parts;
   const auto keys = std::ranges::find(parts, storage::backup_part_kind::keys, &storage::backup_part::kind);
   if (keys == parts.end() || !from.locked() || from.manifest().node != node)
-    return fail(ec::configuration, "this backup holds no keys of node " + node + ". Copy them to " + flags.data +
+    return fail(ec::configuration, "this backup holds no keys of node " + node + ". Copy your saved DATA/keys to " +
+                                       flags.data +
                                        "/keys first. If they are lost, --new-keys creates new ones; clients must then "
                                        "trust the new node key, and existing bots cannot continue (docs/backup.md)");
   const auto content = from.read(static_cast<std::size_t>(keys - parts.begin()));
@@ -104,7 +105,7 @@ void warn_of_erasures(const restore_flags& flags, const storage::erasure_list& l
   if (flags.erasures.empty())
     std::cerr << "signet: warning: no erasure list was given, so whatever was erased after the backup is readable "
                  "again. If you have a list from "
-                 "signet retention erasures, restore again with --erasures FILE\n";
+                 "signet retention erasures, restore again into a new directory, with --erasures FILE\n";
   else if (list.since > backup_time)
     std::cerr
         << "signet: warning: the erasure list may lack messages and inboxes that were erased between the backup and "
@@ -120,7 +121,7 @@ int report_missing(const storage::backup_manifest& manifest, std::span<const sto
             << ": the store is in place, and " << missing.size()
             << " files are missing. Copy them into files/ from a copy of this node's directory, or let it fetch them "
                "from other nodes. "
-            << "Then run: signet cluster files\n";
+            << "Then run: signet cluster files --data DATA\n";
   list_missing_files(missing);
   return left_out ? exit_good : exit_refused;
 }
@@ -165,6 +166,11 @@ int restore(const restore_flags& flags, const common_flags& common) {
   const auto link_key = install_keys({fs::path(flags.data) / "keys", *data_key}, *keys);
   if (!link_key)
     return report(link_key.error(), common);
+  const auto node_key = key_folder{fs::path(flags.data) / "keys", *data_key}.load("node.seed");
+  if (!node_key)
+    return report(node_key.error(), common);
+  if (auto own = work->check_node_key(node_key->public_half(), *data_key); !own)
+    return report(own.error(), common);
   const auto left = work->complete(*data_key, erased->erasures, system_clock().wall());
   if (auto published = left.and_then([&](const auto&) { return work->publish(); }); !published)
     return report(published.error(), common);
@@ -185,13 +191,15 @@ int restore(const restore_flags& flags, const common_flags& common) {
   std::cout << paint(colour::green, "restored") << "  node " << harmless(work->node()) << " in " << data
             << "\n  as it was at " << utc_text(value(manifest.time)) << "; " << *signatures
             << " signatures verified\n  head " << head_text(manifest) << "\n"
-            << "Messages accepted after the backup are not in this store. Their authors are told when they next send; "
+            << "Messages accepted after the backup are not in this store. A client that still has them resends them "
+               "when it next writes to the same recipient; "
                "see docs/backup.md.\n"
             << "Before it serves, the node deletes what has expired by now (" << utc_text(value(system_clock().wall()))
             << " by this machine's clock).\n";
   if (!flags.erasures.empty())
-    std::cout << "It also repeats " << left->erasures << " erasures. The list contains none after "
-              << utc_text(value(erased->time)) << ".\n";
+    std::cout << "It also applies " << left->erasures << (left->erasures == 1 ? " erasure" : " erasures")
+              << " from the list. The list is current as of " << utc_text(value(erased->time))
+              << "; repeat any later erasure yourself.\n";
   if (manifest.members.size() > 1)
     std::cout
         << "for cluster.conf, on every node:\n  [nodes." << harmless(work->node()) << "]\n  link_key = \""

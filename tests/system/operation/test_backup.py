@@ -186,6 +186,7 @@ class Backup(unittest.TestCase):
         node.signet("send", "--as", "alice", "--to", "echo", "--node", node.url, "x" * 10_000)
         here = node.directory / "here"
         self.refused(node, 71, "nowhere/file.*No such file", "backup", node.directory / "nowhere/file", "--data", node.data)
+        self.refused(node, 71, "nowhere/: the directory does not exist", "backup", f"{node.directory}/nowhere/", "--data", node.data)
         here.write_text("mine")
         self.refused(node, 1, "not overwritten", "backup", here, "--data", node.data)
         self.assertEqual(here.read_text(), "mine")
@@ -210,6 +211,12 @@ class BackupOfACluster(unittest.TestCase):
         cluster.signet("id", "new", "bob")
         cluster.signet("id", "publish", "bob", "--node", leader.url)
         cluster.signet("send", "--as", "alice", "--to", "bob", "--node", leader.url, "hello")
+
+        def knows_the_key_of_a():
+            log = cluster.signet("log", cluster["b"].data, "--json").stdout.splitlines()
+            applied = [each.get("entry") or {} for each in map(json.loads, log) if each["applied"]]
+            return any(each.get("kind") == "node_vouched" and each["node"] == "a" and each["by"] == each["key"] for each in applied)
+        wait_for("the log to name the key of node a", knows_the_key_of_a)
         cluster.wait_until_all_follow()
         file = cluster.directory / "backup"
         cluster.signet("backup", file, "--data", cluster["b"].data)
@@ -228,6 +235,15 @@ class BackupOfACluster(unittest.TestCase):
         self.assertEqual(refused.returncode, 73)
         self.assertIn("signet recover", refused.stderr)
 
+        # The keys of one node are not accepted for another.
+        mixed = cluster.directory / "mixed"
+        mixed.mkdir(0o700)
+        shutil.copytree(keys / "a", mixed / "keys")
+        refused = cluster.signet("restore", file, "--data", mixed, "--name", "b", check=False)
+        self.assertEqual(refused.returncode, 73)
+        self.assertIn("holds the keys of node a, not b", refused.stderr)
+        self.assertEqual(os.listdir(mixed), ["keys"])
+
         # All are lost.
         for each in cluster.members:
             if each.running():
@@ -242,7 +258,7 @@ class BackupOfACluster(unittest.TestCase):
         leader.wait_until_listening(leader.mqtt)  # a restored node leads before it accepts clients
         # Her next message follows one that is gone, and still stands with her: it goes first.
         again = cluster.signet("send", "--as", "alice", "--to", "bob", "--node", leader.url, "again")
-        self.assertIn("the node does not have 1 messages that it had accepted", again.stderr)
+        self.assertIn("the node has lost 1 message that it had accepted", again.stderr)
         read = cluster.signet("inbox", "--as", "bob", "--node", leader.url, "--json").stdout
         self.assertEqual([json.loads(line)["text"] for line in read.splitlines()], ["hello", "after the backup", "again"])
         cluster.wait_until_all_follow()
