@@ -16,7 +16,7 @@ row about(ec code) {
     case ec::wrong_key_purpose: return {"wrong_key_purpose", "this key was published for another purpose"};
     case ec::revoked_key: return {"revoked_key", "this key was revoked by a newer version of the identity"};
     case ec::key_collision: return {"key_collision", "a key of this version belongs to another identity"};
-    case ec::unknown_identity: return {"unknown_identity", "no such identity is published here"};
+    case ec::unknown_identity: return {"unknown_identity", "this identity is not published here, or was erased"};
     case ec::version_conflict: return {"version_conflict", "the update is not based on the newest version"};
     case ec::not_authorized: return {"not_authorized", "login refused"};
     case ec::token_spent: return {"token_spent", "this connect token has been used; make a new one with: signet token"};
@@ -36,7 +36,7 @@ row about(ec code) {
     case ec::already_exists: return {"already_exists", "it already exists and was not overwritten"};
     case ec::configuration: return {"configuration", "the configuration is not valid"};
     case ec::not_invited: return {"not_invited", "this cluster requires an invitation"};
-    case ec::banned: return {"banned", "this identity is banned here"};
+    case ec::banned: return {"banned", "this identity is banned or erased"};
     case ec::acknowledged: return {"acknowledged", "the recipient has already acknowledged the message"};
     case ec::not_private: return {"not_private", "this message cannot be private"};
     case ec::wrong_hash: return {"wrong_hash", "a part of the file does not match its hash"};

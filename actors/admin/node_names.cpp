@@ -37,7 +37,7 @@ status check_node_name(const std::string& node, const std::vector<cluster_node>&
   for (const auto& each : known)
     names += (names.empty() ? "" : ", ") + each;
   return fail(ec::configuration, "unknown node \"" + node + "\"; the known nodes are " + names +
-                                     ". A new node needs a section [nodes.NAME] in cluster.conf on every node");
+                                     ". Use a name from a section [nodes.NAME] of cluster.conf, which must be the same on every node");
 }
 
 bool was_member(const storage::read_txn& txn, const std::string& node) {

@@ -15,7 +15,7 @@ struct advice_row {
 
 /// The first that fits. What has none is no refusal.
 constexpr advice_row advice_rows[] = {
-    {"", "banned", "this identity is banned; signet member unban lifts the ban"},
+    {"", "banned", "this identity is banned or erased; signet member unban lifts a ban, but an erasure is permanent"},
     {"", "not_invited",
      "a new identity needs an invitation that is neither expired nor used up, and the cluster must not be closed: "
      "signet member "

@@ -258,7 +258,7 @@ result<permalink> home::resolve(const std::string& who) const {
     return found->second;
   if (const auto saved = read_saved_text(directory_ / "aliases.json", 1 << 20); saved && !parse_json(as_text(*saved)).is_object())
     return fail(ec::unknown_identity, "cannot look up \"" + who + "\", because " + (directory_ / "aliases.json").string() + " is not a JSON object; correct that file");
-  return fail(ec::unknown_identity, "\"" + who + "\" is neither a permalink (64 hexadecimal digits) nor a name known in " +
+  return fail(ec::unknown_identity, "cannot look up \"" + who + "\": it is neither a permalink (64 hexadecimal digits) nor a name known in " +
                                       directory_.string() + "; use the permalink, or define an alias with: signet id alias " + who +
                                           " PERMALINK");
 }

@@ -339,10 +339,10 @@ std::optional<member_changes::picture> member_changes::current() const {
     return std::nullopt;
   auto step = [&]() -> std::string {
     switch (current_->at) {
-      case stage::take_out: return "removing server " + to_string(current_->id) + " from the configuration";
+      case stage::take_out: return "removing it (node ID " + to_string(current_->id) + ") from the configuration";
       case stage::take_in: return "adding it to the configuration";
       case stage::assign:
-        return current_->arrived_bytes == 0 ? "assigning it server id " + to_string(current_->id)
+        return current_->arrived_bytes == 0 ? "assigning it node ID " + to_string(current_->id)
                                             : "installing the snapshot: " + std::to_string(current_->arrived_bytes >> 20) + " MiB so far";
       case stage::catch_up: return "bringing it up to date";
       case stage::promote: return "promoting it to voter";

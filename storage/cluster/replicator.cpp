@@ -191,7 +191,8 @@ result<std::unique_ptr<replicator>> replicator::open(replicator_options options,
     for (const auto& member : store.consensus().members())
       if (member.id == store.picture().self && member.address != options.node)
         return fail(ec::configuration, options.store.directory.string() + " belongs to node " + member.address +
-                                         ", not " + options.node);
+                                         ", not " + options.node + "; start it with --name " + member.address +
+                                         ", or set nodes." + options.node + ".data to the directory of node " + options.node);
   return std::unique_ptr<replicator>(new replicator(std::make_unique<state>(std::move(options), std::move(*opened))));
 }
 

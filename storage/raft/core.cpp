@@ -296,11 +296,11 @@ struct core::state {
       if (m.id == how.self || (answers(m.id, now) && shim_match(engine.get(), value(m.id)) >= value(needed)))
         ++ready;
       else
-        others += (others.empty() ? "" : ", ") + to_string(m.id);
+        others += (others.empty() ? "" : ", ") + m.address;
     }
     if (auto voters = voters_in(next); ready <= voters / 2)
       return fail(ec::overloaded, "of the " + std::to_string(voters) + " voters that would remain, only " + std::to_string(ready) +
-                                    " would be reachable and up to date, without server " + others + "; bring one back first");
+                                    " would be reachable and up to date (unreachable or behind: " + others + "); bring one back first");
     return {};
   }
 

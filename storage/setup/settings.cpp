@@ -619,12 +619,10 @@ result<node_settings> parse_settings(std::string_view text, std::string_view ori
     node_keys.insert(node_keys.end(), of_line.begin(), of_line.end());
   }
   if (!own && !lines.empty()) {
-    std::vector<std::string> names;
+    std::string names;
     for (const auto& line : lines)
-      names.push_back(line.node.name);
-    auto meant = closest(name, names);
-    problems.push_back("no section [nodes." + name + "]; give --name one of the nodes in this file" +
-                       (meant ? ", for example " + *meant : ": " + names.front()));
+      names += (names.empty() ? "" : ", ") + line.node.name;
+    problems.push_back("no section [nodes." + name + "]; give --name one of the nodes in this file: " + names);
   }
   std::vector<binding> all = keys;
   all.insert(all.end(), node_keys.begin(), node_keys.end());

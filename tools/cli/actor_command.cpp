@@ -61,6 +61,9 @@ result<permalink> find_actor(const bot_flags& flags) {
   const auto who = id_of_actor(of_bots::encoded_key(flags.user));
   return of_bots::ask(flags, admin::bots::conversation, {.user = who.hex()})
       .and_then([&](const admin::bots::conversation_state& current) -> result<permalink> {
+        if (!current.actor && current.turn == 0 && flags.user.find('/') == std::string::npos)
+          return fail(ec::not_found, "cannot find actor " + flags.user +
+                                         ": name it as KIND/KEY, as printed by: " + "signet actor list " + flags.bot);
         if (!current.actor && current.turn == 0)
           return fail(ec::not_found, "no message has been sent to actor " + flags.user +
                                          "; to list the actors, run: signet actor list " + flags.bot);

@@ -87,6 +87,8 @@ void show_letters(const std::vector<admin::bots::dead_letter>& letters) {
     if (const auto trace = each.trace; !trace.empty())
       std::cout << paint(colour::dim, harmless_lines(trace)) << "\n";
   }
+  if (!letters.empty())
+    std::cout << "next:  fix the cause, then run: signet bot retry BOT NUMBER   (signet bot drop discards a dead letter)\n";
 }
 
 void show_releases(const std::vector<admin::bots::release_entry>& releases) {

@@ -114,6 +114,8 @@ result<bytes> read_program_file(const std::filesystem::path& file) {
 #include "embedded/bots/python/signet_bot.py.inc"
     ;
   auto content = read_file(file, program_bytes_max);
+  if (!content && content.error().code == ec::not_found)
+    return fail(ec::not_found, "cannot read " + file.string() + ": no such file, or no permission to read it");
   if (!content || file.extension() != ".py")
     return content;
   // Python itself reads what a coding line announces.
@@ -148,10 +150,13 @@ result<bots::program_manifest> describe_program(const std::filesystem::path& fil
     return fail(ec::configuration, path + " was not started in a sandbox; the line above says why");
   if (done->status != 0)
     return refuse("exited with status " + std::to_string(done->status));
+  if (done->output.empty() && file.extension() == ".py")
+    return refuse("printed no manifest (a Python bot must end by calling bot.run())");
   try {
     return bots::read_manifest(done->output);
   } catch (const std::invalid_argument& why) {
-    return refuse(std::string{"printed an invalid manifest: "} + why.what());
+    const auto* hint = file.extension() == ".py" ? " (a Python bot must call bot.run(), and print nothing before it)" : "";
+    return refuse(std::string{"printed an invalid manifest: "} + why.what() + hint);
   }
 }
 

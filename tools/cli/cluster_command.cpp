@@ -44,9 +44,9 @@ std::string order_about(const cluster_state& status, const std::string& node) {
 
 std::string contact(const admin::cluster::member& member) {
   if (!member.heard_ms_ago)
-    return member.linked ? "" : "never heard";
+    return member.linked ? "" : "no contact yet";
   const auto ms = *member.heard_ms_ago;
-  return ms < 1'000 ? "heard now" : "heard " + std::to_string(ms / 1'000) + " s ago";
+  return ms < 1'000 ? "last contact <1 s ago" : "last contact " + std::to_string(ms / 1'000) + " s ago";
 }
 
 int show(const cluster_flags& flags, const common_flags& common) {
@@ -66,14 +66,14 @@ int show(const cluster_flags& flags, const common_flags& common) {
     std::cout << "  feature level " << level;
   std::cout << "\n";
   if (status->joining)
-    std::cout << paint(colour::yellow, "  this node is waiting to join; on a node of the cluster, run: signet cluster add NAME") << "\n";
+    std::cout << paint(colour::yellow, "  this node is waiting to join; on a node of the cluster, run: signet cluster add NAME --data DATA") << "\n";
   else if (status->stale)
     std::cout << paint(colour::red, "  stale: ") << "the leader could not be reached; this is what node "
               << harmless(status->answered_by) << " knows\n";
   for (const auto& each : status->members) {
     const bool linked = each.linked;
     std::cout << "  " << harmless(each.node) << "  id " << each.id << "  " << each.role
-              << (each.leader ? ", leads" : "") << "  "
+              << (each.leader ? ", leader" : "") << "  "
               << (!linked                      ? paint(colour::red, "not linked")
                   : each.alive.value_or(linked) ? paint(colour::green, "linked")
                                                 : paint(colour::red, "linked, does not answer"));
@@ -95,7 +95,7 @@ int show(const cluster_flags& flags, const common_flags& common) {
   }
   for (const auto& each : status->waiting_to_join)
     std::cout << "  " << harmless(each) << "  is waiting to join: signet cluster add "
-              << harmless(each) << "\n";
+              << harmless(each) << " --data " << flags.data << "\n";
   if (const auto& change = status->change)
     std::cout << "  in progress: " << change->what << " " << harmless(change->node) << ", "
               << change->step.value_or("") << "\n";
@@ -108,11 +108,19 @@ int show(const cluster_flags& flags, const common_flags& common) {
     for (const auto& each : zones)
       if (!each.survives) {
         const auto voters = each.voters;
-        std::cout << "    the loss of " << harmless(each.zone) << " stops the cluster (" << voters
-                  << (voters == 1 ? " voter" : " voters") << ")\n";
+        std::cout << "    losing " << harmless(each.zone);
+        if (status->domains.zones_named)
+          std::cout << ", which has " << voters << (voters == 1 ? " voter," : " voters,");
+        std::cout << " would leave the cluster without a quorum\n";
       }
   }
   return exit_good;
+}
+
+/// What an operator must know about a removal that has not completed.
+std::string pending_removal(const std::string& node) {
+  return "The removal of " + node + " is pending, even if this command ends. It takes effect as soon as it can, for example when a node "
+         "that is down returns, and it blocks other changes until then. It is abandoned after 60 s without progress";
 }
 
 /// Works towards a goal that can be read from the status, whatever happens in between: another order under way, a leader
@@ -126,7 +134,9 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
       std::cerr << paint(colour::dim, what, 2) << "\n";
     told = what;
   };
-  error last{ec::unknown_outcome, "not done within " + std::to_string(flags.wait_s) + " s; see signet cluster status"};
+  const auto see_status = "see signet cluster status --data " + flags.data;
+  const auto timed_out = "cannot complete the change within " + std::to_string(flags.wait_s) + " s";
+  error last{ec::unknown_outcome, timed_out + "; " + see_status};
   std::optional<std::pair<std::string, std::uint64_t>> begun;  // leader, number of the order
   for (bool first = true; first || std::chrono::steady_clock::now() < until; first = false) {
     if (!first)
@@ -145,8 +155,10 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
     }
     const auto leader = status->leader;
     if (const auto& change = status->change) {
-      tell(change->what + " " + change->node + ": " + change->step.value_or(""));
-      last = {ec::unknown_outcome, "not done within " + std::to_string(flags.wait_s) + " s, and still in progress: " + told};
+      const auto step = change->step.value_or("");
+      const bool removal_waits = change->what == "remove" && step.find("(waits: ") != std::string::npos;
+      tell(change->what + " " + change->node + ": " + step + (removal_waits ? "\n" + pending_removal(change->node) : ""));
+      last = {ec::unknown_outcome, timed_out + "; still in progress: " + told};
       if (!begun && !flags.node.empty() && change->node != flags.node)
         last.context += ". This command has not begun; repeat it when that change has ended";
       if (!flags.accepted_loss.empty())  // again each time, because a new leader does not know it
@@ -157,7 +169,7 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
       for (const auto& each : status->ended)
         if (const auto outcome = each.outcome.value_or("");
             each.number == begun->second && outcome != "done" && !outcome.starts_with(describe(ec::not_leader)))
-          return report({ec::unknown_outcome, outcome}, common);
+          return report({ec::unknown_outcome, "cannot complete the change: " + outcome + "; " + see_status}, common);
     const auto step = next(*status);
     if (!step) {
       if (common.json)
@@ -208,7 +220,9 @@ int add(const cluster_flags& flags, const common_flags& common) {
 
 int remove(const cluster_flags& flags, const common_flags& common) {
   bool has_asked = false;  // the node is asked at least once, because only it can tell a mistyped name from a removed node
-  return pursue(flags, common, flags.node + " is not in the cluster", [&](const cluster_state& status) -> std::optional<cluster_step> {
+  const auto done = flags.node + " has been removed from the cluster\nnext:  stop it, and delete [nodes." + flags.node +
+                    "] and its subsections from cluster.conf on every node";
+  return pursue(flags, common, done, [&](const cluster_state& status) -> std::optional<cluster_step> {
     const auto* standing = find_member(status, flags.node);
     if (std::exchange(has_asked, true) && !standing && order_about(status, flags.node).empty())
       return std::nullopt;

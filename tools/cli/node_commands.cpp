@@ -74,8 +74,14 @@ int run_node(const node_settings& settings, const node_options& options, const c
   auto started = dev ? node::start(settings, options) : start_whole(settings, options, stopped);
   if (stopped)
     return exit_good;
-  if (!started)
-    return report(started.error(), flags);
+  if (!started) {
+    auto why = started.error();
+    if (dev && why.context.find("set listen.mqtt to") != std::string::npos)
+      why.context += " (for signet dev: --mqtt PORT)";
+    else if (dev && why.context.find("set listen.ws to") != std::string::npos)
+      why.context += " (for signet dev: --ws PORT)";
+    return report(why, flags);
+  }
   auto& node = **started;
   nlohmann::json urls = nlohmann::json::array(), bots = nlohmann::json::object();
   for (const auto& at : node.listening())
@@ -101,7 +107,7 @@ int run_node(const node_settings& settings, const node_options& options, const c
     std::cout << "  data in " << std::filesystem::absolute(settings.data).string() << "\n";
     if (node.joining())
       std::cout << "  it serves no clients until it has joined; on a node of the cluster, run: signet cluster add "
-                << settings.name << "\n";
+                << settings.name << " --data DATA\n";
     for (const auto& [name, who] : bots.items())
       std::cout << "  bot " << name << " is " << who.get<std::string>() << "\n";
     if (dev)
@@ -138,8 +144,8 @@ int run_init(const node_settings& settings, const std::string& file, const commo
     return exit_good;
   }
   if (made->founded)
-    std::cout << paint(colour::green, "founded") << "  a cluster of " << (made->founders == 1 ? "one" : std::to_string(made->founders))
-              << " in " << data << "\n";
+    std::cout << paint(colour::green, "founded") << "  a cluster of " << made->founders << (made->founders == 1 ? " node" : " nodes")
+              << "; the store of node " << settings.name << " is in " << data << "\n";
   else if (made->joining)
     std::cout << paint(colour::green, "ready to join") << "  an empty store is in " << data << "\n";
   else
@@ -154,7 +160,7 @@ int run_init(const node_settings& settings, const std::string& file, const commo
   } else {
     std::cout << "next:  signet node --config " << file << " --name " << settings.name << "\n";
     if (made->joining)
-      std::cout << "and on a node of the cluster:  signet cluster add " << settings.name << "\n";
+      std::cout << "and on a node of the cluster:  signet cluster add " << settings.name << " --data DATA\n";
   }
   return exit_good;
 }

@@ -25,7 +25,11 @@ int report(const error& what, const common_flags& flags) {
   if (flags.json)
     print({{"error", name(what.code)}, {"message", describe(what.code)}, {"context", what.context}});
   // This code also stands for a wrong argument, so its general sentence would mislead.
-  const auto general = what.code == ec::configuration && !what.context.empty() ? std::string{} : harmless(describe(what.code));
+  const bool is_argument = what.code == ec::configuration && !what.context.empty();
+  // The general sentences of these codes add nothing to a context that says what failed.
+  const bool is_vague = what.code == ec::not_found || what.code == ec::already_exists || what.code == ec::unknown_identity ||
+                        what.code == ec::unknown_outcome;
+  const auto general = is_argument || (is_vague && what.context.starts_with("cannot ")) ? std::string{} : harmless(describe(what.code));
   std::cerr << paint(colour::red, "signet: ", 2) << general;
   if (!what.context.empty())
     std::cerr << (general.empty() ? "" : ": ") << harmless_lines(what.context);  // a list of problems

@@ -124,6 +124,8 @@ int run(int argc, char** argv) {
     if (const auto unknown = find_unknown_word(app))
       return report({ec::configuration, *unknown}, call.flags);
     app.exit(problem);
+    if (app.got_subcommand("erase") && !app.remaining(true).empty())
+      std::cerr << "signet erase deletes messages. To erase a person, run: signet member erase PERMALINK --data DATA\n";
     return exit_configuration;
   } catch (const std::exception& defect) {
     return report({ec::internal, defect.what()}, call.flags);

@@ -22,7 +22,7 @@ std::string advice(const outcome& said, const std::string& reason) {
              "signet id "
              "rotate";
     case outcome_code::not_for_here:
-      return "the node does not know the recipient; they must first run: signet id publish";
+      return "the recipient is not published here, or was erased; a new recipient must first run: signet id publish";
     case outcome_code::revoked_key: return "this key was replaced by a newer version of the identity";
     case outcome_code::file_missing: return "its file is no longer stored; send it again";
     default: return "";
@@ -68,8 +68,8 @@ void print_outcome(const message_outcome& said, bool is_quiet, const common_flag
     print(line);
   }
   if (!outcome.good())
-    std::cerr << "signet: " << paint(colour::red, word, 2) << " for message n " << value(said.message.n)
-              << (said.is_new ? "" : " of an earlier command") << ": " << advice(outcome, said.reason) << "\n";
+    std::cerr << "signet: message " << value(said.message.n) << (said.is_new ? "" : " of an earlier command")
+              << " was not accepted (" << paint(colour::red, word, 2) << "): " << advice(outcome, said.reason) << "\n";
   else if (!common.json && !is_quiet && said.lane_size <= listed_max)
     std::cout << paint(colour::green, word) << "  n " << value(said.message.n) << "  log index " << value(outcome.index)
               << "\n";

@@ -37,9 +37,9 @@ void show_status(const admin::node_status& picture, bool tree) {
             << "  role " << (replica.is_present ? harmless(replica.role) : "?") << "  term " << replica.term << "  log index "
             << replica.last_index << "  applied " << replica.applied_index << "\n"
             << "  connections " << (picture.connections ? picture.connections->open : 0) << "  sessions attached "
-            << sessions.attached << "  parked " << sessions.parked << "  messages delivered "
+            << sessions.attached << "  disconnected " << sessions.parked << "  messages delivered "
             << sessions.delivered << ", not acknowledged yet " << sessions.unacknowledged << "\n"
-            << "  disk free " << (replica.disk_free_bytes >> 20) << " MiB  map used "
+            << "  disk free " << (replica.disk_free_bytes >> 20) << " MiB  store uses "
             << (replica.map_used_bytes >> 20) << " MiB of " << (replica.map_bytes >> 20) << " MiB  "
             << (picture.encrypted ? "encrypted" : "not encrypted") << "\n";
   if (const auto& store = picture.store) {

@@ -122,7 +122,7 @@ class Clients(Operating):
         self.serving(a)
         sent = self.try_talk("send", "--as", "alice", "--to", "bob", "new")
         self.assertEqual(sent.returncode, 1)
-        self.assertIn("file_missing for message n 2 of an earlier command", sent.stderr)
+        self.assertIn("message 2 of an earlier command was not accepted (file_missing)", sent.stderr)
         self.assertIn("1 accepted, 0 refused", sent.stderr)
         self.assertEqual([each["text"] for each in self.talk("inbox", "--as", "bob")], ["kept"] * 3 + ["new"])
 

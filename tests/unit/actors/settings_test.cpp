@@ -99,6 +99,7 @@ BOOST_AUTO_TEST_CASE(a_nodes_own_section_wins_over_the_shared_ones) {
   auto c = parse_settings(text, "x.conf", "c", {});
   BOOST_REQUIRE(!c);
   BOOST_TEST(c.error().context.find("no section [nodes.c]") != std::string::npos);
+  BOOST_TEST(c.error().context.find("one of the nodes in this file: a, b") != std::string::npos, c.error().context);
 }
 
 BOOST_AUTO_TEST_CASE(no_key_weakens_what_an_acknowledgement_means) {
