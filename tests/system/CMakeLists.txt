@@ -72,7 +72,7 @@ set_tests_properties(system_messenger PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(system_javascript_private system_private system_messenger PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
 # Devices over time. `tools/test lifecycle` is the long form of the simulation.
-foreach(name IN ITEMS devices lifetimes paged)
+foreach(name IN ITEMS devices lifetimes paged restore)
   signet_system_test(javascript_${name} 400 COMMAND "${javascript_tests}" system ${name})
   set_tests_properties(system_javascript_${name} PROPERTIES FIXTURES_REQUIRED javascript_packages)
 endforeach()

@@ -158,7 +158,7 @@ void add_backup_commands(CLI::App& app, invocation& call) {
   auto* taken = app.add_subcommand("backup", "Back up a running or stopped node to a single file");
   taken->add_option("TO", flags->file, "New file to create, or an existing directory in which to create a timestamped file")->required();
   add_data(*taken, flags->data);
-  taken->add_flag("--without-files", flags->without_files, "Omit file attachments");
+  taken->add_flag("--without-files", flags->without_files, "Omit file attachments and account snapshots");
   taken->add_flag("--with-keys", flags->with_keys, "Include the node's secret keys; the backup is then always encrypted");
   taken->add_option("--passphrase-file", flags->passphrase_file,
                     "Encrypt the backup with this key file or passphrase file; - prompts for a passphrase")->check(not_empty())

@@ -22,7 +22,7 @@ const advice = {
   unreachable: 'Check the URL and that a node is listening there. For a web page, its origin must be in listen.origins in cluster.conf.',
   login_refused: 'The node does not know this device, or the device was removed. If the cluster was created again, use a new store.',
   not_invited: 'Pass a word or link from the operator as `invitation`. If you did, it is mistyped, used up or expired, or the cluster is closed.',
-  banned: 'The operator has banned this identity. Its inbox is kept.',
+  banned: 'The operator has banned or erased this identity. The inbox of a banned identity is kept.',
   node_key: 'Another server may be answering. If you trust the new key, pass it as nodeKey. If the cluster was created again, use a new store.',
   other_cluster: 'This store belongs to another cluster. Use a separate store for each cluster.',
   taken_over: 'This store is also open somewhere else. Give each device its own store, with addDevice().',

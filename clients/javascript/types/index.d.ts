@@ -90,7 +90,7 @@ export interface Version {
 export interface SendOptions {
   /** What nextVersion() gives. The same one may go to several people. */
   version?: Version
-  /** This and the next three are for files. */
+  /** For a file: the name that the recipient sees. */
   name?: string
   /** A caption, which arrives as `message.text`. */
   text?: string
@@ -239,7 +239,7 @@ export interface Events {
   /** This store was behind what it had sent, as after a restore, and has caught up with the cluster. */
   healed: (lane: { to: string }) => void
   signal: (signal: { from: string, device: string, type: string, text: string }) => void
-  /** This and the next six are for messengers. A message of yours, from any device, has entered the history. */
+  /** For messengers: a message of yours, from any device, has entered the history. */
   sent: (message: Message) => void
   mark: (mark: Mark & { link: string, chat: string }) => void
   deleted: (what: { link: string, chat: string, reason: 'taken_back' | 'expired' }) => void
@@ -301,7 +301,7 @@ export class Signet {
   /** erased: nobody had acknowledged it. asked: a messenger deletes it by itself, another app gets what askToErase() sends. */
   takeBack (sent: Place & { to: string, group?: string }): Promise<'erased' | 'asked'>
 
-  /** From here to leaveGroup: for messengers. Without a chat, all of them. */
+  /** For messengers: the messages of a chat, or of all chats. */
   history (chat?: string): Message[]
   /** The newest `limit` (50) messages before `before`, oldest first. With `pagedHistory`, this replaces history(). */
   historyPage (chat?: string, page?: { before?: Message, limit?: number }): Promise<Message[]>

@@ -30,6 +30,8 @@ const readsMax = 4
 const revisionStepMax = 2 ** 20
 const revisionMax = 2 ** 32
 const retryMs = 250
+/** After a failure that lasts, such as a used-up quota. */
+const failedMs = 30000
 /** Changes are collected for this long, and for longer if the snapshot is large. */
 const gatherMs = 200
 const savedBytesPerMs = 20
@@ -88,7 +90,7 @@ export class Account {
   }
 
   /**
-   * Never rejects: a failure is reported, and the next change or connection tries again.
+   * Never rejects: a failure is reported, and tried again later.
    * @param {Connection} [connection] @param {string} [without] a device that is about to be removed
    */
   async save(connection = this.#device.attachment.connection, without) {
@@ -96,6 +98,7 @@ export class Account {
     if (!connection) return
     const saving = this.#persist(connection, (mayRetry) => this.#write(connection, mayRetry, without)).catch(
       (cause) => {
+        if (!connection.isOver && !this.#device.closed) this.#timer ??= setTimeout(() => this.save(), failedMs)
         const what = `The account snapshot was not saved, so a recovery would miss recent changes (${cause.code})`
         throw new SignetError(cause.code, what, { cause })
       }
@@ -110,7 +113,9 @@ export class Account {
         try {
           return await work(tries < readsMax)
         } catch (error) {
-          if (error.code === 'wrong_format') return // the cluster is below feature level 3
+          if (error.code === 'wrong_format' && this.#device.self.stored.lockKey)
+            this.#report('is not available, because a node runs an earlier release')
+          if (error.code === 'wrong_format') return
           if (!conflicts.includes(error.code) || tries === triesMax || connection.isOver) throw error
           await this.#device.attachment.pause(Math.random() * retryMs * tries)
         }
@@ -148,6 +153,7 @@ export class Account {
       if (messenger && !self.stored.joined?.expectsHistory) this.#report('is not encrypted to this device')
       if (paper && snapshot.isFor(paper)) return undefined
     }
+    if (revision < this.#floor() || (revision > 0 && !bytes)) messenger?.repairAfterRestore()
     if (revision < this.#floor()) this.#report(`is at revision ${revision}, but revision ${this.#floor()} was saved`)
     else if (revision > 0 && !root) this.#report('is lost')
     // A device may save once more while it is being removed. That matters only to a recovery, which has nothing else.

@@ -100,7 +100,7 @@ export class Groups {
     if (membersOf(roster).length + add.length - remove.length > membersMax)
       throw wrong(`A group has at most ${membersMax} members`)
     if (add.length > 0) await readers.refresh(await attachment.attached(), add)
-    const unable = add.find((who) => !readers.of(who).readsNotes)
+    const unable = add.find((who) => !readers.of(who).readsNotes || readers.of(who).isAbsent)
     if (unable)
       throw new SignetError('not_private', `${unable} has no device that supports groups; nothing was changed`, {
         to: unable
@@ -110,8 +110,7 @@ export class Groups {
       who,
       countOf(who) + Number(isIn(countOf(who)) !== add.includes(who))
     ])
-    for (const some of inParts(add, entriesAPost)) this.#tellRoom(bot, 'Admit', { room: id, add: some })
-    for (const some of inParts(remove, entriesAPost)) this.#tellRoom(bot, 'Admit', { room: id, remove: some })
+    this.#admit(id, bot, add, remove)
     this.rosters.apply(id, { name, bot, counts: Object.fromEntries(changed) }, { isFinal: false })
     for (const who of remove) this.#tellRemoval(id, who)
     await this.#postRoster(id, add.length > 0 ? undefined : changed)
@@ -144,6 +143,28 @@ export class Groups {
     const own = this.rosters.all.filter(({ owner }) => owner === this.#device.self.permalink)
     const posted = await Promise.allSettled(own.map(({ id }) => this.#postRoster(id)))
     return posted.flatMap((each) => (each.status === 'fulfilled' ? each.value.map(({ link }) => link) : []))
+  }
+
+  /** Makes the room's list of members that of the roster again. Only the owner can. @param {string} id */
+  requestRepair(id) {
+    const { self, sender } = this.#device
+    if (ownerOf(id) !== self.permalink)
+      return void sender.note(ownerOf(id), { what: 'who', group: id, isRefused: true })
+    const { bot, counts } = this.rosters.find(id)
+    const everybody = Object.keys(counts)
+    this.#admit(
+      id,
+      bot,
+      everybody.filter((who) => isIn(counts[who])),
+      everybody.filter((who) => !isIn(counts[who]))
+    )
+    if (this.rosters.isMember(id)) this.#postRoster(id).catch(() => {})
+  }
+
+  /** @param {string} id @param {string} bot @param {string[]} add @param {string[]} remove */
+  #admit(id, bot, add, remove) {
+    for (const some of inParts(add, entriesAPost)) this.#tellRoom(bot, 'Admit', { room: id, add: some })
+    for (const some of inParts(remove, entriesAPost)) this.#tellRoom(bot, 'Admit', { room: id, remove: some })
   }
 
   /** @param {string} id */
@@ -181,6 +202,12 @@ export class Groups {
     this.#device.state.set({ [`wish/${name}`]: draft })
     this.flush()
     return outcome
+  }
+
+  /** For a post that the room has refused. Nobody waits for its outcome. @param {import('../message.js').Draft} draft */
+  postAgain(draft) {
+    this.#device.state.set({ [`wish/${sortable(++this.#lastDraft)}`]: { ...draft, time: Date.now() } })
+    this.flush()
   }
 
   /** Learns who is in these groups now, and with which devices. @param {import('../connection.js').Connection} connection @param {string[]} ids */
@@ -279,7 +306,8 @@ export class Groups {
       // For who has come in since it was said.
       if (isOwner && this.rosters.isMember(id)) this.#postRoster(id, [[facts.from, note.count]]).catch(() => {})
     } else if (note.what === 'who' && isOwner && roster?.counts[facts.from] > 0) {
-      if (note.changes !== changesOf(roster)) this.#tellRoster(id, facts.from)
+      if (note.isRefused && isIn(roster.counts[facts.from])) this.requestRepair(id)
+      else if (note.changes !== changesOf(roster)) this.#tellRoster(id, facts.from)
     } else if (note.what === 'roster' && facts.from === ownerOf(id)) {
       if (
         typeof note.name !== 'string' ||
@@ -289,6 +317,7 @@ export class Groups {
       )
         return
       this.#takeRoster(id, note, bytes, ['current', 'proven'].includes(standing))
+      if (facts.group || !this.rosters.isMember(id)) messenger.unconfirmed.settle(id)
       await messenger.posts.release(id)
     }
   }

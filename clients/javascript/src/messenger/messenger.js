@@ -11,6 +11,7 @@ import { HeldFiles } from './held-files.js'
 import { History } from './history.js'
 import { Marks } from './marks.js'
 import { Posts } from './posts.js'
+import { Unconfirmed } from './unconfirmed.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
@@ -30,6 +31,7 @@ export class Messenger {
     this.contacts = new Contacts(device)
     this.groups = new Groups(device)
     this.posts = new Posts(device)
+    this.unconfirmed = new Unconfirmed(device)
     this.handover = new Handover(device)
     this.backlog = new Backlog(device)
     this.heldFiles = new HeldFiles(device)
@@ -53,6 +55,13 @@ export class Messenger {
     return others
   }
 
+  /** The snapshot was outdated or lost, so the cluster may have been restored from a backup. */
+  repairAfterRestore() {
+    for (const { id, owner } of this.groups.rosters.all)
+      if (owner === this.#device.self.permalink) this.groups.requestRepair(id)
+    this.tellOwn({ what: 'account' })
+  }
+
   /** A message was deleted before it was delivered. It may have changed a group. */
   noteGone() {
     this.#hasMissedMessages = true
@@ -61,6 +70,7 @@ export class Messenger {
   /** All that was in the inbox at this time has been read. @param {import('../clock.js').Times | undefined} time */
   caughtUp(time) {
     this.handover.caughtUp()
+    this.unconfirmed.dropExpired()
     for (const { id } of this.#hasMissedMessages ? this.groups.rosters.all : []) this.groups.askOwner(id)
     this.#hasMissedMessages = false
     if (!time) return
@@ -98,10 +108,9 @@ export class Messenger {
   }
 
   /** A message of ours stands. Posts come back from their room. @param {import('../message.js').Draft} draft @param {any} outcome */
-  async accepted(
-    { to, type, contentType, body, thread, replyTo, time, expires, version, sealed, group, isQuiet },
-    { link, index, n }
-  ) {
+  async accepted(draft, { link, index, n }) {
+    const { to, type, contentType, body, thread, replyTo, time, expires, version, sealed, group, isQuiet } = draft
+    if (group) this.unconfirmed.add(draft, { link, index })
     const { permalink, key } = this.#device.self
     if (isQuiet || group || to === permalink) return
     const message = {
@@ -148,6 +157,7 @@ export class Messenger {
     const { self, clock } = this.#device
     const { position, index, link } = facts
     if (facts.private && facts.type === noteType) return this.#takeNote(facts, standing)
+    if (this.unconfirmed.takeRefusal(facts)) return
     if (facts.group && facts.from === self.permalink) return this.#keepOwn(facts)
     const isOld = position <= self.stored.joined?.old
     const kept = await this.history.add({ ...facts, isRead: isOld })
@@ -192,6 +202,7 @@ export class Messenger {
     if (note.what === 'handover' && isOwn) await this.handover.take(note, bytes, facts)
     // Only the node says that such a note precedes the removal of its device.
     if (standing === 'unknown') return
+    if (note.what === 'account' && isOwn) this.#device.account.changed()
     if (note.what === 'marks') await this.marks.take(note, facts)
     if (note.what === 'back' && isHexId(note.link)) await this.history.takeBack(from, note.link)
     if (note.what === 'contact' && isOwn) this.contacts.merge(note)

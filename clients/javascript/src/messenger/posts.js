@@ -87,14 +87,29 @@ export class Posts {
     return Object.fromEntries(rows.map(([device, { n, recent }]) => [device, { n, recent }]))
   }
 
-  /** After a crash the last post comes again, at the same position. @param {Facts} facts */
-  #noteArrival({ group, device, from, n, link, position }) {
+  /** Whether this post of this device has come back. @param {string} id @param {string} link */
+  hasArrived(id, link) {
+    const { state, self } = this.#device
+    return Boolean(state.get(`post/${id}/${self.key}`)?.recent?.some(([, each]) => each === fingerprintOf(link)))
+  }
+
+  /**
+   * After a crash the last post comes again, at the same position. After a restore of the cluster, a device uses numbers again, and
+   * its signed time shows that the post is new.
+   * @param {Facts} facts
+   */
+  #noteArrival(facts) {
+    const { group, device, from, n, link, position, time } = facts
+    const { state, self, messenger } = this.#device
     const lane = `post/${group}/${device}`
-    const last = this.#device.state.get(lane)
+    const last = state.get(lane)
+    if (device === self.key) messenger.unconfirmed.confirm(facts)
     if (n === last?.n && position === last.position) return
-    if (n <= last?.n) throw new SignetError('replayed', 'The post was already delivered')
+    const isKnown = last?.recent?.some(([, each]) => each === fingerprintOf(link))
+    if (isKnown || (n <= last?.n && !(time > last.time)))
+      throw new SignetError('replayed', 'The post was already delivered')
     const recent = [...(last?.recent ?? []), [n, fingerprintOf(link)]].slice(-recentMax)
-    this.#device.state.set({ [lane]: { n, position, from, recent } })
+    state.set({ [lane]: { n, position, from, recent, time: Math.max(time, last?.time ?? 0) } })
   }
 
   /** The checked message inside, or undefined if it is invalid. @param {Post} post @param {boolean} wasHeld */
@@ -169,7 +184,8 @@ export class Posts {
       return false
     }
     if (!isNote && key.changes > changesOf(groups.rosters.find(id)) && groups.askOwner(id)) {
-      const what = 'A member knows of a change of the group that has not arrived here, so its owner is asked'
+      const next = ownerOf(id) === self.permalink ? 'review its members' : 'its owner is asked'
+      const what = `A member knows of a change of the group that has not arrived here; ${next}`
       this.#device.report(new SignetError('withheld', what, { group: id }))
     }
     missing.remove(outside)

@@ -1,0 +1,101 @@
+import { SignetError } from '../errors.js'
+import { attempt, sortable, textOf } from '../values.js'
+
+/** @typedef {import('../message.js').Facts} Facts */
+
+/**
+ * The cluster accepts a post before the room has seen it. A room refuses it if it has lost the member, as after a restore of the cluster
+ * or a removal of its bot. So a post is kept until it comes back, under `unconfirmed/ID/INDEX LINK`: {draft, isRefused}.
+ *
+ * A refusal does not name its post. Those that are unconfirmed when it arrives, and still are when the owner has repaired the room, are
+ * sent again.
+ */
+export class Unconfirmed {
+  #device
+  /** The groups whose repair is under way. */
+  #repairing = new Set()
+
+  /** @param {import('../device.js').Device} device */
+  constructor(device) {
+    this.#device = device
+  }
+
+  /** @param {any} message of the outbox @param {{ link: string, index: number }} outcome */
+  add(message, { link, index }) {
+    const { state, messenger } = this.#device
+    const {
+      to,
+      type,
+      contentType,
+      body,
+      thread,
+      replyTo,
+      time,
+      expires,
+      tag,
+      group,
+      file,
+      isQuiet,
+      isLast,
+      membership
+    } = message
+    if (isLast || messenger.posts.hasArrived(group, link)) return
+    // A roster is not sent again, because the repair posts the present one.
+    const draft = membership
+      ? undefined
+      : { to, type, contentType, body, thread, replyTo, time, expires, tag, group, file, isQuiet }
+    state.set({ [`unconfirmed/${group}/${sortable(index)} ${link}`]: { draft, expires } })
+  }
+
+  /** One of this device's posts has come back. Earlier ones without a refusal came back too, but were deleted first. @param {Facts} post */
+  confirm({ group, link }) {
+    const { state } = this.#device
+    const rows = state.under(`unconfirmed/${group}/`)
+    const at = rows.findIndex(([name]) => name.endsWith(link))
+    const done = rows.filter(([, { isRefused }], i) => i === at || (i < at && !isRefused))
+    if (done.length > 0) state.set(Object.fromEntries(done.map(([name]) => [`unconfirmed/${group}/${name}`, null])))
+  }
+
+  /** Returns whether the message was a room's refusal of a post of this device. @param {Facts} facts */
+  takeRefusal({ from, type, bytes, private: isPrivate }) {
+    const { state, messenger } = this.#device
+    const { groups } = messenger
+    if (
+      type !== 'Refusal' ||
+      isPrivate ||
+      attempt(() => JSON.parse(textOf(bytes)).sentence) !== 'Join this room first.'
+    )
+      return false
+    const groupOf = (/** @type {string} */ name) => name.slice(0, name.lastIndexOf('/'))
+    const rows = state.under('unconfirmed/').filter(([name]) => groups.rosters.find(groupOf(name))?.bot === from)
+    for (const [name, row] of rows) state.set({ [`unconfirmed/${name}`]: { ...row, isRefused: true } })
+    for (const id of new Set(rows.map(([name]) => groupOf(name)))) {
+      if (!groups.rosters.isMember(id)) this.settle(id)
+      if (!groups.rosters.isMember(id) || this.#repairing.has(id)) continue
+      this.#repairing.add(id)
+      groups.requestRepair(id)
+      const what = 'The room has refused a post, which is sent again when the owner of the group has been online'
+      this.#device.report(new SignetError('delayed', what, { group: id }))
+    }
+    return rows.length > 0
+  }
+
+  /** The owner has said who is a member. @param {string} id */
+  settle(id) {
+    const { state, messenger, clock } = this.#device
+    const { groups } = messenger
+    this.#repairing.delete(id)
+    for (const [name, { draft, isRefused }] of state.under(`unconfirmed/${id}/`)) {
+      if (!isRefused) continue
+      state.set({ [`unconfirmed/${id}/${name}`]: null })
+      // If this identity is no longer a member, this reports the refusal.
+      if (draft && !(draft.expires <= clock.reached)) groups.postAgain(draft)
+    }
+  }
+
+  dropExpired() {
+    const { state, clock } = this.#device
+    for (const [name, { expires }] of state.under('unconfirmed/'))
+      if (expires <= clock.reached) state.shred({ [`unconfirmed/${name}`]: null })
+  }
+}
