@@ -126,8 +126,9 @@ result<bytes> read_program_file(const std::filesystem::path& file) {
   if (!imports("import signet_bot") && !imports("from signet_bot") && as_text(*content).starts_with("#!"))
     return content;
   const auto run = [](bytes_view text, const std::string& name, const std::string& within) {
-    // A traceback prints the first line of this call, so the source is on the second.
-    return "exec(compile(\nbytes.fromhex('" + to_hex(text) + "'), bytes.fromhex('" + to_hex(as_bytes(name)) + "'), 'exec'), " + within + ")\n";
+    // A traceback prints the statement that failed, so the encoded source is in a statement of its own.
+    return "_signet_source = bytes.fromhex('" + to_hex(text) + "'), bytes.fromhex('" + to_hex(as_bytes(name)) + "')\n" +
+           "exec(compile(*_signet_source, 'exec'), " + within + ")\n";
   };
   return to_bytes(as_bytes("#!/usr/bin/env python3\nimport sys, types\nsys.modules['signet_bot'] = types.ModuleType('signet_bot')\n" +
                            run(as_bytes(module), "signet_bot.py", "vars(sys.modules['signet_bot'])") + run(source, file.filename(), "globals()")));
