@@ -31,5 +31,5 @@ set_tests_properties(simulation_seeds simulation_kept_seeds simulation_a_run_is_
 # A harness that cannot catch a known bug is broken.
 if(NOT SIGNET_SANITIZE)
   add_test(NAME simulation_catches_known_bugs COMMAND simulation --known-bugs)
-  set_tests_properties(simulation_catches_known_bugs PROPERTIES TIMEOUT 900 COST 120)
+  set_tests_properties(simulation_catches_known_bugs PROPERTIES TIMEOUT 900)
 endif()

@@ -14,6 +14,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstring>
+#include <map>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -49,6 +50,12 @@ constexpr known_bug known_bugs[] = {
   {"PRUNED_UNPROVEN", 0, "resent_behind_the_beginning"},
   {"FIG8", 0, "figure_8"},  {"CHANGE_EARLY", 0, "two_changes"}, {"CHECKPOINT_OF_ONE", 0, "lying_member"},
   {"PROMISES_FORGOTTEN", 0, "rolled_back_disk_after_restarts"},
+};
+/// Seeds that have caught a bug which a search reaches late. Each is tried first; if it no longer catches the bug, the search runs.
+const std::map<std::string_view, std::uint64_t> catching_seeds = {
+  {"REFUSE_MAYBE", 84},  {"RECOVER_OLD_ID", 227}, {"ORDERS_FORGOTTEN", 24}, {"RESENT_STAYS", 7},
+  {"FOLD_UNREAD", 14},   {"FOLD_BY_SIGHT", 56},   {"EARLIER_LOST", 56},     {"DELETE_EARLY", 56},
+  {"PIN_IGNORED", 15},   {"LETTER_FORGETS", 15},  {"DEADLINE_ABANDONS", 15},
 };
 
 double clock_seconds() {
@@ -355,24 +362,36 @@ int run_campaign(const arguments& how) {
   return all.failed ? 1 : 0;
 }
 
-/// Each in a process of its own, because a bug is chosen once a process.
+/// In a process of its own, because a bug is chosen once a process.
+bool is_caught(const char* program, const char* bug, const char* option, const std::string& value) {
+  std::fflush(stdout);
+  auto child = ::fork();
+  if (child == 0) {
+    ::execl(program, program, "--bug", bug, "--quiet", option, value.c_str(), static_cast<char*>(nullptr));
+    ::_exit(70);
+  }
+  int state = 0;
+  ::waitpid(child, &state, 0);
+  return WIFEXITED(state) && WEXITSTATUS(state) == 1;
+}
+
+bool is_caught(const char* program, const known_bug& bug) {
+  if (bug.scenario)
+    return is_caught(program, bug.name, "--scenarios", bug.scenario);
+  const auto by_seeds = [&](std::uint64_t first, std::uint64_t last) {
+    return is_caught(program, bug.name, "--seeds", std::to_string(first) + ".." + std::to_string(last));
+  };
+  const auto known = catching_seeds.find(bug.name);
+  return (known != catching_seeds.end() && by_seeds(known->second, known->second)) || by_seeds(1, bug.seeds_max);
+}
+
 int run_known_bugs(const arguments& how, const char* program) {
   int missed = 0;
   for (const auto& bug : known_bugs) {
     if (!how.names.empty() && std::find(how.names.begin(), how.names.end(), bug.name) == how.names.end())
       continue;
-    std::fflush(stdout);
     auto begun = clock_seconds();
-    auto child = ::fork();
-    if (child == 0) {
-      const auto seeds = "1.." + std::to_string(bug.seeds_max);
-      ::execl(program, program, "--bug", bug.name, "--quiet", bug.scenario ? "--scenarios" : "--seeds", bug.scenario ? bug.scenario : seeds.c_str(),
-              static_cast<char*>(nullptr));
-      ::_exit(70);
-    }
-    int state = 0;
-    ::waitpid(child, &state, 0);
-    bool caught = WIFEXITED(state) && WEXITSTATUS(state) == 1;
+    bool caught = is_caught(program, bug);
     std::printf("%-18s %s (%.1f s)\n", bug.name, caught ? "caught" : "NOT CAUGHT", clock_seconds() - begun);
     missed += caught ? 0 : 1;
   }
