@@ -13,7 +13,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from commands import Workspace, binary
 from node import SOURCE, Node
 
-UNKNOWN_FLAG = "--not-a-flag"
+UNKNOWN_FLAG = "-Z"  # a long one would be reported before any other mistake
 
 
 def rows(text):
