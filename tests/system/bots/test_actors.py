@@ -103,7 +103,7 @@ class OneNode(Juggling):
         says = self.person()
         says("fail bug", "loop")
         self.assertEqual(self.order("bot", "drop", "juggler", "--all"), [{"letters": 1}])
-        wait_for("a notice", lambda: "juggler answers itself" in self.shown("status"), 120)
+        wait_for("a notice", lambda: "juggler is continuously replying to itself" in self.shown("status"), 120)
 
     def test_what_is_wrong_with_a_deployment_is_said(self):
         here = self.node.directory

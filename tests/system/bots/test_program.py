@@ -107,7 +107,7 @@ class Program(unittest.TestCase):
         self.assertIn("std::bad_alloc", bot.ask(1, "gorge")["error"])
         self.assertIsNone(bot.read())
         self.assertEqual(bot.end(), 0)
-        self.assertIn("no memory is left", bot.log)
+        self.assertIn("out of memory", bot.log)
 
     @unittest.skipUnless(IN_ONE_FILE, "sanitizers need libraries and memory")
     def test_it_needs_no_file_and_little_memory(self):

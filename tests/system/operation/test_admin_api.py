@@ -12,7 +12,7 @@ import unittest
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import AdminConnection
+from cluster import AdminConnection, wait_for
 from node import Node, binary
 
 WRONG_TYPES: list[tuple[str, dict[str, Any], str]] = [
@@ -34,7 +34,7 @@ WRONG_TYPES: list[tuple[str, dict[str, Any], str]] = [
 class Requests(unittest.TestCase):
     def test_a_field_of_a_wrong_type_is_refused_by_name(self) -> None:
         with Node(echo=True) as node:
-            node.bot()
+            wait_for("the echo bot", lambda: "echo" in node.signet("bot", "list", "--data", node.data, "--json").stdout)
             for path, request, field in WRONG_TYPES:
                 connection = AdminConnection(node.data / "admin.sock")
                 self.addCleanup(connection.close)

@@ -2,6 +2,7 @@
 import filecmp
 import os
 import pathlib
+import platform
 import subprocess
 import sys
 import tempfile
@@ -9,6 +10,9 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from node import SOURCE, binary
+
+# Since Debian 13, packages install nothing into /lib.
+UNIT = ("" if platform.freedesktop_os_release().get("VERSION_CODENAME") == "bookworm" else "usr/") + "lib/systemd/system/signet@.service"
 
 
 def run(*command, **more):
@@ -45,7 +49,7 @@ class Packages(unittest.TestCase):
 
     def test_files_stand_where_debian_looks_for_them(self):
         for package, files in {
-            "signet": ["usr/bin/signet", "lib/systemd/system/signet@.service", "usr/lib/sysusers.d/signet.conf",
+            "signet": ["usr/bin/signet", UNIT, "usr/lib/sysusers.d/signet.conf",
                        "usr/share/man/man1/signet.1.gz", "usr/share/bash-completion/completions/signet",
                        "usr/share/doc/signet/copyright", "usr/share/doc/signet/changelog.gz",
                        "usr/share/doc/signet/changelog.Debian.gz"],
@@ -56,7 +60,7 @@ class Packages(unittest.TestCase):
         }.items():
             for file in files:
                 self.assertTrue((self.work / package / file).is_file(), file)
-        self.assertEqual((self.work / "signet/lib/systemd/system/signet@.service").read_text(),
+        self.assertEqual((self.work / "signet" / UNIT).read_text(),
                          (SOURCE / "tools/systemd/signet@.service").read_text())
 
     def test_the_configuration_belongs_to_the_operator_and_is_good_as_it_is(self):

@@ -73,9 +73,9 @@ BOOST_AUTO_TEST_CASE(what_is_no_tls_gets_no_session_and_old_versions_are_refused
   plain.read_to_end();  // an alert, at most
   raw_client old{w.port()};
   BOOST_TEST(!old.start_tls(TLS1_1_VERSION));
+  BOOST_TEST(world::eventually([&] { return w.it().counters().tls_failures.load() == 2u; }));
   BOOST_TEST(w.wait_until_empty());
   BOOST_TEST(w.sessions() == 0u);
-  BOOST_TEST(w.it().counters().tls_failures.load() == 2u);
 }
 
 BOOST_AUTO_TEST_CASE(certificates_can_be_changed_while_it_runs) {

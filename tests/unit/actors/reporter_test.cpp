@@ -100,8 +100,8 @@ BOOST_AUTO_TEST_CASE(bots_that_fail_are_told_also_where_the_list_of_bots_is_too_
   const auto status = std::string{as_text(*picture.status)};
   BOOST_TEST(status.size() <= 130'000U);
   BOOST_TEST(!json::parse(status).contains("bots"));
-  BOOST_TEST(says(status, "bot greeter-499 does not run"));
-  BOOST_TEST(says(status, "left out"));
+  BOOST_TEST(says(status, "bot greeter-499 is not running"));
+  BOOST_TEST(says(status, "parts are omitted"));
   BOOST_TEST(says(std::string{as_text(*picture.metrics)}, "signet_bot_dead_letters{bot=\"greeter-499\"} 2"));
 }
 

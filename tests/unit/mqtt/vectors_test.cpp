@@ -81,7 +81,7 @@ void check_accepted(const json& v, const bytes& input) {
   BOOST_CHECK_MESSAGE(replay(split, input, every_byte(input.size())) == got, v["name"] << ": differs byte by byte");
 
   const auto back = encode(got.packets[0], sender_of(v), *one_shot.version());
-  BOOST_REQUIRE_MESSAGE(back, v["name"] << ": not encoded, " << back.error().context);
+  BOOST_REQUIRE_MESSAGE(back, v["name"] << ": not encoded, " << (back ? "" : back.error().context));
   const bool same = *back == input;
   BOOST_CHECK_MESSAGE(same == v.value("again", true), v["name"] << ": encoded as " << to_hex(*back));
 }
@@ -172,7 +172,7 @@ BOOST_AUTO_TEST_CASE(every_inner_byte_changed_is_refused_or_means_something_else
         if (got.packets.size() != 1 || got.error)
           continue;
         const auto back = encode(got.packets[0], sender_of(v), *under_test.version());
-        BOOST_REQUIRE_MESSAGE(back, v["name"] << " at " << at << ": " << back.error().context);
+        BOOST_REQUIRE_MESSAGE(back, v["name"] << " at " << at << ": " << (back ? "" : back.error().context));
         BOOST_CHECK_MESSAGE(*back == changed || back->size() < changed.size(), v["name"] << " at " << at);
         BOOST_CHECK_MESSAGE(to_json(got.packets[0]) != v["packet"], v["name"] << " at " << at << " changed nothing");
       }

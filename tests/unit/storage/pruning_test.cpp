@@ -209,7 +209,7 @@ BOOST_AUTO_TEST_CASE(growth_is_proved_from_young_heads_and_from_the_last_of_each
   how.checkpoints = {heads[1], heads[6]};
   BOOST_TEST(name(verify_here(directory(), how).value().level) == "clean");
   how.checkpoints = {heads[0]};
-  BOOST_TEST(verify_here(directory(), how).error().context.find("folded") != std::string::npos);
+  BOOST_TEST(verify_here(directory(), how).error().context.find("is pruned") != std::string::npos);
 }
 
 BOOST_AUTO_TEST_CASE(whatever_goes_in_whichever_order_readers_can_follow_the_lane) {

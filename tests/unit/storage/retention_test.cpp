@@ -119,7 +119,7 @@ BOOST_AUTO_TEST_CASE(verify_finds_contents_that_somebody_put_back) {
   const auto whole = read_past(txn(), send());
   erase_as(alice, whole.index);
   replace(whole.index, whole.raw.view());
-  BOOST_TEST(verified() == "the record holds contents that entry 6 has deleted");
+  BOOST_TEST(verified() == "the record contains contents that entry 6 has deleted");
 }
 
 BOOST_AUTO_TEST_CASE(husks_do_not_depend_on_the_order_and_damaged_ones_are_read_without_harm) {
