@@ -36,8 +36,9 @@ status check_node_name(const std::string& node, const std::vector<cluster_node>&
   std::string names;
   for (const auto& each : known)
     names += (names.empty() ? "" : ", ") + each;
-  return fail(ec::configuration, "unknown node \"" + node + "\"; the known nodes are " + names +
-                                     ". Use a name from a section [nodes.NAME] of cluster.conf, which must be the same on every node");
+  return fail(ec::configuration,
+              "unknown node \"" + node + "\"; the known nodes are " + names +
+                  ". Use a name from a section [nodes.NAME] of cluster.conf, which must be the same on every node");
 }
 
 bool was_member(const storage::read_txn& txn, const std::string& node) {

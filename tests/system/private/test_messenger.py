@@ -159,11 +159,7 @@ class Messenger(unittest.TestCase):
 
     def test_three_people_and_a_second_device(self):
         self.assertLess(
-            len(
-                (SOURCE / "clients/javascript/examples/messenger/index.html")
-                .read_text()
-                .splitlines()
-            ),
+            len((SOURCE / "clients/javascript/examples/messenger/index.html").read_text().splitlines()),
             300,
         )
         self.node.signet(
@@ -187,9 +183,7 @@ class Messenger(unittest.TestCase):
         bob.sees("<b>Only</b> for you")
         alice.sees("read")
         alice.save_picture(photo := self.node.directory / "photo.png")
-        field = alice.ask(
-            "Runtime.evaluate", expression="document.getElementById('file')"
-        )["result"]["objectId"]
+        field = alice.ask("Runtime.evaluate", expression="document.getElementById('file')")["result"]["objectId"]
         alice.ask("DOM.setFileInputFiles", objectId=field, files=[str(photo)])
         bob.wait("document.querySelector('#messages img')?.naturalWidth === 900", 60)
 
@@ -223,9 +217,7 @@ class Messenger(unittest.TestCase):
         for each in people.values():
             each.sees("From the laptop")
         bob.sees("Alice has a new device", "#notice")
-        self.assertEqual(
-            [each.complaints for each in (alice, bob, carol, laptop)], [[]] * 4
-        )
+        self.assertEqual([each.complaints for each in (alice, bob, carol, laptop)], [[]] * 4)
         laptop.click("#own summary")
         laptop.click("#devices button", "Remove")
         alice.sees("This device was removed", "#notice")
@@ -311,9 +303,7 @@ class Messenger(unittest.TestCase):
                 page.wait("document.forms.welcome?.hidden === false", 60)
                 page.run(PAIR % (self.node.ws, json.dumps(paged)))
                 page.run(f"pair[0].send(pair[1].permalink, '{staying}')")
-                page.run(
-                    f"pair[0].send(pair[1].permalink, '{disappearing}', {{ expires: Date.now() + 3600000 }})"
-                )
+                page.run(f"pair[0].send(pair[1].permalink, '{disappearing}', {{ expires: Date.now() + 3600000 }})")
                 page.wait("texts().then((all) => all.length === 4)", 60)
                 page.run("reopen()")
                 self.assertEqual(page.run("texts()"), [staying, disappearing] * 2)
@@ -322,9 +312,7 @@ class Messenger(unittest.TestCase):
                 page.run("Promise.all(pair.map((each) => each.chats()))")
                 deadline = time.monotonic() + 60
                 while page.has_on_disk(disappearing):
-                    self.assertLess(
-                        time.monotonic(), deadline, "the text is still in the profile"
-                    )
+                    self.assertLess(time.monotonic(), deadline, "the text is still in the profile")
                     time.sleep(0.2)
                 self.assertTrue(page.has_on_disk(staying))
                 self.assertEqual(page.run("texts()"), [staying] * 2)
@@ -333,13 +321,9 @@ class Messenger(unittest.TestCase):
         silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         page = self.enterContext(Person(self.url))
         page.wait("document.forms.welcome?.hidden === false", 60)
-        for release, expected in json.loads(
-            (CLIENT / "tests/stores/expected.json").read_text()
-        ).items():
+        for release, expected in json.loads((CLIENT / "tests/stores/expected.json").read_text()).items():
             rows = {}
-            for line in (
-                (CLIENT / f"tests/stores/{release}.store").read_text().splitlines()
-            ):
+            for line in (CLIENT / f"tests/stores/{release}.store").read_text().splitlines():
                 rows.update(json.loads(line))
             url = f"ws://127.0.0.1:{silent.getsockname()[1]}"
             self.assertEqual(
@@ -356,13 +340,9 @@ class Messenger(unittest.TestCase):
                 for name in ("src", "examples"):
                     shutil.copytree(CLIENT / name, pathlib.Path(project, package, name))
                 for name in ("mqtt", "libsodium", "libsodium-wrappers"):
-                    pathlib.Path(project, "node_modules", name).symlink_to(
-                        CLIENT / "node_modules" / name
-                    )
+                    pathlib.Path(project, "node_modules", name).symlink_to(CLIENT / "node_modules" / name)
                 with browser.serving(project) as site:
-                    with Person(
-                        f"{site}/{package}/examples/messenger/?url={self.node.ws}"
-                    ) as page:
+                    with Person(f"{site}/{package}/examples/messenger/?url={self.node.ws}") as page:
                         page.fill("welcome", profile="Alice")
                         self.assertRegex(page.text("#address"), "^[0-9a-f]{64}$")
                         page.ask(
@@ -382,15 +362,11 @@ class Messenger(unittest.TestCase):
         page.sees("[1]")
         page.run("window.isEarlierVisit = true")
         page.ask("Page.navigate", url=url + "&again")
-        page.wait(
-            "!window.isEarlierVisit && document.body?.innerText.includes('[1]')", 60
-        )
+        page.wait("!window.isEarlierVisit && document.body?.innerText.includes('[1]')", 60)
 
     def test_an_upload_outlives_its_page_and_the_picture_is_shown_by_its_address(self):
         page = self.person(profile="Alice")
-        self.assertRegex(
-            page.run(UPLOAD % self.node.ws), r"^321 http://127.0.0.1:\d+/files/"
-        )
+        self.assertRegex(page.run(UPLOAD % self.node.ws), r"^321 http://127.0.0.1:\d+/files/")
 
     def test_of_two_that_open_a_store_together_one_lives_and_then_the_other(self):
         page = self.person(profile="Alice")
