@@ -78,7 +78,8 @@ export class Device {
       },
       acknowledgeMax: () => this.messenger?.heldFiles.acknowledgeMax ?? Infinity,
       report: (error) => this.report(error),
-      isFirstDevice: this.self.isFirstDevice
+      isFirstDevice: this.self.isFirstDevice,
+      hasOwnCursor: this.self.isFirstDevice || Boolean(this.self.stored.joined)
     })
     await this.messenger?.history.load()
   }
@@ -104,6 +105,7 @@ export class Device {
 
   /** @param {import('./message.js').Draft} draft */
   send(draft) {
+    this.receiver.noteCall()
     return draft.group ? this.messenger.groups.post(draft) : this.sender.send(draft)
   }
 

@@ -62,9 +62,10 @@ export class Inbox {
   /**
    * handle(message) resolves when the application is done with it. report(error) tells of what goes on by itself.
    * isFirstDevice: nobody else can have read for this device, so its inbox begins at 1, whatever a node says.
+   * hasOwnCursor: only this store has read with this key, so a cursor at the node is ahead of it only if the store was restored.
    * acknowledgeMax() is the highest position of which the node may be told.
    */
-  constructor (state, self, directory, { handle, report, tellGone, isFirstDevice = false, acknowledgeMax = () => Infinity }) {
+  constructor (state, self, directory, { handle, report, tellGone, isFirstDevice = false, hasOwnCursor = isFirstDevice, acknowledgeMax = () => Infinity }) {
     this.#acknowledgeMax = acknowledgeMax
     this.#state = state
     this.#self = self
@@ -72,7 +73,7 @@ export class Inbox {
     this.#handle = handle
     this.#report = report
     this.#tellGone = tellGone
-    this.#begun = this.#handled = state.get('inbox') ?? (isFirstDevice ? 0 : undefined)
+    this.#begun = this.#handled = state.get('inbox') ?? (hasOwnCursor ? 0 : undefined)
     this.#last = state.get('last')?.position === this.#begun ? state.get('last') : undefined
     this.#given = Math.max(state.get('given') ?? 0, this.#begun ?? 0)
     this.#start = state.get('start') ?? 0

@@ -6,6 +6,8 @@ import { Message, factsOf, fromStored, toStored } from './message.js'
 import { attempt, isGroupId, textOf, wrong } from './values.js'
 
 const handlerRetryMs = [500, 60000]
+/** So long the client waits for a handler that has called it, and for one that has not. */
+const [callerMsMax, handlerMsMax] = [250, 10000]
 /** A message fails for these now, and maybe not on the next connection. */
 export const temporary = ['rate_limited', 'overloaded', 'unreachable', 'store_failed']
 
@@ -14,11 +16,26 @@ export class Receiver {
   #device
   #wake = () => {}
   /** Since when the application has the present message; undefined: it has none. @type {number | undefined} */
-  heldSince
+  #heldSince
+  #hasCalled = false
 
   /** @param {import('./device.js').Device} device */
   constructor(device) {
     this.#device = device
+  }
+
+  /** The application has called a method that waits for the inbox. If its handler is running, the call may have come from there. */
+  noteCall() {
+    this.#hasCalled = true
+  }
+
+  get isHolding() {
+    return this.#heldSince !== undefined
+  }
+
+  /** Whether the handler may be waiting for the client, so that the client must not wait for the inbox. */
+  get mayBeWaiting() {
+    return performance.now() - this.#heldSince > (this.#hasCalled ? callerMsMax : handlerMsMax)
   }
 
   /** There is a listener now, or the client ends. */
@@ -119,7 +136,8 @@ export class Receiver {
       new Promise((resolve) => {
         this.#wake = () => resolve(null)
       })
-    this.heldSince = Date.now()
+    this.#heldSince = performance.now()
+    this.#hasCalled = false
     for (let attempts = 0; ; ) {
       if (this.#device.isClosing)
         throw new SignetError('closed', 'The message was not handled, and will be delivered again')
@@ -150,7 +168,7 @@ export class Receiver {
         break
       }
     }
-    this.heldSince = undefined
+    this.#heldSince = undefined
   }
 
   /** A disappearing message also disappears from those that were set aside. */

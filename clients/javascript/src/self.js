@@ -12,8 +12,8 @@ import { attempt, inTurn, isHexId, textOf, wrong } from './values.js'
 const devicesMax = 15
 const profileBytesMax = 7000
 const versionBytesMax = 8192
-/** A message handler that holds up the inbox for longer may be the one that removes the device. */
-const heldMsMax = 5000
+/** So long a device that removes itself waits for its messages to leave. */
+const sendingMsMax = 5000
 const pairOf = (/** @type {string} */ seed) => keyPair(unhex(seed))
 
 /**
@@ -220,14 +220,15 @@ export class Self {
 
   /** @param {string} publicKey */
   async removeDevice(publicKey) {
-    const { account, attachment, messenger, sender } = this.#device
+    const { account, attachment, messenger, sender, receiver } = this.#device
+    receiver.noteCall()
     const connection = await attachment.attached()
-    await messenger?.catchUp(connection, heldMsMax)
+    await messenger?.catchUp(connection)
     if (publicKey === this.key) {
       // No other device may be left to do this afterwards.
       const links = await messenger?.groups.announceRosters()
       await account.save(connection, publicKey)
-      await sender.whenIdle(heldMsMax)
+      await sender.whenIdle(sendingMsMax)
       return void (await this.#change(connection, { remove: publicKey, links }))
     }
     await this.#device.onTheSide(connection, account.load(connection))

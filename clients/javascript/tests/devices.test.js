@@ -434,3 +434,15 @@ test('a post that precedes leaving goes out, also after a crash', async (t) => {
   await until(() => owner.groups[0].members.length === 1)
   assert.deepEqual(reasons(open), ['store_failed'])
 })
+
+test('a store that is restored from before its first message reads the inbox from the beginning', async (t) => {
+  const open = messengers(t, node)
+  const store = memoryStore()
+  const [phone, friend] = [await open(), await open()]
+  const found = await open({ store, recoveryKey: await phone.makeRecoveryKey() })
+  const backup = await backupOf(store)
+  await friend.send(phone.permalink, 'read once')
+  await has(found, 'read once')
+  await found.close()
+  await has(await open({ store: backup }), 'read once')
+})

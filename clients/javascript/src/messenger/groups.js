@@ -86,6 +86,7 @@ export class Groups {
       throw new SignetError('not_authorized', 'Only the owner of a group can change its members')
     if (remove.includes(ownerOf(id))) throw wrong('The owner cannot be removed, but can call leaveGroup()')
     // The counts must follow those of the owner's other devices.
+    this.#device.receiver.noteCall()
     if (attachment.connection) await messenger.catchUp(attachment.connection).catch(() => {})
     return this.#change(id, this.rosters.joined(id), add, remove)
   }
@@ -196,6 +197,7 @@ export class Groups {
     if (unbase64(draft.body).length > postBytesMax || [draft.type, draft.contentType].some(isTooLong)) {
       throw new SignetError('too_large', `A message to a group can have at most ${postBytesMax} bytes`)
     }
+    this.#device.receiver.noteCall()
     const name = sortable(++this.#lastDraft)
     const outcome = new Promise((resolve, reject) => this.#waiters.set(name, { resolve, reject }))
     outcome.catch(() => {})

@@ -15,9 +15,6 @@ import { Unconfirmed } from './unconfirmed.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
-/** A handler that holds a message longer may be waiting for us. */
-const heldMsDefault = 250
-
 /** What `messenger: true` adds, and which of its parts takes which note (docs/protocol.md, 17.1). */
 export class Messenger {
   #device
@@ -91,14 +88,12 @@ export class Messenger {
   }
 
   /** Waits until what is in the inbox now has been read. @param {import('../connection.js').Connection} connection */
-  async catchUp(connection, heldMsMax = heldMsDefault) {
+  async catchUp(connection) {
     const { readers, inbox, receiver, attachment } = this.#device
     await readers.refresh(connection, [])
-    const isBehind = (end) =>
-      receiver.heldSince === undefined
-        ? inbox.handled < end
-        : inbox.begun < end && Date.now() - receiver.heldSince < heldMsMax
-    for (const end = readers.inboxEnd; isBehind(end) && !connection.isOver; ) await attachment.pause(10)
+    const isBehind = (/** @type {number} */ end) => (receiver.isHolding ? inbox.begun : inbox.handled) < end
+    for (const end = readers.inboxEnd; isBehind(end) && !receiver.mayBeWaiting && !connection.isOver; )
+      await attachment.pause(10)
   }
 
   /** A note to our other devices, if there are any. @param {object} fields @param {Uint8Array} [bytes] @param {object} [more] */

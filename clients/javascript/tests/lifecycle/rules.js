@@ -23,6 +23,23 @@ function isAddressed(model, message, person, how) {
   return message.group.memberships.some((each) => each.person === person && covers(each))
 }
 
+/**
+ * Whether retention, or the erasure of the owner, has deleted this person's removal before the sender of a post read it.
+ * Only a post that was queued before can be sent in that state.
+ * @param {Model} model @param {Message} message @param {Person} person
+ */
+function isRemovalUnknown(model, message, person) {
+  const { group, interruptedAt } = message
+  const at = model.acceptedAt(message)
+  const isDeleted = (/** @type {number} */ step) =>
+    group.owner.erasedAt < at || model.dayOf(at) - model.dayOf(step) > (model.retention?.unread ?? Infinity)
+  return Boolean(
+    group?.memberships.some(
+      (each) => each.person === person && interruptedAt < each.leftAt && each.leftAt < at && isDeleted(each.leftAt)
+    )
+  )
+}
+
 /** False for a queued post that left after its author's removal. @param {Model} model @param {Message} message */
 export const isByMember = (model, message) => isAddressed(model, message, message.sender.person, 'possibly')
 
@@ -41,7 +58,12 @@ export function mayRead(model, device, message) {
   const isAuthor = device.person === message.sender.person
   if (device === message.sender) return true
   if (device.removedAt < at) return false
-  if (!isAuthor && !isAddressed(model, message, device.person, 'possibly')) return false
+  if (
+    !isAuthor &&
+    !isAddressed(model, message, device.person, 'possibly') &&
+    !isRemovalUnknown(model, message, device.person)
+  )
+    return false
   if (device.origin !== 'recovered' || device.recoveryKey.hasHistory || message.version) return true
   // After a crash, the copy for the author's other devices is sent when the sender learns the outcome.
   return device.addedAt <= (isAuthor ? message.outcomeAt : at)
