@@ -30,7 +30,7 @@ class Page(unittest.TestCase):
 
     def test_it_draws_what_happens_and_breaks_no_rule_of_its_policy(self):
         self.page.wait("document.getElementById('health').innerText.includes('All is well')")
-        self.page.wait("document.getElementById('bots').innerText.includes('works')")
+        self.page.wait("document.getElementById('bots').innerText.includes('running')")
         self.page.wait("document.getElementById('tree').innerText.includes('front-door')")
         before = int(self.page.run(station("log")).replace(",", ""))
         who = envelope.Identity()

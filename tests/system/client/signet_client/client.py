@@ -14,8 +14,8 @@ ACK, SESSION, IDENTITY = "signet/v1/ack", "signet/v1/session", "signet/v1/identi
 SEAL = "signet/v1/seal"
 STATUS, METRICS = "signet/v1/status", "signet/v1/metrics"
 READERS, SIGNAL = "signet/v1/readers", "signet/v1/signal"
-FILE, OBJECT = "signet/v1/file", "signet/v1/object"
-DESKS = (READERS, SIGNAL, FILE, OBJECT)
+FILE, OBJECT, ACCOUNT = "signet/v1/file", "signet/v1/object", "signet/v1/account"
+DESKS = (READERS, SIGNAL, FILE, OBJECT, ACCOUNT)
 ROLES = (RECEIPTS, SESSION, IDENTITY, INBOX)
 
 
