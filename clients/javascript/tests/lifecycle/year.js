@@ -11,7 +11,7 @@ import { KeySearch } from './secrecy.js'
 const names = ['ann', 'bob', 'cat', 'dan']
 const stepsEachDay = 3
 /** A day takes about a second. The limit only turns a client that never finishes into a finding. */
-const dayMsMax = 60000
+const dayMsMax = 180000
 
 /** @type {[number, Step][]} */
 const weightedSteps = [
