@@ -29,6 +29,9 @@ if(SIGNET_SANITIZE)
   set(sanitize -fsanitize=${SIGNET_SANITIZE} -fno-sanitize=null -fno-sanitize-recover=undefined)
   add_compile_options(${sanitize})
   add_link_options(${sanitize})
+elseif(CMAKE_BUILD_TYPE STREQUAL "Demo")
+  # The demo runs for a minute on loopback, and this instrumentation would lengthen the wait for its build.
+  target_compile_options(signet_flags INTERFACE -fno-stack-protector -U_GLIBCXX_ASSERTIONS -fno-asynchronous-unwind-tables)
 else()
   target_compile_options(signet_flags INTERFACE
     -fstack-clash-protection -ftrivial-auto-var-init=zero
