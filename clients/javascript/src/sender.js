@@ -13,7 +13,7 @@ const batchBytesMin = 8192
 /** Somebody who has joined at another node a moment ago may not be here yet, or not with a key. */
 const secondLookMs = 500
 
-/** Takes messages from the application to their outcome: decides who can read them, and publishes what the outbox makes of them. */
+/** Takes messages from the application to their outcome: asks who can read them, and publishes what the outbox makes of them. */
 export class Sender {
   #device
   #outbox

@@ -153,8 +153,12 @@ test('an invitation that is used too late says that its history is incomplete, a
 
 test('the rule for read messages spares an unopened file and the account snapshot', async (t) => {
   const open = messengers(t, node)
-  const store = memoryStore()
-  const [sender, holding, careless] = [await open(), await open({ store }), await open({ holdFilesMs: 0 })]
+  const [store, otherStore] = [memoryStore(), memoryStore()]
+  const [sender, holding, careless] = [
+    await open(),
+    await open({ store }),
+    await open({ store: otherStore, holdFilesMs: 0 })
+  ]
   const recoveryKey = await careless.makeRecoveryKey()
   const { id } = await careless.createGroup('Own')
   for (const each of [holding, careless]) {
@@ -170,7 +174,12 @@ test('the rule for read messages spares an unopened file and the account snapsho
         (blob) => blob.text(),
         ({ code }) => code
       )
+  await visit(open, otherStore) // makes sure that its acknowledgement has reached the node
   await pass(101)
+  // This shows that the rule has run by the time that the held file is opened.
+  const unprotected = await open({ store: otherStore, holdFilesMs: 0 })
+  await until(async () => (await contentsAt(unprotected)) === 'not_found')
+  await unprotected.close()
   const recovered = await open({ recoveryKey })
   assert.equal(recovered.groups[0].id, id)
   const again = await open({ store })

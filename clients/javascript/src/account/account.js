@@ -43,7 +43,7 @@ const digestOf = (/** @type {object} */ contents) => hex(hash('account', JSON.st
 /**
  * Keeps this store and the snapshot on the nodes alike. Both only grow by merging, so an older snapshot undoes nothing.
  *
- * Durable: `account`, the snapshot that was last read or written: {revision, root, digest, highest}; and `account/others`, its
+ * Durable: `account`, the snapshot that was last read or written: {revision, root, digest, highest, isOutdated}; and `account/others`, its
  * sections that this client does not use itself and passes on.
  */
 export class Account {
@@ -58,7 +58,7 @@ export class Account {
     this.#device = device
   }
 
-  /** @returns {{ revision: number, root: string, digest?: string, highest: number }} */
+  /** @returns {{ revision: number, root: string, digest?: string, highest: number, isOutdated?: boolean }} */
   get known() {
     return this.#device.state.get('account') ?? { revision: 0, root: '', highest: 0 }
   }
@@ -135,7 +135,12 @@ export class Account {
     const { revision, root = '', size } = head
     if (!Number.isSafeInteger(revision) || (root && !(isHexId(root) && size >= 0 && size <= snapshotBytesMax)))
       throw new SignetError('untrue', 'The node describes the account snapshot incorrectly')
-    if (revision === this.known.revision && root === this.known.root && revision >= this.#floor()) {
+    // An outdated snapshot that has been dealt with counts too, so the groups are repaired only once.
+    if (
+      revision === this.known.revision &&
+      root === this.known.root &&
+      (revision >= this.#floor() || this.known.isOutdated)
+    ) {
       this.#merge(state.get('account/others') ?? {})
       return revision
     }
@@ -205,7 +210,9 @@ export class Account {
   /** @param {number} revision @param {string} root @param {string | undefined} digest @param {number} proven */
   #remember(revision, root, digest, proven) {
     const highest = Math.max(this.known.highest, proven)
-    return this.#device.state.save({ account: { revision, root, digest, highest } })
+    return this.#device.state.save({
+      account: { revision, root, digest, highest, isOutdated: revision < this.#floor() }
+    })
   }
 
   /** Returns whether it was valid. A stolen device must not prevent a recovery by saving one that is not. @param {Record<string, any>} contents */

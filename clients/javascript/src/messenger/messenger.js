@@ -152,7 +152,7 @@ export class Messenger {
     const { self, clock } = this.#device
     const { position, index, link } = facts
     if (facts.private && facts.type === noteType) return this.#takeNote(facts, standing)
-    if (this.unconfirmed.takeRefusal(facts)) return
+    if (await this.unconfirmed.takeRefusal(facts)) return
     if (facts.group && facts.from === self.permalink) return this.#keepOwn(facts)
     const isOld = position <= self.stored.joined?.old
     const kept = await this.history.add({ ...facts, isRead: isOld })

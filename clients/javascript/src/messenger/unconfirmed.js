@@ -3,6 +3,8 @@ import { attempt, sortable, textOf } from '../values.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
+const receiptMsMax = 5000
+
 /**
  * The cluster accepts a post before the room has seen it. A room refuses it if it has lost the member, as after a restore of the cluster
  * or a removal of its bot. So a post is kept until it comes back, under `unconfirmed/ID/INDEX LINK`: {draft, isRefused}.
@@ -57,8 +59,8 @@ export class Unconfirmed {
   }
 
   /** Returns whether the message was a room's refusal of a post of this device. @param {Facts} facts */
-  takeRefusal({ from, type, bytes, private: isPrivate }) {
-    const { state, messenger } = this.#device
+  async takeRefusal({ from, type, bytes, private: isPrivate }) {
+    const { state, messenger, sender } = this.#device
     const { groups } = messenger
     if (
       type !== 'Refusal' ||
@@ -66,6 +68,9 @@ export class Unconfirmed {
       attempt(() => JSON.parse(textOf(bytes)).sentence) !== 'Join this room first.'
     )
       return false
+    if (!groups.rosters.bots.includes(from)) return false
+    // The refusal can overtake the receipt of its post, most likely when that is sent again after a crash.
+    await sender.whenIdle(receiptMsMax)
     const groupOf = (/** @type {string} */ name) => name.slice(0, name.lastIndexOf('/'))
     const rows = state.under('unconfirmed/').filter(([name]) => groups.rosters.find(groupOf(name))?.bot === from)
     for (const [name, row] of rows) state.set({ [`unconfirmed/${name}`]: { ...row, isRefused: true } })
