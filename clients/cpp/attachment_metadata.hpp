@@ -2,6 +2,7 @@
 // What a message says of its file (docs/protocol.md, 18.2), and the chunks of a private one.
 
 #include "messages/envelope/file_tree.hpp"
+#include "messages/util/safe_file_name.hpp"
 
 namespace signet::client_core {
 
@@ -21,9 +22,6 @@ struct attachment_metadata {
 std::string to_json_text(const attachment_metadata& metadata);
 std::optional<attachment_metadata> parse_attachment_metadata(bytes_view body);
 
-/// One name in a directory, whatever somebody has called it: no path, not hidden, no option, nothing that turns text
-/// around.
-std::string safe_file_name(std::string_view said);
 /// By the end of its name.
 std::string media_type_of(std::string_view name);
 

@@ -50,10 +50,13 @@ result<std::unique_ptr<client>> failover_connection::connect_any() {
 status failover_connection::ensure_connected() {
   if (node_)
     return {};
-  return connect_any().map([&](std::unique_ptr<client> node) {
-    node_ = std::move(node);
-    ++generation_;
-  });
+  return connect_any().map([&](std::unique_ptr<client> node) { adopt(std::move(node)); });
+}
+
+void failover_connection::adopt(std::unique_ptr<client> node) {
+  options_.cluster = node->node().cluster;
+  node_ = std::move(node);
+  ++generation_;
 }
 
 void failover_connection::drop() {

@@ -16,6 +16,8 @@ public:
   /// Runs `work`, and after a transient failure runs it again at the next node, until the timeout has passed since the
   /// first failure. Any failure closes the connection.
   status run(const std::function<status(client&)>& work);
+  /// Starts with a connection that the caller has made.
+  void adopt(std::unique_ptr<client> node);
   /// Closes the connection. The next one starts with the next node.
   void drop();
   /// A further connection, to the first node that allows it.

@@ -1,8 +1,6 @@
 #include "clients/cpp/inbox.hpp"
 
 #include "clients/cpp/encryption_keys.hpp"
-#include "messages/envelope/canonical.hpp"
-#include "messages/schema/session.capnp.h"
 
 #include <algorithm>
 
@@ -40,13 +38,6 @@ clients::message to_public(const delivered_message& from, const opened_message& 
   if (file)
     out.file = {file->name, file->size_bytes, to_json_text(*file)};
   return out;
-}
-
-/// A node without a majority receives no new messages, so a reader must leave it.
-status check_notice(bytes_view notice) {
-  return read_outer<schema::SessionNotice>(notice, delivery_bytes_max, [](schema::SessionNotice::Reader said) {
-    return said.isStale() && said.getStale() ? fail(ec::not_leader, "the node has no majority") : status{};
-  });
 }
 
 } // namespace

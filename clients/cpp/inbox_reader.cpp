@@ -7,6 +7,12 @@
 
 namespace signet::client_core {
 
+status check_notice(bytes_view notice) {
+  return read_outer<schema::SessionNotice>(notice, delivery_bytes_max, [](schema::SessionNotice::Reader said) {
+    return said.isStale() && said.getStale() ? fail(ec::not_leader, "the node has no majority") : status{};
+  });
+}
+
 inbox_reader::inbox_reader(const home& where, const own_identity& who, client& node, settings how, read_history history)
     : where_{where}, who_{who}, node_{node}, how_{std::move(how)}, history_{std::move(history)}, authors_{where, &node},
       opener_{where} {}

@@ -9,6 +9,10 @@ namespace signet::client_core {
 
 inline const std::string inbox_topic = "signet/v1/inbox", session_topic = "signet/v1/session";
 
+/// Fails if this publish on `session_topic` says that the node has no majority. Such a node receives no new messages,
+/// so a reader must leave it.
+status check_notice(bytes_view notice);
+
 class inbox_reader {
 public:
   struct settings {

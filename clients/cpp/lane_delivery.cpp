@@ -15,7 +15,21 @@ bool is_about(const receipt& said, const built_batch& batch, std::span<const lan
                     [](const auto& line, const auto& each) { return line.link.is_zero() || line.link == each.link; });
 }
 
+struct stop_classifier {
+  result<std::string> operator()(const error& problem) const { return tl::make_unexpected(problem); }
+  result<std::string> operator()(const outcome_unknown& stop) const { return fail(ec::unknown_outcome, stop.detail); }
+  result<std::string> operator()(const batch_not_taken& stop) const {
+    if (stop.reason == "no_quorum" || stop.reason == name(ec::disk_full))
+      return fail(ec::not_leader, stop.reason);
+    return stop.reason.empty() ? std::string{mqtt::name(stop.code)} : stop.reason;
+  }
+  result<std::string> operator()(const batch_refused& stop) const { return stop.problem; }
+  result<std::string> operator()(const lane_blocked& stop) const { return std::string{name(stop.code)}; }
+};
+
 } // namespace
+
+result<std::string> classify_stop(const delivery_stop& stop) { return std::visit(stop_classifier{}, stop); }
 
 bool is_about_contents(outcome_code code) {
   using enum outcome_code;

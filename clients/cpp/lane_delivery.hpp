@@ -41,6 +41,8 @@ struct lane_blocked {
 };
 /// Why a lane cannot continue now.
 using delivery_stop = std::variant<error, outcome_unknown, batch_not_taken, batch_refused, lane_blocked>;
+/// An error if the connection should be replaced; otherwise the reason, which would be the same at every node.
+result<std::string> classify_stop(const delivery_stop& stop);
 
 /// Whether this refusal removes one message from its lane and lets the others continue.
 bool is_about_contents(outcome_code code);

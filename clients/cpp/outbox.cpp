@@ -55,19 +55,6 @@ std::optional<clients::receipt> final_receipt(const message_outcome& said, const
   return std::nullopt;
 }
 
-/// An error if the connection should be replaced; otherwise the reason, which would be the same at every node.
-struct stop_classifier {
-  result<std::string> operator()(const error& problem) const { return tl::make_unexpected(problem); }
-  result<std::string> operator()(const outcome_unknown& stop) const { return fail(ec::unknown_outcome, stop.detail); }
-  result<std::string> operator()(const batch_not_taken& stop) const {
-    if (stop.reason == "no_quorum" || stop.reason == name(ec::disk_full))
-      return fail(ec::not_leader, stop.reason);
-    return stop.reason.empty() ? std::string{mqtt::name(stop.code)} : stop.reason;
-  }
-  result<std::string> operator()(const batch_refused& stop) const { return stop.problem; }
-  result<std::string> operator()(const lane_blocked& stop) const { return std::string{name(stop.code)}; }
-};
-
 std::string reason_of(const result<std::string>& stopped) { return stopped ? *stopped : render(stopped.error()); }
 
 } // namespace
@@ -186,7 +173,7 @@ result<std::string> outbox::deliver(lane_delivery& lane, const permalink& recipi
       reason = give_up(lane, recipient, blocked->lost_from);
       return {};
     }
-    return std::visit(stop_classifier{}, *ended.stopped).map([&](std::string why) { reason = std::move(why); });
+    return classify_stop(*ended.stopped).map([&](std::string why) { reason = std::move(why); });
   });
   return done.map([&] { return reason; });
 }

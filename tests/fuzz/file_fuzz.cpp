@@ -34,7 +34,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const bytes_view input{data, size};
   if (const auto card = client_core::parse_attachment_metadata(input)) {
     require(client_core::parse_attachment_metadata(as_bytes(to_json_text(*card))).value().stored() == card->stored());
-    const auto name = client_core::safe_file_name(card->name);
+    const auto name = safe_file_name(card->name);
     require(!name.empty() && name.size() < 240 && name[0] != '.' && name[0] != '-' &&
             name.find_first_of(std::string{'/', '\n', '\0'}) == std::string::npos);
   }
