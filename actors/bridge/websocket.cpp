@@ -103,9 +103,19 @@ std::optional<std::size_t> find_request_end(bytes_view input) {
 
 std::optional<plain_request> read_plain_request(bytes_view request) {
   const auto asked = parse_request(request);
-  if (!asked || (asked->method() != http::verb::get && asked->method() != http::verb::head))
+  if (!asked)
     return std::nullopt;
-  return plain_request{asked->method() == http::verb::head, std::string{asked->target()}, std::string{(*asked)[http::field::range]}};
+  const auto list = [&](http::field name) {
+    std::string out;
+    for (auto [each, end] = asked->equal_range(name); each != end; ++each)
+      out += (out.empty() ? "" : ",") + std::string(each->value());
+    return out;
+  };
+  const auto hosts = asked->count(http::field::host);
+  return plain_request{std::string{asked->method_string()}, std::string{asked->target()},
+                       list(http::field::range), list(http::field::if_range),
+                       list(http::field::if_match), list(http::field::if_none_match),
+                       hosts == 1 || (hosts == 0 && asked->version() == 10)};
 }
 
 std::string forwarded_for(bytes_view request) {

@@ -36,10 +36,10 @@ std::optional<std::size_t> find_request_end(bytes_view input);
 /// machine, only under an address or localhost. `date` is for the Date header.
 answer judge_request(bytes_view request, const std::vector<std::string>& origins, const std::string& date,
                      bool from_this_machine = false);
-/// GET or HEAD.
+/// A header that is repeated is given as one list, and one that is absent is empty.
 struct plain_request {
-  bool is_head = false;
-  std::string target, range;
+  std::string method, target, range, if_range, if_match, if_none_match;
+  bool has_valid_host = true; ///< one Host header, or none in HTTP/1.0
 };
 std::optional<plain_request> read_plain_request(bytes_view request);
 /// All its X-Forwarded-For headers as one list; empty: it has none.

@@ -46,8 +46,9 @@ void attend_to_file(file_service& service, const file_service_handle& handle, co
   if (!request.has("ticket"))
     return give_blocks(service, *row, request);
   const std::string type{request.has("type") ? json_fields::text(request.fields, "type") : ""};
+  const std::string name{request.has("name") ? json_fields::text(request.fields, "name") : ""};
   request.answer({{"path", path_of(handle, {id, request.who, request.device,
-                                            service.ports().clock.steady() + ticket_ttl_ms, type})},
+                                            service.ports().clock.steady() + ticket_ttl_ms, type, name})},
                   {"life_ms", ticket_ttl_ms}});
 }
 

@@ -1,8 +1,8 @@
 // What others say of files: a card, a name, a range, blocks.
-#include "actors/bridge/websocket.hpp"
-#include "actors/files/download.hpp"
+#include "actors/files/download_rules.hpp"
 #include "clients/cpp/attachment_metadata.hpp"
 
+#include <algorithm>
 #include <cstdlib>
 
 using namespace signet;
@@ -38,9 +38,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     require(!name.empty() && name.size() < 240 && name[0] != '.' && name[0] != '-' &&
             name.find_first_of(std::string{'/', '\n', '\0'}) == std::string::npos);
   }
-  if (const auto request = websocket::read_plain_request(input))
-    if (const auto range = read_range(request->range, size))
-      require(range->first <= range->second && range->second <= size);
+  if (const auto request = websocket::read_plain_request(input)) {
+    const auto plan = plan_download(*request, "\"tag\"", size);
+    require(plan.first <= plan.end && plan.end <= size);
+    require(request->target.ends_with(origin_form(request->target)));
+  }
+  for (const auto& header : {content_type_for(as_text(input)), content_disposition_for(as_text(input))})
+    require(std::ranges::all_of(header, [](char c) { return c >= ' ' && c <= '~'; }));
   if (size >= 4)
     check_blocks(input);
   return 0;

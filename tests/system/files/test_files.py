@@ -118,6 +118,58 @@ class OneNode(Filing):
         self.order("member", "ban", bob.who.hex())
         self.assertEqual(self.http(path)[0], 404)
 
+    def test_a_download_follows_the_rules_of_http(self) -> None:
+        alice, bob = self.start()
+        file = self.sent_file(alice, bob, 100)
+        path = bob.ask_desk(FILE, ticket=file.id)["path"]
+        tag, date, two = f'"{file.id}"', "Sun, 06 Nov 1994 08:49:37 GMT", {"Range": "bytes=0-1"}
+        for method, asked, status in (
+            ("HEAD", two, 200),
+            ("HEAD", {"Range": "bytes=100-"}, 200),
+            ("GET", {"Range": "Bytes=0-1, "}, 206),
+            ("GET", {"Range": "bytes=-0"}, 416),
+            ("GET", {"Range": "lines=0-1"}, 200),
+            ("GET", {**two, "If-Range": tag}, 206),
+            *(("GET", {**two, "If-Range": other}, 200) for other in ('"other"', "W/" + tag, date)),
+            *(("GET", {**two, "If-None-Match": same}, 304) for same in ("*", tag, f'"a,b", W/{tag}')),
+            ("HEAD", {"If-None-Match": tag}, 304),
+            ("GET", {"If-None-Match": '"other"', "If-Modified-Since": date, "If-Unmodified-Since": date}, 200),
+            *(("GET", {**two, "If-Match": same}, 206) for same in ("*", f'"other", {tag}')),
+            ("GET", {"If-Match": "W/" + tag, "If-None-Match": tag}, 412),
+            ("PUT", {}, 405),
+            ("OPTIONS", {}, 204),
+        ):
+            with self.subTest(method=method, asked=asked):
+                got, body, headers = self.http(path, method, **asked)
+                self.assertEqual(got, status)
+                self.assertRegex(headers["Date"], r"^\w{3}, \d\d \w{3} \d{4} [\d:]{8} GMT$")
+                self.assertEqual(headers["ETag"], tag if status in (200, 206, 304) else None)
+                self.assertEqual(headers["Allow"], "GET, HEAD, OPTIONS" if status in (204, 405) else None)
+                if method == "GET" and status in (200, 206):
+                    self.assertEqual(body, file.content[: 2 if status == 206 else None])
+        self.assertEqual(self.http(f"http://127.0.0.1:{self.node.ports['ws']}{path}")[:2], (200, file.content))
+        self.assertEqual(self.http(path[:-4], **{"If-None-Match": "*"})[0], 403)
+        empty = bob.ask_desk(FILE, ticket=self.sent_file(bob, alice, 0).id)["path"]
+        self.assertEqual(self.http(empty, Range="bytes=-5")[:2], (200, b""))
+
+        def header(field: str, **ticket: str) -> str | None:
+            return self.http(bob.ask_desk(FILE, ticket=file.id, **ticket)["path"], "HEAD")[2][field]
+
+        for media_type, expected in (
+            ("text/plain", "text/plain; charset=utf-8"),
+            ('text/csv;Charset="latin1"', 'text/csv; Charset="latin1"'),
+            ("image/svg+xml", "image/svg+xml"),
+            ("picture", "application/octet-stream"),
+        ):
+            self.assertEqual(header("Content-Type", type=media_type), expected)
+        for name, expected in (
+            ("", None),
+            ("a report.txt", 'inline; filename="a report.txt"'),
+            ("Grüße 5%.txt", "inline; filename=\"Gr__e 5_.txt\"; filename*=UTF-8''Gr%C3%BC%C3%9Fe%205%25.txt"),
+            ('../a"\r\nb', 'inline; filename="_._a___b"'),
+        ):
+            self.assertEqual(header("Content-Disposition", name=name), expected)
+
     def test_stock_clients_upload_and_fetch(self):
         self.start()
         self.meet()

@@ -64,7 +64,9 @@ export class ReceivedFile {
   async url() {
     const connection = await this.#attachment().attached()
     if (this.private || !connection.url.startsWith('ws')) return URL.createObjectURL(await this.blob())
-    const { path } = await connection.ask('file', { ticket: new Tree(this.#card).id, type: this.type })
+    // The node keeps only the end of a long name, and it refuses the unpaired surrogates that encoding replaces.
+    const name = textOf(new TextEncoder().encode(this.name.slice(-200)))
+    const { path } = await connection.ask('file', { ticket: new Tree(this.#card).id, type: this.type, name })
     return Object.assign(new URL(connection.url.replace('ws', 'http')), { pathname: path, search: '' }).href
   }
 
