@@ -1,5 +1,7 @@
 #include "tools/cli/client_library.hpp"
 
+#include "tools/cli/node_list.hpp"
+
 #include <iostream>
 
 namespace signet::cli {
@@ -32,9 +34,12 @@ result<std::unique_ptr<client>> connect_as(const std::string& as, const tls_trus
 
 void print_warning(const std::string& text) { std::cerr << "signet: " << harmless(text) << "\n"; }
 
-file_transfer make_file_transfer(const home& where, const own_identity& who, client_options options, client* idle) {
+file_transfer make_file_transfer(const home& where, const own_identity& who, client_options options,
+                                 const common_flags& common, client* idle) {
   options.client_id.clear();
-  const auto connect = [&where, &who, options] { return client::connect(where, who, options); };
+  const auto connect = [&where, &who, options, common] {
+    return connect_to_any(where, who, options, common, [](const std::string&) {});
+  };
   const auto show_progress = [idle, shows_at = deadline{}](const file_name& of, std::uint32_t block) mutable {
     if (idle)
       (void)idle->keep_alive();

@@ -26,6 +26,6 @@ result<std::unique_ptr<client>> connect_as(const std::string& as, const tls_trus
 void print_warning(const std::string& text);
 /// Shows its progress on a terminal. `idle` is another connection, which it keeps alive.
 file_transfer make_file_transfer(const home& where, const own_identity& who, client_options options,
-                                 client* idle = nullptr);
+                                 const common_flags& common, client* idle = nullptr);
 
 } // namespace signet::cli

@@ -15,7 +15,7 @@ void add_message_commands(CLI::App& app, invocation& call) {
     command.add_option("--as", flags->as, "Name of the local identity to use")->required()->option_text("NAME");
     command.add_option("--to", flags->to, "Identity name, alias or permalink of the recipient")->required()->option_text("WHO");
     command.add_option("TEXT", flags->text, "Message text; - reads it from standard input");
-    command.add_flag("--lines", flags->lines, "Send each line of standard input as a separate message");
+    command.add_flag("--lines", flags->lines, "Send each line of standard input as a separate message; send does not wait for the end of the input");
     command.add_option("--count", flags->count, "Number of times to repeat the message")->capture_default_str()->option_text("N");
     command.add_option("--type", flags->type, "Application-defined message type")->capture_default_str()->option_text("TYPE");
     command.add_option("--content-type", flags->content_type, "Media type of the message body, such as application/json")
@@ -49,7 +49,7 @@ void add_message_commands(CLI::App& app, invocation& call) {
 
   auto* read = app.add_subcommand("inbox", "Verify, print and acknowledge new messages");
   read->add_option("--as", flags->as, "Name of the local identity to use")->required()->option_text("NAME");
-  read->add_flag("--follow,-f", flags->follow, "Keep waiting for new messages until interrupted");
+  read->add_flag("--follow,-f", flags->follow, "Keep waiting for new messages until interrupted, and reconnect if the node fails");
   read->add_option("--limit", flags->limit, "Stop after this many messages; 0 means no limit")->capture_default_str()->option_text("N");
   read->add_option("--from", flags->from, "Read from this inbox position, including messages that were already acknowledged")
     ->option_text("POSITION");

@@ -1,12 +1,11 @@
 #include "tools/cli/message_input.hpp"
 
-#include "messages/envelope/saved_text.hpp"
 #include "messages/util/file_io.hpp"
 #include "messages/util/typed_values.hpp"
+#include "tools/cli/input_lines.hpp"
 
 #include <array>
 #include <poll.h>
-#include <sstream>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -37,30 +36,11 @@ bool has_piped_input(bool if_silent) {
   return ::ioctl(STDIN_FILENO, FIONREAD, &waiting) == 0 && waiting > 0;
 }
 
-/// Lines of another type than text may hold any bytes, so their encoding is not guessed.
-result<std::vector<std::string>> lines_of(const std::string& input, bool is_text) {
-  const auto saved = as_bytes(input);
-  const bool is_legacy = needs_legacy_encoding(saved);
-  if (is_text && is_legacy && has_utf8_sequence(saved))
-    return fail(ec::configuration,
-                "standard input mixes UTF-8 with another encoding; save it as UTF-8. Nothing was sent");
-  const bool is_binary = !is_text && !is_marked_utf16(saved) && (is_legacy || input.find('\0') != std::string::npos);
-  const auto text = is_binary ? input : with_unix_line_ends(as_text(as_utf8(saved).view()));
-  // as_utf8 leaves what it cannot convert as it is, ignores half a UTF-16 unit, and reads UTF-32 as UTF-16.
-  const bool is_broken_utf16 =
-      is_marked_utf16(saved) &&
-      (saved.size() % 2 != 0 || text.find('\0') != std::string::npos || is_marked_utf16(as_bytes(text)));
-  if (is_broken_utf16 || (!is_binary && needs_legacy_encoding(as_bytes(text))))
-    return fail(ec::configuration, "the encoding of standard input is not valid UTF-8, UTF-16 or Windows-1252; save it "
-                                   "as UTF-8. Nothing was sent");
-  std::istringstream lines{text};
-  std::vector<std::string> out;
-  for (std::string line; std::getline(lines, line);)
-    out.push_back(line);
-  return out;
-}
-
 } // namespace
+
+bool streams_lines(const message_flags& flags) {
+  return flags.lines && flags.count == 1 && (flags.text.empty() || flags.text == "-");
+}
 
 result<std::vector<std::string>> texts_of(const message_flags& flags) {
   if (flags.lines && !flags.text.empty() && flags.text != "-")
@@ -75,7 +55,7 @@ result<std::vector<std::string>> texts_of(const message_flags& flags) {
     return tl::make_unexpected(input.error());
   const auto once = flags.lines ? lines_of(*input, flags.type == "text") : std::vector{*input};
   if (!once)
-    return once;
+    return fail(once.error().code, once.error().context + ". Nothing was sent");
   std::vector<std::string> out;
   for (std::uint32_t i = 0; i < flags.count; ++i)
     out.insert(out.end(), once->begin(), once->end());

@@ -6,6 +6,7 @@
 #include <functional>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
+#include <vector>
 
 namespace signet::cli {
 
@@ -24,6 +25,7 @@ struct common_flags {
   std::string home;
   std::string node;
   std::string key_file;  ///< see unlocking.hpp
+  std::vector<std::string> fallback_nodes{};  ///< what --node lists after `node`
 };
 
 /// Prints the error to stderr (and as JSON to stdout with --json) and gives the exit code.

@@ -1,4 +1,5 @@
 #include "tools/cli/commands.hpp"
+#include "tools/cli/node_list.hpp"
 #include "tools/cli/option_rules.hpp"
 
 #include <cstdlib>
@@ -18,7 +19,9 @@ void add_home(CLI::App& command, invocation& call) {
 }
 void add_node(CLI::App& command, invocation& call) {
   // Not CLI11's envname(): all commands share the variable, so what the environment says to the others would win over the flag.
-  command.add_option("--node", call.flags.node, "URL of a node (mqtt://, mqtts://, ws:// or wss://); overrides SIGNET_NODE")
+  command.add_option("--node", call.flags.node, "URL of a node (mqtt://, mqtts://, ws:// or wss://); overrides SIGNET_NODE. "
+                     "Given a comma-separated list, send and inbox fail over, and other commands use the first")
+    ->transform([&call](const std::string& list) { return select_nodes(list, call.flags); })
     ->option_text("URL");
 }
 void add_trust(CLI::App& command, tls_trust& trust) {
@@ -74,7 +77,7 @@ int run(int argc, char** argv) {
   ::setrlimit(RLIMIT_CORE, &none);
   invocation call;
   const char* node = std::getenv("SIGNET_NODE");
-  call.flags.node = node && *node ? node : "mqtt://127.0.0.1:1883";
+  select_nodes(node && *node ? node : "mqtt://127.0.0.1:1883", call.flags);
   CLI::App app{"Signet: signed messages over MQTT, durable and in order, to people and to bots."};
   app.name("signet");
   app.set_version_flag("--version", std::string("signet ") + SIGNET_VERSION);

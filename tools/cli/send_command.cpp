@@ -1,14 +1,13 @@
 // signet send: from texts and files to accepted messages.
 
-#include "clients/cpp/encryption_keys.hpp"
-#include "clients/cpp/recipient_keys.hpp"
+#include "tools/cli/input_lines.hpp"
 #include "tools/cli/message_input.hpp"
 #include "tools/cli/messages.hpp"
-#include "tools/cli/send_report.hpp"
+#include "tools/cli/text_sender.hpp"
 
 #include <iostream>
 #include <nlohmann/json.hpp>
-#include <span>
+#include <unistd.h>
 
 namespace signet::cli {
 
@@ -30,28 +29,14 @@ nlohmann::json to_json(const outcome& said, const link& which) {
 
 namespace {
 
-/// How many messages are signed ahead of their receipt.
-constexpr std::size_t signed_ahead_max = 1'024;
-void report_counts(const lane_delivery::counts& counted, std::size_t all) {
-  std::cerr << "signet: of " << all << (all == 1 ? " new message, " : " new messages, ") << counted.accepted << " accepted, " << counted.refused
-            << " refused, " << counted.kept << " kept for the next signet send, " << all - counted.accepted - counted.refused - counted.kept
-            << " not sent\n";
-}
-
-result<std::vector<reading_key>> readers_for(const home& where, client& node, const correspondence& between, const message_flags& flags) {
-  auto readers = choose_readers(where, node, between.who.who(), between.recipient, flags.privacy, print_warning);
-  if (!readers && readers.error().code == ec::not_private)
-    readers.error().context += "; to send it unencrypted, use --privacy off";
-  return readers;
-}
-
 /// Gives the flags of the message that names it.
 result<message_flags> upload_for(const home& where, const correspondence& between, message_flags flags, const common_flags& common) {
-  const auto readers = client::connect(where, between.who, options_from(flags, common)).and_then([&](const std::unique_ptr<client>& node) {
-    return readers_for(where, *node, between, flags);
+  const auto readers = connect_to_any(where, between.who, options_from(flags, common), common).and_then([&](const auto& node) {
+    return readers_for(where, *node, between, flags, print_warning);
   });
   const auto texts = readers.and_then([&](const auto&) { return texts_of(flags); });
-  return texts.and_then([&](const auto&) { return make_file_transfer(where, between.who, options_from(flags, common)).upload(flags.file, !readers->empty()); })
+  auto files = make_file_transfer(where, between.who, options_from(flags, common), common);
+  return texts.and_then([&](const auto&) { return files.upload(flags.file, !readers->empty()); })
     .map([&](attachment_metadata metadata) {
       // The text has been read, and standard input cannot be read twice.
       metadata.text = texts->front();
@@ -69,6 +54,27 @@ int send_file(const message_flags& flags, const common_flags& common) {
   return message ? send(*message, common) : report(message.error(), common);
 }
 
+int send_arriving_lines(text_sender& sender, const message_flags& flags, const common_flags& common) {
+  constexpr std::chrono::seconds keep_alive_step{5};
+  line_reader input{STDIN_FILENO, flags.type == "text"};
+  int code = exit_good;
+  while (code == exit_good && !input.has_ended()) {
+    const auto lines = input.read(keep_alive_step);
+    if (!lines)
+      code = report(lines.error(), common);
+    else if (lines->empty())
+      sender.keep_alive();
+    else
+      code = sender.send(*lines);
+  }
+  if (code == exit_good && sender.text_count() == 0)
+    return report({ec::configuration, "nothing to send: the input has no lines"}, common);
+  code = sender.finish(code);
+  if (!input.has_ended())
+    std::cerr << "signet: the rest of standard input was not read\n";
+  return code;
+}
+
 } // namespace
 
 int send(const message_flags& flags, const common_flags& common) {
@@ -80,54 +86,14 @@ int send(const message_flags& flags, const common_flags& common) {
   auto between = find_correspondence(where, flags.as, flags.to);
   if (!between)
     return report(between.error(), common);
-  const auto& who = between->who;
-  auto to = client::connect(where, who, options_from(flags, common));
-  if (!to)
-    return report(to.error(), common);
-  if (auto subscribed = (*to)->subscribe({receipts_topic}); !subscribed)
-    return report(subscribed.error(), common);
-  const auto cluster = (*to)->node().cluster;
-  auto lock = where.lock_lanes(who);
-  if (!lock)
-    return report(lock.error(), common);
-  auto texts = texts_of(flags);
-  if (!texts)
-    return report(texts.error(), common);
-  if (flags.privacy != "off")
-    try_announce_reading_key(where, who, **to, print_warning);
-  const auto readers = readers_for(where, **to, *between, flags);
-  if (!readers)
-    return report(readers.error(), common);
-
-  // A batch at a time: what is signed and not accepted is written down before it leaves, and there is never much of it.
-  const bool shows_progress = is_terminal(2) && texts->size() > batch_messages_max;
-  bool has_refused = false;
-  const auto on_outcome = [&](const message_outcome& said) {
-    has_refused = has_refused || !said.line.outcome.good();
-    print_outcome(said, shows_progress, common);
-  };
-  lane_delivery run{{where, *between, cluster}, on_outcome, print_warning};
-  int code = exit_good;
-  std::size_t done = 0;
-  while (code == exit_good && done < texts->size()) {
-    const auto some = std::min(texts->size() - done, signed_ahead_max);
-    const auto messages = run.load().and_then([&] { return messages_of(flags, std::span(*texts).subspan(done, some)); });
-    const auto stored = messages.and_then([&](const auto& all) { return run.append(all, *readers); });
-    code = stored ? report_delivery(run.deliver(**to), common) : report(stored.error(), common);
-    done += some;
-    if (shows_progress)
-      std::cerr << "\r" << run.counted().accepted << " of " << texts->size() << " accepted" << std::flush;
-  }
-  if (shows_progress)
-    std::cerr << "\n";
-  if (code != exit_good || has_refused) {
-    report_counts(run.counted(), texts->size());
-    code = code == exit_good ? exit_refused : code;
-  } else if (!common.json && texts->size() > 16) {
-    std::cout << texts->size() << " messages accepted\n";
-  }
-  (*to)->leave();
-  return code;
+  auto node = connect_to_any(where, between->who, options_from(flags, common), common);
+  if (!node)
+    return report(node.error(), common);
+  text_sender sender{where, *between, std::move(*node), flags, common};
+  if (streams_lines(flags))
+    return send_arriving_lines(sender, flags, common);
+  const auto texts = texts_of(flags);
+  return texts ? sender.finish(sender.send(*texts)) : report(texts.error(), common);
 }
 
 } // namespace signet::cli
