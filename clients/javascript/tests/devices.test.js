@@ -6,6 +6,8 @@ import { readSnapshot } from '../src/account/snapshot.js'
 import { Connection } from '../src/connection.js'
 import { keyPair, ready, unhex } from '../src/crypto.js'
 import { Directory } from '../src/directory.js'
+import { Encryption } from '../src/encryption.js'
+import { Groups } from '../src/messenger/groups.js'
 import { Messenger } from '../src/messenger/messenger.js'
 import { Posts } from '../src/messenger/posts.js'
 import { Receiver } from '../src/receiver.js'
@@ -433,6 +435,34 @@ test('a post that precedes leaving goes out, also after a crash', async (t) => {
   await has(owner, 'goodbye')
   await until(() => owner.groups[0].members.length === 1)
   assert.deepEqual(reasons(open), ['store_failed'])
+})
+
+test('a post of an earlier run has one outcome, whether it is refused before or in the outbox', async (t) => {
+  const open = messengers(t, node)
+  const store = memoryStore()
+  const author = await open({ store })
+  const id = await groupOf(author)
+  const flush = t.mock.method(Groups.prototype, 'flush', () => {}).mock
+  const waiting = ['before', 'in', 'accepted'].map((tag) => author.send(id, tag, { tag }))
+  await author.close()
+  await Promise.allSettled(waiting)
+  flush.restore()
+
+  // The second post gets a key that is outdated, and is refused when the outbox chooses another.
+  const { choose } = Encryption.prototype
+  t.mock.method(Encryption.prototype, 'choose', function (message) {
+    if (message.tag === 'before' || (message.tag === 'in' && message.sealed))
+      throw new SignetError('not_a_member', 'This identity is not in the group')
+    const how = choose.call(this, message)
+    return message.tag === 'in' ? { sealed: { ...how.sealed, at: 0 } } : how
+  })
+  const outcomes = []
+  const again = await open({ store, timeoutMs: 0 })
+  again.on('outcome', ({ tag, status }) => outcomes.push(`${tag} ${status}`))
+  await has(again, 'accepted')
+  await until(() => outcomes.includes('accepted accepted'))
+  assert.deepEqual(outcomes, ['before refused', 'in refused', 'accepted accepted'])
+  assert.deepEqual(reasons(open), ['not_a_member', 'not_a_member'])
 })
 
 test('a store that is restored from before its first message reads the inbox from the beginning', async (t) => {

@@ -3,6 +3,8 @@ import assert from 'node:assert/strict'
 import { mkdirSync, renameSync } from 'node:fs'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
+import { Connection } from '../src/connection.js'
+import { Unconfirmed } from '../src/messenger/unconfirmed.js'
 import { has, rowsOf, texts } from './messengers.js'
 import { Node, peopleAt, until } from './support.js'
 
@@ -73,6 +75,29 @@ test('a group works again after its bot was removed and deployed again', async (
   await anna.send(id, 'hello')
   await has(owner, 'hello')
   assert.deepEqual(texts(owner), ['hello'])
+})
+
+test('a post is sent again if the refusal of the room arrives before its receipt', async (t) => {
+  const { node, open } = await start(t)
+  const [owner, anna] = [await open({ marks: false }), await open({ marks: false })]
+  const { id } = await owner.createGroup('Care', [anna.permalink])
+  await until(() => anna.groups.length === 1)
+  await anna.send(id, 'first')
+  await Promise.all([has(owner, 'first'), has(anna, 'first')])
+  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
+  node.deployRooms()
+  const taken = t.mock.method(Unconfirmed.prototype, 'takeRefusal').mock
+  const { publish } = Connection.prototype
+  const link = t.mock.method(Connection.prototype, 'publish', async function (topic, payload) {
+    if (topic !== 'outbox' || !Buffer.from(payload).includes(id)) return publish.call(this, topic, payload)
+    link.mock.restore()
+    const answer = await publish.call(this, topic, payload)
+    await until(() => taken.calls.some((call) => call.arguments[0].type === 'Refusal'))
+    return answer
+  })
+  await anna.send(id, 'overtaken')
+  await has(owner, 'overtaken')
+  assert.deepEqual(texts(owner), ['first', 'overtaken'])
 })
 
 test('after a restore without files, a recovery works and a surviving device fills the snapshot again', async (t) => {

@@ -237,31 +237,30 @@ export class Groups {
       await this.refresh(connection, [...new Set(drafts.map(([, { group }]) => group))])
       if (this.#device.closed) return
       for (const [name, draft] of drafts) {
-        const { resolve = () => {}, reject = (error) => this.#tellRefused(draft, error) } =
-          this.#waiters.get(name) ?? {}
+        const waiter = this.#waiters.get(name)
         this.#waiters.delete(name)
         state.set({ [`wish/${name}`]: null })
-        this.#send(draft, resolve, reject)
+        this.#send(draft, waiter)
       }
     })
     this.#device.onTheSide(connection, flushing)
   }
 
-  /** For a post of an earlier run. @param {import('../message.js').Draft} draft @param {SignetError} error */
-  #tellRefused({ to, tag, isQuiet }, error) {
-    if (error === this.#device.closed) return
-    this.#device.report(error)
-    if (!isQuiet && error.code === 'not_a_member') this.#device.emit('outcome', { to, tag, status: 'refused', error })
-  }
-
-  /** @param {any} draft @param {(outcome: unknown) => void} resolve @param {(error: SignetError) => void} reject */
-  #send(draft, resolve, reject) {
+  /**
+   * A post of an earlier run has no waiter.
+   * @param {any} draft @param {{ resolve: (outcome: unknown) => void, reject: (error: SignetError) => void }} [waiter]
+   */
+  #send(draft, waiter) {
     const { encryption, sender, self } = this.#device
-    const id = draft.group
+    const { group: id, to, tag, isQuiet } = draft
+    const reject = waiter?.reject ?? ((error) => error === this.#device.closed || this.#device.report(error))
     try {
-      sender.send({ ...draft, ...encryption.choose(draft) }).then(resolve, reject)
+      sender.send({ ...draft, ...encryption.choose(draft) }).then(waiter?.resolve, reject)
     } catch (error) {
-      return reject(error)
+      reject(error)
+      // The sender emits the outcome of every post that has reached the outbox.
+      if (!waiter && !isQuiet) this.#device.emit('outcome', { to, tag, status: 'refused', error })
+      return
     }
     if (!draft.isLast) return
     const { bot, counts } = this.rosters.find(id)
