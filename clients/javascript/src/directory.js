@@ -2,6 +2,7 @@ import { decode, encode } from './capnp.js'
 import { equal, hex } from './crypto.js'
 import { SignetError } from './errors.js'
 import { checkChain, checkVersion } from './identity.js'
+import { lineagesOf } from './lineage.js'
 import * as schema from './schema.js'
 
 /** Identities of others: asked for at the node, checked here, remembered so that nobody can show a shorter chain later. */
@@ -68,9 +69,9 @@ export class Directory {
     return standing !== undefined
   }
 
-  /** The newest that was ever seen of an identity. @returns {{ versions: number, devices: string[], paper?: string, equals?: boolean, retired: string[] }} */
+  /** The newest that was ever seen of an identity. @returns {{ versions: number, devices: string[], paper?: string, equals?: boolean, retired: string[], lineages: Record<string, string> }} */
   known (/** @type {string} */ who) {
-    return { versions: 0, devices: [], retired: [], ...this.#state.get(`chain/${who}`) }
+    return { versions: 0, devices: [], retired: [], lineages: {}, ...this.#state.get(`chain/${who}`) }
   }
 
   learn (permalink, chain) {
@@ -84,10 +85,10 @@ export class Directory {
     if (known.link && hex(versions[known.versions - 1].link) !== known.link) {
       throw new SignetError('withheld', `The node shows another version ${known.versions} of ${name} than the one that is known`)
     }
-    if (versions.length > known.versions || !known.devices) {
+    if (versions.length > known.versions || !known.lineages) {
       const { link, devices, paper, equals } = versions.at(-1)
       const retired = [...new Set(versions.flatMap((each) => each.retired))]
-      this.#state.set({ [`chain/${name}`]: { versions: versions.length, link: hex(link), devices, paper, equals, retired } })
+      this.#state.set({ [`chain/${name}`]: { versions: versions.length, link: hex(link), devices, paper, equals, retired, lineages: lineagesOf(versions) } })
       for (const device of devices) if (known.versions > 0 && !versions[known.versions - 1].devices.includes(device)) this.#tell({ who: name, device })
     }
     this.#chains.set(name, versions)

@@ -1,6 +1,7 @@
 import { keyForDevices, keyForGroup } from './box.js'
 import { base64, hash, hex, unbase64 } from './crypto.js'
 import { SignetError } from './errors.js'
+import { mayShare } from './lineage.js'
 
 /**
  * The key of a waiting message. `at`: when it was last found right. `audience`: a digest of whom it is for.
@@ -40,7 +41,7 @@ export class Encryption {
   }
 
   /** @param {any} message @returns {Choice} */
-  #forPerson({ to, tag, privacy, version, sealed }) {
+  #forPerson({ to, tag, privacy, version, sealed, forDevice }) {
     const { readers, self, objectKeys, events } = this.#device
     const { versions, keys, unable, isPrivate, isBot } = readers.of(to)
     if (readers.isOffered && versions === 0)
@@ -54,6 +55,7 @@ export class Encryption {
       const what = `${to} cannot read private messages (${reason}); nothing was sent`
       throw new SignetError('not_private', what, { to, tag, reason })
     }
+    if (forDevice) return this.#forDevice(to, forDevice, sealed)
     const ours = readers.of(self.permalink)
     const audience = digestOf(keys, ours.able)
     if (sealed?.audience === audience) return { sealed }
@@ -64,8 +66,28 @@ export class Encryption {
     return { sealed: { ...key, audience, devices }, unreadableOn: unable }
   }
 
+  /**
+   * History and old keys must not reach a device that was recovered without them. The other devices are included, because a 0.2.0
+   * client reports every note that it cannot decrypt.
+   * @param {string} to @param {string} target @param {StoredKey} [sealed] @returns {Choice}
+   */
+  #forDevice(to, target, sealed) {
+    const { directory, readers } = this.#device
+    const { lineages } = directory.known(to)
+    const { able, records } = readers.of(to)
+    const keys = able.filter((device) => mayShare(lineages, device, target)).map((device) => records[device].key)
+    if (keys.length === 0)
+      throw new SignetError('not_private', `The device ${target} cannot read private messages; nothing was sent`, {
+        to,
+        reason: 'no_key'
+      })
+    const audience = digestOf(keys)
+    return { sealed: sealed?.audience === audience ? sealed : { ...storedKey(keyForDevices(keys)), audience } }
+  }
+
   /** The cluster has accepted this message. @param {any} message */
   accepted({ version, sealed }) {
-    if (version && sealed) this.#device.objectKeys.keep(version.permalink, unbase64(sealed.secret), sealed.devices)
+    if (version && sealed)
+      this.#device.objectKeys.keep(version.permalink, unbase64(sealed.secret), { audience: sealed.devices })
   }
 }

@@ -3,6 +3,7 @@ import { makeBox, privateType } from './box.js'
 import { base64, hash, hex, join, unbase64, unhex } from './crypto.js'
 import { batchMessagesMax, bodyBytesMax, isTooLong, makeBatch, makeBody } from './envelope.js'
 import { SignetError } from './errors.js'
+import { restrictedType } from './lineage.js'
 
 /** To a node of an older version a recipient may be unknown once, if it was published at another node a moment ago. */
 const secondTryMs = 500
@@ -206,7 +207,7 @@ export class Outbox {
   }
 
   #makeBody (message, clusterId, lane) {
-    const { type, contentType, thread, replyTo, sealed, group, file = '', version, membership } = message
+    const { type, contentType, thread, replyTo, sealed, group, file = '', version, membership, forDevice } = message
     const cargo = { file: unhex(file), ...version && { permalink: unhex(version.permalink), version: version.number, link: unhex(version.link), previous: unhex(version.previous) } }
     const place = { n: lane.n + 1, previous: lane.link, timeMs: message.time, expiresMs: message.expires, clusterId, author: this.#author, recipient: unhex(message.to) }
     const bytes = unbase64(message.body)
@@ -215,7 +216,7 @@ export class Outbox {
     const box = makeBox(key, { ...place, signingKey: this.#device.publicKey }, { type, contentType, thread, replyTo, bytes })
     const object = group
       ? { type: 'Say', body: join(JSON.stringify({ room: group, text: base64(box), membership })) }
-      : { type: privateType, contentType: membership, body: box }
+      : { type: privateType, contentType: forDevice ? restrictedType : membership, body: box }
     return makeBody({ ...place, object: { ...cargo, ...object } })
   }
 

@@ -2,6 +2,7 @@ import { noteType, openBox, privateType, unseal } from './box.js'
 import { equal, unbase64 } from './crypto.js'
 import { readDelivery } from './envelope.js'
 import { SignetError } from './errors.js'
+import { restrictedType } from './lineage.js'
 import { Message, factsOf, fromStored, toStored } from './message.js'
 import { attempt, isGroupId, textOf, wrong } from './values.js'
 
@@ -52,7 +53,7 @@ export class Receiver {
     const object = ofGroup ? undefined : facts.version?.permalink
     const contents = openBox(box, entry, { pairs: keys.pairs, ofGroup, ofObject: object && objectKeys.of(object) })
     const secret = object && attempt(() => unseal(box, keys.pairs))
-    if (secret) objectKeys.keep(object, secret)
+    if (secret) objectKeys.keep(object, secret, { from: facts.from, index: facts.index })
     return { ...facts, ...contents, private: true }
   }
 
@@ -114,6 +115,7 @@ export class Receiver {
     try {
       facts = this.open(entry)
     } catch (error) {
+      if (outside.contentType === restrictedType && error.reason === 'not_for_this_device') return
       if (await messenger?.groups.takeMembership(outside.contentType, outside, standing)) return
       return this.refuse(outside, error.reason ?? 'damaged', 'A private message cannot be decrypted')
     }

@@ -66,7 +66,7 @@ export class Account {
   /** Other clients ask the node only when they need to. */
   get isUsed() {
     const { messenger, objectKeys } = this.#device
-    return Boolean(messenger) || this.known.revision > 0 || objectKeys.rows.length > 0
+    return Boolean(messenger) || this.known.revision > 0 || !objectKeys.isEmpty
   }
 
   /** Saves soon. Without a connection, the next one does. */
@@ -129,7 +129,7 @@ export class Account {
    * @param {Pair} [pair]
    */
   async #read(connection, mayRetry, pair = this.#device.self.pair) {
-    const { directory, self, state, messenger } = this.#device
+    const { directory, self, state, messenger, objectKeys } = this.#device
     /** @type {Head} */
     const head = await connection.ask('account', {})
     const { revision, root = '', size } = head
@@ -156,7 +156,10 @@ export class Account {
       // For example, a client of 0.2.0 has added this device. One that can open the snapshot encrypts it again.
       const { paper } = versions.at(-1)
       if (messenger && !self.stored.joined?.expectsHistory) this.#report('is not encrypted to this device')
-      if (paper && snapshot.isFor(paper)) return undefined
+      const mustKeep = paper && snapshot.isFor(paper)
+      if (mustKeep && !messenger && !objectKeys.isEmpty)
+        this.#report('is not encrypted to this device, so its object keys are not saved until another device connects')
+      if (mustKeep) return undefined
     }
     if (revision < this.#floor() || (revision > 0 && !bytes)) messenger?.repairAfterRestore()
     if (revision < this.#floor()) this.#report(`is at revision ${revision}, but revision ${this.#floor()} was saved`)
@@ -239,7 +242,9 @@ export class Account {
     if (replaces === undefined) return
     await objectKeys.prune(connection)
     const identity = directory.known(self.permalink)
-    const sections = { objects: objectKeys.rows, ...state.get('account/others'), ...messenger?.snapshot }
+    const { rows: objects, omitted } = objectKeys.snapshot
+    if (omitted > 0) this.#report('omits the newest keys of objects from people who are not contacts')
+    const sections = { objects, ...state.get('account/others'), ...messenger?.snapshot }
     const contents = { devices: identity.devices.filter((each) => each !== without).sort(), ...sections }
     const isEmpty = Object.values(sections).every((section) => !section?.length)
     if (

@@ -5,10 +5,15 @@ import { dayMs, isHexId } from '../values.js'
 /** So often the cluster is asked whether an object still exists. */
 const checkMs = 30 * dayMs
 const checkedAtOnceMax = 200
+/** About 2 MiB in the snapshot. */
+export const strangerKeysMax = 10000
+
+/** @typedef {[object: string, secret: string, checked: number, from?: string, index?: number]} Row */
 
 /**
- * The keys of private objects, under `objectkey/OBJECT/NAME`: {secret, checked, audience}. They open nothing but the versions of one
- * object, so they are kept for as long as it exists. `audience` is set on the keys that this device has made.
+ * The keys of private objects, under `objectkey/OBJECT/NAME`: {secret, checked, audience, from, index}. They open nothing but the versions
+ * of one object, so they are kept for as long as it exists. `audience` is set on the keys that this device has made. A key that was received
+ * has the author and the log index of its first message.
  */
 export class ObjectKeys {
   #device
@@ -29,27 +34,55 @@ export class ObjectKeys {
     return found && unhex(found[1].secret)
   }
 
-  /** @param {string} object @param {Uint8Array} secret @param {string} [audience] */
-  keep(object, secret, audience) {
+  /** @param {string} object @param {Uint8Array} secret @param {{ audience: string } | { from: string, index: number }} origin */
+  keep(object, secret, origin) {
     const { state, account, clock } = this.#device
     const name = `objectkey/${object}/${nameOfKey(secret)}`
     if (state.get(name)) return
-    state.set({ [name]: { secret: hex(secret), checked: clock.times?.cluster ?? 0, audience } })
+    state.set({ [name]: { secret: hex(secret), checked: clock.times?.cluster ?? 0, ...origin } })
     account.changed()
   }
 
-  /** For the account snapshot. @returns {[string, string, number][]} */
-  get rows() {
-    return this.#device.state.under('objectkey/').map(([name, key]) => [name.slice(0, 64), key.secret, key.checked])
+  get isEmpty() {
+    return this.#device.state.keysUnder('objectkey/').length === 0
   }
 
-  /** @param {[string, string, number][]} rows */
+  /** @returns {Row[]} */
+  get #rows() {
+    const { state, self } = this.#device
+    return state.under('objectkey/').map(([name, { secret, checked, from, index }]) => {
+      const object = name.slice(0, 64)
+      return from && from !== self.permalink ? [object, secret, checked, from, index] : [object, secret, checked]
+    })
+  }
+
+  /**
+   * The keys for the account snapshot. Anybody can send an object, so those of strangers have a budget. The oldest are kept, so that
+   * a flood displaces none.
+   * @returns {{ rows: Row[], omitted: number }}
+   */
+  get snapshot() {
+    const { state, messenger } = this.#device
+    const { contacts } = messenger?.snapshot ?? state.get('account/others') ?? {}
+    const known = new Set(Array.isArray(contacts) ? contacts.map((contact) => contact?.name && contact.who) : [])
+    const all = this.#rows
+    const ofStrangers = all.filter(([, , , from]) => from && !known.has(from)).sort((a, b) => a[4] - b[4])
+    const omitted = new Set(ofStrangers.slice(strangerKeysMax))
+    return { rows: all.filter((row) => !omitted.has(row)), omitted: omitted.size }
+  }
+
+  /** @param {Row[]} rows */
   merge(rows) {
     const { state } = this.#device
-    for (const [object, secret, checked] of rows.filter((row) => isHexId(row[0]) && isHexId(row[1]))) {
+    for (const [object, secret, checked, from, index] of rows.filter((row) => isHexId(row[0]) && isHexId(row[1]))) {
       const name = `objectkey/${object}/${nameOfKey(unhex(secret))}`
       const known = state.get(name)
-      if (!(known?.checked >= checked)) state.set({ [name]: { ...known, secret, checked } })
+      // All devices then write the same snapshot.
+      const origin = isHexId(from) && Number.isSafeInteger(index) && (!known || index < known.index) && { from, index }
+      if (origin || !(known?.checked >= checked))
+        state.set({
+          [name]: { ...known, ...origin, secret, checked: known?.checked >= checked ? known.checked : checked }
+        })
     }
   }
 
@@ -60,7 +93,7 @@ export class ObjectKeys {
   async prune(connection) {
     const { state, clock, readers } = this.#device
     const now = clock.times?.cluster
-    const due = this.rows.filter(([, , checked]) => Math.abs(now - checked) > checkMs)
+    const due = this.#rows.filter(([, , checked]) => Math.abs(now - checked) > checkMs)
     for (const permalink of [...new Set(due.map(([object]) => object))].slice(0, checkedAtOnceMax)) {
       const keys = state.under(`objectkey/${permalink}/`)
       const answer = await connection.ask('object', { permalink, index: readers.index }).catch((error) => error)

@@ -133,7 +133,9 @@ export class GroupKeys {
       (key.devices?.includes(fingerprintOf(device)) ??
         this.#audienceOf(this.#recipientsOf(rosters.find(group))).audience === key.audience)
     if (!isEntitled || !directory.known(from).devices.includes(device)) return
-    sender.note(from, { what: 'key', group, changes: key.changes, isResent: true }, unhex(key.secret))
+    sender.note(from, { what: 'key', group, changes: key.changes, isResent: true }, unhex(key.secret), {
+      forDevice: device
+    })
   }
 
   /**

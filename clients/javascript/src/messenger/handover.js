@@ -57,7 +57,8 @@ export class Handover {
     const send = (/** @type {Uint8Array} */ bytes, /** @type {boolean} */ isLast) => {
       const part = digests.push(digestOf(bytes)) - 1
       return sender.note(self.permalink, { what: 'handover', for: to, part, parts: part + (isLast ? 1 : 2) }, bytes, {
-        expires
+        expires,
+        forDevice: to
       })
     }
     let lines = [join('[\n')]

@@ -1,0 +1,122 @@
+// What the devices of one person share with each other and with the account snapshot, and what they must not.
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import { memoryStore } from 'signet-client'
+import { strangerKeysMax } from '../src/account/object-keys.js'
+import { Account } from '../src/account/account.js'
+import { nameOfKey } from '../src/box.js'
+import { hex, random, ready, unhex } from '../src/crypto.js'
+import { Handover } from '../src/messenger/handover.js'
+import { has, messengers, rowsOf, texts } from './messengers.js'
+import { Node, backupOf, collect, next, peopleAt, until } from './support.js'
+
+let node
+before(async () => {
+  await ready()
+  node = await Node.start()
+  node.deployRooms()
+})
+after(() => node.end())
+
+test('the history for an invited device cannot be decrypted by a device that was recovered without it', async (t) => {
+  const open = messengers(t, node)
+  const [phone, friend] = [await open(), await open()]
+  const recoveryKey = await phone.makeRecoveryKey()
+  await friend.send(phone.permalink, 'before the recovery')
+  await has(phone, 'before the recovery')
+  const found = await open({ recoveryKey })
+  const invitedByFound = await open({ identity: await found.addDevice() })
+  const foundAgain = await open({ recoveryKey })
+
+  /** Invites a device, and counts the devices that decrypt its handover. */
+  async function invite(inviter, text) {
+    await friend.send(phone.permalink, `before ${text}`)
+    await Promise.all([phone, found, invitedByFound, foundAgain].map((each) => has(each, `before ${text}`)))
+    const taken = t.mock.method(Handover.prototype, 'take').mock
+    const invited = await open({ identity: await inviter.addDevice() })
+    await friend.send(phone.permalink, text)
+    await Promise.all([phone, found, invitedByFound, foundAgain, invited].map((each) => has(each, text)))
+    taken.restore()
+    const history = texts(invited)
+    await invited.close()
+    return { history, readers: new Set(taken.calls.map((call) => call.this)).size }
+  }
+  assert.deepEqual(await invite(phone, 'one'), { history: ['before the recovery', 'before one', 'one'], readers: 2 })
+  // Only the second recovery is left out now.
+  assert.deepEqual(await invite(found, 'two'), { history: ['before one', 'one', 'before two', 'two'], readers: 4 })
+  assert.deepEqual(foundAgain.missing, [])
+})
+
+test('a group key that is sent again reaches no device that was recovered after its posts', async (t) => {
+  const open = messengers(t, node)
+  const [store, foundStore] = [memoryStore(), memoryStore()]
+  const [owner, anna] = [await open(), await open({ store })]
+  const recoveryKey = await anna.makeRecoveryKey()
+  const { id } = await owner.createGroup('Care', [anna.permalink])
+  await until(() => anna.groups.length === 1)
+  const backup = await backupOf(store)
+  await anna.renewKey()
+  await anna.close()
+  await owner.send(id, 'before the recovery')
+  const found = await open({ store: foundStore, recoveryKey })
+  await has(await open({ store: backup }), 'before the recovery')
+  await owner.send(anna.permalink, 'follows the key')
+  await has(found, 'follows the key')
+  assert.deepEqual([texts(found), await rowsOf(foundStore, 'groupkey/')], [['follows the key'], []])
+  assert.ok(open.errors.splice(0).every(({ reason }) => reason === 'not_for_this_device'))
+})
+
+test('a client that cannot open the snapshot reports that its object keys are not saved', async (t) => {
+  const open = peopleAt(t, node)
+  const [phone, friend] = [await open({ messenger: true }), await open()]
+  await phone.makeRecoveryKey()
+  await phone.setContact(friend.permalink, 'Friend')
+  // Like a 0.2.0 client, the phone adds a device without encrypting the snapshot to it.
+  const saved = t.mock.method(Account.prototype, 'save').mock
+  await until(() => saved.callCount() > 0)
+  await saved.calls[0].result
+  saved.mockImplementation(async () => {})
+  const identity = await phone.addDevice()
+  await phone.close()
+  saved.restore()
+  const program = await open({ identity })
+  const reported = next(program, 'error')
+  await program.send(friend.permalink, 'plan', { version: program.nextVersion() })
+  const { reason, message } = await reported
+  assert.equal(reason, 'account')
+  assert.match(message, /object keys are not saved/)
+})
+
+test('the snapshot has a budget for the object keys of strangers, and reports when it is used up', async (t) => {
+  const open = peopleAt(t, node, { messenger: true })
+  const [store, foundStore] = [memoryStore(), memoryStore()]
+  const [first, friend, stranger] = [await open({ store }), await open(), await open()]
+  const recoveryKey = await first.makeRecoveryKey()
+  await first.setContact(friend.permalink, 'Friend')
+  await first.close()
+  // Earlier objects have left one place.
+  const earlier = { secret: hex(random(32)), checked: Date.now(), from: stranger.permalink, index: 0 }
+  const rows = Array.from({ length: strangerKeysMax - 1 }, () => [
+    `objectkey/${hex(random(32))}/${nameOfKey(unhex(earlier.secret))}`,
+    JSON.stringify(earlier)
+  ])
+  await store.write(Object.fromEntries(rows))
+  const write = async (author, to) =>
+    (await author.send(to, 'plan', { version: author.nextVersion() })).version.permalink
+  const objects = []
+  for (const author of [stranger, stranger, friend]) objects.push(await write(author, first.permalink))
+
+  const phone = await open({ store })
+  const reported = next(phone, 'error')
+  await collect(phone).until(3)
+  objects.push(await write(phone, stranger.permalink))
+  assert.match((await reported).message, /omits the newest keys/)
+  assert.equal((await phone.latest(objects[1])).text, 'plan')
+  await phone.close()
+  await open({ store: foundStore, recoveryKey })
+  const kept = await Promise.all(objects.map((object) => rowsOf(foundStore, `objectkey/${object}/`)))
+  assert.deepEqual(
+    kept.map(({ length }) => length),
+    [1, 0, 1, 1]
+  )
+})
