@@ -27,6 +27,7 @@ TUTORIALS = SOURCE / "docs/tutorials"
 HEADING_OR_BLOCK = re.compile(r"^#+ ([^\n]+)$|^```(\w*)(?: (\S+))?\n(.*?)^```$", re.M | re.S)
 BLOCK_TIMEOUT_S = 400
 MQTT, WEBSOCKET = "1883", "8083"  # the defaults, which commands use without naming them
+GATEWAY_MQTT, GATEWAY_HTTP = "1884", "8080"
 
 # Runs chat.js without a browser: the three elements of the page, with a line of standard input for each click.
 PAGE_IN_NODE = """
@@ -59,7 +60,7 @@ class Reader:
         self.build = self.root / "clone/build-release"
         self.make_clone()
         text = "".join(page.read_text() for page in pages)
-        ports = sorted({MQTT, WEBSOCKET, *re.findall(r"127\.0\.0\.1:(\d+)", text)})
+        ports = sorted({MQTT, WEBSOCKET, GATEWAY_MQTT, GATEWAY_HTTP, *re.findall(r"127\.0\.0\.1:(\d+)", text)})
         self.ports = dict(zip(ports, map(str, free_ports(len(ports)))))
         self.steps = HEADING_OR_BLOCK.findall(self.with_free_ports(text))
         self.output = ""
@@ -68,6 +69,7 @@ class Reader:
             TMPDIR=str(self.root),
             SIGNET_HOME=str(self.root / "home"),
             SIGNET_NODE=f"mqtt://127.0.0.1:{self.ports[MQTT]}",
+            no_proxy="localhost,127.0.0.1",
             npm_config_prefer_offline="true",
             npm_config_audit="false",
             npm_config_update_notifier="false",
@@ -95,8 +97,10 @@ class Reader:
 
     def with_free_ports(self, text):
         text = re.sub(rf"\b({'|'.join(self.ports)})\b", lambda port: self.ports[port[0]], text)
+        gateway_ports = f"--gateway-mqtt {self.ports[GATEWAY_MQTT]} --gateway-http {self.ports[GATEWAY_HTTP]}"
+        text = text.replace("signet dev --gateway ", f"signet dev --gateway {gateway_ports} ")
         text = text.replace("signet dev ", f"signet dev --mqtt {self.ports[MQTT]} --ws {self.ports[WEBSOCKET]} ")
-        return re.sub(r"mosquitto_[ps]ub ", rf"\g<0>-p {self.ports[MQTT]} ", text)
+        return re.sub(r"mosquitto_[ps]ub (?!-p )", rf"\g<0>-p {self.ports[MQTT]} ", text)
 
     def close(self):
         with contextlib.suppress(ProcessLookupError):
