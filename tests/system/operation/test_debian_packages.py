@@ -13,6 +13,7 @@ from node import SOURCE, binary
 
 # Since Debian 13, packages install nothing into /lib.
 UNIT = ("" if platform.freedesktop_os_release().get("VERSION_CODENAME") == "bookworm" else "usr/") + "lib/systemd/system/signet@.service"
+GATEWAY_UNIT = UNIT.replace("signet@", "signet-gateway")
 
 
 def run(*command, **more):
@@ -49,7 +50,7 @@ class Packages(unittest.TestCase):
 
     def test_files_stand_where_debian_looks_for_them(self):
         for package, files in {
-            "signet": ["usr/bin/signet", UNIT, "usr/lib/sysusers.d/signet.conf",
+            "signet": ["usr/bin/signet", UNIT, GATEWAY_UNIT, "usr/lib/sysusers.d/signet.conf",
                        "usr/share/man/man1/signet.1.gz", "usr/share/bash-completion/completions/signet",
                        "usr/share/doc/signet/copyright", "usr/share/doc/signet/changelog.gz",
                        "usr/share/doc/signet/changelog.Debian.gz"],
@@ -77,6 +78,12 @@ class Packages(unittest.TestCase):
         depends = self.field("signet", "Depends")
         self.assertRegex(depends, r"libraft0 \(>= 0\.22")
         self.assertIn("libraft0 (<< 0.23~)", depends)
+
+    def test_the_gateway_has_its_own_user_and_is_not_enabled(self):
+        self.assertIn("\nUser=signet-gateway\n", (self.work / "signet" / GATEWAY_UNIT).read_text())
+        self.assertIn("\nu signet-gateway ", (self.work / "signet/usr/lib/sysusers.d/signet.conf").read_text())
+        # Without --no-enable, debhelper enables a unit at the first installation, and leaves out this condition.
+        self.assertIn("debian-installed 'signet-gateway.service'", (self.work / "signet/DEBIAN/postinst").read_text())
 
     def test_an_upgrade_restarts_nothing(self):
         for script in ("postinst", "prerm", "postrm"):

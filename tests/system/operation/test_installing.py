@@ -64,6 +64,10 @@ class Installing(unittest.TestCase):
         self.assertIn(
             f'\nExecStart="{prefix}/bin/signet" node ', (prefix / "lib/systemd/system/signet@.service").read_text()
         )
+        self.assertIn(
+            f'\nExecStart="{prefix}/bin/signet" gateway run ',
+            (prefix / "lib/systemd/system/signet-gateway.service").read_text(),
+        )
         self.do("signet", "config", "check", prefix / "share/signet/cluster.conf")
         for typed, offered in (("cluster tr", "transfer"), ("token --reu", "--reusable")):
             for shell, script in {
