@@ -76,7 +76,8 @@ status failover_connection::run(const std::function<status(client&)>& work) {
       return done;
     drop();
     // A denied login is not repeated, because nodes limit the failed logins of an address.
-    if (!is_transient(done.error().code) || is_login_denied(done.error()) || (gives_up_at && in({}) > *gives_up_at))
+    const bool is_last = gives_up_at && (retries_once_ || in({}) > *gives_up_at);
+    if (!is_transient(done.error().code) || is_login_denied(done.error()) || is_last)
       return done;
     if (gives_up_at) {
       std::this_thread::sleep_for(pause);

@@ -18,6 +18,8 @@ public:
   status run(const std::function<status(client&)>& work);
   /// Starts with a connection that the caller has made.
   void adopt(std::unique_ptr<client> node);
+  /// From now on run() repeats its work only once, for a caller that schedules further attempts itself.
+  void retry_only_once() { retries_once_ = true; }
   /// Closes the connection. The next one starts with the next node.
   void drop();
   /// A further connection, to the first node that allows it.
@@ -42,6 +44,7 @@ private:
   std::size_t preferred_ = 0; // index into urls_
   std::unique_ptr<client> node_;
   std::uint64_t generation_ = 1;
+  bool retries_once_ = false;
 };
 
 } // namespace signet::client_core

@@ -398,6 +398,7 @@ void lane_file::refuse(std::size_t count) {
 
 void lane_file::take(std::size_t count) {
   const auto end = waiting.begin() + static_cast<std::ptrdiff_t>(std::min(count, waiting.size()));
+  std::for_each(waiting.begin(), end, [](pending& each) { each.tag.clear(); });
   taken.insert(taken.end(), std::move_iterator(waiting.begin()), std::move_iterator(end));
   waiting.erase(waiting.begin(), end);
   std::size_t kept = 0, size = 0;

@@ -39,6 +39,7 @@ struct lane_file {
     signet::link link;
     bytes body;
     log_index index{};  ///< at which a node has accepted it
+    std::string tag{};  ///< see unsigned_message::tag
   };
   std::vector<pending> waiting;    ///< oldest first, dense, ending at the tail
   /// The newest messages before those. A node has said that it took them, which is no proof: if one does not have them, they are
@@ -82,6 +83,7 @@ public:
   result<permalink> resolve(const std::string& who) const;
   /// Calls somebody else by a name. configuration: not a name, or the name of an own identity.
   status set_alias(const std::string& name, const permalink& who) const;
+  std::map<std::string, permalink> aliases() const;
   /// For people: the name, if this home knows one, else the permalink.
   std::string name_of(const permalink& who) const;
 
@@ -115,12 +117,11 @@ public:
     int descriptor_;
   };
   result<lock> lock_lanes(const own_identity& whose) const;
+  static result<lock> lock_file(const std::filesystem::path& file);
 
 private:
-  static result<lock> lock_file(const std::filesystem::path& file);
   /// For reading this file and writing it back. Fails if that would lose entries that cannot be read.
   result<lock> lock_json_file(const std::string& name) const;
-  std::map<std::string, permalink> aliases() const;
   std::filesystem::path identity_directory(const std::string& name) const { return directory_ / "identities" / name; }
   std::string look_for_name(const permalink& who) const;
 

@@ -7,8 +7,6 @@
 namespace signet::client_core {
 namespace {
 
-constexpr std::size_t unacknowledged_max = 65'536;
-
 clients::message to_public(const delivered_reference& from) {
   clients::message out;
   out.position = value(from.position);
@@ -48,6 +46,22 @@ inbox::entry_key inbox::key_of(const inbox_entry& entry) {
   return {std::get<delivered_message>(entry).link, {}};
 }
 
+inbox::entry_key inbox::key_of_returned(const clients::message& message) {
+  return {link::parse(message.link).value_or(link{}), inbox_position{message.author.empty() ? message.position : 0}};
+}
+
+log_index inbox::index_of(const clients::message& message) const {
+  const auto found = unacknowledged_keys_.find(key_of_returned(message));
+  return found == unacknowledged_keys_.end() ? log_index{} : found->second;
+}
+
+void inbox::rewind() {
+  for (const auto& [key, index] : unacknowledged_keys_)
+    to_repeat_.insert(key);
+  if (!to_repeat_.empty())
+    connection_.drop();
+}
+
 status inbox::subscribe(client& node) {
   auto reader = inbox_reader::subscribe(where_, who_, node,
                                         {.announces_key = announces_key_, .explicit_acks = true, .warn = warn_});
@@ -70,7 +84,7 @@ bool inbox::needs_receive() {
 }
 
 result<std::vector<clients::message>> inbox::receive(deadline until) {
-  if (unacknowledged_.size() >= unacknowledged_max)
+  if (unacknowledged_.size() - to_repeat_.size() >= unacknowledged_max)
     return fail(ec::overloaded,
                 std::to_string(unacknowledged_.size()) + " messages are not acknowledged; call acknowledge()");
   // Waiting in steps notices a silent node, and gives each failure its own time for a failover.
@@ -109,7 +123,8 @@ status inbox::take_delivery(bytes_view delivery, std::vector<clients::message>& 
   for (const auto& entry : *entries) {
     const auto* message = std::get_if<delivered_message>(&entry);
     auto& shown = contents.emplace_back();
-    if (unacknowledged_keys_.contains(key_of(entry)) || (message && reader_->history().was_processed(*message)))
+    const bool was_returned = unacknowledged_keys_.contains(key_of(entry)) && !to_repeat_.contains(key_of(entry));
+    if (was_returned || (message && reader_->history().was_processed(*message)))
       continue;
     if (!message) {
       shown = to_public(std::get<delivered_reference>(entry));
@@ -131,8 +146,10 @@ status inbox::take_delivery(bytes_view delivery, std::vector<clients::message>& 
       if (auto* message = std::get_if<delivered_message>(&entry))
         message->body = bytes{};
       out.push_back(std::move(*contents[i]));
-      unacknowledged_.push_back(std::move(entry));
-      unacknowledged_keys_.insert(key);
+      to_repeat_.erase(key);
+      const auto index = std::visit([](const auto& each) { return each.index; }, entry);
+      if (unacknowledged_keys_.insert_or_assign(key, index).second)
+        unacknowledged_.push_back(std::move(entry));
     }
     if (unacknowledged_keys_.contains(key))
       holding_cursor_.emplace_back(delivered_up_to_, key);
@@ -141,21 +158,41 @@ status inbox::take_delivery(bytes_view delivery, std::vector<clients::message>& 
 }
 
 status inbox::acknowledge(const clients::message& up_to) {
-  const auto parsed = link::parse(up_to.link);
-  if (!parsed)
+  if (!link::parse(up_to.link))
     return fail(ec::configuration, "acknowledge() takes a message that receive() has returned");
-  const entry_key key{*parsed, inbox_position{up_to.author.empty() ? up_to.position : 0}};
-  if (!unacknowledged_keys_.contains(key))
+  const auto last = key_of_returned(up_to);
+  if (!unacknowledged_keys_.contains(last))
     return {}; // acknowledged before
-  const auto end = std::next(std::ranges::find(unacknowledged_, key, key_of));
-  for (auto each = unacknowledged_.begin(); each != end; ++each)
-    if (const auto* message = std::get_if<delivered_message>(&*each))
-      reader_->history().mark_processed(*message);
+  std::set<entry_key> keys;
+  for (auto each = unacknowledged_.begin(); !keys.contains(last); ++each)
+    keys.insert(key_of(*each));
+  return acknowledge_only(std::move(keys));
+}
+
+status inbox::acknowledge_only(std::set<entry_key> keys) {
+  std::erase_if(keys, [&](const entry_key& key) { return !unacknowledged_keys_.contains(key); });
+  if (keys.empty())
+    return {};
+  const auto is_named = [&](const inbox_entry& entry) { return keys.contains(key_of(entry)); };
+  auto end = unacknowledged_.begin();
+  bool is_in_order = true;
+  for (std::size_t found = 0; found < keys.size(); ++end) {
+    const auto* message = std::get_if<delivered_message>(&*end);
+    if (!is_named(*end)) {
+      is_in_order = is_in_order && !(message && message->header.recipient == to_many);
+      continue;
+    }
+    ++found;
+    if (message)
+      reader_->history().mark_processed(*message, is_in_order);
+  }
   if (auto saved = reader_->history().save(); !saved)
     return saved;
-  for (auto each = unacknowledged_.begin(); each != end; ++each)
-    unacknowledged_keys_.erase(key_of(*each));
-  unacknowledged_.erase(unacknowledged_.begin(), end);
+  unacknowledged_.erase(std::remove_if(unacknowledged_.begin(), end, is_named), end);
+  for (const auto& key : keys) {
+    unacknowledged_keys_.erase(key);
+    to_repeat_.erase(key);
+  }
   advance_cursor();
   return {};
 }
@@ -165,6 +202,8 @@ void inbox::advance_cursor() {
     return;
   while (!holding_cursor_.empty() && !unacknowledged_keys_.contains(holding_cursor_.front().second))
     holding_cursor_.pop_front();
+  if (holding_cursor_.size() > 2 * unacknowledged_.size())
+    std::erase_if(holding_cursor_, [&](const auto& each) { return !unacknowledged_keys_.contains(each.second); });
   const auto target =
       holding_cursor_.empty() ? delivered_up_to_ : inbox_position{value(holding_cursor_.front().first) - 1};
   if (target <= cursor_)

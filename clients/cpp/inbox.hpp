@@ -12,6 +12,12 @@ namespace signet::client_core {
 
 class inbox {
 public:
+  /// receive() fails while it has returned this many messages that are not acknowledged.
+  static constexpr std::size_t unacknowledged_max = 65'536;
+  /// The link, and for a reference also the position, since pruned references all have the same link.
+  using entry_key = std::pair<link, inbox_position>;
+  static entry_key key_of_returned(const clients::message& message);
+
   /// The references must outlive this object. The inbox is subscribed to by the first receive().
   inbox(const home& where, const own_identity& who, failover_connection& connection, bool announces_key,
         warning_handler warn)
@@ -20,12 +26,20 @@ public:
   /// bad_signature: a node has sent a delivery that does not verify. The next call uses the next node.
   result<std::vector<clients::message>> receive(deadline until);
   status acknowledge(const clients::message& up_to);
+  /// Acknowledges these messages and no others. The cursor stays before the first unacknowledged message.
+  status acknowledge_only(std::set<entry_key> keys);
+  /// Makes receive() return the unacknowledged messages again, as far as the node still has them.
+  void rewind();
+  /// Whether receive() has returned everything up to this position. `cursor` is that of the node.
+  bool has_reached(inbox_position end, inbox_position cursor) const {
+    return std::max(delivered_up_to_, cursor) >= end;
+  }
+  /// The log index of an unacknowledged message; otherwise 0.
+  log_index index_of(const clients::message& message) const;
   /// Reads without waiting. False: receive() has nothing to do until the socket of the connection is readable.
   bool needs_receive();
 
 private:
-  /// The link, and for a reference also the position, since pruned references all have the same link.
-  using entry_key = std::pair<link, inbox_position>;
   static entry_key key_of(const inbox_entry& entry);
 
   bool is_subscribed() const { return subscribed_generation_ == connection_.generation(); }
@@ -45,7 +59,8 @@ private:
 
   // What the application has received and not acknowledged, oldest first and without bodies.
   std::deque<inbox_entry> unacknowledged_;
-  std::set<entry_key> unacknowledged_keys_;
+  std::map<entry_key, log_index> unacknowledged_keys_;
+  std::set<entry_key> to_repeat_; // those of them that receive() has not returned since rewind()
 
   // Of the last connection that subscribed. Once it is closed, only the history of `reader_` may be used.
   std::uint64_t subscribed_generation_ = 0;

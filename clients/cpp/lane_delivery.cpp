@@ -214,6 +214,16 @@ status lane_delivery::refuse_waiting() {
   return sign_or_undo({}).map([&] { count_off(0, counted_.refused); });
 }
 
+status lane_delivery::forget_refused() {
+  lane_.refused.clear();
+  return place_.save(lane_);
+}
+
+status lane_delivery::continue_after(const lane_tail& end) {
+  const auto before = std::exchange(lane_, {end, {}, {}, {}});
+  return sign_or_undo(before.waiting);
+}
+
 status lane_delivery::sign_or_undo(std::span<const lane_file::pending> messages, std::span<const reading_key> readers) {
   auto done = sign_again(lane_, place_, messages, readers).and_then([&] { return place_.save(lane_); });
   if (!done)

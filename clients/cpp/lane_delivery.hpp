@@ -68,6 +68,12 @@ public:
 
   /// Takes all waiting messages out of the lane, as refused.
   status refuse_waiting();
+  /// For a caller that has told others of a refusal: the refused messages are never put back into the lane.
+  status forget_refused();
+  /// Gives up the lane's history, and signs the waiting messages again as the successors of `end`. Call it only if the
+  /// cluster has shown that it cannot accept them under their present numbers.
+  status continue_after(const lane_tail& end);
+  const lane_tail& tail() const { return lane_.tail; }
 
   /// Of the messages that append() was given.
   struct counts {

@@ -19,18 +19,17 @@ message_draft boxed(message_draft draft, const opened_box& what, const public_ke
   return draft;
 }
 
-/// In the clear if there are no readers.
+/// In the clear if there are no readers. If `key` is empty, it receives the new key.
 result<built_message> make_for(std::span<const reading_key> readers, const message_draft& draft,
-                               const public_key& signer, lane_tail& tail) {
+                               const public_key& signer, lane_tail& tail, std::optional<box_key>& key) {
   if (readers.empty())
     return make_message(draft, tail);
+  const auto make_key = [&] { return make_box_key(readers).map([&](box_key made) { key = std::move(made); }); };
   return make_message(draft, next(tail.n), tail.link)
-      .and_then([&](const built_message&) { return make_box_key(readers); })
-      .and_then([&](const box_key& key) {
-        return make_message(boxed(draft,
-                                  {key, {draft.type, draft.content_type, draft.thread, draft.reply_to, draft.body}},
-                                  signer, tail),
-                            tail);
+      .and_then([&](const built_message&) { return key ? status{} : make_key(); })
+      .and_then([&] {
+        const opened_box contents{*key, {draft.type, draft.content_type, draft.thread, draft.reply_to, draft.body}};
+        return make_message(boxed(draft, contents, signer, tail), tail);
       });
 }
 
@@ -64,7 +63,10 @@ status append_to_lane(lane_file& lane, const own_lane& of, std::span<const unsig
   draft.cluster = of.cluster;
   draft.author = of.between.who.who();
   draft.recipient = of.between.recipient;
+  std::optional<box_key> key;
   for (const auto& each : messages) {
+    if (!of.owner)
+      key.reset();
     draft.type = each.type;
     draft.file = each.file;
     draft.content_type = each.content_type;
@@ -72,10 +74,10 @@ status append_to_lane(lane_file& lane, const own_lane& of, std::span<const unsig
     draft.time = system_clock().wall();
     draft.expires = wall_ms{each.ttl_s == 0 ? 0 : value(draft.time) + std::uint64_t{each.ttl_s} * 1'000};
     draft.body = to_bytes(as_bytes(each.body));
-    auto made = make_for(readers, draft, of.between.key.public_half(), lane.tail);
+    auto made = make_for(readers, draft, of.between.key.public_half(), lane.tail, key);
     if (!made)
       return tl::make_unexpected(made.error());
-    lane.waiting.push_back({lane.tail.n, made->link, std::move(made->body)});
+    lane.waiting.push_back({lane.tail.n, made->link, std::move(made->body), {}, each.tag});
   }
   return {};
 }
@@ -111,6 +113,10 @@ status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file
         return fail(
             ec::corrupt,
             "a queued private message cannot be renumbered; rotate the keys with signet id rotate, then send it again");
+      if (readers.empty() && of.owner)
+        readers = of.owner->present_readers();
+      if (readers.empty() && of.owner)
+        return fail(ec::not_private, "a queued private message cannot be renumbered without its recipient's keys");
       const auto key = readers.empty() ? result<box_key>{box->key} : make_box_key(readers);
       if (!key)
         return tl::make_unexpected(key.error());
@@ -119,7 +125,7 @@ status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file
     auto made = make_message(draft, lane.tail);
     if (!made)
       return tl::make_unexpected(made.error());
-    lane.waiting.push_back({lane.tail.n, made->link, std::move(made->body)});
+    lane.waiting.push_back({lane.tail.n, made->link, std::move(made->body), {}, each.tag});
   }
   return {};
 }

@@ -15,17 +15,30 @@ struct correspondence {
 };
 result<correspondence> find_correspondence(const home& where, const std::string& author, const std::string& to);
 
+/// For a program that keeps a lane outside the identity home, and sends many small messages.
+class lane_owner {
+public:
+  virtual ~lane_owner() = default;
+  virtual result<lane_file> load() = 0;
+  virtual status save(const lane_file& lane) = 0;
+  /// The private messages of one append_to_lane() share a key, which saves its public-key operations. A key must never
+  /// encrypt two contents for one place in the lane, so a message that is signed again gets a new key for these.
+  virtual std::span<const reading_key> present_readers() const = 0;
+};
+
 /// Where one lane is kept.
 struct own_lane {
   const home& where;
   const correspondence& between;
   cluster_id cluster;
+  lane_owner* owner = nullptr; ///< null: the lane is a file in `where`
 
   result<lane_file> load() const {
-    return where.load_lane(between.who, between.key.public_half(), cluster, between.recipient);
+    return owner ? owner->load() : where.load_lane(between.who, between.key.public_half(), cluster, between.recipient);
   }
   status save(const lane_file& lane) const {
-    return where.save_lane(between.who, between.key.public_half(), cluster, between.recipient, lane);
+    return owner ? owner->save(lane)
+                 : where.save_lane(between.who, between.key.public_half(), cluster, between.recipient, lane);
   }
 };
 
@@ -35,6 +48,8 @@ struct unsigned_message {
   link reply_to;
   std::uint32_t ttl_s = 0; ///< 0: it does not expire
   digest file;
+  /// Stays with the message until it is accepted, also if it is signed again. Only a lane_owner stores it.
+  std::string tag{};
 
   /// Makes this the message that names an uploaded file. Its body becomes the text that goes with the file.
   void attach(attachment_metadata uploaded);

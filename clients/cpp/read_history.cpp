@@ -124,7 +124,7 @@ bool read_history::was_processed(const delivered_message& message) const {
   return n != ranges.rbegin()->second || message.link == newest;
 }
 
-void read_history::mark_processed(const delivered_message& message) {
+void read_history::mark_processed(const delivered_message& message, bool is_in_order) {
   if (was_processed(message))
     return;
   auto& [ranges, newest, recent, dropped] = processed_[lane_key_of(message)];
@@ -136,7 +136,7 @@ void read_history::mark_processed(const delivered_message& message) {
     add_mark(dropped, recent.front().second);
   if (ranges.empty() || n >= ranges.rbegin()->second)
     newest = message.link;
-  if (message.header.recipient == to_many && !ranges.empty())
+  if (message.header.recipient == to_many && is_in_order && !ranges.empty())
     ranges.rbegin()->second = std::max(ranges.rbegin()->second, n);
   auto at = ranges.upper_bound(n);
   if (at != ranges.begin() && std::prev(at)->second >= n - 1)

@@ -28,7 +28,8 @@ public:
   /// Takes the next entry of the inbox. If an honest node cannot have delivered it here: why not.
   std::optional<std::string> follow(const inbox_entry& entry);
   bool was_processed(const delivered_message& message) const;
-  void mark_processed(const delivered_message& message);
+  /// `is_in_order`: no earlier message that was sent to many is left unprocessed.
+  void mark_processed(const delivered_message& message, bool is_in_order = true);
   /// Durable when it returns: only then may the node be told.
   status save() const;
 
