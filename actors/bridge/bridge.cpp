@@ -65,7 +65,8 @@ std::string name_of(const listen_at& at) {
 }
 
 tl::unexpected<error> cannot_listen(const listen_at& at, const boost::system::error_code& problem) {
-  const auto key = at.kind == channel_kind::tcp ? "listen.mqtt"
+  const auto key = !at.setting.empty() ? at.setting.c_str()
+                   : at.kind == channel_kind::tcp ? "listen.mqtt"
                    : at.kind == channel_kind::tls ? "listen.mqtts" : at.kind == channel_kind::ws ? "listen.ws"
                                                                                                 : "listen.wss";
   auto text = "cannot listen on " + name_of(at) + " (" + problem.message() + "): ";
@@ -101,7 +102,11 @@ std::string_view scheme_of(channel_kind kind) {
 void bridge_shared::turn_away(door::answer why, const asio::ip::address& from) {
   const bool full = why == door::answer::full;
   ++(full ? counters.refused_full : why == door::answer::too_many_strangers ? counters.refused_strangers : counters.refused_address);
-  tell_refusal({"rate_limit", {}, {}, full ? "connections" : "unauthenticated", from.to_string()});
+  report_refusal("rate_limit", full ? "connections" : "unauthenticated", from.to_string());
+}
+
+void bridge_shared::report_refusal(const char* kind, const char* why, const std::string& source) const {
+  settings.on_refusal ? settings.on_refusal(why, source) : tell_refusal({kind, {}, {}, why, source});
 }
 
 struct bridge::inside {

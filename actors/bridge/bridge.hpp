@@ -37,6 +37,7 @@ struct listen_at {
   std::uint16_t port = 0;             ///< 0: a free one; bridge::listening() tells which
   std::string certificate, key;       ///< PEM files; tls and wss
   std::vector<std::string> origins;   ///< ws and wss; see websocket.hpp
+  std::string setting{};              ///< its name in errors; empty: the key of cluster.conf
 };
 
 struct bridge_settings {
@@ -44,6 +45,9 @@ struct bridge_settings {
   std::vector<address_range> proxies;  ///< see proxied.hpp
   /// Asked first about each request on a port of WebSockets; null: not one of its own.
   std::function<http_parts(bytes_view request)> downloads;
+  /// Told why a connection was refused before it had a session. Null: the node's log gives advice for cluster.conf.
+  std::function<void(const char* why, const std::string& source)> on_refusal;
+  bool offers_qos_2 = false;
   unsigned threads = 1;
   door_limits limits;
 

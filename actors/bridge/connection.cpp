@@ -2,7 +2,6 @@
 #include "actors/bridge/connection.hpp"
 
 #include "actors/bridge/link_messages.hpp"
-#include "actors/security/refusals.hpp"
 #include "messages/envelope/login.hpp"
 
 #include <boost/asio/post.hpp>
@@ -224,7 +223,7 @@ void connection::opened() {
 
 // --- ending
 
-void connection::tell_refused(const char* why) const { tell_refusal({"connection", {}, {}, why, source()}); }
+void connection::tell_refused(const char* why) const { all_->report_refusal("connection", why, source()); }
 
 void connection::tell_lost(std::string why) {
   if (const auto session = std::exchange(session_, nullptr))

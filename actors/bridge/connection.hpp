@@ -34,6 +34,7 @@ using steady_point = std::chrono::steady_clock::time_point;
 struct bridge_shared {
   explicit bridge_shared(bridge_settings all) : settings{std::move(all)}, entrance{settings.limits} {}
   bool is_proxy(const boost::asio::ip::address& from) const { return proxied::is_among(from, *proxies.load()); }
+  void report_refusal(const char* kind, const char* why, const std::string& source) const;
   /// Counts it, and tells the operator.
   void turn_away(door::answer why, const boost::asio::ip::address& from);
 
@@ -187,7 +188,7 @@ private:
   mutable std::mutex mutex_;
   bytes out_;                       // encoded; behind frame_room() bytes
   std::size_t out_packet_max_ = mqtt::packet_size_limit;
-  gate gate_;
+  gate gate_{all_->settings.offers_qos_2};
   std::optional<mqtt::protocol_version> version_;
   bool flush_posted_ = false;
   bool closed_ = false;             // nothing more is queued

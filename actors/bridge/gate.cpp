@@ -15,15 +15,18 @@ bool gate::advance(link_state to) {
 gate::verdict gate::may_leave(const mqtt::packet& packet) const {
   const auto type = mqtt::type_of(packet);
   switch (type) {
-    // A server does not ask, and QoS 2 is not offered.
+    // A server does not ask, and does not publish with QoS 2.
     case packet_type::connect:
     case packet_type::subscribe:
     case packet_type::unsubscribe:
     case packet_type::pingreq:
-    case packet_type::pubrec:
     case packet_type::pubrel:
-    case packet_type::pubcomp:
       return verdict::never;
+    case packet_type::pubrec:
+    case packet_type::pubcomp:
+      if (!offers_qos_2_)
+        return verdict::never;
+      break;
     default:
       break;
   }

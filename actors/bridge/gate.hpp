@@ -25,6 +25,9 @@ public:
     never,           ///< no server of ours sends it at all
   };
 
+  gate() = default;
+  explicit gate(bool offers_qos_2) : offers_qos_2_{offers_qos_2} {}
+
   link_state state() const { return state_; }
   /// States only go forward; a step back is ignored. True: the state has changed.
   bool advance(link_state to);
@@ -41,6 +44,7 @@ private:
   link_state state_ = link_state::connecting;
   answer connack_ = answer::none;
   std::uint16_t early_bytes_ = 0;
+  bool offers_qos_2_ = false;
 };
 
 } // namespace signet

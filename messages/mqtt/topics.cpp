@@ -98,6 +98,26 @@ bool is_shared(std::string_view filter) {
 
 bool has_wildcard(std::string_view filter) { return filter.find_first_of("+#") != std::string_view::npos; }
 
+bool overlap(std::string_view filter, std::string_view other) {
+  for (;;) {
+    const auto level = filter.substr(0, filter.find('/')), other_level = other.substr(0, other.find('/'));
+    if (level == "#" || other_level == "#")
+      return true;
+    if (level != other_level && level != "+" && other_level != "+")
+      return false;
+    filter.remove_prefix(level.size());
+    other.remove_prefix(other_level.size());
+    if (filter.empty() || other.empty())
+      return filter == other || filter == "/#" || other == "/#";
+    filter.remove_prefix(1);
+    other.remove_prefix(1);
+  }
+}
+
+bool matches(std::string_view filter, std::string_view topic) {
+  return !(topic.starts_with('$') && (filter.starts_with('#') || filter.starts_with('+'))) && overlap(filter, topic);
+}
+
 std::size_t depth(std::string_view topic) {
   return 1 + static_cast<std::size_t>(std::count(topic.begin(), topic.end(), '/'));
 }

@@ -27,6 +27,10 @@ bool is_topic_filter(std::string_view filter);
 bool is_shared(std::string_view filter);
 /// Holds `+` or `#`.
 bool has_wildcard(std::string_view filter);
+/// Whether a filter matches a topic. A wildcard in the first level matches no topic that starts with `$` [4.7.2-1].
+bool matches(std::string_view filter, std::string_view topic);
+/// Whether some topic matches both filters, disregarding the rule for `$`.
+bool overlap(std::string_view filter, std::string_view other);
 /// Number of levels: 1 + number of slashes.
 std::size_t depth(std::string_view topic);
 
