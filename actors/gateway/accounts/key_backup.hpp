@@ -1,0 +1,20 @@
+#pragma once
+// An encrypted copy of the accounts and their keys.
+//
+//   file = "signet-gateway-backup-v1\n" ‖ lock of the data key (operator_key.hpp) ‖ "\n" ‖ box (data_key.hpp)
+//   box  = JSON: {"files": {path below HOME/gateway: base64url}}
+
+#include "actors/gateway/accounts/gateway_home.hpp"
+#include "messages/envelope/operator_key.hpp"
+
+namespace signet::gateway {
+
+/// Returns the number of accounts. already_exists: `file` is not replaced.
+result<std::size_t> write_key_backup(const gateway_home& from, const operator_key& with,
+                                     const std::filesystem::path& file);
+/// Returns the names of the accounts. It replaces no file, so it can be repeated after an interruption.
+/// already_exists: the home has another identity under one of the names, and nothing was written.
+result<std::vector<std::string>> restore_key_backup(const gateway_home& into, const operator_key& with,
+                                                    const std::filesystem::path& file);
+
+} // namespace signet::gateway

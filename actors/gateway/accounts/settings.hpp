@@ -1,0 +1,65 @@
+#pragma once
+// The settings of one account, as they stand in its file, and in the checked form that the gateway uses.
+
+#include "messages/ids.hpp"
+#include "messages/util/json_struct.hpp"
+
+#include <memory>
+
+namespace signet::gateway {
+
+/// Random, so that an account that is removed and added again starts without its earlier state.
+using account_id = id<struct account_id_tag, 16>;
+
+/// In an allow list, it stands for every recipient.
+inline constexpr std::string_view anybody = "*";
+
+struct topic_mapping {
+  std::string filter{}, peer{};
+  SIGNET_JSON_FIELDS(filter, peer)
+};
+
+/// A peer is a permalink, or a key of `names`.
+struct account_settings {
+  std::uint32_t format = 1;
+  std::string id{}, permalink{};
+  std::string secret{}, password_hash{};
+  /// What these names meant when the account was configured. A later change of an alias does not redirect its messages.
+  std::map<std::string, std::string> names{};
+  std::vector<std::string> allow{};
+  std::vector<topic_mapping> send{}, receive{};
+  std::vector<std::string> ignore{};
+  std::string privacy = "preferred";
+  bool at_most_once = false;
+  std::uint32_t max_delivery_bytes = 0; ///< of an MQTT packet; 0: no limit of its own
+  std::string webhook_url{}, webhook_secret{};
+  std::vector<std::string> webhook_addresses{};
+  SIGNET_JSON_FIELDS(format, id, permalink, secret, password_hash, names, allow, send, receive, ignore, privacy,
+                     at_most_once, max_delivery_bytes, webhook_url, webhook_secret, webhook_addresses)
+};
+
+struct account_config {
+  struct route {
+    std::string filter;
+    permalink peer;
+  };
+
+  std::string name;
+  account_settings settings;
+  account_id id;
+  digest secret, password_hash;
+  std::map<std::string, permalink, std::less<>> names;
+  std::vector<permalink> allowed;
+  bool allows_anybody = false;
+  std::vector<route> send, receive;
+};
+using account_config_ptr = std::shared_ptr<const account_config>;
+
+/// configuration: says which setting is wrong.
+result<account_config_ptr> check_account(const std::string& name, account_settings settings);
+/// The same for the text of an account file.
+result<account_config_ptr> parse_account(const std::string& name, std::string_view text);
+
+bool is_account_name(std::string_view name);
+
+} // namespace signet::gateway

@@ -1,0 +1,74 @@
+#include "actors/gateway/broker/account.hpp"
+
+namespace signet::gateway {
+
+account::account(account_context from)
+    : context{std::move(from)}, outbox{context}, inbox{context}, broker{context, outbox, inbox},
+      webhook_{std::make_shared<webhook_delivery>(context, inbox)} {
+  webhook_->configure();
+  erase_expired();
+}
+
+void account::reconfigure(account_config_ptr config) {
+  if (std::exchange(context.config, std::move(config))->password_hash != context.config->password_hash)
+    broker.disconnect_all(mqtt::reason_code::not_authorized, "the password of the account has changed");
+  broker.follow_settings();
+  webhook_->configure();
+}
+
+void account::advance() {
+  broker.advance();
+  outbox.advance();
+  inbox.advance();
+  if (is_tick_scheduled_ || (!outbox.is_connected() && !inbox.is_connected()))
+    return;
+  is_tick_scheduled_ = true;
+  context.post(
+      [this] {
+        is_tick_scheduled_ = false;
+        outbox.tick();
+        inbox.tick();
+      },
+      std::chrono::seconds{5});
+}
+
+void account::erase_expired() {
+  broker.erase_expired();
+  context.post([this] { erase_expired(); }, std::chrono::minutes{1});
+}
+
+void account::add_reply_waiter(const std::shared_ptr<reply_waiter>& waiter) {
+  // The waiters of one recipient are all marked once there are two, so only one other needs to be told.
+  if (const auto other = reply_waiters_.find(waiter->from()); other != reply_waiters_.end()) {
+    other->second->note_other_request();
+    waiter->note_other_request();
+  }
+  reply_waiters_.emplace(waiter->from(), waiter.get());
+  inbox.add(waiter);
+}
+
+void account::remove_reply_waiter(const std::shared_ptr<reply_waiter>& waiter) {
+  const auto [first, last] = reply_waiters_.equal_range(waiter->from());
+  if (const auto found = std::find_if(first, last, [&](const auto& each) { return each.second == waiter.get(); });
+      found != last)
+    reply_waiters_.erase(found);
+  inbox.remove(waiter.get());
+}
+
+void account_handle::post(account_task what) {
+  const std::lock_guard lock{mutex_};
+  if (send_)
+    send_(std::move(what));
+  else if (config())
+    waiting_.push_back(std::move(what));
+}
+
+void account_handle::set_actor(std::function<void(account_task)> send) {
+  const std::lock_guard lock{mutex_};
+  send_ = std::move(send);
+  if (send_)
+    for (auto& each : std::exchange(waiting_, {}))
+      send_(std::move(each));
+}
+
+} // namespace signet::gateway

@@ -1,0 +1,21 @@
+#pragma once
+// A publish that the gateway hands to MQTT clients of the same account.
+
+#include "messages/ids.hpp"
+#include "messages/mqtt/packets.hpp"
+
+#include <memory>
+
+namespace signet::gateway {
+
+struct local_message {
+  mqtt::publish packet;
+  wall_ms expires{}; ///< 0: never
+
+  bool has_expired(wall_ms now) const { return value(expires) != 0 && now >= expires; }
+  /// Of memory, roughly.
+  std::size_t size_bytes() const { return 256 + packet.topic.size() + packet.payload.size(); }
+};
+using local_message_ptr = std::shared_ptr<const local_message>;
+
+} // namespace signet::gateway

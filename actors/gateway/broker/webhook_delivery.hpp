@@ -1,0 +1,34 @@
+#pragma once
+// Posts the inbox to the account's webhook, one message at a time. A 2xx answer acknowledges a message. After a failure
+// the webhook leaves the inbox for a while, so that it holds no messages in memory and delays no other consumer.
+
+#include "actors/gateway/broker/inbox_window.hpp"
+#include "actors/gateway/relay/webhook_client.hpp"
+
+namespace signet::gateway {
+
+class webhook_delivery final : public inbox_consumer, public std::enable_shared_from_this<webhook_delivery> {
+public:
+  webhook_delivery(account_context& context, inbox_window& inbox) : context_{context}, inbox_{inbox} {}
+
+  /// Starts, restarts or stops it, as the account's settings say.
+  void configure();
+
+  bool matches(const received&) const override { return true; }
+  void take(std::vector<received_ptr> messages) override;
+  bool is_full() const override { return queued_.size() > 1; }
+
+private:
+  void post_next();
+  void finish(const received_ptr& message, const std::optional<webhook_failure>& failure);
+  void leave_inbox();
+
+  account_context& context_;
+  inbox_window& inbox_;
+  std::shared_ptr<webhook_client> client_;
+  std::deque<received_ptr> queued_;
+  bool is_running_ = false;
+  std::uint64_t failures_ = 0, generation_ = 0;
+};
+
+} // namespace signet::gateway

@@ -1,0 +1,29 @@
+#pragma once
+// What /readyz and /metrics say.
+
+#include "actors/gateway/broker/context.hpp"
+
+namespace signet::gateway {
+
+/// Thread-safe. It may block for a few seconds, and reuses its answer for one.
+class readiness {
+public:
+  explicit readiness(const services& shared) : shared_{shared} {}
+  /// unavailable: says why.
+  status check();
+
+private:
+  const services& shared_;
+  std::mutex mutex_;
+  deadline valid_until_{};
+  bool reaches_node_ = false;
+};
+
+struct listener_figures {
+  std::size_t mqtt_connections = 0, http_connections = 0;
+  std::optional<std::int64_t> certificate_left_s;
+};
+/// In the text format of Prometheus. It names no account, because it is served without a login.
+std::string metrics_text(const metrics& counts, const listener_figures& listeners);
+
+} // namespace signet::gateway

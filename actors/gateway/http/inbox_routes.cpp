@@ -1,0 +1,111 @@
+// GET /v1/inbox and DELETE /v1/inbox/{ids}
+#include "actors/gateway/http/exchange.hpp"
+
+namespace signet::gateway {
+namespace {
+
+/// Passes the inbox to the thread of a request. An empty list means that the end of the inbox has been reached.
+class inbox_feed final : public inbox_consumer {
+public:
+  bool matches(const received&) const override { return true; }
+  void take(std::vector<received_ptr> messages) override {
+    ++unwritten;
+    lists.put(std::move(messages));
+  }
+  bool is_full() const override { return unwritten > 0; }
+  void on_end(const status& how) override {
+    lists.put(how.map([] { return std::vector<received_ptr>{}; }));
+  }
+
+  handoff<result<std::vector<received_ptr>>> lists;
+  std::size_t unwritten = 0; ///< belongs to the actor
+};
+
+status poll_inbox(const exchange& at, const std::shared_ptr<inbox_feed>& feed) {
+  constexpr std::uint32_t usual_limit = 100, limit_max = 1'000;
+  const auto limit = at.request.number("limit", limit_max, usual_limit);
+  const auto wait = limit.and_then([&](std::uint32_t) { return at.wait_time(); });
+  if (!wait)
+    return tl::make_unexpected(wait.error());
+  if (*limit == 0)
+    return fail(ec::configuration, "the parameter limit must be at least 1");
+  at.post([feed](account& in) {
+    in.inbox.add_from_start(feed);
+    in.inbox.find_end(feed);
+  });
+  const auto until = in(*wait);
+  const auto is_wanted = [&] { return at.is_wanted(); };
+  auto messages =
+      feed->lists.take(in(cluster_timeout), is_wanted).value_or(fail(ec::io, "the inbox was not read in time"));
+  if (!messages)
+    return tl::make_unexpected(cluster_unavailable(messages.error()));
+  if (messages->empty())
+    messages = feed->lists.take(until, is_wanted).value_or(*messages);
+  if (!at.user.is_valid())
+    return fail(ec::not_authorized, "the account was removed, or has another password");
+  std::string body;
+  for (const auto& each : std::span{*messages}.first(std::min<std::size_t>(messages->size(), *limit)))
+    body.append(body.empty() ? "" : ",").append(message_json(*at.user.config, *each));
+  at.connection.respond(200, json_headers, "{\"messages\":[" + body + "]}\n");
+  return {};
+}
+
+/// A client gives up for good at any status but 200, so the stream stays open while the cluster is away.
+void stream_inbox(const exchange& at, const std::shared_ptr<inbox_feed>& feed) {
+  constexpr std::chrono::seconds comment_period{15};
+  if (!at.connection.begin_response(200, {{"Content-Type", "text/event-stream"}, {"X-Accel-Buffering", "no"}},
+                                    std::nullopt) ||
+      at.connection.is_head())
+    return;
+  at.post([feed](account& in) { in.inbox.add_from_start(feed); });
+  const auto restarts = at.user.handle->restarts.load();
+  const auto is_wanted = [&] { return at.is_wanted() && at.user.handle->restarts == restarts; };
+  for (std::string events = "retry: 1000\n\n"; is_wanted() && at.connection.write_body(as_bytes(events));) {
+    const auto messages = feed->lists.take(in(comment_period), is_wanted);
+    events = messages ? "" : ":\n\n";
+    if (!messages)
+      continue;
+    for (const auto& each : messages->value())
+      events += "id: " + id_text(each->id) + "\ndata: " + message_json(*at.user.config, *each) + "\n\n";
+    at.post([feed](account&) { --feed->unwritten; });
+  }
+}
+
+} // namespace
+
+status read_inbox(const exchange& at, const std::string&) {
+  const bool streams = in_lowercase(at.request.header("accept")).find("text/event-stream") != std::string::npos;
+  if (auto known = streams ? at.request.allow_parameters({}) : at.request.allow_parameters({"limit", "wait"}); !known)
+    return known;
+  const auto feed = std::make_shared<inbox_feed>();
+  const posted_at_exit leave{at, [feed](account& in) { in.inbox.remove(feed.get()); }};
+  if (!streams)
+    return poll_inbox(at, feed);
+  stream_inbox(at, feed);
+  return {};
+}
+
+status acknowledge_messages(const exchange& at, const std::string& ids) {
+  constexpr std::size_t ids_max = 200;
+  if (auto known = at.request.allow_parameters({}); !known)
+    return known;
+  std::vector<message_id> parsed;
+  for (std::size_t begin = 0; begin <= ids.size();) {
+    const auto end = std::min(ids.find(',', begin), ids.size());
+    const auto id = parse_message_id(std::string_view{ids}.substr(begin, end - begin));
+    if (!id || parsed.size() == ids_max)
+      return fail(ec::configuration, "name 1 to 200 messages by their id, separated by commas");
+    parsed.push_back(*id);
+    begin = end + 1;
+  }
+  const auto done = std::make_shared<handoff<status>>();
+  at.post([parsed, done](account& in) {
+    in.inbox.acknowledge_durably(parsed, [done](const status& how) { done->put(how); });
+  });
+  const auto saved = done->take(in(cluster_timeout), [&] { return at.is_wanted(); });
+  return saved.value_or(fail(ec::io, "the inbox was not read in time")).map_error(cluster_unavailable).map([&] {
+    at.connection.respond(204, {}, {});
+  });
+}
+
+} // namespace signet::gateway

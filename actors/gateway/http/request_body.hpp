@@ -1,0 +1,31 @@
+#pragma once
+// The body of a POST: in memory if it fits into a message, and otherwise spooled and uploaded as a file.
+
+#include "actors/gateway/http/exchange.hpp"
+#include "actors/gateway/http/spool.hpp"
+
+namespace signet::gateway {
+
+class request_body {
+public:
+  /// Reads all of it. too_large: as soon as it is known to exceed the cluster's limit for files.
+  static result<request_body> read(const exchange& at, bool must_be_file);
+
+  bool is_file() const { return spool_ != nullptr; }
+  /// Under the account's secret.
+  const digest& hash() const { return hash_; }
+  /// Makes it the body of the message, or uploads it and attaches it under this name.
+  status put_into(submission& to, const std::string& file_name, const account_config& account);
+
+private:
+  status begin_file(const exchange& at);
+  status append_to_file(const exchange& at, bytes_view part);
+
+  std::string text_;
+  std::unique_ptr<spooled_transfer> spool_;
+  descriptor file_;
+  std::uint64_t file_bytes_ = 0, file_bytes_max_ = 0;
+  digest hash_;
+};
+
+} // namespace signet::gateway

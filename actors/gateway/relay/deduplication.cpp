@@ -1,0 +1,107 @@
+#include "actors/gateway/relay/deduplication.hpp"
+
+#include "actors/gateway/accounts/credentials.hpp"
+#include "messages/envelope/labels.hpp"
+#include "messages/seams.hpp"
+
+namespace signet::gateway {
+namespace {
+
+constexpr char header_kind = 'i', packet_kind = 'q';
+constexpr std::size_t submission_bytes = 8;
+
+bytes packet_key_prefix(std::uint64_t session, std::optional<std::uint16_t> packet) {
+  bytes out{packet_kind};
+  append_u64(out, session);
+  if (packet)
+    append_u16(out, *packet);
+  return out;
+}
+
+std::optional<bytes> find_expired_key(const storage::read_txn& txn, wall_ms now) {
+  const auto first = txn.at_or_after(table::key_expiry, bytes{0});
+  return first && row_reader{first->key}.number() <= value(now) ? std::optional{to_bytes(first->key)} : std::nullopt;
+}
+
+} // namespace
+
+deduplication_key idempotency_key(const account_config& account, std::string_view header, const digest& fingerprint) {
+  return {header_kind + std::string{as_text(keyed_hash(account, "idempotency key", {header}).view())}, fingerprint};
+}
+
+deduplication_key packet_key(std::uint64_t session, std::uint16_t packet, const digest& fingerprint) {
+  return {std::string{as_text(packet_key_prefix(session, packet))}.append(as_text(fingerprint.view())), fingerprint};
+}
+
+std::string make_tag(std::uint64_t submission, const std::optional<deduplication_key>& key) {
+  std::string out{as_text(big_endian(submission))};
+  if (key)
+    out.append(as_text(key->fingerprint.view())).append(key->name);
+  return out;
+}
+
+std::uint64_t submission_in(std::string_view tag) { return row_reader{as_bytes(tag)}.number(); }
+
+std::optional<deduplication_key> key_in(std::string_view tag) {
+  if (tag.size() <= submission_bytes)
+    return std::nullopt;
+  row_reader fields{as_bytes(tag.substr(submission_bytes))};
+  const auto fingerprint = fields.fixed<digest>();
+  return deduplication_key{std::string{as_text(fields.rest())}, fingerprint};
+}
+
+std::optional<accepted_key> find_key(const storage::read_txn& txn, const account_id& account, const std::string& name) {
+  const auto found = txn.get(table::keys, row_key(account, as_bytes(name)));
+  if (!found)
+    return std::nullopt;
+  row_reader fields{*found};
+  return accepted_key{fields.fixed<digest>(), fields.fixed<link>(), fields.take(1)[0] != 0,
+                      std::string{as_text(fields.rest())}};
+}
+
+void put_key(storage::write_txn& txn, const account_id& account, const std::string& name, const accepted_key& what) {
+  const auto key = row_key(account, as_bytes(name));
+  if (name.front() == header_kind && !txn.get(table::keys, key)) {
+    bytes expiry;
+    append_u64(expiry, value(system_clock().wall()) + std::chrono::milliseconds{idempotency_key_lifetime}.count());
+    append(expiry, key);
+    txn.put(table::key_expiry, expiry, {});
+  }
+  auto row = to_bytes(what.fingerprint.view());
+  append(row, what.link.view());
+  row.push_back(what.is_private ? 1 : 0);
+  append(row, as_bytes(what.reply));
+  txn.put(table::keys, key, row);
+}
+
+void erase_packet_keys(storage::write_txn& txn, const account_id& account, std::uint64_t session,
+                       std::optional<std::uint16_t> packet) {
+  erase_prefix(txn, table::keys, row_key(account, packet_key_prefix(session, packet)));
+}
+
+void keep_only_sessions(storage::write_txn& txn, const account_id& account, const std::set<std::uint64_t>& sessions) {
+  const auto prefix = row_key(account, bytes{packet_kind});
+  std::set<std::uint64_t> found;
+  scan_prefix(txn, table::keys, prefix,
+              [&](const storage::row& each) { found.insert(row_reader{each.key.subspan(prefix.size())}.number()); });
+  for (const auto each : found)
+    if (!sessions.contains(each))
+      erase_packet_keys(txn, account, each);
+}
+
+void erase_expired_keys(store& from, wall_ms now) {
+  if (!find_expired_key(from.read(), now))
+    return;
+  from.write([now](storage::write_txn& txn) {
+    constexpr int keys_max = 20'000;
+    for (int count = 0; count < keys_max; ++count) {
+      const auto expired = find_expired_key(txn, now);
+      if (!expired)
+        return;
+      txn.erase(table::keys, bytes_view{*expired}.subspan(sizeof(wall_ms)));
+      txn.erase(table::key_expiry, *expired);
+    }
+  });
+}
+
+} // namespace signet::gateway

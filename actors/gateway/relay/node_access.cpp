@@ -1,0 +1,33 @@
+#include "actors/gateway/relay/node_access.hpp"
+
+#include "actors/gateway/relay/monitoring.hpp"
+#include "actors/supervision/backoff.hpp"
+
+namespace signet::gateway {
+
+account_connection::account_connection(const node_access& access, client_core::own_identity identity)
+    : where{access.home.identities(identity.name)}, who{std::move(identity)}, warn{[account =
+                                                                                        log_field("account", who.name)](
+                                                                                       const std::string& text) {
+        log_warning("client_warning", account + log_field("text", text));
+      }},
+      nodes{where, who, access.urls, access.options, warn} {
+  nodes.retry_only_once();
+}
+
+result<std::unique_ptr<account_connection>> account_connection::open(const node_access& access,
+                                                                     const std::string& account) {
+  return access.home.identities(account).load(account).map(
+      [&](client_core::own_identity who) { return std::make_unique<account_connection>(access, std::move(who)); });
+}
+
+std::chrono::milliseconds retry_delay(const error& problem, std::uint64_t failures) {
+  using namespace std::chrono_literals;
+  // Nodes limit the failed logins of an address, which all accounts share.
+  const bool is_refused =
+      client_core::is_login_denied(problem) || problem.code == ec::banned || problem.code == ec::not_invited;
+  const auto rule = is_refused ? supervision::backoff_rule{2s, 60s, 1s} : supervision::backoff_rule{100ms, 2s, 20ms};
+  return supervision::backoff_delay(rule, failures, system_random());
+}
+
+} // namespace signet::gateway

@@ -1,0 +1,29 @@
+#pragma once
+// A connection to the cluster under the identity of an account.
+
+#include "actors/gateway/accounts/gateway_home.hpp"
+#include "clients/cpp/failover_connection.hpp"
+
+namespace signet::gateway {
+
+struct node_access {
+  gateway_home home;
+  std::vector<std::string> urls;
+  client_core::client_options options;
+};
+
+/// It connects when it is first used. One thread at a time.
+struct account_connection {
+  static result<std::unique_ptr<account_connection>> open(const node_access& access, const std::string& account);
+  account_connection(const node_access& access, client_core::own_identity identity);
+
+  client_core::home where;
+  client_core::own_identity who;
+  client_core::warning_handler warn;
+  client_core::failover_connection nodes;
+};
+
+/// The pause after this many failures in a row, with jitter.
+std::chrono::milliseconds retry_delay(const error& problem, std::uint64_t failures);
+
+} // namespace signet::gateway

@@ -1,0 +1,168 @@
+#include "actors/gateway/relay/outgoing_lane.hpp"
+
+#include "actors/gateway/relay/monitoring.hpp"
+#include "clients/cpp/recipient_keys.hpp"
+#include "messages/util/failpoints.hpp"
+
+namespace signet::gateway {
+namespace {
+
+using namespace client_core;
+
+constexpr std::chrono::seconds uncertainty{30};
+
+error refusal_for(outcome_code code) {
+  switch (code) {
+    case outcome_code::not_for_here:
+      return {ec::unknown_identity,
+              "the recipient is not published in this cluster, or was erased; it must run: signet id publish NAME"};
+    case outcome_code::rate_limited: return {ec::quota, "a quota of the account or of the recipient is used up"};
+    case outcome_code::file_missing:
+      return {ec::unavailable, "the cluster no longer has the uploaded file; send it again"};
+    case outcome_code::too_large: return {ec::too_large, "the message is too large for the cluster"};
+    default: return {ec::not_authorized, "the cluster refuses the message: " + std::string{name(code)}};
+  }
+}
+
+} // namespace
+
+outgoing_lane::outgoing_lane(store& in, const lane_address& address, account_connection& connection, signing_key key,
+                             std::vector<send_outcome>& outcomes)
+    : connection_{connection}, outcomes_{outcomes}, between_{connection.who, address.recipient, std::move(key)},
+      stored_{in, address}, delivery_{{connection.where, between_, address.cluster, &stored_},
+                                      [this](const message_outcome& said) { on_outcome(said); },
+                                      connection.warn} {}
+
+status outgoing_lane::load(client& node) {
+  if (auto loaded = delivery_.load(); !loaded)
+    return loaded;
+  for (const auto& each : delivery_.waiting())
+    if (!each.tag.empty())
+      undecided_.insert(submission_in(each.tag));
+  if (!delivery_.waiting().empty()) {
+    uncertain_until_ = in(uncertainty);
+    return {};
+  }
+  // The cluster is ahead if the account was restored from a backup, or removed and added again.
+  const auto end = ask_lane_end(node, between_.recipient);
+  return end && end->n > delivery_.tail().n ? delivery_.continue_after(*end) : status{};
+}
+
+status outgoing_lane::find_readers(client& node, const std::string& privacy) {
+  if (readers_for_ == privacy)
+    return {};
+  auto found =
+      choose_readers(connection_.where, node, between_.who.who(), between_.recipient, privacy, connection_.warn);
+  if (!found && found.error().code != ec::not_private)
+    return tl::make_unexpected(found.error());
+  cannot_encrypt_ = found ? std::nullopt : std::optional{error{ec::not_private, render(found.error())}};
+  stored_.readers = found.value_or(std::vector<reading_key>{});
+  readers_for_ = privacy;
+  return {};
+}
+
+status outgoing_lane::send(client& node, std::vector<submission> messages) {
+  std::vector<unsigned_message> to_sign;
+  for (auto& each : messages) {
+    const auto id = submission_in(each.message.tag);
+    if (cannot_encrypt_ || (each.holds_file_key && stored_.readers.empty())) {
+      outcomes_.push_back({id, cannot_encrypt_.value_or(
+                                   error{ec::not_private, "the recipient's keys have changed; send the file again"})});
+      continue;
+    }
+    undecided_.insert(undecided_.end(), id);
+    to_sign.push_back(std::move(each.message));
+  }
+  if (to_sign.empty())
+    return {};
+  if (const auto stored = delivery_.append(to_sign, stored_.readers); !stored) {
+    last_refusal_ = stored.error();
+    return delivery_.load().map([&] { report_refused(); });
+  }
+  SIGNET_FAILPOINT("gateway_signed");
+  return send_waiting(node);
+}
+
+status outgoing_lane::send_waiting(client& node) {
+  // Each repair changes the lane, so a node that keeps asking for repairs is not answering consistently.
+  constexpr int repairs_max = 3;
+  status done;
+  for (int repairs = 0; done && !delivery_.waiting().empty(); ++repairs) {
+    if (repairs > repairs_max)
+      done = fail(ec::unknown_outcome, "the node keeps refusing the sequence numbers of this lane");
+    else if (const auto stopped = delivery_.deliver(node).stopped)
+      done = resolve(node, *stopped);
+  }
+  SIGNET_FAILPOINT("gateway_recorded");
+  report_refused();
+  if (done)
+    uncertain_until_ = {};
+  return done;
+}
+
+void outgoing_lane::on_outcome(const message_outcome& said) {
+  const auto& [message, outcome] = std::tie(said.message, said.line.outcome);
+  if (!outcome.good())
+    last_refusal_ = refusal_for(outcome.code);
+  if (!outcome.good() || message.tag.empty() || undecided_.erase(submission_in(message.tag)) == 0)
+    return;
+  SIGNET_FAILPOINT("gateway_accepted");
+  const bool was_private = is_private(message);
+  outcomes_.push_back({submission_in(message.tag), std::nullopt, message.link, outcome.index, was_private});
+  if (auto key = key_in(message.tag))
+    stored_.note_accepted(std::move(key->name), {key->fingerprint, message.link, was_private});
+}
+
+status outgoing_lane::resolve(client& node, const delivery_stop& stop) {
+  const auto reason = classify_stop(stop);
+  if (!reason && reason.error().code == ec::not_private)
+    return refuse_waiting(reason.error());
+  if (!reason) {
+    if (!std::holds_alternative<batch_not_taken>(stop))
+      uncertain_until_ = in(uncertainty);
+    return tl::make_unexpected(reason.error());
+  }
+  const auto* blocked = std::get_if<lane_blocked>(&stop);
+  if (reason->starts_with("quota") || (blocked && blocked->code == outcome_code::rate_limited)) {
+    const error why{ec::quota, blocked ? last_refusal_.context : "the cluster refuses more messages: " + *reason};
+    return in({}) < uncertain_until_ ? tl::make_unexpected(why) : refuse_waiting(why);
+  }
+  if (!blocked || (blocked->code == outcome_code::gap && value(blocked->lost_from) == 0))
+    return fail(ec::overloaded, *reason);
+  if (blocked->code == outcome_code::gap)
+    return continue_at_node(node, "cluster_lost_messages");
+  if (blocked->code == outcome_code::fork)
+    return continue_at_node(node, "lane_used_elsewhere");
+  return refuse_waiting(refusal_for(blocked->code));
+}
+
+status outgoing_lane::refuse_waiting(error why) {
+  last_refusal_ = std::move(why);
+  return delivery_.waiting().empty() ? status{} : delivery_.refuse_waiting();
+}
+
+status outgoing_lane::continue_at_node(client& node, const char* event) {
+  const auto end = ask_lane_end(node, between_.recipient);
+  if (!end)
+    return fail(ec::unknown_outcome, "the node does not say where the lane ends");
+  log_warning(event, log_field("account", between_.who.name) + " recipient=" + between_.recipient.hex(),
+              " cluster_has=" + to_string(end->n) +
+                  " gateway_had=" + std::to_string(value(delivery_.waiting().front().n) - 1));
+  const auto continued = delivery_.continue_after(*end);
+  return continued || continued.error().code == ec::io ? continued : refuse_waiting(continued.error());
+}
+
+void outgoing_lane::report_refused() {
+  auto refused = undecided_;
+  for (const auto& each : delivery_.waiting())
+    if (!each.tag.empty())
+      refused.erase(submission_in(each.tag));
+  for (const auto each : refused) {
+    undecided_.erase(each);
+    outcomes_.push_back({each, last_refusal_});
+  }
+  if (!refused.empty())
+    (void)delivery_.forget_refused(); // a stored_lane ends the process if it cannot save
+}
+
+} // namespace signet::gateway

@@ -1,0 +1,51 @@
+#pragma once
+// Sends the messages of one account to one recipient, and decides for each whether it is accepted, refused or must
+// wait.
+//
+// A message is reported as refused only if the cluster does not have it. While that is uncertain, it waits.
+
+#include "actors/gateway/relay/node_access.hpp"
+#include "actors/gateway/relay/stored_lane.hpp"
+#include "actors/gateway/relay/submission.hpp"
+#include "clients/cpp/lane_delivery.hpp"
+
+namespace signet::gateway {
+
+/// Its functions block. They append what is decided to `outcomes`; an error means that messages still wait.
+class outgoing_lane {
+public:
+  outgoing_lane(store& in, const lane_address& address, account_connection& connection, signing_key key,
+                std::vector<send_outcome>& outcomes);
+
+  /// It must precede the other calls.
+  status load(client_core::client& node);
+  /// Looks up the encryption keys unless they are known. not_private is not an error here; send() reports it.
+  status find_readers(client_core::client& node, const std::string& privacy);
+  void forget_readers() { readers_for_.clear(); }
+
+  /// Nothing may be waiting.
+  status send(client_core::client& node, std::vector<submission> messages);
+  status send_waiting(client_core::client& node);
+
+private:
+  void on_outcome(const client_core::message_outcome& said);
+  /// What to do about a lane that has stopped. Success: try again at once.
+  status resolve(client_core::client& node, const client_core::delivery_stop& stop);
+  status refuse_waiting(error why);
+  status continue_at_node(client_core::client& node, const char* event);
+  /// Reports the messages that have left the lane without being accepted.
+  void report_refused();
+
+  account_connection& connection_;
+  std::vector<send_outcome>& outcomes_;
+  const client_core::correspondence between_;
+  stored_lane stored_;
+  client_core::lane_delivery delivery_;
+  std::string readers_for_; // the privacy setting for which stored_.readers is valid
+  std::optional<error> cannot_encrypt_;
+  std::set<std::uint64_t> undecided_;
+  error last_refusal_;
+  client_core::deadline uncertain_until_{}; // an unanswered batch may still be committed before then
+};
+
+} // namespace signet::gateway

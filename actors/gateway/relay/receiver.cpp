@@ -1,0 +1,76 @@
+#include "actors/gateway/relay/receiver.hpp"
+
+namespace signet::gateway {
+namespace {
+
+struct inbox_extent {
+  std::uint64_t inbox_end = 0;
+  std::optional<std::uint64_t> acknowledged{}; ///< a node of 0.2.0 does not say
+  SIGNET_JSON_FIELDS(inbox_end, acknowledged)
+};
+
+} // namespace
+
+status message_receiver::open(const account_config& account) {
+  return inbox_ ? status{} : account_connection::open(access_, account.name).map([&](auto opened) {
+    connection_ = std::move(opened);
+    auto& [where, who, warn, nodes] = *connection_;
+    inbox_.emplace(where, who, nodes, account.settings.privacy != "off", warn);
+  });
+}
+
+read_result message_receiver::run(const account_config& account, const read_request& request) {
+  read_result out;
+  out.read = out.acknowledged = open(account).and_then([&] { return inbox_->acknowledge_only(request.acknowledged); });
+  if (inbox_ && request.rewinds)
+    inbox_->rewind();
+  if (!out.read)
+    return out;
+  if (request.wants_messages) {
+    auto messages = request.finds_end ? receive_or_find_end() : inbox_->receive(client_core::in({}));
+    if (!messages) {
+      out.read = tl::make_unexpected(messages.error());
+      return out;
+    }
+    out.is_at_end = request.finds_end && messages->empty();
+    if (!messages->empty())
+      names_.refresh();
+    for (auto& each : *messages) {
+      const auto id = client_core::inbox::key_of_returned(each);
+      const auto author = permalink::parse(each.author).value_or(permalink{});
+      const auto index = inbox_->index_of(each);
+      out.messages.push_back(std::make_shared<const received>(
+          received{id, std::move(each), author, names_.name_of(account, author), index}));
+    }
+  }
+  if (!inbox_->needs_receive())
+    out.socket = connection_->nodes.current()->socket();
+  return out;
+}
+
+result<std::vector<clients::message>> message_receiver::receive_or_find_end() {
+  using namespace std::chrono_literals;
+  const auto started = client_core::in({});
+  for (auto pause = 0ms;; pause = 50ms) {
+    auto messages = inbox_->receive(client_core::in(pause));
+    auto* node = connection_->nodes.current();
+    if (!messages || !messages->empty())
+      return messages;
+    const auto answer = node->ask_json("readers", nlohmann::json::object());
+    if (!answer && answer.error().code != ec::wrong_format) {
+      connection_->nodes.drop();
+      return tl::make_unexpected(answer.error());
+    }
+    const auto extent = answer ? read_json<inbox_extent>(answer->fields) : inbox_extent{UINT64_MAX};
+    const auto waited = client_core::in({}) - started;
+    if (inbox_->has_reached(inbox_position{extent.inbox_end}, inbox_position{extent.acknowledged.value_or(0)}) ||
+        (!extent.acknowledged && waited > 1s))
+      return messages;
+    if (waited > node->timeout()) {
+      connection_->nodes.drop();
+      return fail(ec::unknown_outcome, "the node does not deliver the rest of the inbox");
+    }
+  }
+}
+
+} // namespace signet::gateway

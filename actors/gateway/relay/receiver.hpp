@@ -1,0 +1,42 @@
+#pragma once
+// Reads and acknowledges the inbox of one account, a step at a time.
+
+#include "actors/gateway/accounts/peer_names.hpp"
+#include "actors/gateway/relay/node_access.hpp"
+#include "actors/gateway/relay/received.hpp"
+
+namespace signet::gateway {
+
+/// The parts are carried out in this order.
+struct read_request {
+  std::set<message_id> acknowledged;
+  bool rewinds = false; ///< the unacknowledged messages come again
+  bool wants_messages = false;
+  bool finds_end = false; ///< waits until a message has come, or the node has shown that there is none
+};
+
+struct read_result {
+  status acknowledged; ///< success: they are durable
+  status read;
+  std::vector<received_ptr> messages;
+  bool is_at_end = false;
+  int socket = -1; ///< becomes readable when there is more to read; -1: there may be more already
+};
+
+/// Its functions block. One thread at a time.
+class message_receiver {
+public:
+  message_receiver(const node_access& access, peer_names& names) : access_{access}, names_{names} {}
+  read_result run(const account_config& account, const read_request& request);
+
+private:
+  status open(const account_config& account);
+  result<std::vector<clients::message>> receive_or_find_end();
+
+  const node_access& access_;
+  peer_names& names_;
+  std::unique_ptr<account_connection> connection_;
+  std::optional<client_core::inbox> inbox_;
+};
+
+} // namespace signet::gateway

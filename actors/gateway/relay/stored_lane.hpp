@@ -1,0 +1,53 @@
+#pragma once
+// One lane of an account in the gateway's store.
+//
+//   lane     account ‖ signing key ‖ cluster ‖ recipient
+//   lanes    lane → n u64 ‖ link ‖ the waiting messages, sized ‖ the refused messages
+//   taken    lane ‖ n of the last message u64 → accepted messages, kept in case a restore of the cluster loses them
+//   message  n u64 ‖ log index u64 ‖ link ‖ tag, sized ‖ body, sized
+
+#include "actors/gateway/relay/deduplication.hpp"
+#include "clients/cpp/lane_signing.hpp"
+
+namespace signet::gateway {
+
+struct lane_address {
+  account_id account;
+  public_key signer;
+  cluster_id cluster;
+  permalink recipient;
+  bytes key() const;
+};
+
+struct waiting_lane {
+  lane_address address;
+  std::vector<std::string> tags; ///< of its waiting messages
+};
+std::vector<waiting_lane> find_waiting_lanes(const storage::read_txn& txn, const account_id& account);
+void erase_lane(storage::write_txn& txn, const lane_address& which);
+
+/// Its functions block.
+class stored_lane final : public client_core::lane_owner {
+public:
+  stored_lane(store& in, const lane_address& address) : store_{in}, address_{address} {}
+
+  result<client_core::lane_file> load() override;
+  /// It does not wait for the disk if a crash could only cause accepted messages to be offered to the cluster again.
+  status save(const client_core::lane_file& lane) override;
+  std::span<const reading_key> present_readers() const override { return readers; }
+
+  /// The next save() records this.
+  void note_accepted(std::string key_name, accepted_key what) {
+    accepted_.emplace_back(std::move(key_name), std::move(what));
+  }
+
+  std::vector<reading_key> readers;
+
+private:
+  store& store_;
+  const lane_address address_;
+  link last_taken_; // of the accepted messages in the store
+  std::vector<std::pair<std::string, accepted_key>> accepted_;
+};
+
+} // namespace signet::gateway

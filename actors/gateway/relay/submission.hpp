@@ -1,0 +1,30 @@
+#pragma once
+// A message that a client has handed to the gateway, and what became of it.
+
+#include "clients/cpp/lane_signing.hpp"
+
+namespace signet::gateway {
+
+/// What fits into a private message to the largest number of devices.
+inline constexpr std::size_t payload_bytes_max = 192'000;
+
+struct submission {
+  permalink to;
+  client_core::unsigned_message message;
+  bool holds_file_key = false; ///< it must not be sent unencrypted
+};
+
+struct send_outcome {
+  std::uint64_t submission = 0;
+  std::optional<error> refusal{}; ///< nothing: the message is durable on a majority of the nodes
+  signet::link link{};
+  log_index index{}; ///< 0: unknown
+  bool is_private = false;
+  bool is_repeat = false; ///< an earlier request with the same key has sent it
+  std::string reply{};    ///< of that request, as JSON
+};
+
+/// Gives a message without a type the type "text" or "data". Errors: too_large, configuration.
+status complete_message(client_core::unsigned_message& message);
+
+} // namespace signet::gateway
