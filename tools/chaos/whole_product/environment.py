@@ -1,5 +1,7 @@
 """The test environment: one cluster, its clients, and the steps that workloads and operations share."""
+import collections
 import collections.abc
+import contextlib
 import math
 import pathlib
 import random
@@ -27,6 +29,8 @@ class Environment:
         self.model = Model()
         self.findings: list[Finding] = []
         self.state: dict[str, typing.Any] = {}  # of workloads and operations, by their names
+        self.counts: collections.Counter[str] = collections.Counter()  # for the report of the seed
+        self.cleanup = contextlib.ExitStack()
         self.cluster = Cluster(nodes, SETTINGS, disk_mib=400, echo=False)
         self.may_exit = False  # the present fault explains the exit codes 71 and 72
         self.bots: dict[str, str] = {}
@@ -71,6 +75,7 @@ class Environment:
         self.bots["tally"] = self.command("bot", "deploy", program)["identity"]
 
     def close(self, failed: bool) -> None:
+        self.cleanup.close()
         for person in self.people.values():
             person.close()
         if failed:  # their disks are about to be unmounted

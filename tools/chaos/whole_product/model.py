@@ -38,6 +38,8 @@ class Message:
     location: dict[str, typing.Any] = dataclasses.field(default_factory=dict)  # log index and link
     file: bytes | None = None
     file_id: str | None = None
+    is_pipelined: bool = False  # it keeps its order even if it is sent before the previous one is acknowledged
+    duplicates_max: int = 0  # how often its author has repeated it with QoS 1
     rolled_back: bool = False
     first_delivered: float = math.inf
     # A restore has kept this message, and may have rolled back the turn in which a bot forwarded or answered it.
@@ -61,6 +63,12 @@ class Message:
             and time.time() > self.expires - 1
         )
         return reader in self.readers and self.acknowledged < math.inf and not self.rolled_back and not may_be_deleted
+
+    def must_precede(self, other: "Message") -> bool:
+        """Both have the same author and channel."""
+        if self.duplicates_max and self.optional:  # the first copy may have been deleted
+            return False
+        return self.token < other.token if self.is_pipelined else self.acknowledged < other.began
 
     def is_deleted_everywhere(self) -> bool:
         return set(self.readers) <= set(self.deleted)
@@ -97,11 +105,13 @@ class Model:
         if reader in message.deletion_observed:
             raise Finding("deleted-returns", f"{reader} was given {message} after {message.deleted[reader]}")
         message.first_delivered = min(message.first_delivered, time.time())
+        if message.duplicates_max and reader in message.delivered:
+            return
         if not message.rolled_back and not message.is_forwarded_again:
             if reader in message.delivered:
                 raise Finding("delivered-twice", f"{reader} was given {message} twice")
             newest = self._newest.get((reader, message.author, message.channel))
-            if newest and not newest.rolled_back and message.acknowledged < newest.began:
+            if newest and not newest.rolled_back and message.must_precede(newest):
                 raise Finding("out-of-order", f"{reader} was given {message} after {newest}")
             self._newest[reader, message.author, message.channel] = message
         message.delivered.add(reader)
@@ -155,7 +165,7 @@ class Model:
             count = tokens.count(message.token)
             if message.is_required(reader) and count == 0:
                 raise Finding("lost", f"{message} is not in the inbox of {reader} at node {node}")
-            if count > 1:
+            if count > 1 + message.duplicates_max:
                 raise Finding("stored-twice", f"{message} is in the inbox of {reader} {count} times")
             reason = message.deleted.get(reader)
             if reason and (count or message.token in copies and reason not in ("retention", "emptying")):
@@ -183,5 +193,9 @@ class Model:
         ]
         return (
             sum(len(each.file or b"") for each in waiting if each.is_required(reader) and reader not in each.delivered),
-            sum(len(each.file or b"") * 11 // 10 + envelope_max for each in waiting if reader not in each.deleted),
+            sum(
+                len(each.file or b"") * 11 // 10 + envelope_max * (1 + each.duplicates_max)
+                for each in waiting
+                if reader not in each.deleted
+            ),
         )

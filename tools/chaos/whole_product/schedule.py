@@ -25,11 +25,11 @@ WORKLOADS, OPERATIONS = modules_in("workloads"), modules_in("operations")
 
 
 class Schedule:
-    def __init__(self, env: Environment, seed: int, all_workloads: bool) -> None:
+    def __init__(self, env: Environment, seed: int, workloads: list[str] | None) -> None:
         self.env, self.seed = env, seed
         self.rng = random.Random(f"schedule {seed}")
         # Leaving workloads out lets a seed get past the faults that they would find first.
-        self.workloads = [name for name in WORKLOADS if all_workloads or self.rng.random() < 0.7] or list(WORKLOADS)
+        self.workloads = workloads or [name for name in WORKLOADS if self.rng.random() < 0.7] or list(WORKLOADS)
         self.executed: list[str] = []
         self.pairs: set[tuple[str, str]] = set()
         self.remaining: list[str] = []

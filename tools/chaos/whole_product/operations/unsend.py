@@ -15,8 +15,8 @@ def run(env: Environment, rng: random.Random) -> None:
             and each.is_required(reader)
             and each.expires == math.inf
             and (reader in each.delivered) == (channel == ROOM)
-            and each.location["index"]
             and each.author in env.people
+            and each.location["index"]
         ]
         return rng.sample(found, min(3, len(found)))
 

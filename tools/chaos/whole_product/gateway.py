@@ -1,0 +1,143 @@
+"""What the workload and the operation of the gateway share: its process and its accounts."""
+import random
+import re
+import signal
+import subprocess
+
+import sandbox
+from chaos_cluster import binary
+from processes import Server, free_ports, poll
+
+from .environment import Environment
+from .gateway_clients import (
+    IN_FLIGHT_MAX,
+    Account,
+    Client,
+    HttpReceiver,
+    HttpSender,
+    MqttReceiver,
+    MqttSender,
+    Sender,
+    open_directly,
+)
+from .model import Finding
+from .people import REQUEST_TIMEOUT_S, Person, json_lines
+
+
+class GatewayReader(Person):
+    """An account that only receives. The checks treat it like any other reader."""
+
+    def __init__(self, gateway: "Gateway", account: Account) -> None:
+        super().__init__(gateway.env, account.name)
+        self.gateway, self.permalink = gateway, account.permalink
+
+    def attach(self) -> bool:
+        self.gateway.follow_cluster()
+        return True
+
+    def read(self) -> None:
+        self.gateway.check_running()
+
+
+class Gateway(Server):
+    """It runs the program under test, also while the nodes run an older release."""
+
+    def __init__(self, env: Environment) -> None:
+        super().__init__(env.cluster.directory / "gateway.log")
+        self.env, self.program = env, env.newer or binary()
+        self.home = env.cluster.directory / "home-gateway"
+        self.mqtt_port, self.http_port = free_ports(2)
+        self.urls, self.node_keys = self.present_urls(), env.node_keys()
+        self.senders: list[Sender] = [
+            MqttSender(env, self.add_account("qos1"), qos=1),
+            MqttSender(env, self.add_account("qos2"), qos=2),
+            HttpSender(env, self.add_account("poster")),
+        ]
+        self.clients: list[Client] = list(self.senders)
+        self.readers: list[Person] = []
+        for name, receiver in ("subscriber", MqttReceiver), ("poller", HttpReceiver):
+            account = self.add_account(name, privacy="preferred")
+            self.readers.append(env.add(GatewayReader(self, account)))
+            self.clients.append(receiver(env, account, self.readers[-1]))
+        env.cleanup.callback(self.close)
+        self.start()
+        for client in self.clients:
+            client.thread.start()
+
+    def present_urls(self) -> str:
+        return ",".join(node.url for node in self.env.cluster.nodes)
+
+    def command(self, *words: object) -> list[str]:
+        return [self.program, "gateway", *map(str, words), "--node", self.urls, "--home", str(self.home), "--json"]
+
+    def add_account(self, name: str, privacy: str | None = None) -> Account:
+        privacy = privacy or self.env.rng.choice(("off", "preferred"))
+        command = self.command("add", name, "--allow", "*", "--privacy", privacy)
+        done = subprocess.run(
+            command,
+            env=self.env.cluster.environment(),
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=120,
+        )
+        if done.returncode != 0:
+            raise Finding("gateway-add-fails", f"{name}: {done.stderr}")
+        added = json_lines(done.stdout)[-1]
+        return Account(name, added["permalink"], added["password"], self.mqtt_port, self.http_port)
+
+    # --- its process
+
+    def start(self, failpoint: str | None = None) -> None:
+        self.spawn(
+            self.command("run", "--mqtt", self.mqtt_port, "--http", self.http_port),
+            env=self.env.cluster.environment() | ({"SIGNET_FAILPOINTS": failpoint} if failpoint else {}),
+            preexec_fn=sandbox.die_with_parent,
+        )
+
+    def check_running(self) -> None:
+        if not self.running():
+            raise Finding("gateway-exits", f"the gateway has ended with {self.process.returncode}")
+
+    def end_with(self, number: signal.Signals, expected_code: int) -> None:
+        self.process.send_signal(number)
+        if (code := self.process.wait(60)) != expected_code:
+            raise Finding("gateway-exits", f"after {number.name}, the gateway has ended with {code}")
+
+    def follow_cluster(self) -> None:
+        """Does what an operator does after a node got other keys, or was replaced."""
+        if self.node_keys != self.env.node_keys():
+            self.node_keys = self.env.node_keys()
+            for pins in self.home / "clusters.json", self.home / "gateway/clusters.json":
+                pins.unlink(missing_ok=True)
+        if self.urls != self.present_urls():
+            self.urls = self.present_urls()
+            self.end_with(signal.SIGTERM, 0)
+            self.start()
+
+    def check_no_account_has_failed(self) -> None:
+        with open_directly(f"http://127.0.0.1:{self.http_port}/metrics", timeout=20) as response:
+            (restarts,) = re.findall(r"^signet_gateway_account_restarts_total (\S+)", response.read().decode(), re.M)
+        if float(restarts) > 0:
+            raise Finding("account-restarts", f"the gateway has restarted accounts {restarts} times")
+
+    def close(self) -> None:
+        for client in self.clients:
+            client.is_stopped.set()
+        self.shut_down()
+        for client in self.clients:
+            client.thread.join()
+
+    # --- its load
+
+    def submit(self, rng: random.Random) -> None:
+        """Gives one more message to each sender whose backlog is not full."""
+        for sender in self.senders:
+            if len(sender.backlog) < (IN_FLIGHT_MAX if isinstance(sender, MqttSender) else 3):
+                sender.submit(rng.choice(self.readers) if rng.random() < 0.5 else self.env.any_reader(rng))
+
+    def is_drained(self) -> bool:
+        return not any(sender.backlog for sender in self.senders)
+
+    def drains(self) -> bool:
+        return bool(poll(self.is_drained, REQUEST_TIMEOUT_S))

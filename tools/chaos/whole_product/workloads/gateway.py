@@ -1,0 +1,25 @@
+"""Accounts of a gateway that send with QoS 1, QoS 2 and idempotency keys, and that receive over MQTT and HTTP."""
+import random
+
+from ..environment import Environment
+from ..gateway import Gateway
+
+
+def prepare(env: Environment) -> None:
+    env.state["gateway"] = Gateway(env)
+
+
+def step(env: Environment, rng: random.Random) -> bool:
+    gateway: Gateway = env.state["gateway"]
+    for _ in range(rng.randint(1, 3)):
+        gateway.submit(rng)
+    reader = rng.choice(gateway.readers)
+    message = env.model.begin("gateway", env.any_author(rng).name, [reader.name])
+    is_sent = env.send(message, reader.permalink, message.token, privacy=rng.choice(("off", "required")))
+    return gateway.drains() and is_sent
+
+
+def check(env: Environment) -> None:
+    gateway: Gateway = env.state["gateway"]
+    gateway.check_running()
+    gateway.check_no_account_has_failed()
