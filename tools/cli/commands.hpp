@@ -33,6 +33,8 @@ void add_data_of_running_node(CLI::App& command, std::string& into);
 void add_key_file(CLI::App& command, invocation& call);
 /// For an option whose absence has a meaning that an unset shell variable must not get.
 const CLI::Validator& not_empty();
+/// ADDRESS:PORT for a listener that only this machine can reach.
+std::string loopback_port(std::uint16_t port);
 /// The example that stands under a command's help.
 void example(CLI::App& command, const std::string& text);
 
@@ -46,6 +48,7 @@ void add_clock_commands(CLI::App& app, invocation& call);     // clock
 void add_identity_commands(CLI::App& app, invocation& call);  // id, token
 void add_message_commands(CLI::App& app, invocation& call);   // send, inbox, erase, encode, decode
 void add_bot_commands(CLI::App& app, invocation& call);       // bot
+void add_gateway_commands(CLI::App& app, invocation& call);   // gateway
 void add_new_commands(CLI::App& app, invocation& call);       // new
 void add_replay_commands(CLI::App& app, invocation& call);    // replay, capture
 void add_data_commands(CLI::App& app, invocation& call);      // log, verify, status

@@ -53,21 +53,6 @@ client_options options_from(const identity_flags& flags, const common_flags& com
   return out;
 }
 
-/// A link names the node, unless --node does, and the key by which it is trusted. Its word stays in `flags`.
-status follow_invitation(identity_flags& flags, common_flags& common, bool node_named) {
-  const auto link = parse_invitation(flags.invitation);
-  if (!link)
-    return tl::make_unexpected(link.error());
-  flags.invitation = link->word;
-  if (link->url.empty())
-    return {};
-  if (!node_named)
-    common.node = link->url;
-  const auto where = home::find(common.home);
-  const auto known = where.find_pin(common.node);
-  return known && known->cluster == link->node.cluster ? status{} : where.pin(common.node, link->node);
-}
-
 int id_new(const identity_flags& flags, const common_flags& common) {
   auto made = home::find(common.home).make_identity(flags.name);
   if (!made)
@@ -207,7 +192,7 @@ void add_identity_commands(CLI::App& app, invocation& call) {
     command->add_option("--invitation", flags->invitation, "Invitation word or link, for joining a cluster that requires one")
       ->option_text("WORD|LINK");
     command->callback([flags, command, run, &call] {
-      const auto followed = follow_invitation(*flags, call.flags, command->count("--node") > 0);
+      const auto followed = follow_invitation(flags->invitation, call.flags, command->count("--node") > 0);
       call.code = followed ? run(*flags, call.flags) : report(followed.error(), call.flags);
     });
   };

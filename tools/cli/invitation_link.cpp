@@ -24,4 +24,20 @@ result<invitation_link> parse_invitation(std::string text) {
   return invitation_link{field("invitation="), text.substr(0, hash), {*cluster, *key}};
 }
 
+status follow_invitation(std::string& invitation, common_flags& common, bool node_named) {
+  const auto link = parse_invitation(invitation);
+  if (!link)
+    return tl::make_unexpected(link.error());
+  invitation = link->word;
+  if (link->url.empty())
+    return {};
+  if (!node_named) {
+    common.node = link->url;
+    common.fallback_nodes.clear();
+  }
+  const auto where = home::find(common.home);
+  const auto known = where.find_pin(common.node);
+  return known && known->cluster == link->node.cluster ? status{} : where.pin(common.node, link->node);
+}
+
 } // namespace signet::cli

@@ -13,5 +13,7 @@ struct invitation_link {
 std::string to_text(const invitation_link& what);
 /// A link, or a word. configuration: a link that was cut off.
 result<invitation_link> parse_invitation(std::string text);
+/// A link names the node, unless --node does, and the key by which it is trusted. Its word stays in `invitation`.
+status follow_invitation(std::string& invitation, common_flags& common, bool node_named);
 
 } // namespace signet::cli

@@ -14,6 +14,8 @@
 #include "storage/setup/settings_advice.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/client_library.hpp"
+#include "tools/cli/gateway_commands.hpp"
+#include "tools/cli/node_list.hpp"
 #include "tools/cli/unlocking.hpp"
 
 #include <filesystem>
@@ -24,10 +26,15 @@
 namespace signet::cli {
 namespace {
 
+struct gateway_ports {
+  std::uint16_t mqtt = gateway_mqtt_port, http = gateway_http_port;
+};
+
 struct node_flags {
   std::string config, name = "node-1", data = "signet-data";
   std::uint16_t mqtt = 1883, ws = 8083, console = 0;
-  bool no_echo = false;
+  bool no_echo = false, with_gateway = false;
+  gateway_ports gateway;
 };
 
 /// A damaged store is replaced before the node opens it, or when it turns out that it cannot be opened.
@@ -62,7 +69,22 @@ result<std::unique_ptr<node>> start_whole(const node_settings& settings, const n
   }
 }
 
-int run_node(const node_settings& settings, const node_options& options, const common_flags& flags, bool dev) {
+result<std::unique_ptr<gateway::running_gateway>> start_dev_gateway(const node& beside, gateway_ports ports, common_flags flags) {
+  const auto listeners = beside.listening();
+  const auto plain = std::ranges::find_if(listeners, [](const auto& at) { return at.url.starts_with("mqtt://"); });
+  if (plain == listeners.end())
+    return fail(ec::configuration, "--gateway needs a node that listens for plain MQTT; add --mqtt PORT, or leave out --gateway");
+  select_nodes(plain->url, flags);
+  return find_node_access({}, flags).and_then([&](const gateway::node_access& access) {
+    return gateway::running_gateway::start({.access = access, .mqtt = loopback_port(ports.mqtt), .http = loopback_port(ports.http)});
+  }).map_error([](error why) {
+    why.context = "cannot start the gateway: " + why.context + " (for signet dev, its ports are --gateway-mqtt and --gateway-http)";
+    return why;
+  });
+}
+
+int run_node(const node_settings& settings, const node_options& options, const common_flags& flags, bool dev,
+             std::optional<gateway_ports> with_gateway = {}) {
   block_stop_signals();
   storage::exit_on_map_fault(std::filesystem::absolute(settings.data));
   start_logging(settings.log_level, settings.log_format);
@@ -94,14 +116,26 @@ int run_node(const node_settings& settings, const node_options& options, const c
     else if (dev)
       home::find(flags.home).offer_alias(bot.name, bot.who);
   }
+  auto beside = with_gateway ? start_dev_gateway(node, *with_gateway, flags) : std::unique_ptr<gateway::running_gateway>{};
+  if (!beside) {
+    node.stop();
+    return report(beside.error(), flags);
+  }
+  const auto gateway_urls = *beside ? (*beside)->listening() : std::vector<std::string>{};
   if (flags.json) {
-    print({{"ready", !urls.empty()}, {"node", settings.name}, {"cluster", node.cluster().hex()}, {"node_key", node.node_key().hex()},
-           {"data", std::filesystem::absolute(settings.data).string()}, {"listening", urls}, {"console", node.console()}, {"bots", bots}});
+    nlohmann::json ready{{"ready", !urls.empty()}, {"node", settings.name}, {"cluster", node.cluster().hex()},
+                         {"node_key", node.node_key().hex()}, {"data", std::filesystem::absolute(settings.data).string()},
+                         {"listening", urls}, {"console", node.console()}, {"bots", bots}};
+    if (with_gateway)
+      ready["gateway"] = gateway_urls;
+    print(ready);
   } else {
     std::cout << (node.joining() ? paint(colour::yellow, "joining") : urls.empty() ? paint(colour::yellow, "restoring") : paint(colour::green, "ready")) << "  node " << settings.name << "  cluster " << node.cluster().hex() << "\n";
     std::cout << "  node key " << node.node_key().hex() << "\n";
     for (const auto& url : urls)
       std::cout << "  listening on " << url.get<std::string>() << "\n";
+    for (const auto& url : gateway_urls)
+      std::cout << "  gateway on " << url << "\n";
     if (const auto console = node.console(); !console.empty())
       std::cout << "  console at " << console << "\n";
     std::cout << "  data in " << std::filesystem::absolute(settings.data).string() << "\n";
@@ -110,7 +144,9 @@ int run_node(const node_settings& settings, const node_options& options, const c
                 << settings.name << " --data DATA\n";
     for (const auto& [name, who] : bots.items())
       std::cout << "  bot " << name << " is " << who.get<std::string>() << "\n";
-    if (dev)
+    if (with_gateway)
+      std::cout << "  next, in another terminal:  signet gateway add sensor1 --allow echo\n";
+    else if (dev)
       std::cout << "  next, in another terminal:  signet id new alice   signet send --as alice --to echo \"hello\"   "
                    "signet inbox --as alice\n";
     std::cout.flush();
@@ -119,6 +155,7 @@ int run_node(const node_settings& settings, const node_options& options, const c
   std::cout.clear();
   std::clearerr(stdout);
   const int code = node.wait();
+  beside->reset();  // first, so that the node can accept its last messages
   node.stop();
   return code;
 }
@@ -200,8 +237,6 @@ int run_grow(const node_settings& settings, const std::string& file, const commo
   return exit_good;
 }
 
-std::string loopback_port(std::uint16_t port) { return "127.0.0.1:" + std::to_string(port); }
-
 } // namespace
 
 void add_node_commands(CLI::App& app, invocation& call) {
@@ -216,6 +251,11 @@ void add_node_commands(CLI::App& app, invocation& call) {
   dev->add_option("--console", flags->console,
                   "Serve the web console and metrics on this port; 0 selects a free port (default: disabled)")->option_text("PORT");
   dev->add_flag("--no-echo", flags->no_echo, "Do not start the echo bot");
+  auto* with_gateway = dev->add_flag("--gateway", flags->with_gateway, "Also run a gateway for unmodified MQTT and HTTP clients");
+  dev->add_option("--gateway-mqtt", flags->gateway.mqtt, "MQTT port of the gateway; 0 selects a free port")
+    ->needs(with_gateway)->option_text("PORT");
+  dev->add_option("--gateway-http", flags->gateway.http, "HTTP port of the gateway; 0 selects a free port")
+    ->needs(with_gateway)->option_text("PORT");
   add_key_file(*dev, call);
   add_home(*dev, call);
   add_json(*dev, call);
@@ -248,7 +288,9 @@ void add_node_commands(CLI::App& app, invocation& call) {
       if (dev->count(flag) > 0)
         settings.sources[key] = flag;
     const auto unlocked = unlock_node(settings);
-    call.code = unlocked ? run_node(settings, {.found_if_absent = true, .config = {}}, call.flags, true) : report(unlocked.error(), call.flags);
+    const auto ports = flags->with_gateway ? std::optional{flags->gateway} : std::nullopt;
+    call.code = unlocked ? run_node(settings, {.found_if_absent = true, .config = {}}, call.flags, true, ports)
+                         : report(unlocked.error(), call.flags);
   });
 
   auto* node_command = app.add_subcommand("node", "Run a node from a configuration file");

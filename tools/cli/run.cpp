@@ -20,7 +20,7 @@ void add_home(CLI::App& command, invocation& call) {
 void add_node(CLI::App& command, invocation& call) {
   // Not CLI11's envname(): all commands share the variable, so what the environment says to the others would win over the flag.
   command.add_option("--node", call.flags.node, "URL of a node (mqtt://, mqtts://, ws:// or wss://); overrides SIGNET_NODE. "
-                     "Given a comma-separated list, send and inbox fail over, and other commands use the first")
+                     "Given a comma-separated list, send, inbox and gateway fail over, and other commands use the first")
     ->transform([&call](const std::string& list) { return select_nodes(list, call.flags); })
     ->option_text("URL");
 }
@@ -53,6 +53,7 @@ const CLI::Validator& not_empty() {
   static const CLI::Validator check{[](const std::string& text) { return std::string{text.empty() ? "the value is empty; give one, or leave it out" : ""}; }, ""};
   return check;
 }
+std::string loopback_port(std::uint16_t port) { return "127.0.0.1:" + std::to_string(port); }
 void example(CLI::App& command, const std::string& text) { command.footer("Example:\n  " + text); }
 
 /// A command whose output is lost has not done its work, whatever else it has done.
@@ -98,6 +99,7 @@ int run(int argc, char** argv) {
   add_clock_commands(app, call);
   add_identity_commands(app, call);
   add_message_commands(app, call);
+  add_gateway_commands(app, call);
   add_bot_commands(app, call);
   add_new_commands(app, call);
   add_replay_commands(app, call);

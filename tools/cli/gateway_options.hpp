@@ -1,0 +1,24 @@
+#pragma once
+// The options of signet gateway add and set, and how they change the settings of an account.
+
+#include "actors/gateway/accounts/settings.hpp"
+#include "tools/cli/commands.hpp"
+
+namespace signet::cli {
+
+/// An empty member was not given.
+struct account_flags {
+  std::vector<std::string> allow, send, receive, ignore, webhook_addresses, clear;
+  std::string preset, privacy, webhook;
+  bool at_most_once = false;
+  std::optional<std::uint32_t> max_delivery_bytes;
+};
+
+void add_account_options(CLI::App& command, account_flags& into);
+void add_clear_option(CLI::App& command, account_flags& into);
+
+/// The names that the flags mention are resolved in `owner`. All other names keep their meaning.
+result<gateway::account_settings> apply_account_flags(const account_flags& flags, const client_core::home& owner,
+                                                      gateway::account_settings to);
+
+} // namespace signet::cli
