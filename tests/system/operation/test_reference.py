@@ -10,7 +10,9 @@ import unittest
 import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "gateway"))
 from commands import Workspace, binary
+from gateway_fixture import Gateway
 from node import SOURCE, Node
 
 UNKNOWN_FLAG = "-Z"  # a long one would be reported before any other mistake
@@ -81,7 +83,7 @@ class Reference(unittest.TestCase, Workspace):
         self.assertEqual([key for key, _, description in rows(self.pages["configuration"]) if not description], [])
 
     def test_every_metric_is_described(self):
-        listed = {name.strip("`"): rest for name, *rest in rows(self.pages["metrics"])}
+        listed = {name.strip("`"): rest for name, *rest in rows(self.pages["metrics"].partition("## Gateway")[0])}
         defined = re.findall(r'"((?:signet|process)_\w+)"', (SOURCE / "actors/admin/metrics.cpp").read_text())
         self.assertEqual(set(listed), set(defined))
         self.assertEqual([name for name, (_, _, description) in listed.items() if not description], [])
@@ -93,6 +95,16 @@ class Reference(unittest.TestCase, Workspace):
         for name, kind in re.findall(r"^# TYPE (\w+) (\w+)$", served, re.M):
             label = re.search(rf"^{name}\{{(\w+)=", served, re.M)
             self.assertEqual(listed[name][:2], [kind, f"`{label[1]}`" if label else ""], name)
+
+    def test_every_gateway_metric_is_described(self):
+        listed = {name.strip("`"): kind for name, kind, _ in rows(self.pages["metrics"].partition("## Gateway")[2])}
+        node = self.enterContext(Node())
+        gateway = Gateway(node, [node.url], ("http", "https"))
+        self.addCleanup(gateway.shut_down)
+        gateway.start()
+        without_proxy = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with without_proxy.open(gateway.url("/metrics"), timeout=30) as response:
+            self.assertEqual(listed, dict(re.findall(r"^# TYPE (\w+) (\w+)$", response.read().decode(), re.M)))
 
     def test_every_error_code_and_exit_code_is_listed(self):
         page = self.pages["errors"]
