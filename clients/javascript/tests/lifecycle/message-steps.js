@@ -14,8 +14,8 @@ const groupsMax = 3
 const objectsMax = 2
 
 /** Whether the device must know the present members. @param {World} world @param {Device} device @param {import('./model.js').Group} group */
-const knows = ({ model }, { isDegraded, person }, group) =>
-  !isDegraded && !person.outdatedGroups.has(group) && !groupsWithDeletedChanges(model, person).includes(group)
+const knows = ({ model, day }, { isDegraded, person }, group) =>
+  !isDegraded && !person.outdatedGroups.has(group) && !groupsWithDeletedChanges(model, person, day).includes(group)
 
 /** @param {Message} message */
 export const fileContentsOf = ({ text }) => `${text} `.repeat(40)

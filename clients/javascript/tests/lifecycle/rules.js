@@ -95,6 +95,16 @@ export function entitlement(model, device, message) {
 const isErased = ({ sender, recipient }) => [sender.person, recipient].some((each) => each?.erasedAt < Infinity)
 
 /**
+ * Whether a member who may have made the key of a post was erased before this device was recovered, which deleted the message with that key.
+ * @param {Model} model @param {Device} device @param {Message} message
+ */
+function mayKeyBeErased(model, device, message) {
+  const wasErased = (/** @type {{ person: Person }} */ { person }) =>
+    person.erasedAt < device.addedAt && isAddressed(model, message, person, 'possibly')
+  return entitlement(model, device, message) === 'recovery-key' && message.group.memberships.some(wasErased)
+}
+
+/**
  * The reasons for which the rules permit an entitled device to lack a message. Each requires that the app is told.
  * @param {Model} model @param {Device} device @param {Message} message
  * @returns {('deleted' | 'no-key' | 'incomplete-handover')[]}
@@ -114,7 +124,8 @@ export function permittedLosses(model, device, message) {
   const losses = []
   if (age > ttl || today > message.expiresDay || isErased(message)) losses.push('deleted')
   // Retention also deletes the message with the group key, which is older than the posts that use it.
-  if (isRestored || (message.group && age + groupKeyDays > ttl)) losses.push('no-key')
+  if (isRestored || (message.group && (age + groupKeyDays > ttl || mayKeyBeErased(model, device, message))))
+    losses.push('no-key')
   return /** @type {any} */ (losses)
 }
 
@@ -141,10 +152,11 @@ export function mustOpenFile(model, device, message) {
  * The groups of which retention may have deleted a change that no device of this person has read. The person learns of
  * it when the owner is next online, or with the next post if the group is new.
  * @param {Model} model @param {Person} person one that is about to connect
+ * @param {number} today which may have no step yet
  */
-export function groupsWithDeletedChanges(model, person) {
+export function groupsWithDeletedChanges(model, person, today) {
   const isDeleted = (/** @type {number} */ step) =>
-    person.onlineAt < step && model.dayOf(model.now) - model.dayOf(step) > (model.retention?.unread ?? Infinity)
+    person.onlineAt < step && today - model.dayOf(step) > (model.retention?.unread ?? Infinity)
   return model.groups.filter(({ memberships }) =>
     memberships.some(({ joinedAt, leftAt }) => isDeleted(joinedAt) || isDeleted(leftAt))
   )

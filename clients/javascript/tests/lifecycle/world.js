@@ -86,7 +86,8 @@ export class World {
     if (this.day >= device.skewUntil) app.skew = 0
     device.latestLocalDay = Math.max(device.latestLocalDay, this.day + app.skew)
     device.isDegraded ||= hasMissedControlMessages(this.model, device)
-    for (const group of groupsWithDeletedChanges(this.model, device.person)) device.person.outdatedGroups.add(group)
+    for (const group of groupsWithDeletedChanges(this.model, device.person, this.day))
+      device.person.outdatedGroups.add(group)
     // Marks add a message for each message and reader, so only one person sends them.
     await app.open({ marks: device.person === this.model.people[0], ...options })
     device.key = app.client.device
