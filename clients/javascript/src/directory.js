@@ -45,8 +45,14 @@ export class Directory {
 
   /** The checked versions of an identity, oldest first, as this node has them now. */
   async fetch (connection, permalink) {
+    const before = this.known(hex(permalink)).versions
     const { versions: chain } = await this.ask(connection, { which: 'byPermalink', byPermalink: permalink })
-    return this.learn(permalink, chain)
+    return this.isOvertaken(hex(permalink), chain, before) ? this.fetch(connection, permalink) : this.learn(permalink, chain)
+  }
+
+  /** Whether another answer brought a longer chain while this one was under way. `before` versions were known when it was requested. */
+  isOvertaken (/** @type {string} */ who, /** @type {unknown[]} */ chain, /** @type {number} */ before) {
+    return before <= chain.length && chain.length < this.known(who).versions
   }
 
   /** Publishes the next version of an identity of ours. It has happened when the answer shows that version, not when it says "ok". */

@@ -75,10 +75,11 @@ export class Readers {
             people: stale(),
             lanes: lanes.slice(tails.size, tails.size + askedMax)
           }
+          const before = asked.people.map((who) => this.#device.directory.known(who).versions)
           const answer = await connection.ask('readers', asked).catch((error) => {
             if (error.code !== 'too_large' || !unasked.delete(asked.people[0])) throw error
           })
-          if (answer) this.#take(connection, asked, answer, unasked, tails)
+          if (answer) this.#take(connection, { ...asked, before }, answer, unasked, tails)
         } while (tails.size < lanes.length || stale().length > 0)
         this.isOffered = true
       } catch (cause) {
@@ -98,7 +99,7 @@ export class Readers {
 
   #take(connection, asked, answer, unasked, tails) {
     const { index, changed, people = [], lanes, inbox_end: end } = answer
-    const { state, clock } = this.#device
+    const { state, clock, directory } = this.#device
     if (![index, end].every(Number.isSafeInteger) || (people.length === 0) !== (asked.people.length === 0))
       throw new Error('something is missing')
     Object.assign(this, { index, inboxEnd: end, inboxRead: answer.inbox_read, deletesRead: answer.read_ttl_s > 0 })
@@ -108,6 +109,7 @@ export class Readers {
     }
     if (changed.length > 0) state.set({ since: index })
     people.forEach((person, i) => {
+      if (directory.isOvertaken(asked.people[i], person.versions, asked.before[i])) return
       unasked.delete(asked.people[i])
       if (person.versions.length > 0) this.#learn(connection.cluster, asked.people[i], person)
       else this.#noteAbsence(asked.people[i])

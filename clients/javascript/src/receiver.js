@@ -59,11 +59,11 @@ export class Receiver {
 
   /**
    * Tells the application of a message that it does not get. What arrived before this device joined is no error, and is listed
-   * only if no device has read it.
+   * only if no device has read it, or if it follows the history of a recovery key and so was meant for that key.
    * @param {import('./message.js').Facts} facts @param {string} reason @param {string} what
    */
   refuse(facts, reason, what) {
-    const { missing, self } = this.#device
+    const { missing, self, state } = this.#device
     const { from, position, index, link, group } = facts
     const { old = 0, read = old } = self.stored.joined ?? {}
     if (position > old) {
@@ -71,7 +71,7 @@ export class Receiver {
       this.#device.report(
         new SignetError('unreadable', `${what} (${reason})`, { reason, from, position, index, link, group })
       )
-    } else if (position > read) {
+    } else if (position > read || state.get('isHandedOver')) {
       missing.add(facts, 'sent_before_joining')
     }
   }

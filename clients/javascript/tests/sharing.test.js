@@ -5,6 +5,7 @@ import { memoryStore } from 'signet-client'
 import { strangerKeysMax } from '../src/account/object-keys.js'
 import { Account } from '../src/account/account.js'
 import { nameOfKey } from '../src/box.js'
+import { Connection } from '../src/connection.js'
 import { hex, random, ready, unhex } from '../src/crypto.js'
 import { Handover } from '../src/messenger/handover.js'
 import { has, messengers, rowsOf, texts } from './messengers.js'
@@ -64,6 +65,69 @@ test('a group key that is sent again reaches no device that was recovered after 
   await has(found, 'follows the key')
   assert.deepEqual([texts(found), await rowsOf(foundStore, 'groupkey/')], [['follows the key'], []])
   assert.ok(open.errors.splice(0).every(({ reason }) => reason === 'not_for_this_device'))
+})
+
+test('a device that missed its handover does not invalidate the earlier posts of a former member', async (t) => {
+  const open = messengers(t, node)
+  const [phone, owner, ben] = [await open(), await open(), await open()]
+  const recoveryKey = await phone.makeRecoveryKey({ history: true })
+  const { id } = await owner.createGroup('Care', [phone.permalink, ben.permalink])
+  await until(() => ben.groups.length === 1)
+  await ben.send(id, 'as a member')
+  await has(phone, 'as a member')
+  const identity = await phone.addDevice()
+  await phone.close()
+  const expired = t.mock.method(Handover.prototype, 'take', async () => {}).mock
+  const late = await open({ identity })
+  await until(() => open.errors.length > 0)
+  expired.restore()
+  assert.equal(open.errors.pop().reason, 'history')
+  // The incomplete record is also passed on with a complete handover.
+  const laptop = await open({ identity: await late.addDevice() })
+  await next(laptop, 'history')
+  await late.close()
+  await owner.changeGroup(id, { remove: [ben.permalink] })
+  await until(() => laptop.groups[0].members.length === 2)
+  await laptop.close()
+  const found = await open({ recoveryKey })
+  await owner.send(id, 'afterwards')
+  await has(found, 'afterwards')
+  assert.deepEqual(texts(found, id), ['as a member', 'afterwards'])
+})
+
+test('a recovery with history lists a post whose key was erased with the member who made it', async (t) => {
+  const open = messengers(t, node)
+  const [phone, owner, ben] = [await open({ marks: false }), await open({ marks: false }), await open({ marks: false })]
+  const { id } = await owner.createGroup('Care', [phone.permalink, ben.permalink])
+  await until(() => ben.groups.length === 1 && phone.groups.length === 1)
+  const recoveryKey = await phone.makeRecoveryKey({ history: true })
+  await ben.send(id, 'makes a key')
+  await has(owner, 'makes a key')
+  const post = await owner.send(id, 'uses that key')
+  await has(phone, 'uses that key')
+  await Promise.all([phone.close(), ben.close()])
+  node.signet(['member', 'erase', ben.permalink, '--data', node.path('data')])
+  const found = await open({ recoveryKey })
+  await owner.send(phone.permalink, 'afterwards')
+  await has(found, 'afterwards')
+  assert.ok(found.missing.some(({ link }) => link === post.link))
+})
+
+test('an answer about an identity that a newer one overtakes is not reported as withheld', async (t) => {
+  const open = messengers(t, node)
+  const [author, friend] = [await open(), await open()]
+  const { ask } = Connection.prototype
+  const slow = t.mock.method(Connection.prototype, 'ask', async function (topic, request, ...data) {
+    const answer = await ask.call(this, topic, request, ...data)
+    if (topic !== 'readers' || !request.people?.includes(friend.permalink)) return answer
+    slow.mock.restore()
+    await friend.setProfile('newer')
+    await author.lookup(friend.permalink)
+    return answer
+  })
+  await author.send(friend.permalink, 'hello')
+  await has(friend, 'hello')
+  assert.deepEqual(open.errors, [])
 })
 
 test('a client that cannot open the snapshot reports that its object keys are not saved', async (t) => {

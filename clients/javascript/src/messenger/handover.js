@@ -17,7 +17,7 @@ const digestOf = (/** @type {Uint8Array} */ part) => fingerprintOf(hex(hash('han
  * What a new device gets from an old one, as private notes through their inbox. The parts form one JSON array with a row on each line,
  * so neither side holds more than a part in memory.
  *
- * Durable: `handover/PART`, the beginning of an unfinished line; `handoverProgress`; `isHandedOver`; and `recoveryParts`, the digests
+ * Durable: `handover/PART`, the beginning of an unfinished line; `handoverProgress`; `isHandedOver`; `post/skipped`; and `recoveryParts`, the digests
  * of the parts for the recovery key, which the account snapshot carries because their sender may be removed before they are read.
  */
 export class Handover {
@@ -31,6 +31,12 @@ export class Handover {
   /** @returns {[] | [identityVersion: number, digests: string[]]} */
   get recoveryParts() {
     return this.#device.state.get('recoveryParts') ?? []
+  }
+
+  /** The position of the inbox up to which this device has neither read the posts nor been handed a record of them. */
+  get skipped() {
+    const { state, self } = this.#device
+    return (state.get('isHandedOver') ? state.get('post/skipped') : self.stored.joined?.handed) ?? 0
   }
 
   /** The later ones count. @param {[] | [number, string[]]} parts */
@@ -103,7 +109,7 @@ export class Handover {
       }),
       handoverProgress: progress
     })
-    if (isLast) this.#finish(progress.isWhole)
+    if (isLast) this.#finish(progress)
     await state.save({})
     if (expires) await client.erase({ index, link }).catch(() => {}) // else it ends by itself
     if (isLast) await messenger.posts.release()
@@ -114,12 +120,13 @@ export class Handover {
   caughtUp() {
     const { state, self } = this.#device
     if (!state.get('isHandedOver') && (self.stored.joined?.expectsHistory || state.get('handoverProgress')))
-      this.#finish(false)
+      this.#finish({ isWhole: false, isProven: false })
   }
 
-  /** @param {boolean} isWhole */
-  #finish(isWhole) {
+  /** @param {{ isWhole: boolean, isProven: boolean }} progress */
+  #finish({ isWhole, isProven }) {
     const { state } = this.#device
+    if (!(isWhole && isProven) && this.skipped > 0) state.set({ 'post/skipped': this.skipped })
     const pieces = state.under('handover/').map(([key]) => [`handover/${key}`, null])
     state.set({ ...Object.fromEntries(pieces), handoverProgress: null, isHandedOver: true })
     const what =

@@ -5,8 +5,9 @@ import { fingerprintOf, isGroupId, isHexId } from '../values.js'
 /**
  * A count rises with each coming and going: odd is in, even is out.
  * `cutoffs` has the last posts of each former member's devices. `isFinal`: the room has confirmed that no more precede the removal.
+ * `skipped`: the position of the inbox up to which the record may lack posts.
  * @typedef {{ n: number, recent?: [number, string][] }} LastPosts
- * @typedef {{ isFinal: boolean, devices: Record<string, LastPosts> }} Cutoff
+ * @typedef {{ isFinal: boolean, devices: Record<string, LastPosts>, skipped?: number }} Cutoff
  * @typedef {{ name: string, bot: string, counts: Record<string, number>, cutoffs?: Record<string, Cutoff> }} Roster
  */
 
@@ -32,7 +33,9 @@ function joinCutoffs(one, other) {
   const devices = { ...one?.devices }
   for (const [device, last] of Object.entries(other.devices))
     if (!(devices[device]?.n >= last.n)) devices[device] = last
-  return { isFinal: Boolean(one?.isFinal || other.isFinal), devices: sorted(devices) }
+  const finals = [one, other].filter((each) => each?.isFinal)
+  const skipped = finals.length > 0 ? Math.min(...finals.map((each) => each.skipped ?? 0)) : 0
+  return { isFinal: finals.length > 0, devices: sorted(devices), ...(skipped > 0 && { skipped }) }
 }
 
 /** Durable: `group/ID`. */
@@ -104,6 +107,7 @@ export class Rosters {
    */
   apply(id, { name, bot, counts }, { isFinal }) {
     const known = this.#rosters.get(id)
+    const { skipped } = this.#device.messenger.handover
     const leaves = (/** @type {string} */ who) =>
       !isIn(counts[who]) && (counts[who] > (known?.counts[who] ?? 0) || known?.cutoffs?.[who]?.isFinal === false)
     const cutoffOf = (/** @type {string} */ who) => {
@@ -112,7 +116,11 @@ export class Rosters {
       const wasKnown = known?.counts[who] !== undefined
       return [
         who,
-        { isFinal, devices: Object.fromEntries(devices.map(([key, last]) => [key, wasKnown ? last : { n: last.n }])) }
+        {
+          isFinal,
+          skipped,
+          devices: Object.fromEntries(devices.map(([key, last]) => [key, wasKnown ? last : { n: last.n }]))
+        }
       ]
     }
     this.merge(id, { name, bot, counts, cutoffs: Object.fromEntries(Object.keys(counts).filter(leaves).map(cutoffOf)) })
@@ -150,14 +158,14 @@ export class Rosters {
    * Whether the author of a post was a member when it was sent. `unproven`: that is only the node's word.
    * @param {string} id @param {import('../message.js').Facts} post @returns {'yes' | 'unproven' | 'no' | 'unknown'}
    */
-  wasMember(id, { from, device, n, link }) {
+  wasMember(id, { from, device, n, link, position }) {
     const roster = this.#rosters.get(id)
     if (roster?.counts[from] === undefined) return 'unknown'
     if (isIn(roster.counts[from]) || from === this.#device.self.permalink) return 'yes'
     const cutoff = roster.cutoffs?.[from]
     const { n: last = 0, recent = [] } = cutoff?.devices[device] ?? {}
     if (recent.some(([, each]) => each === fingerprintOf(link))) return 'yes'
-    if (n > last) return cutoff?.isFinal === false ? 'unproven' : 'no'
+    if (n > last) return cutoff?.isFinal === false || position <= cutoff?.skipped ? 'unproven' : 'no'
     return n >= recent[0]?.[0] ? 'no' : 'unproven'
   }
 }
