@@ -101,9 +101,7 @@ class Gateway(Server):
     def add_person(self, name: str, private: bool = True) -> str:
         """Publishes an identity that is not an account, and returns its permalink."""
         self.workspace.signet("id", "new", name)
-        self.talk("id", "publish", name)
-        if private:
-            self.talk("inbox", "--as", name, "--wait", 0.01)  # announces an encryption key
+        self.talk("id", "publish", name, "--privacy", "required" if private else "off")
         return self.talk("id", "show", name)[-1]["permalink"]
 
     def send(self, to: str, *words: object, author: str = "bob", input: str | None = None) -> list[Json]:
@@ -115,7 +113,7 @@ class Gateway(Server):
 
         A marker that the person sends to their own inbox shows where it ends, so an empty result needs no timeout.
         """
-        read = ("inbox", "--as", name, *options)
+        read = ("inbox", "--as", name, "--privacy", "off", *options)  # decrypts, but announces no key
         found = self.talk(*read, "--limit", count, "--wait", 30) if count else []
         marker = uuid.uuid4().hex
         self.send(name, marker, "--privacy", "off", author=name)
