@@ -47,7 +47,7 @@ public:
       peer_->refuse(*wrong.answer_as, wrong.reason, reason);
     end(wrong.reason, reason);
     // The link has let go of this actor, and closes when the actor ends. The account must first say why.
-    self_->delayed_send(self_, std::chrono::seconds{5}, link_lost{});
+    self_->delayed_send(self_, std::chrono::seconds{account_ ? 5 : 0}, link_lost{});
   }
 
   void check_keep_alive() {

@@ -103,8 +103,10 @@ void running_gateway::state::start_actors() {
   supervision::supervisor_options each_alone;
   each_alone.rules = {supervision::strategy::one_for_one, {SIZE_MAX, 60s}, {100ms, 10s, 50ms}};
   root = system.spawn(supervision::supervisor, each_alone, std::vector<supervision::child_spec>{});
+  shared.names.refresh();
   accounts.scan();
   const auto upkeep = supervision::periodic("upkeep", 1s, [this] {
+    shared.names.refresh();
     accounts.scan();
     shared.disk->measure_space();
     erase_expired_keys(*shared.disk, system_clock().wall());
@@ -179,6 +181,7 @@ running_gateway::state::~state() {
     over.wait();
   }
   mqtt.reset();
+  system.await_all_actors_done();
   shared.node_threads.stop();
   shared.webhook_threads.stop();
   shared.disk->flush();

@@ -50,11 +50,6 @@ inbox::entry_key inbox::key_of_returned(const clients::message& message) {
   return {link::parse(message.link).value_or(link{}), inbox_position{message.author.empty() ? message.position : 0}};
 }
 
-log_index inbox::index_of(const clients::message& message) const {
-  const auto found = unacknowledged_keys_.find(key_of_returned(message));
-  return found == unacknowledged_keys_.end() ? log_index{} : found->second;
-}
-
 void inbox::rewind() {
   for (const auto& [key, index] : unacknowledged_keys_)
     to_repeat_.insert(key);
@@ -143,12 +138,14 @@ status inbox::take_delivery(bytes_view delivery, std::vector<clients::message>& 
     const auto key = key_of(entry);
     delivered_up_to_ = std::visit([](const auto& each) { return each.position; }, entry);
     if (contents[i]) {
-      if (auto* message = std::get_if<delivered_message>(&entry))
+      auto* message = std::get_if<delivered_message>(&entry);
+      if (message)
         message->body = bytes{};
       out.push_back(std::move(*contents[i]));
       to_repeat_.erase(key);
       const auto index = std::visit([](const auto& each) { return each.index; }, entry);
-      if (unacknowledged_keys_.insert_or_assign(key, index).second)
+      if (unacknowledged_keys_.insert_or_assign(key, details{index, message ? message->header.expires : wall_ms{}})
+              .second)
         unacknowledged_.push_back(std::move(entry));
     }
     if (unacknowledged_keys_.contains(key))

@@ -34,8 +34,12 @@ public:
   bool has_reached(inbox_position end, inbox_position cursor) const {
     return std::max(delivered_up_to_, cursor) >= end;
   }
-  /// The log index of an unacknowledged message; otherwise 0.
-  log_index index_of(const clients::message& message) const;
+  struct details {
+    log_index index{};
+    wall_ms expires{};
+  };
+  /// Of an unacknowledged message.
+  const details& details_of(const entry_key& key) const { return unacknowledged_keys_.at(key); }
   /// Reads without waiting. False: receive() has nothing to do until the socket of the connection is readable.
   bool needs_receive();
 
@@ -59,7 +63,7 @@ private:
 
   // What the application has received and not acknowledged, oldest first and without bodies.
   std::deque<inbox_entry> unacknowledged_;
-  std::map<entry_key, log_index> unacknowledged_keys_;
+  std::map<entry_key, details> unacknowledged_keys_;
   std::set<entry_key> to_repeat_; // those of them that receive() has not returned since rewind()
 
   // Of the last connection that subscribed. Once it is closed, only the history of `reader_` may be used.

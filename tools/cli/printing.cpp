@@ -1,6 +1,7 @@
 #include "tools/cli/printing.hpp"
 
 #include "messages/entries/retention_command.hpp"
+#include "messages/mqtt/topics.hpp"
 #include "tools/cli/readable_body.hpp"
 
 #include <iostream>
@@ -21,8 +22,12 @@ std::string body_text(const opened_message& opened, const saved_file& saved, inb
   const auto metadata = opened.attachment();
   if (!opened.unreadable.empty())
     return "(cannot be read: " + std::string{opened.unreadable} + ")";
+  const auto& contents = opened.contents;
+  // A gateway gives a publish its topic as type.
+  if (contents.type.find('/') != std::string::npos && mqtt::is_text(as_text(contents.body)))
+    return harmless(contents.type) + "  " + readable_body("text", contents.body);
   if (!metadata)
-    return readable_body(opened.contents.type, opened.contents.body);
+    return readable_body(contents.type, contents.body);
   const auto download = !saved   ? "fetch it with --save DIR --from " + to_string(position)
                         : *saved ? "saved as " + (*saved)->string()
                                  : "not saved: " + render(saved->error());

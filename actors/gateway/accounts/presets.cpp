@@ -14,10 +14,10 @@ const std::map<std::string, preset>& presets() {
   static const std::map<std::string, preset> all{
       {"tasmota",
        {{"tasmota/discovery/#", "homeassistant/#", "cmnd/#", "+/+/LWT", "+/+/INFO1", "+/+/INFO2", "+/+/INFO3",
-         "+/+/STATE", "+/+/UPTIME", "+/+/RESULT"},
+         "+/+/STATE", "+/+/UPTIME", "+/+/RESULT", "+/+/POWER", "+/+/STATUS"},
         1'200}},
       {"esphome", {{"esphome/discover/#", "homeassistant/#", "+/status", "+/debug"}}},
-      {"zigbee2mqtt", {{"zigbee2mqtt/bridge/#", "+/bridge/#", "homeassistant/#"}}},
+      {"zigbee2mqtt", {{"zigbee2mqtt/bridge/#", "+/bridge/#", "+/+/availability", "homeassistant/#"}}},
   };
   return all;
 }

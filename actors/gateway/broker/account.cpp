@@ -10,7 +10,8 @@ account::account(account_context from)
 }
 
 void account::reconfigure(account_config_ptr config) {
-  if (std::exchange(context.config, std::move(config))->password_hash != context.config->password_hash)
+  const auto earlier = std::exchange(context.config, std::move(config));
+  if (earlier->password_hash != context.config->password_hash)
     broker.disconnect_all(mqtt::reason_code::not_authorized, "the password of the account has changed");
   broker.follow_settings();
   webhook_->configure();
@@ -43,6 +44,9 @@ void account::add_reply_waiter(const std::shared_ptr<reply_waiter>& waiter) {
     other->second->note_other_request();
     waiter->note_other_request();
   }
+  std::erase_if(late_replies_until_, [](const auto& each) { return in({}) > each.second; });
+  if (late_replies_until_.contains(waiter->from()))
+    waiter->note_other_request();
   reply_waiters_.emplace(waiter->from(), waiter.get());
   inbox.add(waiter);
 }
@@ -52,6 +56,8 @@ void account::remove_reply_waiter(const std::shared_ptr<reply_waiter>& waiter) {
   if (const auto found = std::find_if(first, last, [&](const auto& each) { return each.second == waiter.get(); });
       found != last)
     reply_waiters_.erase(found);
+  if (waiter->is_unanswered())
+    late_replies_until_[waiter->from()] = in(std::chrono::minutes{1});
   inbox.remove(waiter.get());
 }
 

@@ -33,7 +33,7 @@ void inbox_window::add_from_start(const consumer_ptr& consumer) {
 }
 
 void inbox_window::find_end(const consumer_ptr& consumer) {
-  if (const auto found = members_.find(consumer.get()); found != members_.end() && found->second.given.empty())
+  if (const auto found = members_.find(consumer.get()); found != members_.end())
     found->second.seeks_end = seeks_end_ = true;
 }
 
@@ -59,7 +59,6 @@ void inbox_window::give(const inbox_consumer* to, const std::vector<received_ptr
       matching.push_back(each);
   if (matching.empty())
     return;
-  found->second.seeks_end = false;
   consumer_ptr { found->second.consumer } -> take(std::move(matching));
 }
 

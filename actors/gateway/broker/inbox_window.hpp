@@ -22,7 +22,7 @@ public:
   virtual void take(std::vector<received_ptr> messages) = 0;
   /// The inbox is not read while a consumer is full.
   virtual bool is_full() const = 0;
-  /// The answer to find_end(), unless take() was called first.
+  /// The answer to find_end().
   virtual void on_end(const status&) {}
 };
 using consumer_ptr = std::shared_ptr<inbox_consumer>;

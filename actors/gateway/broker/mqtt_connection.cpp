@@ -17,7 +17,7 @@ local_message_ptr publish_for(const account_config& account, const received& wha
   const auto& message = what.message;
   const bool is_described = message.file || !message.unreadable.empty();
   const auto& content_type = is_described ? "application/json" : message.content_type;
-  local_message out;
+  local_message out{{}, message.unreadable.empty() ? what.expires : wall_ms{}};
   auto& packet = out.packet;
   packet.topic = std::move(topic);
   packet.quality = mqtt::qos::at_least_once;

@@ -17,8 +17,8 @@ mqtt::publish packet_for(const delivery& what, mqtt::protocol_version version, w
   if (version == mqtt::protocol_version::v311)
     out.props = {};
   else if (const auto expires = value(what.message->expires); expires != 0)
-    out.props.add(mqtt::property_id::message_expiry_interval,
-                  static_cast<std::uint32_t>((expires - value(now) + 999) / 1'000));
+    out.props.add(mqtt::property_id::message_expiry_interval, static_cast<std::uint32_t>(std::min<std::uint64_t>(
+                                                                  (expires - value(now) - 1) / 1'000 + 1, UINT32_MAX)));
   return out;
 }
 

@@ -2,7 +2,8 @@
 // Waits for the reply to a message, for `?wait=`.
 //
 // A reply names the message that it answers. An actor that was told about the message answers without naming it. Such
-// an answer counts only if no other request of the account was waiting for the same recipient at the same time.
+// an answer counts only if no other request of the account was waiting for the same recipient at the same time,
+// or had given up waiting for it in the last minute.
 
 #include "actors/gateway/broker/inbox_window.hpp"
 #include "actors/gateway/relay/submission.hpp"
@@ -18,6 +19,8 @@ public:
   void expect(const send_outcome& sent);
   void note_other_request() { is_alone_ = false; }
   const permalink& from() const { return from_; }
+  /// Whether its message was accepted, and the reply is still to come.
+  bool is_unanswered() const { return !link_.empty() && on_reply_; }
 
   bool matches(const received& message) const override;
   void take(std::vector<received_ptr> messages) override;

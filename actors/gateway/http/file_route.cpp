@@ -10,9 +10,9 @@ namespace {
 
 /// The whole file is verified before its first byte is served. It has no name any more when this returns.
 result<descriptor> fetch_file(const exchange& at, const client_core::attachment_metadata& metadata) {
-  const auto spool = at.shared.disk->check_space(metadata.size_bytes).and_then([&] {
-    return spooled_transfer::open(at.shared, at.user.config->name);
-  });
+  const auto reserved = at.shared.disk->reserve_space(metadata.size_bytes);
+  const auto spool = reserved.and_then(
+      [&](const std::shared_ptr<void>&) { return spooled_transfer::open(at.shared, at.user.config->name); });
   if (!spool)
     return tl::make_unexpected(spool.error());
   const auto path = (*spool)->files().download(metadata, (*spool)->directory());

@@ -85,6 +85,7 @@ struct http_connection::parser final : http::basic_parser<true> {
   http_request request;
   std::string target;
   int version = 0;
+  std::size_t head_bytes = 0;
 };
 
 http_connection::http_connection(http_transport& transport) : transport_{transport} {}
@@ -92,14 +93,18 @@ http_connection::~http_connection() = default;
 
 result<bool> http_connection::parse_some(std::chrono::milliseconds timeout) {
   boost::beast::error_code problem = http::error::need_more;
+  const bool is_in_head = !parser_->is_header_done();
   if (!input_.empty()) {
     const auto used = parser_->put(boost::asio::buffer(input_), problem);
     input_.erase(input_.begin(), input_.begin() + static_cast<std::ptrdiff_t>(used));
+    parser_->head_bytes += is_in_head ? used : 0;
   }
+  // Beast applies its own limit to each call only.
+  const auto unparsed = problem == http::error::need_more ? input_.size() : 0;
+  if (problem == http::error::header_limit || (is_in_head ? parser_->head_bytes : 0) + unparsed > head_bytes_max)
+    return fail(ec::too_large, "the request line and the headers may have 16,384 bytes");
   if (!problem)
     return true;
-  if (problem == http::error::header_limit || (problem == http::error::need_more && input_.size() > head_bytes_max))
-    return fail(ec::too_large, "the request line and the headers may have 16,384 bytes");
   if (problem != http::error::need_more)
     return fail(ec::malformed, "the request is not valid HTTP/1.1: " + problem.message());
   const auto before = input_.size();

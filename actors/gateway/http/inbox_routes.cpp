@@ -4,54 +4,79 @@
 namespace signet::gateway {
 namespace {
 
-/// Passes the inbox to the thread of a request. An empty list means that the end of the inbox has been reached.
+/// Passes the inbox to the thread of a request. An empty list means that the feed is full, or that the end of the inbox
+/// has been reached.
 class inbox_feed final : public inbox_consumer {
 public:
+  explicit inbox_feed(std::size_t capacity) : capacity_{capacity} {}
+
   bool matches(const received&) const override { return true; }
   void take(std::vector<received_ptr> messages) override {
-    ++unwritten;
+    count_ += messages.size();
+    for (const auto& each : messages)
+      size_bytes_ += each->size_bytes();
     lists.put(std::move(messages));
+    if (is_full())
+      on_end({});
   }
-  bool is_full() const override { return unwritten > 0; }
+  bool is_full() const override { return count_ >= capacity_ || size_bytes_ > (2 << 20); }
   void on_end(const status& how) override {
     lists.put(how.map([] { return std::vector<received_ptr>{}; }));
   }
+  /// In the actor, once the request has taken these messages.
+  void release(const std::vector<received_ptr>& messages) {
+    count_ -= messages.size();
+    for (const auto& each : messages)
+      size_bytes_ -= each->size_bytes();
+  }
 
   handoff<result<std::vector<received_ptr>>> lists;
-  std::size_t unwritten = 0; ///< belongs to the actor
-};
 
-status poll_inbox(const exchange& at, const std::shared_ptr<inbox_feed>& feed) {
-  constexpr std::uint32_t usual_limit = 100, limit_max = 1'000;
-  const auto limit = at.request.number("limit", limit_max, usual_limit);
-  const auto wait = limit.and_then([&](std::uint32_t) { return at.wait_time(); });
+private:
+  const std::size_t capacity_;
+  std::size_t count_ = 0, size_bytes_ = 0;
+};
+using feed_ptr = std::shared_ptr<inbox_feed>;
+
+/// What the inbox holds now, as far as the feed has capacity.
+result<std::vector<received_ptr>> collect(const exchange& at, inbox_feed& feed) {
+  std::vector<received_ptr> out;
+  for (const auto until = in(cluster_timeout);;) {
+    const auto list =
+        feed.lists.take(until, [&] { return at.is_wanted(); }).value_or(fail(ec::io, "the inbox was not read in time"));
+    if (!list && out.empty())
+      return tl::make_unexpected(cluster_unavailable(list.error()));
+    if (!list || list->empty())
+      return out;
+    out.insert(out.end(), list->begin(), list->end());
+  }
+}
+
+status poll_inbox(const exchange& at, const feed_ptr& feed, std::uint32_t limit) {
+  const auto wait = at.wait_time();
   if (!wait)
     return tl::make_unexpected(wait.error());
-  if (*limit == 0)
-    return fail(ec::configuration, "the parameter limit must be at least 1");
   at.post([feed](account& in) {
     in.inbox.add_from_start(feed);
     in.inbox.find_end(feed);
   });
   const auto until = in(*wait);
-  const auto is_wanted = [&] { return at.is_wanted(); };
-  auto messages =
-      feed->lists.take(in(cluster_timeout), is_wanted).value_or(fail(ec::io, "the inbox was not read in time"));
+  auto messages = collect(at, *feed);
   if (!messages)
-    return tl::make_unexpected(cluster_unavailable(messages.error()));
+    return tl::make_unexpected(messages.error());
   if (messages->empty())
-    messages = feed->lists.take(until, is_wanted).value_or(*messages);
+    messages = feed->lists.take(until, [&] { return at.is_wanted(); }).value_or(*messages);
   if (!at.user.is_valid())
     return fail(ec::not_authorized, "the account was removed, or has another password");
   std::string body;
-  for (const auto& each : std::span{*messages}.first(std::min<std::size_t>(messages->size(), *limit)))
+  for (const auto& each : std::span{*messages}.first(std::min<std::size_t>(messages->size(), limit)))
     body.append(body.empty() ? "" : ",").append(message_json(*at.user.config, *each));
   at.connection.respond(200, json_headers, "{\"messages\":[" + body + "]}\n");
   return {};
 }
 
 /// A client gives up for good at any status but 200, so the stream stays open while the cluster is away.
-void stream_inbox(const exchange& at, const std::shared_ptr<inbox_feed>& feed) {
+void stream_inbox(const exchange& at, const feed_ptr& feed) {
   constexpr std::chrono::seconds comment_period{15};
   if (!at.connection.begin_response(200, {{"Content-Type", "text/event-stream"}, {"X-Accel-Buffering", "no"}},
                                     std::nullopt) ||
@@ -67,7 +92,7 @@ void stream_inbox(const exchange& at, const std::shared_ptr<inbox_feed>& feed) {
       continue;
     for (const auto& each : messages->value())
       events += "id: " + id_text(each->id) + "\ndata: " + message_json(*at.user.config, *each) + "\n\n";
-    at.post([feed](account&) { --feed->unwritten; });
+    at.post([feed, taken = messages->value()](account&) { feed->release(taken); });
   }
 }
 
@@ -77,10 +102,14 @@ status read_inbox(const exchange& at, const std::string&) {
   const bool streams = in_lowercase(at.request.header("accept")).find("text/event-stream") != std::string::npos;
   if (auto known = streams ? at.request.allow_parameters({}) : at.request.allow_parameters({"limit", "wait"}); !known)
     return known;
-  const auto feed = std::make_shared<inbox_feed>();
+  constexpr std::uint32_t usual_limit = 100, limit_max = 1'000;
+  const auto limit = at.request.number("limit", limit_max, usual_limit);
+  if (!limit || *limit == 0)
+    return fail(ec::configuration, "the parameter limit must be a whole number from 1 to 1000");
+  const auto feed = std::make_shared<inbox_feed>(*limit);
   const posted_at_exit leave{at, [feed](account& in) { in.inbox.remove(feed.get()); }};
   if (!streams)
-    return poll_inbox(at, feed);
+    return poll_inbox(at, feed, *limit);
   stream_inbox(at, feed);
   return {};
 }

@@ -17,6 +17,7 @@ struct received {
   permalink author; ///< zero for a reference
   std::string from; ///< the author's name, or else its permalink
   log_index index{};
+  wall_ms expires{}; ///< 0: never
 
   /// Of memory, roughly.
   std::size_t size_bytes() const { return 512 + message.body.size(); }

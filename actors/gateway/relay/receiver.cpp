@@ -6,7 +6,8 @@ namespace {
 struct inbox_extent {
   std::uint64_t inbox_end = 0;
   std::optional<std::uint64_t> acknowledged{}; ///< a node of 0.2.0 does not say
-  SIGNET_JSON_FIELDS(inbox_end, acknowledged)
+  std::uint64_t inbox_read = 0;
+  SIGNET_JSON_FIELDS(inbox_end, acknowledged, inbox_read)
 };
 
 } // namespace
@@ -16,6 +17,7 @@ status message_receiver::open(const account_config& account) {
     connection_ = std::move(opened);
     auto& [where, who, warn, nodes] = *connection_;
     inbox_.emplace(where, who, nodes, account.settings.privacy != "off", warn);
+    may_repeat_ = who.versions.size() > 1;
   });
 }
 
@@ -33,19 +35,41 @@ read_result message_receiver::run(const account_config& account, const read_requ
       return out;
     }
     out.is_at_end = request.finds_end && messages->empty();
+    if (out.read = skip_read_under_earlier_keys(*messages); !out.read) {
+      inbox_->rewind();
+      return out;
+    }
     if (!messages->empty())
       names_.refresh();
     for (auto& each : *messages) {
       const auto id = client_core::inbox::key_of_returned(each);
       const auto author = permalink::parse(each.author).value_or(permalink{});
-      const auto index = inbox_->index_of(each);
+      const auto [index, expires] = inbox_->details_of(id);
       out.messages.push_back(std::make_shared<const received>(
-          received{id, std::move(each), author, names_.name_of(account, author), index}));
+          received{id, std::move(each), author, names_.name_of(account, author), index, expires}));
     }
   }
   if (!inbox_->needs_receive())
     out.socket = connection_->nodes.current()->socket();
   return out;
+}
+
+/// A cursor belongs to a signing key, so after a key rotation the node delivers the inbox from its start.
+status message_receiver::skip_read_under_earlier_keys(std::vector<clients::message>& messages) {
+  if (!may_repeat_ || messages.empty())
+    return {};
+  const auto answer = connection_->nodes.current()->ask_json("readers", nlohmann::json::object());
+  if (!answer)
+    return answer.error().code == ec::wrong_format ? status{} : tl::make_unexpected(answer.error());
+  const auto read_up_to = read_json<inbox_extent>(answer->fields).inbox_read;
+  may_repeat_ = messages.back().position < read_up_to;
+  std::set<message_id> repeated;
+  std::erase_if(messages, [&](const clients::message& each) {
+    if (each.position <= read_up_to)
+      repeated.insert(client_core::inbox::key_of_returned(each));
+    return each.position <= read_up_to;
+  });
+  return inbox_->acknowledge_only(std::move(repeated));
 }
 
 result<std::vector<clients::message>> message_receiver::receive_or_find_end() {

@@ -32,11 +32,13 @@ public:
 private:
   status open(const account_config& account);
   result<std::vector<clients::message>> receive_or_find_end();
+  status skip_read_under_earlier_keys(std::vector<clients::message>& messages);
 
   const node_access& access_;
   peer_names& names_;
   std::unique_ptr<account_connection> connection_;
   std::optional<client_core::inbox> inbox_;
+  bool may_repeat_ = false;
 };
 
 } // namespace signet::gateway

@@ -105,9 +105,21 @@ void store::measure_space() { free_bytes_ = environment_->measure().disk_free_by
 
 status store::check_space(std::uint64_t more_bytes) const {
   constexpr std::uint64_t reserved_bytes = 32 << 20;
-  if (const std::uint64_t free = free_bytes_; free >= reserved_bytes && free - reserved_bytes >= more_bytes)
+  if (const std::uint64_t free = free_bytes_;
+      more_bytes <= free && free - more_bytes >= reserved_bytes + promised_bytes_)
     return {};
   return fail(ec::disk_full, "the gateway's disk has less than 32 MiB to spare; free some space there");
+}
+
+result<std::shared_ptr<void>> store::reserve_space(std::uint64_t count) {
+  const std::lock_guard lock{mutex_};
+  return check_space(count).map([&] {
+    promised_bytes_ += count;
+    return std::shared_ptr<void>{nullptr, [this, count](void*) {
+                                   measure_space();
+                                   promised_bytes_ -= count;
+                                 }};
+  });
 }
 
 bytes row_key(const account_id& account, bytes_view rest) {

@@ -45,13 +45,15 @@ public:
   void measure_space();
   /// disk_full, unless this many more bytes fit.
   status check_space(std::uint64_t more_bytes = 0) const;
+  /// The bytes count as used for as long as the result is kept.
+  result<std::shared_ptr<void>> reserve_space(std::uint64_t count);
 
 private:
   explicit store(std::unique_ptr<storage::environment> environment);
   void commit_changes();
 
   const std::unique_ptr<storage::environment> environment_;
-  std::atomic<std::uint64_t> free_bytes_{0};
+  std::atomic<std::uint64_t> free_bytes_{0}, promised_bytes_{0};
   std::mutex mutex_;
   std::condition_variable has_changes_;
   std::vector<change> changes_;
