@@ -244,8 +244,10 @@ class Receiving(HttpTest):
     def test_messages_stay_until_they_are_acknowledged_in_any_order(self) -> None:
         client = self.client()
         self.assertEqual(client.inbox(), [])
-        self.fill_inbox(client, *"abcde")
-        a, b, c, d, e = client.wait_for_inbox(5)
+        self.fill_inbox(client, *"abc")
+        self.assertEqual(texts(client.inbox()), list("abc"))
+        self.fill_inbox(client, *"de")
+        a, b, c, d, e = client.inbox()
         self.assertEqual(texts([a, b, c, d, e]), list("abcde"))
         self.assertEqual((a["from"], a["author"], a["private"]), ("bob", self.bob, True))
         self.assertEqual(client.inbox(limit=2), [a, b])
@@ -335,6 +337,10 @@ class Webhooks(HttpTest):
     def setUp(self) -> None:
         self.endpoint = self.enterContext(WebhookEndpoint())
 
+    def change(self, client: Client, *options: str) -> None:
+        self.gateway.command("gateway", "set", client.account.name, *options)
+        client.inbox()  # a login applies the change at once
+
     def test_signed_deliveries_are_retried_in_order_and_redirects_are_not_followed(self) -> None:
         client = self.client("--webhook", self.endpoint.url())
         self.fill_inbox(client, "first", "second")
@@ -353,7 +359,7 @@ class Webhooks(HttpTest):
         self.endpoint.next_delivery().answer(410)
         self.gateway.wait_for_log("webhook_disabled", client.account.name)
         self.assertEqual(texts(client.inbox()), ["kept"])
-        self.gateway.command("gateway", "set", client.account.name, "--webhook", self.endpoint.url("/new"))
+        self.change(client, "--webhook", self.endpoint.url("/new"))
         delivery = self.endpoint.next_delivery()
         delivery.answer(200)
         self.assertEqual((delivery.path, delivery.message["text"]), ("/new", "kept"))
@@ -365,8 +371,7 @@ class Webhooks(HttpTest):
         client = self.client("--webhook", self.endpoint.url(host=host, scheme="https"))
         self.fill_inbox(client, "waits")
         self.gateway.wait_for_log("webhook_failed", client.account.name, "not granted", "--webhook-address")
-        granted = ("--webhook", self.endpoint.url(host=host), "--webhook-address", "127.0.0.1")
-        self.gateway.command("gateway", "set", client.account.name, *granted)
+        self.change(client, "--webhook", self.endpoint.url(host=host), "--webhook-address", "127.0.0.1")
         delivery = self.endpoint.next_delivery()
         delivery.answer(200)
         self.assertEqual(delivery.message["text"], "waits")
