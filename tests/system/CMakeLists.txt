@@ -72,10 +72,12 @@ set_tests_properties(system_messenger PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(system_javascript_private system_private system_messenger PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
 # Devices over time. `tools/test lifecycle` is the long form of the simulation.
-foreach(name IN ITEMS devices lifetimes paged restore)
+foreach(name IN ITEMS devices lifetimes paged restore sharing)
   signet_system_test(javascript_${name} 400 COMMAND "${javascript_tests}" system ${name})
   set_tests_properties(system_javascript_${name} PROPERTIES FIXTURES_REQUIRED javascript_packages)
 endforeach()
+signet_system_test(javascript_mixed 200 COMMAND "${javascript_tests}" mixed)
+set_tests_properties(system_javascript_mixed PROPERTIES FIXTURES_REQUIRED javascript_packages SKIP_RETURN_CODE 77)
 signet_system_test(javascript_lifecycle 900 COMMAND "${javascript_tests}" lifecycle --from 1 --seeds 4)
 set_tests_properties(system_javascript_lifecycle PROPERTIES FIXTURES_REQUIRED javascript_packages COST 120)
 
