@@ -1,6 +1,7 @@
 """How an account's inbox reaches MQTT subscribers, and when a message counts as acknowledged."""
 
 import json
+import time
 import unittest
 
 from gateway_fixture import Account
@@ -57,6 +58,25 @@ class Delivery(MqttTest):
         [sent] = self.gateway.send(account.name, "{}", "--type", "order", "--content-type", "application/json")
         [got] = self.subscriber(account, "from/bob/order").take()
         self.assertEqual(got["props"], {"content_type": "application/json", "user": [("signet-id", sent["link"])]})
+
+    def test_mqtt_5_gets_the_remaining_lifetime(self) -> None:
+        account = self.add_account()
+        self.gateway.send(account.name, "on", "--ttl", "1h")
+        [got] = self.subscriber(account, "from/#").take()
+        self.assertIn(got["props"]["message_expiry"], range(1, 3601))
+
+    def test_a_message_that_expires_while_it_waits_for_a_slow_client_is_not_delivered(self) -> None:
+        account = self.add_account()
+        reader = self.connect(account, props={"receive_maximum": 1})
+        reader.subscribe("from/#")
+        self.gateway.send(account.name, "first")
+        [first] = reader.take(acknowledge=False)
+        self.gateway.send(account.name, "stale", "--ttl", "1s")
+        expiry = time.time() + 1
+        self.gateway.send(account.name, "fresh")
+        wait_for("the expiry", lambda: time.time() > expiry)
+        reader.send(mqtt.puback(first["id"]))
+        self.assertEqual(reader.read(), [("from/bob", b"fresh")])
 
     def test_only_a_puback_acknowledges(self) -> None:
         account = self.add_account()

@@ -41,6 +41,7 @@ class Firmware(MqttTest):
         self.gateway.send(account.name, "x" * 1200, "--type", "cmnd/plug/Backlog")  # above its receive buffer
         self.gateway.send(account.name, "TOGGLE", "--type", "cmnd/plug/POWER")
         self.assertEqual(device.read(), [("cmnd/plug/POWER", b"TOGGLE")])
+        device.publish("stat/plug/STATUS", b'{"Status":{"Power":1}}', 0)
         device.publish("stat/plug/RESULT", b'{"POWER":"ON"}', 0)
         device.publish("stat/plug/POWER", b"ON", 0)
         self.assertEqual(
@@ -104,6 +105,7 @@ class Firmware(MqttTest):
         device.publish("homeassistant/light/0x00124b0001/light/config", b"{}", 1, retain=True)
         self.gateway.send(account.name, '{"state":"ON"}', "--type", "zigbee2mqtt/lamp/set")
         self.assertEqual(device.read(), [("zigbee2mqtt/lamp/set", b'{"state":"ON"}')])
+        device.publish("zigbee2mqtt/lamp/availability", b'{"state":"online"}', 1, retain=True)
         device.publish("zigbee2mqtt/bridge/logging", b'{"level":"info"}', 0)
         device.publish("zigbee2mqtt/lamp", b'{"state":"ON","linkquality":80}', 0)
         self.assertEqual(self.typed_bodies_from(account, 1), [("zigbee2mqtt/lamp", b'{"state":"ON","linkquality":80}')])
