@@ -129,7 +129,7 @@ class CommandLine(Person):
         limit = self.env.rng.choice((0, 0, 3))
         texts = self.inbox("--limit", limit)[1]
         for text, is_copy in texts:
-            self.take(text, is_copy)
+            self.env.guarded(self.take, text, is_copy)  # a check that is repeated would not see the message again
         if limit and len(texts) > limit:
             raise Finding("limit-ignored", f"inbox --limit {limit} printed {len(texts)} messages")
 
