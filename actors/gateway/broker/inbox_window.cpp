@@ -108,9 +108,9 @@ void inbox_window::advance() {
   for (const auto& each : std::exchange(to_settle_, {}))
     settle(each);
   outstanding_gauge_.set(outstanding_.size());
+  unsaved_gauge_.set(to_save_.size() + saving_);
   if (is_running_ || is_backing_off_)
     return;
-  unsaved_gauge_.set(to_save_.size());
   const bool must_save =
       !to_save_.empty() || std::ranges::any_of(waiters_, [&](const waiter& each) { return is_ready(each); });
   const bool may_read = socket_ < 0 || must_rewind_ || seeks_end_ || !sought_.empty();
@@ -124,6 +124,7 @@ void inbox_window::start_step(bool wants) {
     receiver_ = std::make_shared<message_receiver>(context_.shared.access, context_.shared.names);
   for (auto& each : std::exchange(waiters_, {}))
     (is_ready(each) ? waiters_in_step_ : waiters_).push_back(std::move(each));
+  saving_ = to_save_.size();
   read_request request{std::exchange(to_save_, {}), std::exchange(must_rewind_, false), wants};
   request.finds_end = wants && (std::exchange(seeks_end_, false) || !sought_.empty());
   if (request.finds_end) {
@@ -140,6 +141,7 @@ void inbox_window::start_step(bool wants) {
 
 void inbox_window::finish_step(read_result done, const std::set<message_id>& acknowledged) {
   is_running_ = false;
+  saving_ = 0;
   next_keep_alive_ = in(receiver_keep_alive_period);
   if (!done.acknowledged)
     to_save_.insert(acknowledged.begin(), acknowledged.end());

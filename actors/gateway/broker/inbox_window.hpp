@@ -84,6 +84,7 @@ private:
 
   std::vector<message_id> to_settle_;
   std::set<message_id> to_save_, sought_, sought_in_step_;
+  std::size_t saving_ = 0; // acknowledgements in the running step
   std::vector<waiter> waiters_, waiters_in_step_;
 
   bool is_running_ = false, is_backing_off_ = false, seeks_end_ = false;

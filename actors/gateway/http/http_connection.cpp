@@ -94,7 +94,9 @@ http_connection::~http_connection() = default;
 result<bool> http_connection::parse_some(std::chrono::milliseconds timeout) {
   boost::beast::error_code problem = http::error::need_more;
   const bool is_in_head = !parser_->is_header_done();
-  if (!input_.empty()) {
+  // Beast 1.74 fails an assertion if it gets less than the shortest last chunk, "0\r\n\r\n".
+  const std::size_t input_bytes_min = !is_in_head && parser_->chunked() ? 5 : 1;
+  if (input_.size() >= input_bytes_min) {
     const auto used = parser_->put(boost::asio::buffer(input_), problem);
     input_.erase(input_.begin(), input_.begin() + static_cast<std::ptrdiff_t>(used));
     parser_->head_bytes += is_in_head ? used : 0;

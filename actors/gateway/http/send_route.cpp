@@ -140,6 +140,9 @@ void answer_accepted(const exchange& at, const send_request& request, const std:
   const bool waits = request.wait.count() > 0;
   const auto reply =
       waits && sent.reply.empty() ? pending.reply.take(in(request.wait), [&] { return at.is_wanted(); }) : std::nullopt;
+  // The client's next request must not find this one still waiting.
+  if (waits)
+    at.post([self = pending.shared_from_this()](account& in) { self->finish(in); });
   if (reply)
     sent.reply = message_json(*at.user.config, **reply);
   if (reply && key)
