@@ -4,6 +4,7 @@
 
 #include "tools/cli/client_library.hpp"
 #include "tools/cli/output.hpp"
+#include "tools/cli/run.hpp"
 
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
@@ -62,8 +63,5 @@ void add_archive_command(CLI::App& app, invocation& call);
 void add_seal_commands(CLI::App& app, invocation& call);      // seal
 void add_monitor_commands(CLI::App& app, invocation& call);   // monitor
 void add_bench_command(CLI::App& app, invocation& call);      // bench
-
-/// All of signet.
-int run(int argc, char** argv);
 
 } // namespace signet::cli

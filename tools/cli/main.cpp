@@ -1,6 +1,6 @@
 #include "actors/bots/sandbox.hpp"
 #include "storage/lmdb/damage.hpp"
-#include "tools/cli/commands.hpp"
+#include "tools/cli/run.hpp"
 
 #include <string_view>
 
