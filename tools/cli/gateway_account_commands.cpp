@@ -94,7 +94,10 @@ result<account_settings> draft_account(const account_command_flags& flags, const
 status publish_account(const gateway::node_access& access, const own_identity& who, const std::string& privacy,
                        const common_flags& common) {
   const home where{access.home.identities(who.name)};
-  const auto node = connect_to_any(where, who, access.options, common);
+  auto options = access.options;
+  options.advice.uninvited +=
+      "; if the cluster is closed, its operator must run signet member add " + who.who().hex() + " first";
+  const auto node = connect_to_any(where, who, options, common);
   if (!node)
     return tl::make_unexpected(node.error());
   const auto done = publish_missing(**node, who)

@@ -51,6 +51,9 @@ result<account_config_ptr> gateway_home::load(const std::string& name) const {
   const auto saved = is_account_name(name) ? read_secret_file(account_file(name), file_bytes_max) : fail(ec::not_found);
   if (!saved && saved.error().code == ec::not_found)
     return fail(ec::not_found, "no account \"" + name + "\" in " + directory().string() + "; see signet gateway list");
+  if (std::error_code absent; saved && !std::filesystem::exists(directory() / "identities" / name / "v1", absent))
+    return fail(ec::configuration,
+                account_file(name).string() + " has no identity; delete the file, and run: signet gateway add " + name);
   return saved.and_then([&](const secret_bytes& text) {
     return parse_account(name, as_text(as_utf8(text.view()).view())).map_error([&](error problem) {
       problem.context = account_file(name).string() + ": " + problem.context;

@@ -11,8 +11,8 @@ constexpr std::string_view backup_heading = "signet-gateway-backup-v1\n";
 constexpr std::size_t backup_bytes_max = std::size_t{1} << 30;
 
 struct backup_contents {
-  std::map<std::string, std::string> files{};
-  SIGNET_JSON_FIELDS(files)
+  std::map<std::string, std::string> files{}, names{};
+  SIGNET_JSON_FIELDS(files, names)
 };
 
 status add_file(backup_contents& to, const gateway_home& from, const fs::path& file) {
@@ -32,6 +32,24 @@ status add_identity(backup_contents& to, const gateway_home& from, const fs::pat
     if (problem && problem != std::errc::no_such_file_or_directory)
       return fail(ec::io, "cannot list " + each.string() + ": " + problem.message());
   }
+  return {};
+}
+
+/// Topics contain these names, so a restored gateway must know them too.
+void add_names(backup_contents& to, const client_core::home& from) {
+  for (const auto& [name, who] : from.aliases())
+    to.names[name] = who.hex();
+  for (const auto& name : from.names())
+    if (const auto own = from.load(name))
+      to.names[name] = own->who().hex();
+}
+
+/// A name that the home already uses stays as it is.
+status restore_names(const client_core::home& into, const backup_contents& backup) {
+  for (const auto& [name, hex] : backup.names)
+    if (const auto who = permalink::parse(hex); who && is_account_name(name) && !into.resolve(name))
+      if (auto named = into.set_alias(name, *who); !named)
+        return named;
   return {};
 }
 
@@ -87,6 +105,7 @@ result<std::size_t> write_key_backup(const gateway_home& from, const operator_ke
   if (auto added = add_file(backup, from, from.directory() / "clusters.json");
       !added && added.error().code != ec::not_found)
     return tl::make_unexpected(added.error());
+  add_names(backup, from.owner());
   const auto key = data_key::generate(system_random());
   return with.lock(key, system_random())
       .and_then([&](const std::string& lock) {
@@ -114,7 +133,7 @@ result<std::vector<std::string>> restore_key_backup(const gateway_home& into, co
     if (path.parent_path() == into.accounts())
       names.insert(names.begin(), path.stem().string());
   }
-  return names;
+  return restore_names(into.owner(), *backup).map([&] { return names; });
 }
 
 } // namespace signet::gateway

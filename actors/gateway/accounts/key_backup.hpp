@@ -2,7 +2,7 @@
 // An encrypted copy of the accounts and their keys.
 //
 //   file = "signet-gateway-backup-v1\n" ‖ lock of the data key (operator_key.hpp) ‖ "\n" ‖ box (data_key.hpp)
-//   box  = JSON: {"files": {path below HOME/gateway: base64url}}
+//   box  = JSON: {"files": {path below HOME/gateway: base64url}, "names": {name in HOME: permalink}}
 
 #include "actors/gateway/accounts/gateway_home.hpp"
 #include "messages/envelope/operator_key.hpp"

@@ -105,7 +105,12 @@ result<account_config_ptr> check_account(const std::string& name, account_settin
 result<account_config_ptr> parse_account(const std::string& name, std::string_view text) {
   const auto parsed = parse_json(text);
   if (!parsed.is_object())
-    return fail(ec::configuration, "the file is not a JSON object");
+    return fail(ec::configuration, "the file is not a valid JSON object; look for a missing or extra comma or quote");
+  nlohmann::json known;
+  write_json(known, account_settings{});
+  for (const auto& [key, setting] : parsed.items())
+    if (!known.contains(key) && parsed.value("format", known["format"]) == known["format"])
+      return fail(ec::configuration, "there is no setting \"" + key + "\"");
   return read_json_strictly<account_settings>(parsed).and_then(
       [&](account_settings settings) { return check_account(name, std::move(settings)); });
 }

@@ -44,9 +44,6 @@ void account::add_reply_waiter(const std::shared_ptr<reply_waiter>& waiter) {
     other->second->note_other_request();
     waiter->note_other_request();
   }
-  std::erase_if(late_replies_until_, [](const auto& each) { return in({}) > each.second; });
-  if (late_replies_until_.contains(waiter->from()))
-    waiter->note_other_request();
   reply_waiters_.emplace(waiter->from(), waiter.get());
   inbox.add(waiter);
 }
@@ -57,7 +54,7 @@ void account::remove_reply_waiter(const std::shared_ptr<reply_waiter>& waiter) {
       found != last)
     reply_waiters_.erase(found);
   if (waiter->is_unanswered())
-    late_replies_until_[waiter->from()] = in(std::chrono::minutes{1});
+    outbox.note_unawaited(waiter->from());
   inbox.remove(waiter.get());
 }
 

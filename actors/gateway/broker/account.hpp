@@ -28,7 +28,6 @@ private:
 
   std::shared_ptr<webhook_delivery> webhook_;
   std::multimap<permalink, reply_waiter*> reply_waiters_;
-  std::map<permalink, deadline> late_replies_until_;
   bool is_tick_scheduled_ = false;
 };
 

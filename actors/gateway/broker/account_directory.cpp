@@ -30,7 +30,8 @@ void account_directory::follow_file(const std::string& name) {
   if (!config)
     return log_warning("account_file_invalid", log_field("account", name),
                        log_field("reason", render(config.error())) +
-                           log_field("next", "correct the file; earlier settings stay in effect"));
+                           log_field("next", known.handle ? "correct the file; earlier settings stay in effect"
+                                                          : "correct the file; until then, the account cannot log in"));
   known.file_version = version;
   if (known.handle && known.handle->config()->id != (*config)->id)
     forget(known);

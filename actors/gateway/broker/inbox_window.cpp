@@ -67,11 +67,15 @@ void inbox_window::acknowledge_durably(const std::vector<message_id>& ids, std::
   if (waiters_.size() >= waiters_max)
     return then(fail(ec::overloaded, "another consumer of this account is not taking its messages"));
   auto& added = waiters_.emplace_back(waiter{{}, std::move(then)});
-  for (const auto& each : ids)
-    if (outstanding_.contains(each))
-      settle(each);
-    else if (!to_save_.contains(each))
+  for (const auto& each : ids) {
+    if (!outstanding_.contains(each) && !to_save_.contains(each))
       sought_.insert(added.sought.emplace_back(each));
+    settle(each);
+    // The message may have been deleted since the client read it. Its id then has a position.
+    const auto reference = outstanding_.lower_bound(each);
+    if (value(each.second) == 0 && reference != outstanding_.end() && reference->first == each.first)
+      settle(message_id{*reference});
+  }
   last_used_ = in({});
 }
 
@@ -186,7 +190,7 @@ void inbox_window::take_messages(std::vector<received_ptr> messages) {
     const bool is_ignored =
         !each->message.author.empty() &&
         ignores_incoming(*context_.config, topic_for(*context_.config, each->author, each->from, each->message.type));
-    if (sought_.erase(each->id) == 0 && !is_ignored)
+    if (sought_.erase(each->id) + sought_.erase({each->id.first, {}}) == 0 && !is_ignored)
       return false;
     context_.shared.counts.messages_ignored += is_ignored ? 1 : 0;
     settle(each->id);

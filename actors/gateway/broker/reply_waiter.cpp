@@ -13,8 +13,7 @@ bool reply_waiter::matches(const received& message) const {
   if (message.author != from_)
     return false;
   const auto& answered = message.message.reply_to;
-  return link_.empty() || answered == link_ ||
-         (answered.empty() && is_alone_ && value(index_) != 0 && message.index > index_);
+  return link_.empty() || answered == link_ || (answered.empty() && value(index_) != 0 && message.index > index_);
 }
 
 void reply_waiter::take(std::vector<received_ptr> messages) {
@@ -28,7 +27,11 @@ void reply_waiter::take(std::vector<received_ptr> messages) {
       messages, [&](const received_ptr& each) { return each->message.reply_to == link_ && matches(*each); });
   if (found == messages.end())
     found = std::ranges::find_if(messages, [&](const received_ptr& each) { return matches(*each); });
-  if (found != messages.end() && on_reply_)
+  if (found == messages.end() || !on_reply_)
+    return;
+  if ((*found)->message.reply_to.empty() && (!is_alone_ || outbox_.has_unawaited(from_)))
+    has_left_answer_ = true;
+  else
     std::exchange(on_reply_, nullptr)(*found);
 }
 

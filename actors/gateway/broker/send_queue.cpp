@@ -64,6 +64,8 @@ std::uint64_t send_queue::submit(submission message, const std::optional<dedupli
     on_outcome({0, usable.error()});
     return 0;
   }
+  if (!message.awaits_reply)
+    note_unawaited(message.to);
   message.message.tag = make_tag(++last_id_, key);
   pending_[last_id_] = {key ? key->name : std::string{}, std::move(on_outcome)};
   if (key)
@@ -87,6 +89,15 @@ void send_queue::refuse_queued(const std::function<bool(std::uint64_t)>& selects
   });
   for (const auto id : refused)
     settle({id, why});
+}
+
+void send_queue::note_unawaited(const permalink& recipient) {
+  unawaited_until_[recipient] = in(std::chrono::minutes{1});
+}
+
+bool send_queue::has_unawaited(const permalink& recipient) const {
+  const auto found = unawaited_until_.find(recipient);
+  return found != unawaited_until_.end() && in({}) < found->second;
 }
 
 void send_queue::advance() {
@@ -164,6 +175,7 @@ void send_queue::settle(send_outcome outcome) {
 }
 
 void send_queue::tick() {
+  std::erase_if(unawaited_until_, [](const auto& each) { return in({}) > each.second; });
   if (!is_connected_ || is_running_ || has_unfinished_ || in({}) < next_keep_alive_)
     return;
   is_running_ = true;

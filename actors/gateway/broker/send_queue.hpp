@@ -24,6 +24,10 @@ public:
   void withdraw(const std::set<std::uint64_t>& ids, const error& why);
   bool is_stalled() const { return failures_ > 0; }
 
+  /// For the next minute, this recipient may answer a message for which no request waits.
+  void note_unawaited(const permalink& recipient);
+  bool has_unawaited(const permalink& recipient) const;
+
   /// Starts a round if one is due.
   void advance();
   /// Call it every few seconds while is_connected().
@@ -48,6 +52,7 @@ private:
   std::deque<submission> queued_;
   std::unordered_map<std::uint64_t, pending> pending_;
   std::map<std::string, std::pair<std::uint64_t, digest>> pending_keys_;
+  std::map<permalink, deadline> unawaited_until_;
   bool is_running_ = false, is_backing_off_ = false, is_connected_ = false;
   bool has_unfinished_ = false; // signed messages wait in a lane, or the last attempt to connect has failed
   std::uint64_t failures_ = 0;

@@ -36,6 +36,7 @@ result<send_request> read_send_request(const exchange& at, const std::string& re
                    file_name,
                    {},
                    *wait};
+  out.message.awaits_reply = wait->count() > 0;
   auto without_body = out.message.message;
   if (auto valid = complete_message(without_body); !valid)
     return tl::make_unexpected(valid.error());
@@ -65,10 +66,11 @@ public:
   handoff<bool> is_key_known;
   handoff<send_outcome> outcome;
   handoff<received_ptr> reply;
+  handoff<bool> has_left_answer; ///< from finish()
 
   // These run in the actor.
   void await_reply(account& in, const permalink& from) {
-    waiter_ = std::make_shared<reply_waiter>(from, [weak = weak_from_this()](received_ptr message) {
+    waiter_ = std::make_shared<reply_waiter>(in.outbox, from, [weak = weak_from_this()](received_ptr message) {
       if (const auto self = weak.lock())
         self->reply.put(std::move(message));
     });
@@ -88,8 +90,10 @@ public:
         {ec::unavailable, "the cluster cannot be used now, and the message was not sent; try again later"});
   }
   void finish(account& in) {
-    if (waiter_)
-      in.remove_reply_waiter(std::exchange(waiter_, nullptr));
+    if (!waiter_)
+      return;
+    has_left_answer.put(waiter_->has_left_answer());
+    in.remove_reply_waiter(std::exchange(waiter_, nullptr));
   }
 
 private:
@@ -150,6 +154,11 @@ void answer_accepted(const exchange& at, const send_request& request, const std:
   nlohmann::json body{{"id", sent.link.hex()}, {"recipient", request.message.to.hex()}, {"private", sent.is_private}};
   if (waits && !sent.reply.empty())
     write_json(body["reply"], raw_json{sent.reply});
+  else if (waits)
+    body["detail"] =
+        pending.has_left_answer.take(in(std::chrono::seconds{1}), [] { return true; }).value_or(false)
+            ? "the recipient has sent a message without reply_to, which may answer another request; it is in the inbox"
+            : "no reply has come in time; a later one stays in the inbox";
   auto headers = json_headers;
   if (sent.is_repeat)
     headers.emplace_back("Idempotent-Replayed", "true");

@@ -12,6 +12,7 @@ struct submission {
   permalink to;
   client_core::unsigned_message message;
   bool holds_file_key = false; ///< it must not be sent unencrypted
+  bool awaits_reply = false;
 };
 
 struct send_outcome {

@@ -216,6 +216,12 @@ class Commands(GatewayTest):
         self.stopped.command("gateway", "remove", "damaged")
         self.assertEqual(self.listed()["name"], "lamp")
 
+    def test_a_misspelt_setting_is_named(self) -> None:
+        self.stopped.add_account("lamp", "--allow", "bob")
+        file = self.spare.home / "gateway/accounts/lamp.json"
+        file.write_text(file.read_text().replace('"allow"', '"alow"'))
+        self.assertIn('there is no setting "alow"', self.refusal("list"))
+
     def test_password_and_remove_take_effect_in_a_running_gateway(self) -> None:
         old = self.add_account()
         self.assertEqual(self.send_to_bob(self.gateway, old, "old password"), 200)
@@ -249,6 +255,7 @@ class Commands(GatewayTest):
             restored.command("gateway", "restore", backup, "--passphrase-file", right), [{"restored": ["lamp"]}]
         )
         self.assertEqual(elsewhere.signet("id", "show", "lamp", "--permalink").stdout.strip(), lamp.permalink)
+        self.assertEqual(elsewhere.signet("id", "show", "bob", "--permalink").stdout.strip(), self.bob)
         restored.start()
         self.assertEqual(self.send_to_bob(restored, lamp, "after"), 200)
         self.assertEqual(self.gateway.bodies(), [b"before", b"after"])

@@ -194,6 +194,15 @@ class ClusterFaults(FaultTest):
         self.assertEqual(self.gateway.bodies(), [b"continues"])
         self.assertEqual([each.get("unreadable") for each in client.drain()], ["gone"])
 
+    def test_a_message_that_was_erased_after_it_was_read_is_acknowledged_by_its_earlier_id(self) -> None:
+        client, erased = self.client(), self.gateway.add_person("frank")
+        self.gateway.send(client.account.name, "to be erased", author="frank")
+        (read,) = client.inbox()
+        self.administer("member", "erase", erased)
+        wait_for("the deletion", lambda: [each.get("unreadable") for each in client.inbox()] == ["gone"])
+        client.acknowledge(read)
+        self.assertEqual(client.inbox(), [])
+
     def test_a_banned_account_is_refused_until_the_ban_is_lifted(self) -> None:
         client, other = self.client(), self.client()
         client.post("bob", b"before")

@@ -322,12 +322,17 @@ class Replies(HttpTest):
         client = self.client(allow="poll")
         replies = [client.post("poll", vote, wait=30).json["reply"] for vote in (b"tea", b"coffee", b"tea")]
         self.assertEqual(texts(replies), ["Votes for tea: 1", "Votes for coffee: 1", "Votes for tea: 2"])
+        client.post("poll", b"milk")
+        unsure = client.post("poll", b"water", wait=1, status=202).json
+        self.assertNotIn("reply", unsure)
+        self.assertEqual(sorted(texts(client.wait_for_inbox(2))), ["Votes for milk: 1", "Votes for water: 1"])
 
     def test_without_a_reply_the_message_is_accepted_and_a_repeat_finds_a_later_reply(self) -> None:
         client = self.client(allow="bob")
         self.fill_inbox(client, "written before the question")
         receipt = client.post("bob", b"question", key="q", wait=1, status=202).json
         self.assertNotIn("reply", receipt)
+        self.assertIn("no reply has come", receipt["detail"])
         self.assertEqual(self.gateway.bodies(), [b"question"])
         self.gateway.send(client.account.name, "answer", "--reply-to", receipt["id"])
         self.assertEqual(client.post("bob", b"question", key="q", wait=10).json["reply"]["text"], "answer")
