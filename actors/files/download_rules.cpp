@@ -8,13 +8,6 @@
 namespace signet {
 namespace {
 
-std::string ascii_lowercase(std::string_view text) {
-  std::string out{text};
-  for (auto& c : out)
-    c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return out;
-}
-
 bool is_alphanumeric_or(char c, std::string_view others) {
   return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
          others.find(c) != std::string_view::npos;
@@ -80,6 +73,13 @@ bool is_media_parameter(std::string_view text) {
 }
 
 } // namespace
+
+std::string ascii_lowercase(std::string_view text) {
+  std::string out{text};
+  for (auto& c : out)
+    c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return out;
+}
 
 download_plan plan_download(const websocket::plain_request& request, std::string_view etag, std::uint64_t size) {
   using enum download_plan::kind;

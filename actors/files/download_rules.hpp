@@ -14,6 +14,8 @@ struct download_plan {
 /// Evaluates the preconditions and the range of a GET or HEAD. `etag` is strong, and includes its quotes.
 download_plan plan_download(const websocket::plain_request& request, std::string_view etag, std::uint64_t size);
 
+/// For the parts of HTTP that ignore case.
+std::string ascii_lowercase(std::string_view text);
 /// The path and query of a request target, which a proxy may have sent as a whole URL.
 std::string_view origin_form(std::string_view target);
 /// The Content-Type for a media type that a client has named. Text is UTF-8 unless it names a charset.

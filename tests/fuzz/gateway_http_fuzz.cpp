@@ -50,7 +50,7 @@ void check_problem(http_connection& connection, const scripted_transport& transp
 
 void check_head(const http_request& request) {
   for (const auto& [name, text] : request.headers)
-    must(name == in_lowercase(name) && (name + text).find_first_of("\r\n") == std::string::npos,
+    must(name == ascii_lowercase(name) && (name + text).find_first_of("\r\n") == std::string::npos,
          "a header is one line");
   if (const auto given = parse_basic_credentials(request.header("authorization")))
     must(given->user.find(':') == std::string::npos, "the user name ends at the first colon");

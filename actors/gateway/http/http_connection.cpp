@@ -65,7 +65,7 @@ struct http_connection::parser final : http::basic_parser<true> {
   void on_field_impl(http::field, text name, text content, problem_code&) override {
     if (is_header_done())
       return; // a trailer
-    const auto [field, is_first] = request.headers.try_emplace(in_lowercase({name.data(), name.size()}));
+    const auto [field, is_first] = request.headers.try_emplace(ascii_lowercase({name.data(), name.size()}));
     field->second.append(is_first ? "" : ", ").append(content.data(), content.size());
   }
   std::size_t on_body_impl(text part, problem_code&) override {
@@ -131,13 +131,13 @@ result<std::optional<http_request>> http_connection::read_request() {
   }
   auto request = std::move(parser_->request);
   is_head_ = request.method == "HEAD";
-  if (const auto coding = in_lowercase(request.header("transfer-encoding")); !coding.empty() && coding != "chunked")
+  if (const auto coding = ascii_lowercase(request.header("transfer-encoding")); !coding.empty() && coding != "chunked")
     return fail(ec::malformed, "the only supported Transfer-Encoding is chunked");
   if (parser_->version >= 11 && !request.headers.contains("host"))
     return fail(ec::malformed, "HTTP/1.1 requires the header Host");
   if (const auto length = parser_->content_length())
     request.content_length = *length;
-  owes_continue_ = parser_->version >= 11 && in_lowercase(request.header("expect")) == "100-continue";
+  owes_continue_ = parser_->version >= 11 && ascii_lowercase(request.header("expect")) == "100-continue";
   return parse_target(parser_->target, request).map([&] {
     stays_open_ = parser_->version >= 11 && parser_->keep_alive();
     return std::optional{std::move(request)};

@@ -99,7 +99,7 @@ void stream_inbox(const exchange& at, const feed_ptr& feed) {
 } // namespace
 
 status read_inbox(const exchange& at, const std::string&) {
-  const bool streams = in_lowercase(at.request.header("accept")).find("text/event-stream") != std::string::npos;
+  const bool streams = ascii_lowercase(at.request.header("accept")).find("text/event-stream") != std::string::npos;
   if (auto known = streams ? at.request.allow_parameters({}) : at.request.allow_parameters({"limit", "wait"}); !known)
     return known;
   constexpr std::uint32_t usual_limit = 100, limit_max = 1'000;

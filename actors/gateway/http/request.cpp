@@ -89,7 +89,7 @@ status parse_target(std::string_view target, http_request& into) {
 }
 
 std::optional<basic_credentials> parse_basic_credentials(std::string_view authorization) {
-  if (in_lowercase(take_until(authorization, ' ')) != "basic")
+  if (ascii_lowercase(take_until(authorization, ' ')) != "basic")
     return std::nullopt;
   authorization.remove_prefix(std::min(authorization.size(), authorization.find_first_not_of(' ')));
   const auto decoded = from_base64(authorization);
@@ -107,13 +107,6 @@ result<std::string> parse_idempotency_key(std::string_view header) {
   if (header.empty() || header.size() > key_bytes_max)
     return fail(ec::configuration, "an Idempotency-Key must have 1 to 255 bytes");
   return std::string{header};
-}
-
-std::string in_lowercase(std::string_view text) {
-  std::string out{text};
-  std::ranges::transform(out, out.begin(),
-                         [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; });
-  return out;
 }
 
 } // namespace signet::gateway

@@ -1,6 +1,7 @@
 #pragma once
 // The head of an HTTP request, and the parsers for its parts. There is no I/O here.
 
+#include "actors/files/download_rules.hpp"
 #include "messages/errors.hpp"
 
 #include <map>
@@ -35,7 +36,5 @@ std::optional<basic_credentials> parse_basic_credentials(std::string_view author
 
 /// The value of Idempotency-Key, with or without its quotes. configuration: it is empty or too long.
 result<std::string> parse_idempotency_key(std::string_view header);
-
-std::string in_lowercase(std::string_view text);
 
 } // namespace signet::gateway

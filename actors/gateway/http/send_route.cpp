@@ -29,7 +29,7 @@ result<send_request> read_send_request(const exchange& at, const std::string& re
   const auto file_name = request.query.contains("name") ? request.parameter("name") : "body";
   if (file_name.empty() || file_name.size() > file_name_bytes_max || !mqtt::is_text(file_name))
     return fail(ec::configuration, "name must be UTF-8 text of 1 to 255 bytes");
-  if (const auto coding = in_lowercase(request.header("content-encoding")); !coding.empty() && coding != "identity")
+  if (const auto coding = ascii_lowercase(request.header("content-encoding")); !coding.empty() && coding != "identity")
     return fail(ec::configuration,
                 "a message cannot carry a Content-Encoding; send the body uncompressed, or as application/gzip");
   send_request out{{*to, {request.parameter("type"), request.header("content-type"), {}, *reply_to, *ttl_s, {}}},
@@ -85,6 +85,8 @@ public:
     submission_ = in.outbox.submit(std::move(message), key, on_outcome(in));
   }
   void withdraw(account& in) {
+    if (waiter_) // the message may still be sent, and its answer must not pass for that of a later one
+      in.outbox.note_unawaited(waiter_->from());
     in.outbox.withdraw(
         {submission_},
         {ec::unavailable, "the cluster cannot be used now, and the message was not sent; try again later"});
