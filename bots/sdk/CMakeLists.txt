@@ -43,4 +43,8 @@ target_link_libraries(signet_bot_module PUBLIC signet_bot PRIVATE $<BUILD_INTERF
 add_library(Signet::bot_module ALIAS signet_bot_module)
 
 signet_compile_by_room(signet_bot_turn)
+# Schedules are a separate object of the archive, so that bot programs, which never compute them, do not contain them.
+set(schedule_sources schedule.cpp cron_rule.cpp time_zone.cpp)
+target_sources(signet_bot_turn PRIVATE ${schedule_sources})
+set_source_files_properties(${schedule_sources} PROPERTIES UNITY_GROUP schedule)
 signet_precompile(signet_bot capnp/dynamic.h nlohmann/json.hpp)
