@@ -5,6 +5,17 @@
 namespace signet::bots {
 namespace {
 
+/// The message of the person that has caused this work; zero: none.
+link origin_of(const context::parts& turn) {
+  if (turn.course.now.contract < contract_of_journals)
+    return {};
+  const auto* message = std::get_if<message_arrived>(&turn.cause());
+  const auto* mail = std::get_if<actor_mail>(&turn.cause());
+  return message ? message->link : mail ? mail->reply_to : link{};
+}
+
+} // namespace
+
 actor_mail mail_to(const context::parts& from, std::string_view kind, const typed_key& key, const parcel& what) {
   from.need_actors();
   const auto end = kind.find('/');
@@ -14,18 +25,29 @@ actor_mail mail_to(const context::parts& from, std::string_view kind, const type
           .about = from.person(),
           .type = what.type,
           .body = what.body,
-          .personal = what.personal};
+          .personal = what.personal,
+          .reply_to = what.personal ? origin_of(from) : link{}};
 }
 
-void post(turn_result& result, actor_mail mail) {
-  result.mail.push_back(std::move(mail));
+actor_mail cancellation_to(const actor_mail& sent, std::uint64_t call) {
+  return {
+      .kind = mail_kind::refusal, .bot = sent.bot, .actor = sent.actor, .call = call, .type = "text", .cancels = true};
+}
+
+bool is_cancellation(const turn_cause& cause) {
+  const auto* mail = std::get_if<actor_mail>(&cause);
+  return mail && mail->cancels;
+}
+
+void context::parts::post(std::vector<actor_mail> mail) {
+  need_writable("tell, call, cancel or wait");
+  const auto before = result.mail.size();
+  std::ranges::move(mail, std::back_inserter(result.mail));
   if (const auto excess = find_excess_of_actors(result)) {
-    result.mail.pop_back();
+    result.mail.resize(before);
     throw error{*excess};
   }
 }
-
-} // namespace
 
 bool is_unawaited(const turn_request& request) {
   const auto* mail = std::get_if<actor_mail>(&request.cause);
@@ -46,7 +68,7 @@ bool context::parts::is_detached() const {
 const permalink& context::parts::person() const {
   static const permalink nobody;
   const auto* mail = std::get_if<actor_mail>(&cause());
-  return request.actor.empty() ? request.user : mail ? mail->about : nobody;
+  return request.actor.empty() && request.query.empty() ? request.user : mail ? mail->about : nobody;
 }
 
 void context::parts::need_actors() const {
@@ -54,66 +76,83 @@ void context::parts::need_actors() const {
     throw error{"this node knows no actors, tables or requests; upgrade it"};
 }
 
+void context::parts::need_workflows(std::string_view function) const {
+  if (course.now.contract < contract_of_journals)
+    throw error{std::string{function} + " needs release 0.3.0 on every node; finish the upgrade"};
+}
+
+void context::parts::need_journal(std::string_view function) const {
+  need_workflows(function);
+  if (!course.uses_journal)
+    throw error{std::string{function} + " needs a journal, and this invocation began without one before the upgrade"};
+}
+
+void context::parts::need_writable(std::string_view action) const {
+  if (!request.query.empty())
+    throw error{"a query is read-only: it cannot " + std::string{action}};
+}
+
+wall_ms context::parts::time_after(milliseconds duration) const {
+  constexpr std::uint64_t latest = (std::uint64_t{1} << 53) - 1;
+  const auto after = static_cast<std::uint64_t>(std::max(duration, milliseconds{}).count());
+  return wall_ms{std::min(value(request.now) + after, latest)};
+}
+
 bool context::parts::answer(mail_kind kind, const parcel& what) {
   const auto* came = std::get_if<actor_mail>(&cause());
   if (!came || came->kind != mail_kind::call)
     return false;
-  if (course.answered)
+  if (course.answered) {
+    need_writable("reply twice");
     throw error{"a call has one answer; to write to the person, use c.send(c.user(), …)"};
-  post(result, {kind, came->bot, came->actor, came->call, {}, came->about, what.type, what.body, {}, came->personal});
+  }
+  actor_mail mail{kind, came->bot, came->actor, came->call, {}, came->about, what.type, what.body, {}, came->personal};
+  if (request.query.empty())
+    post({std::move(mail)});
+  else if (what.body.size() <= mail_bytes_max)
+    result.mail.push_back(std::move(mail));
+  else
+    throw error{"more than " + std::to_string(mail_bytes_max) + " bytes in the reply to a query"};
   course.answered = true;
   return true;
 }
 
 const permalink& context::user() const {
-  if (!parts_.request.actor.empty() && parts_.person().is_zero() && !parts_.is_detached())
+  if (!parts_.request.actor.empty() && parts_.request.query.empty() && parts_.person().is_zero() &&
+      !parts_.is_detached())
     throw error{"no person is behind this turn of an actor"};
   return parts_.person();
 }
 
 typed_key context::key() const {
   const std::string_view name = parts_.request.actor;
-  return name.empty() ? typed_key{user()} : typed_key::decode(name.substr(name.find('/') + 1));
+  return name.empty() ? typed_key{parts_.request.user} : typed_key::decode(name.substr(name.find('/') + 1));
 }
 
 void context::tell(std::string_view kind, const typed_key& key, const parcel& what) {
-  post(parts_.result, mail_to(parts_, kind, key, what));
+  parts_.post({mail_to(parts_, kind, key, what)});
+}
+
+void context::tell(std::string_view kind, const typed_key& key, const parcel& what, milliseconds after) {
+  parts_.need_workflows("a delayed tell");
+  auto mail = mail_to(parts_, kind, key, what);
+  mail.due = parts_.time_after(after);
+  parts_.post({std::move(mail)});
+}
+
+void context::cancel(std::string_view kind, const typed_key& key) {
+  parts_.need_workflows("cancelling the work of an actor");
+  parts_.post({cancellation_to(mail_to(parts_, kind, key, ""), 0)});
 }
 
 void context::prepare_call(std::string_view kind, const typed_key& key, const parcel& what, milliseconds within) {
-  if (parts_.call)
-    throw error{"one call at a time: co_await each at once"};
-  auto& call = parts_.call.emplace(mail_to(parts_, kind, key, what));
+  auto& waits = parts_.course.waits;
+  if (!parts_.course.uses_journal && !waits.empty() && waits.back().stands == wait_state::phase::created)
+    throw error{
+        "one call at a time: co_await each at once. More needs release 0.3.0 on every node; finish the upgrade"};
+  auto call = mail_to(parts_, kind, key, what);
   call.kind = mail_kind::call;
-  call.call = parts_.request.number;
-  call.deadline =
-      wall_ms{value(parts_.request.now) + static_cast<std::uint64_t>(std::max(within, milliseconds{1}).count())};
-}
-
-bool context::is_answered() {
-  const auto call = parts_.call.value();
-  post(parts_.result, call);
-  if (!parts_.course.uses_journal)
-    parts_.result.timers.push_back({std::string{call_timer}, call.deadline, to_bytes(as_bytes(awaiting(call)))});
-  return goes_on(awaiting(call));
-}
-
-std::string_view context::answered_text(std::string_view type) const {
-  const auto* mail = std::get_if<actor_mail>(&parts_.request.cause);
-  if (!mail)
-    throw call_failed{"There was no answer in time.", true};
-  if (mail->type.empty() || mail->kind == mail_kind::refusal)
-    throw call_failed{mail->type.empty() ? "The answer was erased." : std::string{as_text(mail->body)}, false};
-  if (mail->type != type)
-    throw error{mail->actor + " has answered with " + mail->type + ", not with " + std::string{type}};
-  return as_text(mail->body);
-}
-
-any_object& context::answered(const object_type& type) {
-  auto object = read_object(as_bytes(answered_text(name_of(type))), type, content_type_json);
-  if (!object)
-    throw error{"the answer cannot be read as " + name_of(type)};
-  return parts_.forgotten.emplace_back(*std::move(object));
+  waits.push_back({wait_state::kind::call, std::max(within, milliseconds{1}), std::move(call)});
 }
 
 } // namespace signet::bots

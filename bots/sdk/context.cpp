@@ -17,6 +17,18 @@ void add(turn_result& result, std::vector<Item>& to, Item item) {
   }
 }
 
+void need_timer_handler(const context::parts& turn, std::string_view name) {
+  turn.need_writable("change a timer");
+  if (!turn.declared.find_timer(name))
+    throw error{"this bot has no on_timer for \"" + std::string{name} + "\""};
+}
+
+/// The node checks the rule, because it has the time zones.
+void repeat(context::parts& turn, std::string_view name, recurrence rule, std::string_view payload) {
+  need_timer_handler(turn, name);
+  add(turn.result, turn.result.timers, timer_change{std::string{name}, std::nullopt, to_bytes(as_bytes(payload)), std::move(rule)});
+}
+
 } // namespace
 
 context::parts::parts(const program::parts& of, const turn_request& asked, bots::course& within, const outside_world& around)
@@ -74,10 +86,13 @@ void context::send(const permalink& to, std::string_view text) {
 }
 
 void context::send(outgoing message) {
+  parts_.need_writable("send or seal a message");
   if (message.to.is_zero() && parts_.is_detached())
     return;
   if (message.to.is_zero())
     throw error{"a message to nobody"};
+  if (const auto* mail = std::get_if<actor_mail>(&parts_.cause()); mail && message.to == mail->about && message.reply_to.is_zero())
+    message.reply_to = mail->reply_to;
   add(parts_.result, parts_.result.messages, std::move(message));
 }
 
@@ -124,24 +139,40 @@ void context::send_seal(const permalink& to) {
 }
 
 void context::remind(std::string_view name, time_point at, std::string_view payload) {
-  if (!parts_.declared.find_timer(name))
-    throw error{"this bot has no on_timer for \"" + std::string{name} + "\""};
+  need_timer_handler(parts_, name);
   const auto due = std::max<std::int64_t>(at.time_since_epoch().count(), 1);
   add(parts_.result, parts_.result.timers,
       timer_change{std::string{name}, wall_ms{static_cast<std::uint64_t>(due)}, to_bytes(as_bytes(payload))});
 }
 
+void context::every(std::string_view name, milliseconds interval, std::string_view payload) {
+  parts_.need_workflows("c.every");
+  repeat(parts_, name, {value(parts_.time_after(interval)) - value(parts_.request.now)}, payload);
+}
+
+void context::cron(std::string_view name, std::string_view rule, std::string_view zone, std::string_view payload) {
+  parts_.need_workflows("c.cron");
+  if (rule.empty() || !is_utf8(rule) || !is_utf8(zone))
+    throw error{"the cron rule is empty, or the rule or its zone is not UTF-8"};
+  repeat(parts_, name, {0, std::string{rule}, std::string{zone}}, payload);
+}
+
 void context::cancel(std::string_view name) {
+  parts_.need_writable("change a timer");
   add(parts_.result, parts_.result.timers, timer_change{std::string{name}, std::nullopt, {}});
 }
 
-std::string context::outside(std::string_view name, const std::function<std::string(const std::string&)>& call) {
-  if (parts_.lacks_input())
+void context::parts::note_outside_call(std::string_view name) {
+  need_writable("run an effect, a request or a query");
+  if (lacks_input())
     throw input_lacking{};
-  auto& asked = parts_.outside_asked;
-  if (std::find(asked.begin(), asked.end(), name) != asked.end())
+  if (std::find(outside_asked.begin(), outside_asked.end(), name) != outside_asked.end())
     throw error{"two outside calls of one name in one turn: the second would get the answer of the first"};
-  asked.emplace_back(name);
+  outside_asked.emplace_back(name);
+}
+
+std::string context::outside(std::string_view name, const std::function<std::string(const std::string&)>& call) {
+  parts_.note_outside_call(name);
   auto& calls = parts_.result.outside;
   if (const auto made = std::find_if(calls.begin(), calls.end(), [&](const auto& one) { return one.name == name; });
       made != calls.end())
@@ -165,19 +196,6 @@ std::string context::outside(std::string_view name, const std::function<std::str
     parts_.outside_failed = std::current_exception();
     throw;
   }
-}
-
-http_response context::http(std::string_view name, const http_request& request) {
-  parts_.need_actors();
-  parts_.requests_asked.append(request.method).append(1, '\0').append(request.url).append(1, '\0').append(request.body);
-  if (parts_.lacks_input() || !parts_.course.is_now() || std::ranges::count(parts_.result.outside, name, &outside_call::name) > 0)
-    return read_http_answer(outside(name, {}));
-  if (!is_utf8(name) || !is_utf8(request.url) || !is_utf8(request.method) ||
-      !std::ranges::all_of(request.headers, [](const auto& header) { return is_utf8(header.first) && is_utf8(header.second); }))
-    throw error{"name, address, method or a header of a request is not UTF-8"};
-  parts_.need_recorded_calls();
-  parts_.result.http = {std::string{name}, repetition_key(parts_.request, name), request};
-  throw input_lacking{};
 }
 
 std::string context::config(std::string_view name, std::optional<std::string_view> usual) const {

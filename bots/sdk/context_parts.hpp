@@ -2,6 +2,7 @@
 // A turn from the inside: what the verbs of a context work on.
 
 #include "signet/bot.hpp"
+#include "wait_state.hpp"
 
 #include <exception>
 #include <list>
@@ -17,6 +18,7 @@ struct program::parts {
   program_manifest manifest;
   std::map<std::string, handler, std::less<>> messages;  ///< by type; "text" among them
   std::map<std::string, handler, std::less<>> timers;    ///< by name
+  std::map<std::string, handler, std::less<>> queries;   ///< by name
   handler any_message, any_timer, sealed, online, offline;  ///< may be empty
   std::map<std::uint64_t, migration> migrations;         ///< by the type that is left
   handler last_word;
@@ -25,7 +27,7 @@ struct program::parts {
   std::optional<bool> pause;
   std::map<std::string, kind_of_actors, std::less<>> kinds;
   std::vector<std::string> open_to;
-  const parts* whole = this;                             ///< of a kind: its program
+  parts* whole = this;                                   ///< of a kind: its program
 
   const handler* find_timer(std::string_view name) const;
 };
@@ -56,9 +58,11 @@ struct context::parts {
   randomness random;
   std::string sentence;                 ///< of the refusal, if there is one
   bool refused = false;
+  bool was_cancelled = false;           ///< the refusal is a cancellation that the handler has not caught
   std::exception_ptr outside_failed;    ///< whatever the handler does about it, the run has failed
   std::vector<std::string> outside_asked;
   std::string requests_asked;           ///< method, URL and body of each c.http
+  std::size_t queries_asked = 0;
 
   std::vector<std::pair<object_type, any_object>> received;  ///< the message as an object, by type
   std::optional<any_object> state;          ///< as the handler sees it; nothing: not looked at
@@ -67,7 +71,9 @@ struct context::parts {
   bool forgot = false;                  ///< what the request brought counts no more
   std::list<any_object> forgotten;      ///< the handler may hold builders of these
   std::map<std::string, seen_row> rows;
-  std::optional<actor_mail> call;       ///< until it is awaited
+  bool is_blocked = false;              ///< the turn ends in a wait for calls or sleeps
+  std::string group_shape;              ///< the kinds of that wait and its members; empty: it is a lone call
+  journal_update suspension;            ///< the deadline and the group fields of the wait in which the turn ends
 
   std::vector<table_row> changed_rows() const;
   /// The newest cause that is not the end of a call.
@@ -76,13 +82,33 @@ struct context::parts {
   bool is_detached() const;
   /// For whom this is done; zero: nobody.
   const permalink& person() const;
+  /// Adds all of it to the result, or none and throws error.
+  void post(std::vector<actor_mail> mail);
   /// To who has called. False: nobody has.
   bool answer(mail_kind kind, const parcel& what);
   /// The turn cannot go on, whatever the handler has caught.
   bool lacks_input() const { return result.read || result.http || result.begin; }
   void need_actors() const;
+  /// These throw error with the name of the function: before contract 3; also if the past is kept in the state.
+  void need_workflows(std::string_view function) const;
+  void need_journal(std::string_view function) const;
+  /// Throws error in a query, which cannot do that.
+  void need_writable(std::string_view action) const;
+  /// Throws error if the name was used in this turn, and input_lacking if the turn cannot go on.
+  void note_outside_call(std::string_view name);
   /// Before an outside call that is not recorded, and at the end of the turn. Throws error if another release has made calls that this one skips.
   void need_recorded_calls() const;
+
+  /// Not before the time of the turn, and exact in every JSON parser.
+  wall_ms time_after(milliseconds duration) const;
+  /// Throws error if this handler cannot wait.
+  void need_suspension() const;
+  /// Throws error if a wait was created and not awaited.
+  void need_awaited() const;
+  /// Starts one of course::waits. False: the handler suspends; true: the wait has ended.
+  bool await(std::size_t wait);
+  /// False: the turn ends here. True: it has before, and this object is now the turn that resumed the handler.
+  bool suspend(std::string_view awaited);
 
   /// What the handler has done to the state, if anything, and what it waits for.
   void save_state();
@@ -114,7 +140,7 @@ struct course {
   bool is_now() const { return at == past.size(); }
   const turn_request& request(std::size_t of) const { return of == past.size() ? now : past[of].request; }
 
-  /// Whether a step is the answer to a call or its deadline. Only these and messages resume a handler.
+  /// Whether a step is the answer to a call, a deadline or a cancellation. Only these and messages resume a handler.
   bool ends_call(std::size_t of) const { return of > 0 && !std::holds_alternative<message_arrived>(request(of).cause); }
 
   const turn_request& now;
@@ -125,6 +151,7 @@ struct course {
   std::size_t at = 0;               ///< of [0, past.size()]
   std::size_t caused_at = 0;        ///< the newest step up to `at` that does not end a call
   std::string awaited;              ///< what the handler waits for at last; empty: nothing
+  std::vector<wait_state> waits;    ///< all that the handler has created
 
   bool answered = false;            ///< who has called
   std::optional<std::uint32_t> attempts;  ///< as the handler has said
@@ -144,6 +171,14 @@ struct course {
 bool is_unawaited(const turn_request& request);
 /// In `awaited`.
 std::string awaiting(const actor_mail& call);
+/// A tell, which may be made a call.
+actor_mail mail_to(const context::parts& from, std::string_view kind, const typed_key& key, const parcel& what);
+/// For the receiver of `sent`. `call` 0: of all earlier work.
+actor_mail cancellation_to(const actor_mail& sent, std::uint64_t call);
+bool is_cancellation(const turn_cause& cause);
+
+/// The whole result of a request with a `query`.
+turn_result run_query(context::parts& turn);
 
 /// What is remembered, as `type`; and back.
 any_object open_as(const state_value& kept, const object_type& type, const program::parts& declared);

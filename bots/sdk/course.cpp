@@ -9,11 +9,25 @@ namespace signet::bots {
 
 namespace {
 
-/// The state at the end of a turn that makes a call. No other handler runs before the answer, so the next turn begins with it.
+/// The state at the end of a turn that waits for calls or sleeps. No other handler runs meanwhile, so the next turn begins with it.
 std::optional<state_value> state_after(const context::parts& turn, bool had_state) {
   if (turn.state)
     return keep(*turn.state, turn.state_type);
   return turn.forgot ? state_value{} : had_state ? std::optional{turn.request.state} : std::nullopt;
+}
+
+/// Replaces the turn in place, because the context refers to it.
+void begin_next_turn(context::parts& turn) {
+  auto& course = turn.course;
+  context::parts next{turn.declared, course.request(course.at + 1), course, turn.outside};
+  auto state = turn.state ? to_canonical(*turn.state) : bytes{};
+  auto rows = turn.changed_rows();
+  course.done.push_back({std::move(turn), std::move(state), std::move(rows)});
+  if (!course.ends_call(++course.at))
+    course.caused_at = course.at;
+  static_assert(std::is_nothrow_move_constructible_v<context::parts>);
+  std::destroy_at(&turn);
+  std::construct_at(&turn, std::move(next));
 }
 
 } // namespace
@@ -25,11 +39,17 @@ course::course(const turn_request& request)
     --caused_at;
 }
 
-bool context::goes_on(std::string_view awaited) {
-  auto& course = parts_.course;
+void context::parts::need_suspension() const {
+  need_writable("tell, call, cancel or wait");
+  if (course.now.given_up)
+    throw error{"on_dead_letter cannot wait"};
+}
+
+bool context::parts::suspend(std::string_view awaited) {
   if (course.is_now()) {
-    if (course.now.given_up || (!course.now.actor.empty() && !parts_.call))
-      throw error{course.now.given_up ? "on_dead_letter cannot wait" : "an actor cannot wait for a person; ask in the conversation"};
+    need_suspension();
+    if (!course.now.actor.empty() && !is_blocked)
+      throw error{"an actor cannot wait for a person; ask in the conversation"};
     course.awaited = awaited;
     return false;
   }
@@ -37,22 +57,14 @@ bool context::goes_on(std::string_view awaited) {
     throw error{"it asks for " + std::string{awaited}};
   if (course.uses_journal) {
     course.has_lacked_rows = course.has_lacked_rows || course.past[course.at].lacks_rows;
-    check_fingerprint(parts_, course.past[course.at]);
-    course.known_state = parts_.call ? state_after(parts_, course.past[course.at].saw_state) : std::nullopt;
+    check_fingerprint(*this, course.past[course.at]);
+    course.known_state = is_blocked ? state_after(*this, course.past[course.at].saw_state) : std::nullopt;
     if (const auto after = course.at + 1; after < course.past.size() && !course.past[after].saw_state && course.known_state) {
       course.past[after].request.state = *course.known_state;
       course.past[after].saw_state = true;
     }
   }
-  parts next{parts_.declared, course.request(course.at + 1), course, parts_.outside};
-  auto state = parts_.state ? to_canonical(*parts_.state) : bytes{};
-  auto rows = parts_.changed_rows();
-  course.done.push_back({std::move(parts_), std::move(state), std::move(rows)});
-  if (!course.ends_call(++course.at))
-    course.caused_at = course.at;
-  static_assert(std::is_nothrow_move_constructible_v<parts>);
-  std::destroy_at(&parts_);
-  std::construct_at(&parts_, std::move(next));
+  begin_next_turn(*this);
   return true;
 }
 

@@ -69,7 +69,7 @@ void context::send(const permalink& to, const any_object& value, const object_ty
 }
 
 void context::reply(const any_object& value, const object_type& type) {
-  if (parts_.request.actor.empty() || !parts_.answer(mail_kind::answer, {value, type}))
+  if ((parts_.request.actor.empty() && parts_.request.query.empty()) || !parts_.answer(mail_kind::answer, {value, type}))
     send(user(), value, type);
 }
 

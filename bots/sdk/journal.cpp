@@ -40,8 +40,9 @@ std::string fingerprint_of(const context::parts& turn) {
   std::string asked, contents;
   auto outside = turn.outside_asked;
   std::erase_if(outside, std::not_fn(is_external));
-  if (outside.empty() && !turn.call)
+  if ((outside.empty() && !turn.is_blocked) || turn.suspension.continues)
     return {};
+  asked = turn.group_shape;
   std::ranges::sort(outside);
   for (const auto& name : outside)
     add_field(asked, name);
@@ -50,6 +51,8 @@ std::string fingerprint_of(const context::parts& turn) {
       add_field(asked, (mail.kind == mail_kind::call ? "call " : "tell ") + awaiting(mail));
       add_field(asked, mail.type);
       add_field(contents, as_text(mail.body));
+    } else if (mail.cancels && mail.call == 0) {
+      add_field(asked, "cancel " + awaiting(mail));
     }
   // A request may hold a secret once a setting was read, and a hash of it would allow guessing.
   const bool covers_requests = !turn.requests_asked.empty() && !turn.course.has_read_settings;
@@ -75,9 +78,14 @@ std::optional<journal_update> journal_update_of(const context::parts& turn) {
   const auto& course = turn.course;
   if (!course.uses_journal)
     return std::nullopt;
-  if (!turn.refused && !course.awaited.empty())
-    return journal_update{suspend, course.awaited, fingerprint_of(turn),
-                          turn.saw_state && course.known_state != turn.request.state};
+  if (!turn.refused && !course.awaited.empty()) {
+    auto update = turn.suspension;
+    update.what = suspend;
+    update.awaits = course.awaited;
+    update.fingerprint = fingerprint_of(turn);
+    update.keeps_state = turn.saw_state && course.known_state != turn.request.state;
+    return update;
+  }
   if (!course.past.empty()) // a refused answer of a person is waited for again
     return journal_update{turn.refused && !course.ends_call(course.at) ? keep : end};
   return turn.forgot && !turn.refused ? std::optional{journal_update{end}} : std::nullopt;

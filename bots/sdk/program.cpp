@@ -61,6 +61,15 @@ void program::on_offline(handler handle) {
   parts_->manifest.wants_presence = true;
 }
 
+void program::on_query(std::string_view name, handler handle) {
+  if (name.find('/') != std::string_view::npos)
+    throw std::invalid_argument{"the name of a query has 1 to 64 of a-z 0-9 - _"};
+  add(parts_->queries, std::string{name}, std::move(handle), "on_query(\"" + std::string{name} + "\")");
+  auto& whole = *parts_->whole;
+  whole.manifest.queries.push_back((&whole == parts_.get() ? "" : parts_->manifest.name + "/") + std::string{name});
+  read_manifest(to_text(whole.manifest));
+}
+
 void program::version(std::string_view text) {
   parts_->manifest.version = text;
   check();

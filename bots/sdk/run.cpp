@@ -87,6 +87,8 @@ turn_result ask_node(context::parts& parts) {
   result.error.reset();
   result.read = std::move(parts.result.read);
   result.http = std::move(parts.result.http);
+  result.more_http = std::move(parts.result.more_http);
+  result.http_first = parts.result.http_first;
   result.begin = parts.result.begin;
   result.error = find_excess(result);
   return result;
@@ -104,14 +106,16 @@ turn_result lost_dialogue(const context::parts& parts, const std::exception_ptr&
   return result;
 }
 
-/// Of all that the handler has done, the refusal alone stays, and the answers from outside.
+/// Of all that the handler has done, the refusal alone stays, and the answers from outside. So do the cancellations of
+/// the calls that its last wait has left unfinished.
 void keep_refusal_only(context::parts& parts, context& c) {
   auto& result = parts.result;
-  parts.course.answered = parts.course.answered && std::ranges::none_of(result.mail, &actor_mail::answers);
+  const auto is_reply = [](const actor_mail& mail) { return mail.answers() && !mail.cancels; };
+  parts.course.answered = parts.course.answered && std::ranges::none_of(result.mail, is_reply);
   result.messages.clear();
   result.timers.clear();
   result.seals.clear();
-  result.mail.clear();
+  std::erase_if(result.mail, [](const actor_mail& mail) { return !mail.cancels || mail.call == 0; });
   result.state.reset();
   parts.state.reset();
   if (parts.course.ends_call(parts.course.at)) { // no other answer will come: the dialogue is over
@@ -120,6 +124,8 @@ void keep_refusal_only(context::parts& parts, context& c) {
     parts.save_state();
   }
   if (parts.course.answered || !parts.answer(mail_kind::refusal, parts.sentence)) {
+    if (parts.person().is_zero() && parts.was_cancelled)
+      return;
     if (parts.person().is_zero())
       throw error{"it was refused, or its call has failed, and there is nobody to tell"};
     c.send<Refusal>(c.user(), [&](Refusal::Builder refusal) { refusal.setSentence(parts.sentence); });
@@ -130,8 +136,8 @@ void keep_all(context::parts& parts) {
   if (parts.course.wrote_too_late())
     throw error{
         "what c.state() gave before a co_await was written to after it; call c.state() again. The same holds for rows"};
-  if (parts.call && parts.course.awaited != awaiting(*parts.call))
-    throw error{"a call without co_await; use c.tell() for what needs no answer"};
+  if (parts.course.awaited.empty() || !parts.course.uses_journal)
+    parts.need_awaited();
   parts.save_state();
   parts.result.rows = parts.changed_rows();
   if (parts.course.awaited.empty() && !parts.course.answered)
@@ -164,6 +170,7 @@ std::exception_ptr run_handler(context::parts& parts, context& c) {
       std::visit([&](const auto& cause) { dispatch(parts.declared, cause, c); }, parts.request.cause);
   } catch (const call_failed& why) {
     parts.refused = true;
+    parts.was_cancelled = why.cancelled;
     parts.sentence = why.what();
   } catch (...) {
     return std::current_exception();
@@ -195,6 +202,8 @@ turn_result run_turn(const program& of, const turn_request& request, const outsi
   course course{request};
   context::parts parts{request.actor.empty() ? of.inside() : kind->second.inside(), course.request(course.at), course,
                        outside};
+  if (!request.query.empty())
+    return run_query(parts);
   context c{parts};
   const auto failed = run_handler(parts, c);
   if (!course.is_now())

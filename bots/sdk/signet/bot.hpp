@@ -80,6 +80,9 @@ protected:
   /// The user's first connection has come, the last one has gone.
   void on_online(handler handle);
   void on_offline(handler handle);
+  /// A read-only handler, which writes no log entry and does not wait behind a suspended one. It may read state, tables and
+  /// settings, and reply or refuse once; anything else is an error. `name` has 1 to 64 of a-z 0-9 - _.
+  void on_query(std::string_view name, handler handle);
 
   /// Each key of a kind is an actor, with a mailbox, state, tables, timers and dead letters of its own. 1 to 64 of a-z 0-9 - _.
   kind_of_actors& actor_kind(std::string_view name);
@@ -121,6 +124,7 @@ class kind_of_actors : public program {
 public:
   explicit kind_of_actors(std::string_view name) : program{name} {}
   using program::attempts, program::on, program::on_dead_letter, program::on_sealed, program::on_text, program::on_timer, program::retry_for;
+  using program::on_query;
   /// That bot may tell and call them too, and is believed for whom it does.
   void open_to(std::string_view bot);
 };

@@ -3,6 +3,7 @@
 
 #include "signet/parcel.hpp"
 #include "signet/table.hpp"
+#include "signet/wait.hpp"
 
 #include <chrono>
 #include <coroutine>
@@ -52,7 +53,8 @@ template <class T>
 inline const remembered_type remembers{type_of<T>()};
 
 /// What ask() gives. In a dialogue, co_await it: a T::Reader, or the text as std::string_view; both live as long as the
-/// call. In other handlers leave it alone; what the user sends finds its handler.
+/// call. It throws call_failed after a timeout or a cancellation. In other handlers leave it alone; what the user sends
+/// finds its handler.
 template <class T>
 class answer {
 public:
@@ -62,20 +64,9 @@ public:
   auto await_resume() const;
 
 private:
+  friend class context;
   context* to_;
-};
-
-/// What call() gives; co_await it at once.
-template <class T>
-class [[nodiscard]] call_answer {
-public:
-  explicit call_answer(context& to) : to_{&to} {}
-  bool await_ready() const;
-  void await_suspend(std::coroutine_handle<>) const noexcept {}
-  auto await_resume() const;
-
-private:
-  context* to_;
+  std::optional<wait_handle> timeout_;
 };
 
 /// A handler that returns this may wait for answers, however long they take:
@@ -92,12 +83,10 @@ private:
 /// more:
 /// - c.state() is that of the turn: ask for it again after a co_await. Writing to an older one fails the run.
 /// - A user has one dialogue at a time; another that waits takes its place. Messages of other types go to their
-/// handlers.
-///   If an answer is refused, it is waited for again.
-/// - Each turn adds about 600 bytes and its message to a journal of at most 2 MiB. A handler that has called an actor
-/// or acted
-///   outside continues on its release. Other dialogues continue on the newest release, which must ask the same in the
-///   same order; if it does not, the run fails and says where they differ.
+///   handlers. If an answer is refused, it is waited for again.
+/// - Each turn adds about 600 bytes and its message to a journal of at most 2 MiB. A handler that has called an actor,
+///   slept or acted outside continues on its release. Other dialogues continue on the newest release, which must ask
+///   the same in the same order; if it does not, the run fails and says where they differ.
 class [[nodiscard]] dialogue {
 public:
   struct promise_type {
@@ -115,6 +104,11 @@ public:
     call_answer<T> await_transform(call_answer<T> awaited) const {
       return awaited;
     }
+    template <class Result>
+    wait_group<Result> await_transform(wait_group<Result> awaited) const {
+      return awaited;
+    }
+    wait_handle await_transform(wait_handle awaited) const { return awaited; }
   };
   explicit dialogue(std::coroutine_handle<promise_type> of) : handle_{of} {}
   dialogue(dialogue&& other) noexcept : handle_{std::exchange(other.handle_, {})} {}
@@ -145,7 +139,7 @@ public:
   // What has happened.
   const permalink& bot() const;
   /// In an actor: the person for whom it was told or called; throws error if there is none. For impersonal mail without
-  /// a person it is zero, and messages to it are skipped.
+  /// a person it is zero, and messages to it are skipped. In a query: the person who asks, or zero.
   const permalink& user() const;
   /// Of this actor; of a conversation it is the user.
   typed_key key() const;
@@ -215,14 +209,23 @@ public:
 
   // Actors. `kind` is one of this program, or BOT/KIND. Each counts once, in the order in which it was sent.
   void tell(std::string_view kind, const typed_key& key, const parcel& what);
-  /// For a dialogue: co_await gives the T::Reader or the text that the actor replies, or throws call_failed. Until then
-  /// this conversation handles nothing else. A call that has not begun by its deadline is passed over.
+  /// The same after a delay, which blocks nobody. The actor handles it like a timer that is due then.
+  void tell(std::string_view kind, const typed_key& key, const parcel& what, milliseconds after);
+  /// A wait, for a dialogue: co_await sends the call and gives the T::Reader or the text that the actor replies, or
+  /// throws call_failed. Until then this conversation handles nothing else. A call that has not begun by its deadline
+  /// is skipped.
   template <class T = std::string_view>
   call_answer<T> call(std::string_view kind, const typed_key& key, const parcel& what,
                       milliseconds within = std::chrono::hours{24}) {
     prepare_call(kind, key, what, within);
     return call_answer<T>{*this};
   }
+  /// Cancels all work that this actor or conversation has sent to that actor before: tells and calls that have not
+  /// started, delayed tells, and a suspended invocation, whose co_await throws call_failed with `cancelled`.
+  void cancel(std::string_view kind, const typed_key& key);
+  /// The reply of an on_query handler of an actor of this bot, as text; a refusal throws call_failed. It sees committed
+  /// turns only, and does not wait behind a suspended handler. The handler runs again with the reply, as for http().
+  std::string query(std::string_view kind, const typed_key& key, std::string_view name, std::string_view text = {});
   /// Marks mail, and the answer to it, as holding no personal data: it is delivered even if its person is erased
   /// meanwhile.
   static parcel impersonal(parcel what) {
@@ -235,6 +238,47 @@ public:
     any_object value;
     fill(value.template build<T>());
     return {value, type_of<T>()};
+  }
+
+  // Waits, for a dialogue: see signet/wait.hpp. This actor or conversation handles nothing else while it awaits one.
+  /// Ends after this duration, also across restarts.
+  wait_handle sleep(milliseconds duration);
+  /// Starts up to 100 calls and sleeps in one turn, and ends when all have ended. co_await then throws the first
+  /// failure in the order of the arguments, if there is one.
+  template <std::convertible_to<wait_handle>... Waits>
+  wait_group<void> all(const Waits&... waits) {
+    return all(std::vector<wait_handle>{waits...});
+  }
+  template <std::convertible_to<wait_handle> Wait>
+  wait_group<void> all(const std::vector<Wait>& waits) {
+    prepare_group(true, {waits.begin(), waits.end()});
+    return wait_group<void>{*this};
+  }
+  /// Starts 1 to 100 calls and sleeps in one turn, and ends when one has ended. co_await gives its index, or throws its
+  /// failure. The other calls are cancelled, and their answers are discarded.
+  template <std::convertible_to<wait_handle>... Waits>
+  wait_group<std::size_t> first(const Waits&... waits) {
+    return first(std::vector<wait_handle>{waits...});
+  }
+  template <std::convertible_to<wait_handle> Wait>
+  wait_group<std::size_t> first(const std::vector<Wait>& waits) {
+    prepare_group(false, {waits.begin(), waits.end()});
+    return wait_group<std::size_t>{*this};
+  }
+  /// The same call, sleep or group with a time limit, after which co_await throws call_failed with `late` and its
+  /// unfinished calls are cancelled. The result cannot be a member of a group.
+  template <class Wait>
+  requires std::is_base_of_v<wait_handle, Wait> Wait timeout(Wait awaited, milliseconds duration) {
+    limit(awaited, duration);
+    return awaited;
+  }
+  /// The same for ask(). Other handlers run meanwhile, and a refused answer does not extend the limit.
+  template <class T>
+  [[nodiscard]] answer<T> timeout(answer<T> asked, milliseconds duration) {
+    if (!asked.timeout_)
+      asked.timeout_ = prepare_question();
+    limit(*asked.timeout_, duration);
+    return asked;
   }
 
   // Failures of this turn, in place of what the program says.
@@ -259,7 +303,13 @@ public:
     remind(name, now() + after, payload);
   }
   void remind(std::string_view name, time_point at, std::string_view payload = {});
-  /// No effect if there is none.
+  /// Calls on_timer(name) at this interval, of at least a second, until cancel(name) or another timer of that name ends
+  /// it. Missed runs are combined into one.
+  void every(std::string_view name, milliseconds interval, std::string_view payload = {});
+  /// The same by a cron rule of five fields, such as "0 3 * * 1-5", in a time zone such as "Europe/Berlin". The turn
+  /// fails if the rule or the zone is invalid.
+  void cron(std::string_view name, std::string_view rule, std::string_view zone = "UTC", std::string_view payload = {});
+  /// Of a timer. No effect if there is none.
   void cancel(std::string_view name);
 
   // Memory.
@@ -299,6 +349,11 @@ public:
   /// The same for a request that the node makes, to a host that the operator has granted, with the key as
   /// Idempotency-Key. No answer, and 429, 502, 503 and 504, are an outage; every other status is an answer.
   http_response http(std::string_view name, const http_request& request);
+  /// Sends up to 100 named requests concurrently, and gives their responses in the same order. If one fails, the turn
+  /// fails as it does for http(), and the next attempt repeats only those without a response.
+  std::vector<http_response> http_all(const std::vector<std::pair<std::string, http_request>>& requests);
+  /// The same, but gives the index and the response of the first to be answered. The turn fails only if all fail.
+  std::pair<std::size_t, http_response> http_first(const std::vector<std::pair<std::string, http_request>>& requests);
 
   // ---- files and objects: docs/files.md
   /// A path at which the file of this message can be read; open it at once. A message without one is refused.
@@ -324,16 +379,16 @@ public:
 private:
   template <class T>
   friend class answer;
-  template <class T>
-  friend class call_answer;
+  friend class wait_handle;
   friend class any_table;
   void prepare_call(std::string_view kind, const typed_key& key, const parcel& what, milliseconds within);
-  bool is_answered();
-  std::string_view answered_text(std::string_view type) const;
-  any_object& answered(const object_type& type);
+  void prepare_group(bool needs_all, const std::vector<wait_handle>& members);
+  wait_handle prepare_question();
+  void limit(const wait_handle& handle, milliseconds duration);
+  /// Whether a message of this type has ended the waiting; then it is what has happened, from now on. Throws
+  /// call_failed if something else has.
+  bool is_answered(std::string_view type, const std::optional<wait_handle>& timeout);
   void reply(const any_object& value, const object_type& type);
-  /// Whether a message of this type has ended the waiting; then it is what has happened, from now on.
-  bool goes_on(std::string_view awaited);
   any_object& received(const object_type& type);
   any_object& remembered(const object_type& type);
   void send(const permalink& to, const any_object& value, const object_type& type);
@@ -347,9 +402,9 @@ private:
 template <class T>
 bool answer<T>::await_ready() const {
   if constexpr (std::is_same_v<T, std::string_view>)
-    return to_->goes_on("text");
+    return to_->is_answered("text", timeout_);
   else
-    return to_->goes_on(name_of(type_of<T>()));
+    return to_->is_answered(name_of(type_of<T>()), timeout_);
 }
 template <class T>
 auto answer<T>::await_resume() const {
@@ -357,19 +412,6 @@ auto answer<T>::await_resume() const {
     return to_->text();
   else
     return to_->template object<T>();
-}
-
-template <class T>
-bool call_answer<T>::await_ready() const {
-  return to_->is_answered();
-}
-
-template <class T>
-auto call_answer<T>::await_resume() const {
-  if constexpr (std::is_same_v<T, std::string_view>)
-    return to_->answered_text("text");
-  else
-    return to_->answered(type_of<T>()).template read<T>();
 }
 
 } // namespace signet::bots

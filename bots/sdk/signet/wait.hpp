@@ -1,0 +1,83 @@
+#pragma once
+// WAITS: calls, sleeps and groups of them, which a dialogue awaits. Included by signet/bot.hpp.
+//
+//   const auto hotel = c.call("hotel", city, "book"), flight = c.call("flight", city, "book");
+//   try {
+//     co_await c.timeout(c.all(hotel, flight), 10s);
+//   } catch (const call_failed&) {
+//     if (hotel.succeeded())
+//       c.tell("hotel", city, "release");
+//   }
+//
+// A wait starts nothing until it is awaited, and its durations count from then. It is awaited at most once, alone or in
+// one group, and the turn fails if the handler ends without having awaited it. Handles are valid until the handler
+// ends, also across a co_await; copies name the same wait.
+
+#include "signet/parcel.hpp"
+
+#include <coroutine>
+
+namespace signet::bots {
+
+class context;
+
+/// A call or a sleep. co_await gives nothing, or throws call_failed.
+// Handles stay trivially copyable, because GCC 12 mishandles the destructors of temporaries in a co_await expression.
+class [[nodiscard]] wait_handle {
+public:
+  bool await_ready() const;
+  void await_suspend(std::coroutine_handle<>) const noexcept {}
+  void await_resume() const;
+
+protected:
+  /// Names the newest wait of this handler.
+  explicit wait_handle(context& of);
+  bool was_answered() const;
+  std::string_view answered_text(std::string_view type) const;
+  any_object& answered_object(const object_type& type) const;
+  std::size_t winner() const;
+
+private:
+  friend class context;
+  context* of_;
+  std::size_t number_;
+};
+
+/// What call() gives. co_await gives its result().
+template <class T = std::string_view>
+class [[nodiscard]] call_answer : public wait_handle {
+public:
+  explicit call_answer(context& to) : wait_handle{to} {}
+  auto await_resume() const { return result(); }
+
+  // These throw error unless the call or its group was awaited; it does not matter how that ended.
+  /// Whether the actor has answered and not refused. If the call was late or unfinished, it may still have taken
+  /// effect.
+  bool succeeded() const { return was_answered(); }
+  /// The T::Reader or the text of the answer, valid until the handler ends. Throws the call's call_failed; if it was
+  /// unfinished, that is `cancelled` after a cancellation and `late` otherwise.
+  auto result() const {
+    if constexpr (std::is_same_v<T, std::string_view>)
+      return answered_text("text");
+    else
+      return answered_object(type_of<T>()).template read<T>();
+  }
+};
+
+/// What all() and first() give: co_await gives nothing, or the index of the first. Groups cannot be nested.
+template <class Result>
+class [[nodiscard]] wait_group : private wait_handle {
+public:
+  using wait_handle::await_ready, wait_handle::await_suspend;
+  Result await_resume() const {
+    wait_handle::await_resume();
+    if constexpr (!std::is_void_v<Result>)
+      return winner();
+  }
+
+private:
+  friend class context;
+  explicit wait_group(context& of) : wait_handle{of} {}
+};
+
+} // namespace signet::bots

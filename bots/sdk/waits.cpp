@@ -1,0 +1,111 @@
+// Creates waits, and gives the handler their outcomes. wait_group.cpp runs them.
+#include "context_parts.hpp"
+#include "invocation_rules.hpp"
+
+#include <algorithm>
+
+namespace signet::bots {
+namespace {
+
+using phase = wait_state::phase;
+
+void need_outcome(const wait_state& wait) {
+  if (wait.stands == phase::created || wait.stands == phase::waiting)
+    throw error{"a call has no outcome before it is awaited, alone or in a group"};
+}
+
+void add_wait(context::parts& turn, std::string_view function, wait_state wait) {
+  turn.need_journal(function);
+  turn.course.waits.push_back(std::move(wait));
+}
+
+} // namespace
+
+void throw_failure_of(const wait_state& wait) {
+  need_outcome(wait);
+  if (wait.stands == phase::late)
+    throw call_failed{"There was no answer in time.", true};
+  if (wait.stands == phase::cancelled)
+    throw call_failed{std::string{cancelled_sentence}, false, true};
+  if (wait.stands == phase::refused)
+    throw call_failed{wait.answer->type.empty() ? "The answer was erased." : std::string{as_text(wait.answer->body)},
+                      false};
+}
+
+wait_handle::wait_handle(context& of) : of_{&of}, number_{of.parts_.course.waits.size() - 1} {}
+
+bool wait_handle::await_ready() const { return of_->parts_.await(number_); }
+
+void wait_handle::await_resume() const { throw_failure_of(of_->parts_.course.waits.at(number_)); }
+
+bool wait_handle::was_answered() const {
+  const auto& wait = of_->parts_.course.waits.at(number_);
+  need_outcome(wait);
+  return wait.stands == phase::succeeded;
+}
+
+std::string_view wait_handle::answered_text(std::string_view type) const {
+  await_resume();
+  const auto& mail = *of_->parts_.course.waits.at(number_).answer;
+  if (mail.type != type)
+    throw error{mail.actor + " has answered with " + mail.type + ", not with " + std::string{type}};
+  return as_text(mail.body);
+}
+
+any_object& wait_handle::answered_object(const object_type& type) const {
+  auto object = read_object(as_bytes(answered_text(name_of(type))), type, content_type_json);
+  if (!object)
+    throw error{"the answer cannot be read as " + name_of(type)};
+  return of_->parts_.forgotten.emplace_back(*std::move(object));
+}
+
+std::size_t wait_handle::winner() const { return of_->parts_.course.waits.at(number_).winner; }
+
+wait_handle context::sleep(milliseconds duration) {
+  add_wait(parts_, "c.sleep", {wait_state::kind::sleep, duration});
+  return wait_handle{*this};
+}
+
+void context::prepare_group(bool needs_all, const std::vector<wait_handle>& members) {
+  if (members.size() > turn_waits_max)
+    throw error{"more than " + std::to_string(turn_waits_max) + " calls and sleeps in one group"};
+  if (members.empty() && !needs_all)
+    throw error{"c.first needs at least one call or sleep"};
+  wait_state group{needs_all ? wait_state::kind::all : wait_state::kind::first};
+  for (const auto& member : members)
+    group.members.push_back(member.number_);
+  add_wait(parts_, needs_all ? "c.all" : "c.first", std::move(group));
+}
+
+void context::limit(const wait_handle& handle, milliseconds duration) {
+  parts_.need_journal("c.timeout");
+  auto& timeout = parts_.course.waits.at(handle.number_).timeout;
+  timeout = std::min(duration, timeout.value_or(duration));
+}
+
+wait_handle context::prepare_question() {
+  add_wait(parts_, "c.timeout", {wait_state::kind::question});
+  return wait_handle{*this};
+}
+
+bool context::is_answered(std::string_view type, const std::optional<wait_handle>& timeout) {
+  if (timeout) {
+    auto& question = parts_.course.waits.at(timeout->number_);
+    question.stands = phase::waiting;
+    parts_.suspension.deadline = parts_.time_after(question.timeout.value());
+  }
+  if (!parts_.suspend(type))
+    return false;
+  if (!std::holds_alternative<message_arrived>(parts_.request.cause))
+    throw_failure_of({.stands = is_cancellation(parts_.request.cause) ? phase::cancelled : phase::late});
+  return true;
+}
+
+void context::parts::need_awaited() const {
+  for (const auto& wait : course.waits)
+    if (wait.stands == phase::created)
+      throw error{wait.what == wait_state::kind::call ? "a call without co_await; use c.tell() for what needs no answer"
+                                                      : "a sleep, a group or a timeout without co_await"};
+}
+
+} // namespace signet::bots
