@@ -1,6 +1,7 @@
 #include "node.hpp"
 
 #include "actor_rules.hpp"
+#include "schedule.hpp"
 
 #include <algorithm>
 
@@ -29,9 +30,11 @@ std::vector<const waiting*> candidates(const conversation& where) {
   std::vector<const waiting*> out;
   if (where.stopped_by != 0)
     return out;
-  for (const auto* queue : {&where.messages, &where.presence, &where.seals})
+  for (const auto* queue : {&where.messages, &where.delayed_tells, &where.presence, &where.seals})
     if (!queue->empty())
       out.push_back(&queue->front());
+  if (where.question_deadline)
+    out.push_back(&*where.question_deadline);
   const auto timer = std::min_element(where.timers.begin(), where.timers.end(),
                                       [](const auto& a, const auto& b) { return comes_before(a.second, b.second); });
   if (timer != where.timers.end())
@@ -240,6 +243,7 @@ bots::turn_request node::request_for(const conversation& where, const waiting& c
   out.seed = draw_id<digest>().raw;
   out.state = where.state;
   out.outside = cause.letter != 0 && where.attempts == 0 ? bot.parts_of_letters.at(cause.letter).outside : where.outside;
+  std::erase_if(out.outside, [](const auto& made) { return made.name.starts_with(bots::query_url); });  // each attempt asks again
   out.cause = cause.what;
   out.contract = bots::contract_of_journals;
   out.actor = where.actor;
@@ -258,6 +262,7 @@ void node::run(conversation& where) {
   const auto cause = choose_cause(where);
   if (cause.depth > depth_max)
     throw failure{"endless loop: " + bot.name + " and " + name_of(where.user) + " keep running turns without time advancing"};
+  remove_cancelled_mail(bot, where, cause);
   const auto plan = plan_turn(bot, where, cause);
   if (!has_handler(plan)) {
     reject(bot, where, cause, plan);
@@ -310,15 +315,8 @@ std::vector<link> node::take_effect(bot_at_work& bot, conversation& where, const
                                     bool follows_retry) {
   if (result.state)
     where.state = *result.state;
-  for (const auto& timer : result.timers) {
-    where.timers.erase(timer.name);
-    if (timer.due) {
-      const auto due_ms = std::max(value(*timer.due), now_ms_);  // a timer in the past becomes due now
-      const auto depth = due_ms <= now_ms_ ? cause.depth + 1 : 0;
-      where.timers.emplace(
-        timer.name, waiting{due_ms, ++last_order_, bots::timer_fired{timer.name, *timer.due, timer.payload}, 0, depth});
-    }
-  }
+  for (const auto& timer : result.timers)
+    set_timer(where, timer, cause.depth + 1);
   std::vector<link> sent;
   for (const auto& message : result.messages)
     sent.push_back(send(bot.id, message.to, message, cause.depth + 1));
@@ -327,13 +325,25 @@ std::vector<link> node::take_effect(bot_at_work& bot, conversation& where, const
       where.rows.erase(row.key);
     else
       where.rows[row.key] = row;
-  const auto deadlock = find_deadlock(bot, where, result);
   for (const auto& mail : result.mail)
-    if (deadlock && mail.kind == bots::mail_kind::call)
+    if (const auto deadlock = mail.kind == bots::mail_kind::call ? find_deadlock(bot, where, mail, result) : std::nullopt)
       bounce(where, mail, *deadlock, cause.depth + 1);
     else
       post(bot, where, mail, cause.depth + 1, follows_retry);
   return sent;
+}
+
+void node::set_timer(conversation& where, const bots::timer_change& timer, std::uint32_t depth) {
+  where.timers.erase(timer.name);
+  const auto due = timer.due || !timer.repeat ? timer.due : bots::next_run(*timer.repeat, wall_ms{now_ms_}, wall_ms{now_ms_});
+  if (!due)
+    return;
+  const auto due_ms = std::max(value(*due), now_ms_);  // a timer in the past becomes due now
+  where.timers.emplace(timer.name, waiting{.at_ms = due_ms,
+                                           .order = ++last_order_,
+                                           .what = bots::timer_fired{timer.name, *due, timer.payload},
+                                           .depth = due_ms == now_ms_ ? depth : 0,
+                                           .repeat = timer.repeat});
 }
 
 /// Nobody has signed it: what stands in its place names the message alone.
@@ -349,9 +359,13 @@ void node::end_cause(conversation& where, const waiting& cause) {
   where.failed.reset();
   where.begun.reset();
   const auto is_it = [&](const waiting& each) { return each.order == cause.order; };
-  for (auto* queue : {&where.messages, &where.presence, &where.seals, &where.letters, &where.answers})
+  for (auto* queue : {&where.messages, &where.delayed_tells, &where.presence, &where.seals, &where.letters, &where.answers})
     std::erase_if(*queue, is_it);
   std::erase_if(where.timers, [&](const auto& each) { return is_it(each.second); });
+  if (cause.repeat) {  // the turn may still change the timer
+    const auto& run = std::get<bots::timer_fired>(cause.what);
+    set_timer(where, {run.name, bots::next_run(*cause.repeat, run.due, wall_ms{now_ms_}), run.payload, cause.repeat}, 0);
+  }
 }
 
 std::uint64_t node::wait_ms(std::uint32_t attempt) {
@@ -361,8 +375,7 @@ std::uint64_t node::wait_ms(std::uint32_t attempt) {
 
 void node::fail(bot_at_work& bot, conversation& where, const waiting& cause, const turn_plan& plan, const bots::turn_request& request,
                 bots::turn_result result) {
-  const auto effect = effects.find(result.rule.outage);
-  if (effect == effects.end() || (effect->second.away_until_ms <= now_ms_ && !effect->second.reports_outage))
+  if (!is_in_outage(result.rule.outage))
     result.rule.outage.clear();  // see world::fails
   if (is_last_attempt(result.rule, plan.release.program->manifest(), request.attempt, where.excused))
     return set_aside(bot, where, cause, plan, request, std::move(result));
@@ -411,8 +424,10 @@ std::string node::trouble_of(const permalink& user, const permalink& id) {
     if (const bool is_own = letter->user == name_of(user); is_own || letter->user.find('/') != std::string::npos)
       return (is_own ? bot->name : letter->user) + " has failed " + std::to_string(letter->attempts) + " times: " + letter->error;
   if (const auto own = bot->conversations.find(user); own != bot->conversations.end()) {
-    if (const auto& deadline = own->second.deadline)
-      return "it waits for " + bots::read_callee(as_text(std::get<bots::timer_fired>(deadline->what).payload), bot->name).actor;
+    if (const auto& deadline = own->second.deadline) {
+      const auto callees = bots::read_callees(as_text(std::get<bots::timer_fired>(deadline->what).payload), bot->name);
+      return "it waits for " + (callees.empty() ? "a sleep or c.first; only advance() moves the time" : callees.front().actor);
+    }
     if (own->second.failed)
       return "it waits for a service that is away";
   }

@@ -7,8 +7,9 @@
 //  4. A timer is there until its turn has counted; another one of its name takes its place.
 //  5. Each coming and going waits for its turn like a message, from the first turn with a user on.
 //  6. A message that a turn wants sealed is sealed after two seconds, and that is told once.
-//  7. Who has called handles nothing but the answer or the deadline.
+//  7. Who waits for calls or sleeps handles nothing but answers, cancellations and the deadline.
 //  8. A handler that waits has a journal. Once it has called or acted outside, it continues on the program that began it.
+//  9. A cancellation travels with the answers, so it overtakes the mail that it removes.
 
 #include "fate.hpp"
 #include "invocation_rules.hpp"
@@ -30,6 +31,7 @@ struct waiting {
   std::uint32_t depth = 0;   ///< how many turns have led to it without time moving on
   bool is_deadline = false;
   bool follows_retry = false;  ///< see bots::turn_situation
+  std::optional<bots::recurrence> repeat{};  ///< of a recurring timer
 };
 
 /// Which program a turn or an invocation stays on.
@@ -43,12 +45,16 @@ using shared_steps = std::shared_ptr<std::vector<bots::journal_step>>;
 struct invocation {
   pin release;
   shared_steps steps{};  ///< null: it has none, or they were erased. Turns that counted share them, so steps are only added
-  std::uint64_t last_number = 0;
+  std::uint64_t first_number = 0, last_number = 0;  ///< of the turns that began it and its current wait
   std::size_t size_bytes = 0;
   permalink about{};
-  std::optional<bots::actor_mail> call{};  ///< that has begun it
-  bool has_journal = false, pinned = false, retried = false;
+  std::optional<waiting> origin{};  ///< the tell or call that has begun it
+  bool has_journal = false, pinned = false, retried = false, was_cancelled = false;
 };
+
+bool is_cancellation(const waiting& cause);
+/// Whether the cause is a cancellation that applies to this invocation.
+bool cancels(const waiting& cause, const invocation& suspended);
 
 /// What a dead letter keeps for its retry.
 struct letter_parts {
@@ -72,8 +78,10 @@ struct conversation {
   std::uint64_t turns = 0;
   bots::state_value state;
   std::deque<waiting> messages, presence, seals, letters, answers;
+  std::deque<waiting> delayed_tells;         ///< earliest first
   std::map<std::string, waiting, std::less<>> timers;
-  std::optional<waiting> deadline;           ///< of the call for which it waits
+  std::optional<waiting> deadline;           ///< of the calls and sleeps for which it waits
+  std::optional<waiting> question_deadline;  ///< of a dialogue that waits for the person; it blocks nothing
   std::optional<invocation> suspended;
   std::optional<std::pair<waiting, pin>> begun;  ///< a turn that may have acted outside
   std::optional<waiting> failed;             ///< to be tried again
@@ -105,6 +113,9 @@ inline constexpr std::string_view rejected_request = "signet:rejected/", rejecte
 
 /// Personal mail loses its content, other mail its person.
 void erase_person_of(bots::actor_mail& mail);
+
+/// Adds the rows to the request, or says which limit the turn has broken.
+std::optional<std::string> read_rows(const conversation& of, const bots::rows_wanted& wanted, bots::turn_request& into);
 
 /// A turn that counted.
 struct turn_done {
@@ -143,6 +154,9 @@ public:
   void drop(bot_at_work& at, std::uint64_t letter);
   void move_invocations(bot_at_work& at);
   void erase(const permalink& who);
+  void cancel(conversation& where);
+  /// See world::query. `asker` may be zero.
+  std::string reply_to_query(const conversation& of, std::string_view name, std::string_view text, const permalink& asker);
 
   // The world outside.
   struct effect {
@@ -173,9 +187,18 @@ private:
   bots::turn_request request_for(const conversation& where, const waiting& cause, const turn_plan& plan);
   /// `request` gains the rows that are read, and is `begun` once the handler acts outside.
   bots::turn_result call(conversation& where, const waiting& cause, const turn_plan& plan, bots::turn_request& request, bool may_fail);
-  void fetch(bots::turn_result& asked, bool may_fail);
+  void fetch(bot_at_work& bot, bots::turn_result& asked, bool may_fail);
+  struct request_failure;
+  /// Adds the response, or the note that it was rejected, to `outside`.
+  std::optional<request_failure> send_request(const bots::http_wanted& wanted, std::vector<bots::outside_call>& outside, bool may_fail);
+  bool is_in_outage(std::string_view effect) const;
+  /// An error, or one answer or refusal.
+  bots::turn_result query(const conversation& of, std::string_view name, std::string_view text, const permalink& asker);
+  void answer_query(bot_at_work& bot, bots::turn_result& asked);
   std::string call_server(const bots::http_wanted& wanted, bool may_fail);
-  std::optional<std::string> find_deadlock(const bot_at_work& bot, const conversation& where, const bots::turn_result& result);
+  std::optional<std::string> find_deadlock(const bot_at_work& bot, const conversation& where, const bots::actor_mail& call,
+                                           const bots::turn_result& result);
+  void remove_cancelled_mail(bot_at_work& bot, conversation& where, const waiting& cause);
   /// Why the turn has failed; nothing: the journal and the deadline are as the result says.
   std::optional<std::string> follow_journal(conversation& where, const waiting& cause, const turn_plan& plan, const bots::turn_request& request,
                                             const bots::turn_result& result);
@@ -199,6 +222,7 @@ private:
             bots::turn_result result);
   void set_aside(bot_at_work& bot, conversation& where, const waiting& cause, const turn_plan& plan, const bots::turn_request& request,
                  bots::turn_result result);
+  void set_timer(conversation& where, const bots::timer_change& timer, std::uint32_t depth);
   void wait_for_seal(conversation& where, const link& message);
   void end_cause(conversation& where, const waiting& cause);
   void list(conversation& where);

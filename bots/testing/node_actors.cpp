@@ -1,6 +1,7 @@
 // Keyed actors in the world of tests: addresses, mail, rings.
 #include "actor_rules.hpp"
 #include "node.hpp"
+#include "schedule.hpp"
 
 #include <algorithm>
 
@@ -9,6 +10,16 @@ namespace {
 
 std::string name_as_actor(const conversation& where) {
   return where.actor.empty() ? "user/" + where.user.hex() : where.actor;
+}
+
+std::vector<bots::actor_address> unanswered_callees(const conversation& of, const std::string& bot) {
+  if (!of.deadline)
+    return {};
+  auto callees = bots::read_callees(as_text(std::get<bots::timer_fired>(of.deadline->what).payload), bot);
+  for (const auto& each : of.answers)
+    if (const auto& answer = std::get<bots::actor_mail>(each.what); !answer.cancels)
+      std::erase(callees, bots::actor_address{answer.bot.empty() ? bot : answer.bot, answer.actor});
+  return callees;
 }
 
 } // namespace
@@ -35,19 +46,21 @@ std::optional<std::string> node::judge(bot_at_work& bot, const bots::turn_result
     if (auto wrong = judge_address(mail, to ? &to->program->manifest().actors : nullptr))
       return wrong;
   }
+  try {
+    for (const auto& timer : result.timers)
+      if (timer.repeat)
+        bots::next_run(*timer.repeat, wall_ms{now_ms_}, wall_ms{now_ms_});
+  } catch (const std::invalid_argument& why) {
+    return why.what();
+  }
   return attachments.judge(result.messages);
 }
 
 std::optional<std::string> node::find_deadlock(const bot_at_work& bot, const conversation& where,
-                                               const bots::turn_result& result) {
-  return find_ring({bot.name, name_as_actor(where)}, result,
-                   [&](const bots::actor_address& who) -> std::optional<bots::actor_address> {
-                     const auto& other = actor(*find_bot(who.bot), who.actor);
-                     if (!other.deadline || !other.answers.empty())
-                       return std::nullopt;
-                     return bots::read_callee(as_text(std::get<bots::timer_fired>(other.deadline->what).payload),
-                                              who.bot);
-                   });
+                                               const bots::actor_mail& call, const bots::turn_result& result) {
+  return find_cycle({bot.name, name_as_actor(where)}, call, result, [&](const bots::actor_address& who) {
+    return unanswered_callees(actor(*find_bot(who.bot), who.actor), who.bot);
+  });
 }
 
 void node::bounce(conversation& caller, const bots::actor_mail& call, const std::string& sentence,
@@ -65,8 +78,15 @@ void node::post(bot_at_work& from, const conversation& sender, bots::actor_mail 
   mail.id = std::to_string(++last_order_);
   if (erased_.contains(mail.about))
     erase_person_of(mail);
-  auto& box = mail.answers() ? to.answers : to.messages;
-  box.push_back({now_ms_, last_order_, std::move(mail), 0, depth, false, follows_retry});
+  if (mail.cancels)
+    mail.body = bots::cancellation().body;
+  if (const auto due_ms = value(std::exchange(mail.due, {})); due_ms > now_ms_) {
+    const auto later = std::ranges::upper_bound(to.delayed_tells, due_ms, {}, &waiting::at_ms);
+    to.delayed_tells.insert(later, {due_ms, last_order_, std::move(mail)});
+  } else {
+    auto& box = mail.answers() ? to.answers : to.messages;
+    box.push_back({now_ms_, last_order_, std::move(mail), 0, depth, false, follows_retry});
+  }
   list(to);
 }
 

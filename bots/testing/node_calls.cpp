@@ -49,7 +49,28 @@ bots::http_response follow_redirects(const std::function<bots::http_response(con
   }
 }
 
+std::vector<bots::http_wanted> requests_of(const bots::turn_result& result) {
+  auto out = result.more_http;
+  if (result.http)
+    out.insert(out.begin(), *result.http);
+  return out;
+}
+
 } // namespace
+
+struct node::request_failure {
+  enum class kind : std::uint8_t { outage, counted, final }; ///< from the mildest to the worst
+  kind what = kind::counted;
+  std::string error, name{};
+};
+
+std::optional<std::string> read_rows(const conversation& of, const bots::rows_wanted& wanted,
+                                     bots::turn_request& into) {
+  bots::range_reader range{wanted, into.rows};
+  for (auto row = of.rows.lower_bound(wanted.from); row != of.rows.end() && range.take(row->second);)
+    ++row;
+  return range.finish(into.rows);
+}
 
 bots::turn_result node::call(conversation& where, const waiting& cause, const turn_plan& plan,
                              bots::turn_request& request, bool may_fail) {
@@ -60,48 +81,81 @@ bots::turn_result node::call(conversation& where, const waiting& cause, const tu
                             [&](std::string_view name, const std::string& key, const auto& call) {
                               return call_outside(name, key, call, may_fail);
                             });
-    if (result.read && !result.error) {
-      bots::range_reader range{*result.read, request.rows};
-      for (auto row = where.rows.lower_bound(result.read->from); row != where.rows.end() && range.take(row->second);)
-        ++row;
-      result.error = range.finish(request.rows);
-    }
-    if (!request.begun && (result.begin || (result.http && bots::is_external(result.http->request.url)))) {
+    if (result.read && !result.error)
+      result.error = read_rows(where, *result.read, request);
+    const auto is_external = [](const bots::http_wanted& wanted) { return bots::is_external(wanted.request.url); };
+    if (!request.begun && (result.begin || std::ranges::any_of(requests_of(result), is_external))) {
       request.begun = true;
       where.begun = {cause, plan.release};
     }
     if (result.http && !result.error)
-      fetch(result, may_fail);
+      fetch(*find_bot(where.bot), result, may_fail);
     request.outside = result.outside;
   } while (!result.error && (result.read || result.http || result.begin));
   request.outside = outside_before;
   return result;
 }
 
-void node::fetch(bots::turn_result& asked, bool may_fail) {
-  const auto& [name, key, request] = *asked.http;
+void node::fetch(bot_at_work& bot, bots::turn_result& asked, bool may_fail) {
+  if (asked.more_http.empty() && asked.http->request.url.starts_with(bots::query_url))
+    return answer_query(bot, asked);
+  auto requests = requests_of(asked);
+  if (const auto fastest = asked.http_first ? fate_.choose(static_cast<std::uint32_t>(requests.size()), 50) : 0) {
+    fate_.tell(requests[fastest].name + " responds before " + requests.front().name);
+    std::swap(requests.front(), requests[fastest]);
+  }
+  std::vector<request_failure> failures;
+  bool has_winner = false;
+  for (const auto& wanted : requests) {
+    auto outside = asked.outside;
+    const auto failed = send_request(wanted, outside, may_fail);
+    if (has_winner) // the request is sent, and its response is discarded
+      continue;
+    asked.outside = std::move(outside);
+    has_winner = asked.http_first && !failed;
+    if (failed)
+      failures.push_back(*failed);
+  }
+  if (has_winner || failures.empty())
+    return;
+  // A turn that needs all responses fails as its worst request does, and one that needs any as its best does.
+  const auto decisive = asked.http_first ? std::ranges::min(failures, {}, &request_failure::what)
+                                         : std::ranges::max(failures, {}, &request_failure::what);
+  asked.error = decisive.error;
+  asked.rule.outage = decisive.name;
+  if (decisive.what == request_failure::kind::final)
+    asked.rule.attempts = 1;
+}
+
+std::optional<node::request_failure> node::send_request(const bots::http_wanted& wanted,
+                                                        std::vector<bots::outside_call>& outside, bool may_fail) {
+  using enum request_failure::kind;
+  const auto& [name, key, request] = wanted;
   if (!bots::is_external(request.url)) {
     if (auto answer = attachments.answer(request); !name.empty())
-      asked.outside.push_back({name, std::move(answer)});
-    return;
+      outside.push_back({name, std::move(answer)});
+    return std::nullopt;
   }
-  asked.error = bots::judge_request(request);
   for (const auto prefix : {rejected_request, rejected_safe_request})
-    if (const auto earlier = std::ranges::find(asked.outside, std::string{prefix} + name, &bots::outside_call::name);
-        earlier != asked.outside.end())
-      asked.error = earlier->answer;
+    if (const auto earlier = std::ranges::find(outside, std::string{prefix} + name, &bots::outside_call::name);
+        earlier != outside.end())
+      return request_failure{counted, earlier->answer};
+  if (const auto wrong = bots::judge_request(request))
+    return request_failure{counted, *wrong};
   try {
-    if (!asked.error)
-      asked.outside.push_back({name, call_server(*asked.http, may_fail)});
+    outside.push_back({name, call_server(wanted, may_fail)});
+    return std::nullopt;
   } catch (const bots::error& why) {
-    asked.error = why.what();
-    asked.rule.outage = name;
+    return request_failure{is_in_outage(name) ? outage : counted, why.what(), name};
   } catch (const rejected_answer& answer) {
-    asked.error = answer.why;
-    asked.rule.attempts = 1;
-    asked.outside.push_back(
-        {std::string{answer.is_safe ? rejected_safe_request : rejected_request} + name, answer.why});
+    outside.push_back({std::string{answer.is_safe ? rejected_safe_request : rejected_request} + name, answer.why});
+    return request_failure{final, answer.why};
   }
+}
+
+bool node::is_in_outage(std::string_view effect) const {
+  const auto found = effects.find(effect);
+  return found != effects.end() && (found->second.away_until_ms > now_ms_ || found->second.reports_outage);
 }
 
 std::string node::call_server(const bots::http_wanted& wanted, bool may_fail) {

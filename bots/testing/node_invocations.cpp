@@ -13,6 +13,18 @@ bool ends_call(const waiting& cause) {
   return cause.is_deadline || (mail != nullptr && mail->answers());
 }
 
+void end_wait(conversation& where) {
+  where.deadline.reset();
+  where.question_deadline.reset();
+}
+
+/// The call that this turn starts or resumes. Null: there is none.
+const bots::actor_mail* find_caller(const waiting& cause, const turn_plan& plan) {
+  const auto& origin = plan.resumed && plan.resumed->origin ? *plan.resumed->origin : cause;
+  const auto* mail = std::get_if<bots::actor_mail>(&origin.what);
+  return mail != nullptr && mail->kind == bots::mail_kind::call ? mail : nullptr;
+}
+
 } // namespace
 
 turn_plan node::plan_turn(const bot_at_work& bot, const conversation& where, const waiting& cause) const {
@@ -20,7 +32,7 @@ turn_plan node::plan_turn(const bot_at_work& bot, const conversation& where, con
   const auto* retried = cause.letter != 0 ? &bot.parts_of_letters.at(cause.letter).stopped : nullptr;
   if (retried != nullptr && ends_call(cause))
     out.resumed = retried->has_journal ? std::optional{*retried} : std::nullopt;
-  else if (ends_call(cause) == where.deadline.has_value())
+  else if (ends_call(cause) == where.deadline.has_value() || cause.is_deadline || is_cancellation(cause))
     out.resumed = where.suspended;
   const auto* steps = out.resumed ? out.resumed->steps.get() : nullptr;
   out.start = bots::judge_start(cause.what, {.has_journals = true,
@@ -30,7 +42,8 @@ turn_plan node::plan_turn(const bot_at_work& bot, const conversation& where, con
                                              .follows_retry = cause.follows_retry,
                                              .has_journal = out.resumed.has_value(),
                                              .last_step = steps != nullptr ? &steps->back() : nullptr,
-                                             .last_number = out.resumed ? out.resumed->last_number : 0});
+                                             .last_number = out.resumed ? out.resumed->last_number : 0,
+                                             .is_cancelled = out.resumed && cancels(cause, *out.resumed)});
   if (out.start.what != start::resumes && out.start.what != start::is_rejected)
     out.resumed.reset();
   const auto is_elsewhere = [&](const invocation& of) { return of.release.moved || of.release.program != bot.program; };
@@ -51,32 +64,35 @@ std::optional<std::string> node::follow_journal(conversation& where, const waiti
   if (update != suspend) {
     if (update == end && !(cause.letter != 0 && ends_call(cause))) {
       where.suspended.reset();
-      where.deadline.reset();
+      end_wait(where);
     }
     return std::nullopt;
   }
   auto step = bots::make_step(request, result);
-  auto next = plan.resumed.value_or(
-      invocation{.release = {}, .steps = std::make_shared<std::vector<bots::journal_step>>(), .has_journal = true});
+  auto next = plan.resumed.value_or(invocation{.release = {},
+                                               .steps = std::make_shared<std::vector<bots::journal_step>>(),
+                                               .first_number = request.number,
+                                               .has_journal = true});
   if (auto excess = bots::judge_journal_size(next.size_bytes += size_of(step)))
     return excess;
   const auto* came = std::get_if<bots::actor_mail>(&cause.what);
-  const auto* call = bots::find_call(result);
-  if (came != nullptr && came->kind == bots::mail_kind::call)
-    next.call = *came;
+  const auto wait = bots::suspension_of(result);
+  if (came != nullptr && !came->answers())
+    next.origin = cause.letter != 0 ? find_bot(where.bot)->parts_of_letters.at(cause.letter).cause : cause;
+  next.was_cancelled = next.was_cancelled || is_cancellation(cause);
   if (next.about.is_zero() && came != nullptr && came->personal)
     next.about = came->about;
   next.steps->push_back(std::move(step));
   next.release = {plan.release.program};
-  next.last_number = request.number;
-  next.pinned = next.pinned || call != nullptr || request.begun;
+  if (!result.journal->continues)
+    next.last_number = request.number;
+  next.pinned = next.pinned || wait.blocks || request.begun;
   next.retried = next.retried || cause.letter != 0;
   where.suspended = std::move(next);
-  where.deadline.reset();
-  if (call != nullptr) {
-    const bots::timer_fired timer{std::string{bots::call_timer}, call->deadline,
-                                  to_bytes(as_bytes(call->bot + "/" + call->actor))};
-    where.deadline = {value(call->deadline), ++last_order_, timer, 0, 0, true};
+  end_wait(where);
+  if (value(wait.deadline) != 0) {
+    const bots::timer_fired timer{std::string{bots::call_timer}, wait.deadline, to_bytes(as_bytes(wait.callees))};
+    (wait.blocks ? where.deadline : where.question_deadline) = {value(wait.deadline), ++last_order_, timer, 0, 0, true};
   }
   return std::nullopt;
 }
@@ -84,14 +100,11 @@ std::optional<std::string> node::follow_journal(conversation& where, const waiti
 void node::reject(bot_at_work& bot, conversation& where, const waiting& cause, const turn_plan& plan) {
   if (plan.start.what == start::is_skipped)
     return end_cause(where, cause);
-  const auto* came = std::get_if<bots::actor_mail>(&cause.what);
-  const auto call = came != nullptr && came->kind == bots::mail_kind::call ? *came
-                    : plan.resumed                                         ? plan.resumed->call
-                                                                           : std::nullopt;
+  const auto* call = find_caller(cause, plan);
   bots::turn_result result;
   result.error = plan.start.error;
   add_letter(bot, where, cause, plan, std::move(result), where.attempts + 1);
-  if (call && cause.letter == 0)
+  if (call != nullptr && cause.letter == 0)
     post(bot, where, bots::refusal_of(*call, bots::erased_call_sentence), cause.depth + 1);
 }
 
@@ -103,7 +116,7 @@ std::uint64_t node::add_letter(bot_at_work& bot, conversation& where, const wait
     auto& parts = bot.parts_of_letters[number] = {where.user, cause, {}, {plan.release}};
     if (plan.resumed && ends_call(cause)) {
       parts.stopped = *std::exchange(where.suspended, std::nullopt);
-      where.deadline.reset();
+      end_wait(where);
     }
     bot.letters.push_back({number, bot.name, name_of(where.user), cause.what, {}, 0});
   }

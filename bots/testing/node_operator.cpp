@@ -27,6 +27,7 @@ void erase_person_of(bots::actor_mail& mail) {
   if (mail.personal) {
     mail.type.clear();
     mail.body.clear();
+    mail.reply_to = {};
   } else {
     mail.about = {};
   }
@@ -89,7 +90,7 @@ void node::move_invocations(bot_at_work& at) {
 
 void node::erase_from(conversation& where, const permalink& who) {
   std::erase_if(where.rows, [&](const auto& row) { return row.second.about == who; });
-  for (auto* queue : {&where.messages, &where.answers, &where.letters})
+  for (auto* queue : {&where.messages, &where.delayed_tells, &where.answers, &where.letters})
     for (auto& cause : *queue)
       erase_from_cause(cause, who);
   if (where.failed)

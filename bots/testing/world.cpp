@@ -22,6 +22,12 @@ std::string describe(const received& message) {
   return kind + " \"" + std::string{text.substr(0, shown)} + (text.size() > shown ? "…\"" : "\"");
 }
 
+/// `kind` may be BOT/KIND; otherwise it is one of `usual`.
+conversation& find_actor(node& in, bot_at_work& usual, std::string_view kind, const bots::typed_key& key) {
+  const auto end = kind.find('/');
+  return in.actor(end == std::string_view::npos ? usual : in.bot(kind.substr(0, end)), std::string{kind.substr(end + 1)} + "/" + key.encoded());
+}
+
 } // namespace
 
 // ---- person ----------------------------------------------------------------------------------------------------------
@@ -97,6 +103,12 @@ void person::got_nothing() {
     throw failure{name_ + " expects no more messages from " + node_.name_of(bot_) + " but received " + describe(inbox.front())};
 }
 
+std::string person::query(std::string_view name, std::string_view text) { return query(name, "user", id_, text); }
+
+std::string person::query(std::string_view name, std::string_view kind, const bots::typed_key& key, std::string_view text) {
+  return node_.reply_to_query(find_actor(node_, *node_.find_bot(bot_), kind, key), name, text, id_);
+}
+
 // ---- world -----------------------------------------------------------------------------------------------------------
 
 world::world(const bots::program& bot, std::uint64_t seed) : world{{std::cref(bot)}, seed} {}
@@ -132,6 +144,19 @@ void world::deploys(const bots::program& next, std::string_view in_place_of) { n
 void world::moves(std::string_view bot) { node_->move_invocations(node_->bot(bot)); }
 void world::erases(const person& who) { node_->erase(who.id()); }
 
+std::string world::query(std::string_view name, std::string_view kind, const bots::typed_key& key, std::string_view text) {
+  return node_->reply_to_query(find_actor(*node_, node_->bot({}), kind, key), name, text, {});
+}
+std::string world::query(std::string_view name, const person& of, std::string_view text) {
+  return query(name, node_->name_of(of.bot_) + "/user", of.id(), text);
+}
+
+void world::cancel(std::string_view kind, const bots::typed_key& key) {
+  node_->settle();
+  node_->cancel(find_actor(*node_, node_->bot({}), kind, key));
+}
+void world::cancel(const person& of) { cancel(node_->name_of(of.bot_) + "/user", of.id()); }
+
 void world::answers(std::string_view effect, std::string answer) {
   answers(effect, [answer = std::move(answer)](const std::string&) { return answer; });
 }
@@ -152,9 +177,8 @@ void world::configures(std::string_view name, std::string_view text, std::string
 std::vector<std::pair<bots::typed_key, bots::any_object>> world::remembered(std::string_view kind, const bots::typed_key& key,
                                                                             std::string_view table, const bots::object_type& type) {
   node_->settle();
-  const auto end = kind.find('/');
-  auto& bot = node_->bot(end == std::string_view::npos ? "" : kind.substr(0, end));
-  const auto& actor = node_->actor(bot, std::string{kind.substr(end + 1)} + "/" + key.encoded());
+  const auto& actor = find_actor(*node_, node_->bot({}), kind, key);
+  const auto& bot = *node_->find_bot(actor.bot);
   std::vector<std::pair<bots::typed_key, bots::any_object>> out;
   if (table.empty())
     out.emplace_back(key, open_as(actor.state, type, bot.program->inside()));

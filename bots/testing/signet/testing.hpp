@@ -76,7 +76,7 @@ public:
   void disconnects();
 
   // What the bot has sent, oldest first, each once. All of these let the bots finish first: time moves on as far as turns that
-  // have failed wait for their next attempt, and no timer is waited for.
+  // have failed wait for their next attempt, and no timer, sleep or timeout is waited for.
   /// The next message, which must be of this type: offer->getPrice().
   template <class T>
   bots::object_of<T> got() {
@@ -88,6 +88,10 @@ public:
   std::string got_file();
   received got_message();
   void got_nothing();
+
+  /// As world::query, but this person asks: their own conversation, or an actor of their bot.
+  std::string query(std::string_view name, std::string_view text = {});
+  std::string query(std::string_view name, std::string_view kind, const bots::typed_key& key, std::string_view text = {});
 
   const std::string& name() const { return name_; }
   /// As the bot knows this person.
@@ -151,6 +155,14 @@ public:
     return out;
   }
 
+  /// The reply of an on_query handler to the operator, after the bots have finished. A refusal throws bots::call_failed, and
+  /// an unknown or failing query throws failure.
+  std::string query(std::string_view name, std::string_view kind, const bots::typed_key& key, std::string_view text = {});
+  std::string query(std::string_view name, const person& of, std::string_view text = {});
+  /// As `signet bot cancel` does, after the bots have finished. Throws failure if no invocation is suspended there.
+  void cancel(std::string_view kind, const bots::typed_key& key);
+  void cancel(const person& of);
+
   // The world outside. Calls of c.effect are really made, unless one of these says otherwise.
   void answers(std::string_view effect, std::string answer);
   /// A service of the test's own. It is given the key that is the same at each repetition of a call.
@@ -179,8 +191,9 @@ public:
 
   /// Plays the scenario many times, each in a new world with the same bots and answers, where much goes wrong that may go wrong
   /// in a cluster: people are served in another order, nodes die between any two steps, a turn runs on two nodes at once,
-  /// calls to the outside fail or lose their answer. Whatever holds in spite of it, holds. A failure tells the least that it
-  /// takes, and the seed. What the scenario captures it must set back itself.
+  /// calls to the outside fail or lose their answer, parallel calls are answered in another order, and another request wins
+  /// c.http_first. Whatever holds in spite of it, holds. A failure tells the least that it takes, and the seed. What the
+  /// scenario captures it must set back itself.
   void explore(std::uint32_t runs, const std::function<void(world&)>& scenario);
   /// One of these runs alone, by its seed.
   void repeat(std::uint64_t seed, const std::function<void(world&)>& scenario);
