@@ -1,8 +1,8 @@
 # One suite for the node and both test environments.
-signet_add_bot(conformer conformer.cpp SCHEMAS conformer.capnp)
+signet_add_bot(conformer conformer.cpp conformer_workflow.cpp SCHEMAS conformer.capnp)
 target_link_libraries(conformer_objects PRIVATE nlohmann_json::nlohmann_json signet_flags)
 add_executable(world_driver world_driver.cpp)
-target_link_libraries(world_driver PRIVATE conformer_objects signet_testing nlohmann_json::nlohmann_json signet_flags)
+target_link_libraries(world_driver PRIVATE conformer_objects bot_saga_objects signet_testing nlohmann_json::nlohmann_json signet_flags)
 
 foreach(environment IN ITEMS InPythonWorld InCppWorld OnNodeInCpp OnNodeInPython)
   add_test(NAME system_conformance_${environment} COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/test_conformance.py" ${environment})

@@ -2,73 +2,24 @@
 // and lists the steps.
 #include "conformer.hpp"
 
-#include "conformer.capnp.h"
+#include "conformer_script.hpp"
 
-#include <deque>
 #include <fstream>
-#include <nlohmann/json.hpp>
 
 namespace {
 
 using namespace signet::bots;
-using conformer::Length, conformer::Notes;
-using nlohmann::json;
+using namespace conformer;
 
 /// The suite changes the last character in a copy of the program.
 const volatile char release_marker[] = "conformer release 1";
-
-/// The local variables of a script.
-struct script {
-  std::string release;
-  std::deque<json> steps;
-  std::string last{};
-  std::optional<Notes::Builder> held{};
-
-  script(std::string of, std::string_view text)
-      : release{std::move(of)}, steps(json::parse(text).get<std::deque<json>>()) {}
-
-  /// Loops and conditions are expanded here. Null: the script has ended.
-  json next() {
-    while (!steps.empty()) {
-      json step = std::move(steps.front());
-      steps.pop_front();
-      if (step[0] != "only" && step[0] != "repeat")
-        return step;
-      for (auto number = step[0] == "repeat" ? step[1].get<std::size_t>() : std::size_t{step[1] == release}; number > 0;
-           --number)
-        steps.push_front(numbered(step[2], number));
-    }
-    return {};
-  }
-
-  static json numbered(json step, std::size_t number) {
-    if (step.size() > 1 && step[1] == "#")
-      step[1] = std::to_string(number);
-    return step;
-  }
-};
 
 void note(context& c, const std::string& text) {
   auto notes = c.state<Notes>();
   notes.setText(notes.getText().cStr() + text);
 }
 
-typed_key key_of(const json& key) {
-  if (key.is_array())
-    return key.size() == 1 ? key_of(key[0]) : typed_key{key_of(key[0]), key_of(key[1])};
-  return key.is_string() ? typed_key{key.get<std::string>()} : typed_key{key.get<std::int64_t>()};
-}
-
 signet::permalink person_of(const json& hex) { return signet::permalink::parse(hex.get<std::string>()).value(); }
-
-json options_of(const json& step) { return step.size() > 3 ? step[3] : json::object(); }
-
-parcel mail_of(context& c, const json& step) {
-  const auto text = step[2].dump();
-  const auto mail =
-      options_of(step).value("typed", false) ? c.make<Notes>([&](auto notes) { notes.setText(text); }) : parcel{text};
-  return options_of(step).value("impersonal", false) ? context::impersonal(mail) : mail;
-}
 
 std::string request(context& c, const json& step) {
   const auto answer =
@@ -183,7 +134,10 @@ bool use_inputs(context& c, const std::string& verb, const std::string& text, co
 void take_step(context& c, const json& step, script& run) {
   const std::string verb = step[0];
   const auto text = step.size() > 1 && step[1].is_string() ? step[1].get<std::string>() : run.last;
-  if (verb == "tell")
+  if (verb == "tell" && options_of(step).contains("after_ms"))
+    c.tell(options_of(step).value("kind", "box"), key_of(step[1]), mail_of(c, step),
+           milliseconds{step[3].value("after_ms", 0)});
+  else if (verb == "tell")
     c.tell(options_of(step).value("kind", "box"), key_of(step[1]), mail_of(c, step));
   else if (verb == "tell_last")
     c.tell("box", text, json::array({json::array({"note", run.last})}).dump());
@@ -196,38 +150,58 @@ void take_step(context& c, const json& step, script& run) {
   else if (verb == "fail")
     throw error{text};
   else if (!use_messages(c, verb, text, step) && !use_table(c, verb, step, run.last) &&
-           !use_state(c, verb, text, run) && !use_inputs(c, verb, text, step, run))
+           !use_state(c, verb, text, run) && !use_inputs(c, verb, text, step, run) && !use_workflow(c, verb, step, run))
     throw error{"unknown step " + verb};
+}
+
+bool catches_failure(const json& step) {
+  const bool is_group = step[0] == "all" || step[0] == "first" || step[0] == "one";
+  return step[0] == "try" || step[0] == "ask_within" || (is_group && options_of(step, 2).value("catch", false));
 }
 
 dialogue run_script(context& c, script run) {
   for (auto step = run.next(); !step.is_null(); step = run.next()) {
-    if (step[0] == "ask") {
-      run.last = co_await c.ask("Text?");
-    } else if (step[0] == "ask_typed") {
-      const auto answer = co_await c.ask<Length>("Length?");
-      c.validate(answer.getBytes() > 0, "More than none.");
-      run.last = std::to_string(answer.getBytes());
-    } else if (step[0] == "call" || step[0] == "try") {
-      const auto options = options_of(step);
-      const auto kind = options.value("kind", "box");
-      const auto key = key_of(step[1]);
-      const auto mail = mail_of(c, step);
-      const milliseconds within{options.value("within_ms", 600'000)};
-      try {
-        if (options.value("typed", false))
-          run.last = (co_await c.call<Notes>(kind, key, mail, within)).getText().cStr();
-        else
-          run.last = co_await c.call(kind, key, mail, within);
-      } catch (const call_failed& why) {
-        if (step[0] == "call")
-          throw;
-        run.last = std::string{why.late ? "late: " : "failed: "} + why.what();
+    const std::string verb = step[0];
+    const bool is_call = verb == "call" || verb == "try";
+    try {
+      if (verb == "ask") {
+        run.last = co_await c.ask("Text?");
+      } else if (verb == "ask_within") {
+        run.last = co_await c.timeout(c.ask("Text?"), milliseconds{step[1].get<std::int64_t>()});
+      } else if (verb == "ask_typed") {
+        const auto answer = co_await c.ask<Length>("Length?");
+        c.validate(answer.getBytes() > 0, "More than none.");
+        run.last = std::to_string(answer.getBytes());
+      } else if (is_call && options_of(step).value("typed", false)) {
+        run.last = (co_await call_of<Notes>(c, step)).getText().cStr();
+      } else if (is_call) {
+        run.last = co_await call_of(c, step);
+      } else if (verb == "all") {
+        create_members(c, step[1], run);
+        co_await limited(c, c.all(run.members), step);
+        run.last = results_of_members(run);
+      } else if (verb == "first") {
+        create_members(c, step[1], run);
+        const auto index = co_await limited(c, c.first(run.members), step);
+        run.last = std::to_string(index) + ":" + result_of_member(run, index);
+      } else if (verb == "one") {
+        create_members(c, step[1], run);
+        co_await limited(c, run.members.at(0), step);
+        run.last = result_of_member(run, 0);
+      } else {
+        take_step(c, step, run);
       }
-    } else {
-      take_step(c, step, run);
+    } catch (const call_failed& why) {
+      if (!catches_failure(step))
+        throw;
+      run.last = describe(why);
     }
   }
+}
+
+void run_without_waits(context& c, script run) {
+  for (auto step = run.next(); !step.is_null(); step = run.next())
+    take_step(c, step, run);
 }
 
 void answer_other_message(context& c) {
@@ -239,8 +213,7 @@ void answer_other_message(context& c) {
 
 void apologise(context& c, const std::string& release) {
   if (c.failure().starts_with("[["))
-    for (script run{release, c.failure()}; !run.steps.empty();)
-      take_step(c, run.next(), run);
+    run_without_waits(c, {release, c.failure()});
   c.reply("sorry: " + c.failure().substr(0, 3));
 }
 
@@ -251,13 +224,16 @@ public:
     const auto run_typed = [release](context& c, Notes::Reader notes) {
       return run_script(c, {release, notes.getText().cStr()});
     };
+    const auto run_query = [release](context& c) { run_without_waits(c, {release, c.text()}); };
     version(release);
     attempts(2);
     retry_for(std::chrono::hours{1});
     on_text(run);
+    on_query("run", run_query);
     auto& box = actor_kind("box");
     box.on_text(run);
     box.on_timer(run);
+    box.on_query("run", run_query);
     box.on<Notes>(run_typed);
     box.open_to(release == "p" ? "conformer" : "partner");
     if (release == "p")

@@ -1,0 +1,222 @@
+// What is particular to the workflow API in C++: handles, temporaries in co_await, builders in queries, and explore.
+// The conformance suite has the rules that all SDKs share.
+#include "saga.capnp.h"
+#include "tests/unit/sdk/things.capnp.h"
+#include "tests/unit/sdk/turns.hpp"
+#include "tests/unit/testing/failures.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+#include <set>
+
+using namespace signet;
+using namespace signet::testing;
+using namespace std::chrono_literals;
+
+namespace {
+
+using bots::context;
+using script = std::function<bots::dialogue(context&)>;
+
+/// Its conversations run one script. An actor "echo" answers with what it is given, and "slow" does so after an hour.
+class scripted_bot final : public bots::program {
+public:
+  explicit scripted_bot(const script& run) : program{"scripted"} {
+    attempts(1);
+    on_text(run);
+    on_timer([](context&) {});
+    auto& echo = actor_kind("echo");
+    echo.on_text([](context& c) { c.reply(c.text()); });
+    echo.on<things::Counter>([](context& c, auto counter) {
+      c.reply<things::Counter>([&](auto reply) { reply.setCount(counter.getCount()); });
+    });
+    actor_kind("slow").on_text([](context& c) -> dialogue {
+      co_await c.sleep(1h);
+      c.reply(c.text());
+    });
+  }
+};
+
+/// The first reply of the script, or its error.
+std::string outcome_of(const script& run) {
+  const scripted_bot bot{run};
+  world w{bot};
+  w.user("alice").sends("go");
+  w.advance(24h);
+  w.check_replay();
+  return w.dead_letters().empty() ? w.user("alice").got_text() : w.dead_letters().front().error;
+}
+
+std::set<std::string> explored_replies_of(const script& run) {
+  const scripted_bot bot{run};
+  world first{bot};
+  std::set<std::string> replies;
+  first.answers("near", "1");
+  first.answers("far", "2");
+  first.explore(40, [&](world& w) {
+    w.user("alice").sends("go");
+    replies.insert(w.user("alice").got_text());
+    w.check_replay();
+  });
+  return replies;
+}
+
+bots::dialogue await_two_calls(context& c) {
+  const auto one = c.call("echo", 1, "a"), other = c.call("echo", 2, "b");
+  co_await one;
+  co_await other;
+}
+
+} // namespace
+
+SIGNET_BOT(answers_queries) {
+  on_text([](context& c) { c.state<saga::Order>().setStatus(std::string{c.text()}); });
+  // The builder's getter copies the default of this field into the state.
+  on_query("read", [](context& c) { c.reply(c.state<saga::Order>().getStatus().cStr()); });
+  on_query("write", [](context& c) { c.state<saga::Order>().setStatus("other"); });
+  on_query("typed", [](context& c) { c.reply<things::Counter>([](auto counter) { counter.setCount(2); }); });
+  on_query("wait", [](context& c) -> dialogue { co_await c.sleep(1s); });
+}
+
+BOOST_AUTO_TEST_SUITE(workflows)
+
+BOOST_AUTO_TEST_CASE(handles_and_results_stay_valid_across_later_waits) {
+  const script run = [](context& c) -> bots::dialogue {
+    const auto started = c.now();
+    const auto later = c.call("echo", 3, "later", 1s);
+    const auto nap = c.sleep(1min);
+    const auto text = c.call("echo", 1, std::string(100, 'x'));
+    const auto typed = c.call<things::Counter>("echo", 2, c.make<things::Counter>([](auto it) { it.setCount(7); }));
+    co_await c.all(text, typed, c.sleep(1min));
+    const auto view = text.result();
+    const auto counter = typed.result();
+    co_await nap;
+    const auto last = co_await later;
+    c.reply(std::to_string(view.size()) + view.back() + std::to_string(counter.getCount()) + std::string{last} +
+            std::to_string((c.now() - started) / 1min));
+  };
+  BOOST_TEST(outcome_of(run) == "100x7later2");
+}
+
+BOOST_AUTO_TEST_CASE(temporaries_within_co_await_are_destroyed_once) {
+  const script run = [](context& c) -> bots::dialogue {
+    const std::string key(100, 'k');
+    const auto index = co_await c.timeout(c.first(c.call("slow", {key, 1}, key + "a"), c.call("echo", key, key)), 1min);
+    const auto text = co_await c.timeout(c.call("echo", {key, 2}, key + "b"), 1min);
+    co_await c.all();
+    c.reply(std::to_string(index) + text.back());
+  };
+  BOOST_TEST(outcome_of(run) == "1b");
+}
+
+BOOST_AUTO_TEST_CASE(a_wait_is_awaited_exactly_once) {
+  const std::vector<std::pair<std::string, script>> misuses{
+      {"a call without co_await",
+       [](context& c) -> bots::dialogue {
+         static_cast<void>(c.call("echo", 1, ""));
+         co_await c.sleep(1s);
+       }},
+      {"a timeout without co_await",
+       [](context& c) -> bots::dialogue {
+         static_cast<void>(c.timeout(c.ask("Well?"), 1s));
+         co_return;
+       }},
+      {"awaited at most once",
+       [](context& c) -> bots::dialogue {
+         const auto call = c.call("echo", 1, "");
+         co_await call;
+         co_await c.all(call);
+       }},
+      {"awaited at most once",
+       [](context& c) -> bots::dialogue {
+         const auto call = c.call("echo", 1, "");
+         co_await c.all(call, call);
+       }},
+      {"a group holds only calls and sleeps",
+       [](context& c) -> bots::dialogue { co_await c.all(c.timeout(c.sleep(1s), 1s)); }},
+      {"no outcome before it is awaited",
+       [](context& c) -> bots::dialogue {
+         c.call("echo", 1, "").succeeded();
+         co_return;
+       }},
+  };
+  for (const auto& [error, run] : misuses)
+    BOOST_TEST(has(outcome_of(run), error), error);
+}
+
+BOOST_AUTO_TEST_CASE(a_refused_answer_keeps_the_timeout_of_its_question) {
+  const scripted_bot bot{[](context& c) -> bots::dialogue {
+    try {
+      co_await c.timeout(c.ask("Well?"), 1h);
+    } catch (const bots::call_failed& why) {
+      c.reply(why.late ? "late" : "other");
+      co_return;
+    }
+    c.refuse("No.");
+  }};
+  world w{bot};
+  auto& alice = w.user("alice");
+  alice.sends("go");
+  alice.got("Well?");
+  w.advance(59min);
+  alice.sends("wrong");
+  BOOST_TEST(alice.got_message().type == "Refusal");
+  w.advance(1min);
+  alice.got("late");
+  BOOST_TEST(has(failure_of([&] { w.cancel(alice); }), "alice has no suspended invocation"));
+}
+
+BOOST_AUTO_TEST_CASE(every_function_fails_until_the_upgrade_has_finished) {
+  const auto plain = [](std::function<void(context&)> use) -> script {
+    return [use](context& c) -> bots::dialogue { co_return use(c); };
+  };
+  for (const script& run : {
+           script{await_two_calls},
+           plain([](context& c) { static_cast<void>(c.sleep(1s)); }),
+           plain([](context& c) { static_cast<void>(c.all()); }),
+           plain([](context& c) { static_cast<void>(c.first(c.call("echo", 1, ""))); }),
+           plain([](context& c) { static_cast<void>(c.timeout(c.call("echo", 1, ""), 1s)); }),
+           plain([](context& c) { static_cast<void>(c.timeout(c.ask("Well?"), 1s)); }),
+           plain([](context& c) { c.tell("echo", 1, "", 1s); }),
+           plain([](context& c) { c.cancel("echo", 1); }),
+           plain([](context& c) { c.every("t", 1s); }),
+           plain([](context& c) { c.cron("t", "@daily"); }),
+           plain([](context& c) { c.http_all({}); }),
+           plain([](context& c) {
+             c.http_first({{"a", {.url = "https://a.invalid/"}}});
+           }),
+           plain([](context& c) { c.query("echo", 1, "q"); }),
+       }) {
+    auto request = bots::request_for(bots::text_message("go"));
+    request.contract = bots::contract_of_actors;
+    const auto error = bots::run_turn(scripted_bot{run}, request).error.value_or("none");
+    BOOST_TEST(has(error, "needs release 0.3.0 on every node; finish the upgrade"), error);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(explore_varies_the_winner_of_calls_and_of_requests) {
+  const std::set<std::string> both{"0", "1"};
+  const script calls = [](context& c) -> bots::dialogue {
+    c.reply(std::to_string(co_await c.first(c.call("echo", 1, ""), c.call("echo", 2, ""))));
+  };
+  BOOST_TEST((explored_replies_of(calls) == both));
+  const script requests = [](context& c) -> bots::dialogue {
+    const auto [index, response] = c.http_first({{"near", {"https://a.invalid/"}}, {"far", {"https://b.invalid/"}}});
+    c.reply(response.body == std::to_string(index + 1) ? std::to_string(index) : "the response of the other");
+    co_return;
+  };
+  BOOST_TEST((explored_replies_of(requests) == both));
+}
+
+BOOST_AUTO_TEST_CASE(a_query_may_read_through_a_builder_but_not_write) {
+  world w{answers_queries_program()};
+  auto& alice = w.user("alice");
+  BOOST_TEST(alice.query("read") == "unknown");
+  alice.sends("Alice");
+  BOOST_TEST(w.query("read", alice) == "Alice");
+  BOOST_TEST(has(alice.query("typed"), "\"count\""));
+  for (const auto* name : {"write", "wait"})
+    BOOST_TEST(has(failure_of([&] { alice.query(name); }), "a query is read-only"), name);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
