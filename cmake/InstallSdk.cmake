@@ -27,4 +27,5 @@ install_sdk(include/signet/signet ${headers} bots/sdk/signet/dialogue.capnp
   "${PROJECT_BINARY_DIR}/schema/bots/sdk/signet/dialogue.capnp.h")
 install_sdk(include/signet/messages messages/bytes.hpp messages/ids.hpp)
 install(DIRECTORY bots/template/ DESTINATION share/signet/template USE_SOURCE_PERMISSIONS COMPONENT sdk)
-install_sdk(lib/python3/dist-packages bots/python/signet_bot.py bots/python/signet_testing.py)
+install(DIRECTORY bots/python/signet_bot bots/python/signet_testing DESTINATION lib/python3/dist-packages COMPONENT sdk
+  PATTERN __pycache__ EXCLUDE)

@@ -1,4 +1,4 @@
-"""signet_bot.py keeps the same contract as the SDK for C++."""
+"""signet_bot keeps the same contract as the SDK for C++."""
 import os
 import pathlib
 import subprocess

@@ -35,7 +35,7 @@ def pack_bot(directory):
     source = directory / "diary"
     source.mkdir()
     (source / "diary.py").write_text(DIARY)
-    shutil.copy(SOURCE / "bots/python/signet_bot.py", source)
+    shutil.copytree(SOURCE / "bots/python/signet_bot", source / "signet_bot")
     zipapp.create_archive(source, directory / "diary.pyz", "/usr/bin/env python3", "diary:bot.run")
     return directory / "diary.pyz"
 

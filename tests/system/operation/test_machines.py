@@ -9,12 +9,12 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from cluster import Cluster, wait_for  # noqa: E402
-from node import SOURCE, Node  # noqa: E402
+from node import Node  # noqa: E402
 
 RESOLVER = """#!/usr/bin/python3
-%s
 import socket
-bot = Bot("resolver", network=True)
+import signet_bot
+bot = signet_bot.Bot("resolver", network=True)
 bot.on("text")(lambda c: c.reply(socket.gethostbyname(c.text)))
 bot.run()
 """
@@ -33,8 +33,8 @@ class Machines(unittest.TestCase):
         if (setting := pathlib.Path("/proc/sys/vm/memfd_noexec")).exists():
             setting.write_text("1")  # of this namespace of processes
         node = self.enterContext(Node())
-        program = node.directory / "resolver"
-        program.write_text(RESOLVER % (SOURCE / "bots/python/signet_bot.py").read_text())
+        program = node.directory / "resolver.py"
+        program.write_text(RESOLVER)
         program.chmod(0o755)
         node.signet("bot", "deploy", program, "--allow-network", "--data", node.data)
         node.signet("id", "new", "alice")

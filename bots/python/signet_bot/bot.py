@@ -1,0 +1,187 @@
+"""A bot and its kinds of actors: their handlers, and the result for one request."""
+from __future__ import annotations
+
+import re
+from typing import Any, Callable, Iterable, TypeVar
+
+from .context import Context
+from .errors import LATE, Error, Lacking, Refused, describe
+from .invocation import Handler, Invocation
+from .journal import find_past
+from .outside import READ_ONLY
+from .protocol import HOUR_MS, Json
+from .serving import serve
+from .witness import witness
+
+Declared = TypeVar("Declared", bound=Handler)
+
+
+def _skip(c: Context) -> None:
+    pass
+
+
+def _raising(why: BaseException) -> Handler:
+    def handler(c: Context) -> None:
+        raise why
+
+    return handler
+
+
+class Kind:
+    """The handlers of one kind of actors. `rule`: attempts, retry_ms (how long an outage is retried), pause (at a dead letter)."""
+
+    def __init__(self, open_to: Iterable[str] = (), **rule: Any) -> None:
+        self._handlers: dict[str | None, tuple[Handler, Json]] = {}
+        self._queries: dict[str, Handler] = {}
+        self._open_to, self._rule = {"", *open_to}, rule
+
+    def on(self, what: str | None, **rule: Any) -> Callable[[Declared], Declared]:
+        """Declares the handler for the type of a message ("text", or that of an object), "message" for all other types,
+        "timer:NAME", "timer:" for all other timers, "sealed", "online" or "offline"."""
+
+        def declare(handler: Declared) -> Declared:
+            if what in self._handlers:
+                raise ValueError(f"declared twice: {what}")
+            self._handlers[what] = handler, rule
+            return handler
+
+        return declare
+
+    def on_query(self, name: str) -> Callable[[Declared], Declared]:
+        """Declares a read-only handler, which replies or refuses once. It runs even while another handler is suspended."""
+        if not isinstance(name, str) or not re.fullmatch("[a-z0-9_-]{1,64}", name):
+            raise ValueError(f"the name of a query has 1 to 64 of a-z 0-9 - _, unlike {name!r}")
+
+        def declare(handler: Declared) -> Declared:
+            if name in self._queries:
+                raise ValueError(f"declared twice: the query {name}")
+            self._queries[name] = handler
+            return handler
+
+        return declare
+
+    def on_dead_letter(self, handler: Declared) -> Declared:
+        """Declares the dead-letter handler. Its messages, tells and timers count, and its state and rows do not."""
+        return self.on(None)(handler)
+
+    def _find_handler(self, request: Json) -> tuple[Handler, Json]:
+        usual: Handler = _skip
+        if "timer" in request:
+            wanted = ["timer:" + request["timer"]["name"], "timer:"]
+            usual = _raising(Error("this bot has no handler for that timer"))
+        elif mail := request.get("mail"):
+            if mail.get("bot", "") not in self._open_to:
+                why = Error(f"bot {mail['bot']} has written to it, and is not in open_to")
+                return _raising(why), {"attempts": 1, "pause": False}
+            if mail["kind"] == "call" and (not mail["type"] or mail["deadline_ms"] <= request["now_ms"]):
+                return _raising(Refused(LATE if mail["type"] else "The call was erased.")), {}
+            wanted = [mail["type"]]
+            if mail["type"]:
+                usual = _raising(Error(f"this kind has no handler for {mail['type']}"))
+        elif "sealed" in request:
+            wanted = ["sealed"]
+        elif "presence" in request:
+            wanted = ["online" if request["presence"]["online"] else "offline"]
+        else:
+            wanted = [request["message"]["type"], "message"]
+        return next((self._handlers[name] for name in wanted if name in self._handlers), (usual, {}))
+
+
+class Bot(Kind):
+    """`manifest` holds the fields that --describe shows, such as attempts_max=3 or parallel=8.
+
+    An outage is retried for `retry_ms`. The default is 12 hours, unless only a number of attempts is given.
+    """
+
+    def __init__(self, name: str, retry_ms: int | None = None, **manifest: Any) -> None:
+        super().__init__((), **({} if retry_ms is None else {"retry_ms": retry_ms}))
+        self.manifest: Json = {"name": name, **manifest}
+        self._kinds: dict[str, Kind] = {}
+
+    def actor_kind(self, name: str, open_to: Iterable[str] = (), **rule: Any) -> Kind:
+        """Each key of a kind is an actor. `open_to` names the other bots that may tell and call them."""
+        return self._kinds.setdefault(name, Kind(open_to, **rule))
+
+    def describe(self) -> Json:
+        of_kinds = [f"{name}/{query}" for name, kind in self._kinds.items() for query in kind._queries]
+        derived = {
+            "wants_presence": bool(self._handlers.keys() & {"online", "offline"}),
+            "actors": list(self._kinds),
+            "last_word": bool(self._kinds) or None in self._handlers,
+            "queries": [*self._queries, *of_kinds],
+        }
+        return {**self.manifest, **{name: value for name, value in derived.items() if value}}
+
+    def run(self) -> None:
+        """Serves the node that has started this process."""
+        serve(self)
+
+    def turn(self, request: Json) -> Json:
+        """The result for one request, both as in the JSON protocol. Several threads may call it at once."""
+        kind = self._kinds.get(request["actor"].partition("/")[0]) if "actor" in request else self
+        if kind is None:
+            out = {"error": "this version of the bot has no such kind of actors"}
+        elif "query" in request:
+            out = self._run_query(kind, request)
+        else:
+            past = find_past(request)
+            out = {} if past is None else self._run_handler(kind, past, request)
+        return {"id": request["id"], **out}
+
+    def _witness(self, request: Json) -> Json:
+        return witness(self.turn, request)
+
+    def _run_query(self, kind: Kind, request: Json) -> Json:
+        if request["query"] not in kind._queries:
+            return {"error": f'this version of the bot has no on_query("{request["query"]}") there'}
+        c = Context(request, self.manifest["name"])
+        invocation = Invocation(c, [])
+        try:
+            invocation.play(kind._queries[request["query"]])
+            out = invocation.query_result()
+        except (Exception, Lacking) as why:
+            out = describe(why)
+        if c._lacking:
+            return c._lacking if "read" in c._lacking else {"error": READ_ONLY}
+        return out
+
+    def _run_handler(self, kind: Kind, past: list[Json], request: Json) -> Json:
+        c = Context(past[0] if past else request, self.manifest["name"], request)
+        handler, rule = kind._find_handler(c.request)
+        rule = {**self._rule, **kind._rule, **rule}
+        rule.setdefault("retry_ms", 0 if "attempts" in rule or "attempts_max" in self.manifest else 12 * HOUR_MS)
+        if c.failure is not None:
+            c._begin(request)
+            handler, past = kind._handlers.get(None, (_skip, {}))[0], []
+        invocation = Invocation(c, past)
+        try:
+            invocation.play(handler)
+            out = invocation.result()
+        except (Exception, Lacking) as why:
+            out = describe(why)
+        if c.request is not request:
+            out = _describe_divergence(c, out)
+            c._begin(request)
+        elif c._lacking:
+            out = c._lacking
+        elif c._failed_outside:
+            rule["outage"], out = c._failed_outside[0], describe(c._failed_outside[1])
+        if c.failure is not None and ("error" in out or c._suspension):  # the caller is refused all the same
+            invocation.undo()
+            out = invocation.result()
+        if c.failure is not None and c._answered:
+            rule["pause"] = False
+        if request.get("contract", 1) > 1 and (c.failure is not None or c._lacking or "error" in out):
+            out["rule"] = rule
+        if c._outside:
+            out["outside"] = c._outside
+        return out
+
+
+def _describe_divergence(c: Context, out: Json) -> Json:
+    """The error for a replay that has not reached the current turn."""
+    why = out.get("error", "it ends")
+    if c._lacking or why == Lacking.__name__:
+        why = "it asks for something that it did not ask for then"
+    trace = {"trace": out["trace"]} if "trace" in out else {}
+    return {**trace, "error": f"this version of the bot does not go on with a call that has begun: {why}"}

@@ -1,0 +1,35 @@
+"""The ways in which a handler ends early."""
+from __future__ import annotations
+
+import traceback
+
+LATE, CANCELLED = "There was no answer in time.", "The invocation was cancelled."
+
+
+class Error(Exception):
+    """Why a handler failed. Its text is kept for the operator, so it must not contain the content of a message."""
+
+
+class CallFailed(Exception):
+    """The callee has refused or failed, the call would deadlock, the wait is `late`, or this invocation was `cancelled`.
+
+    A handler that does not catch it refuses its input with the same sentence.
+    """
+
+    def __init__(self, sentence: str, late: bool = False, cancelled: bool = False) -> None:
+        super().__init__(sentence)
+        self.late, self.cancelled = late, cancelled
+
+
+class Refused(BaseException):
+    """It is no Exception, so that handlers do not catch it by accident."""
+
+
+class Lacking(BaseException):
+    """The node must supply something first: rows, or the response to a request."""
+
+
+def describe(why: BaseException) -> dict[str, str]:
+    """Exceptions other than Error may quote a message, so only their type and place are recorded."""
+    place = "".join(f"{at.filename}:{at.lineno} in {at.name}\n" for at in traceback.extract_tb(why.__traceback__))
+    return {"error": str(why) if isinstance(why, Error) else type(why).__name__, "trace": place}

@@ -1,0 +1,182 @@
+"""Runs a handler: replays its earlier turns, checks them against the journal, and builds the result of the current turn."""
+from __future__ import annotations
+
+import hashlib
+import json
+import types
+from typing import Any, Callable
+
+from .context import Context
+from .errors import CallFailed, Error, Refused
+from .journal import join_state, split_state
+from .outside import READ_ONLY
+from .protocol import CALL_TIMER, Json, address_of
+from .values import check_stored, containers
+from .waits import AWAITS_GROUP
+
+Handler = Callable[[Context], Any]
+
+DIVERGENCES = (
+    "it makes other calls, tells or outside calls",
+    "it sends other contents in a call or a tell",
+    "it makes another HTTP request under the same name",
+)
+
+
+def resume(coroutine: Any) -> bool:
+    """Runs it until it waits. False: it has ended."""
+    try:
+        coroutine.send(None)
+        return True
+    except StopIteration:
+        return False
+
+
+class Invocation:
+    def __init__(self, c: Context, past: list[Json]) -> None:
+        self.c, self.past = c, past
+        self._cancels: list[Json] = []  # of the wait that has ended in this turn
+        self._continues = False  # the cause of this turn has not ended the wait
+        self._has_lacked_rows = False
+        self._earlier_states: list[Any] = []
+        self._earlier_parts: list[tuple[Any, Any]] = []
+
+    def play(self, handler: Handler) -> None:
+        c = self.c
+        try:
+            running = handler(c)
+            waits = isinstance(running, types.CoroutineType) and resume(running)
+            for then, request in zip(self.past, [*self.past[1:], c._now]):
+                if not waits:
+                    raise Error("it ends")
+                if self._advance(then, request):
+                    waits = resume(running)
+            if waits != bool(c._suspension) or (c._unawaited and not waits):
+                raise Error("await every c.call(), c.sleep(), c.all(), c.first() and c.timeout(), and nothing else")
+            self._check_earlier_states()
+        except (Refused, CallFailed) as why:
+            self.undo()
+            self._refuse(why)
+        c._need_recorded_calls()
+
+    def undo(self) -> None:
+        self.c._undo()
+        self.c._suspension = None
+
+    def _refuse(self, why: BaseException) -> None:
+        c = self.c
+        if not c._answered and c._answer("refusal", str(why)):
+            return
+        if c.user:
+            c.reply_object("Refusal", {"sentence": str(why)}, **({"to": c.user} if c.actor else {}))
+        elif not (isinstance(why, CallFailed) and why.cancelled):
+            raise Error("it was refused, or its call has failed, and there is nobody to tell") from None
+
+    def _advance(self, then: Json, request: Json) -> bool:
+        """Moves from the recorded turn `then` to the next one. True: the wait has ended, and the handler continues."""
+        c, suspension = self.c, self.c._suspension
+        self._check_step(then)
+        assert suspension
+        if not self._continues:
+            c._known_state = json.dumps(c.state)
+            self._earlier_states.append(c.state)
+        self._continues = not suspension.take(request)
+        if request is c._now:
+            self._earlier_parts = [(part, part.copy()) for part in containers(self._earlier_states).values()]
+        if request is c._now or not self._continues:
+            c._begin(request)
+        if not self._continues:
+            self._cancels, c._suspension = suspension.cancel_unfinished_calls(), None
+        return not self._continues
+
+    def _fingerprint(self) -> str:
+        """Of what this turn has asked for, of the contents of its mail, and of its requests."""
+        c = self.c
+        mail = [each for each in c._mail if each.get("kind") not in ("answer", "refusal")]
+        asked = [
+            sorted(name for name in c._asked if not name.startswith("signet:")),
+            [(each.get("kind"), address_of(each), each.get("type")) for each in mail],
+            *(c._suspension.shape() if c._suspension else ()),
+        ]
+        parts = [asked, [each.get("text", each.get("base64")) for each in mail]]
+        if (
+            c._requests and not c._has_read_settings
+        ):  # a request may hold a secret, which its hash would expose to guessing
+            parts.append(c._requests)
+        return " ".join(hashlib.blake2b(repr(part).encode(), digest_size=6).hexdigest() for part in parts)
+
+    def _check_step(self, then: Json) -> None:
+        """Raises Error if this turn asks for something else than it did then."""
+        c, callee = self.c, then["calls"]
+        if not c._suspension or c._suspension.awaits != callee:
+            did = (
+                "waited for a group, a sleep or a timeout" if callee == AWAITS_GROUP else "called " + callee.lstrip("/")
+            )
+            raise Error(f"it has {did}, and now does not")
+        if "fingerprint" not in then:
+            return
+        self._has_lacked_rows |= then.get("lacks_rows", False)
+        cause = "; if a setting has changed, set it back and retry" if c._has_read_settings else ""
+        if self._has_lacked_rows:
+            cause = "; rows that it read were erased"
+        if self._continues == bool(then["fingerprint"]):
+            raise Error("its wait ends at another time" + cause)
+        if then["fingerprint"]:
+            for before, again, sentence in zip(then["fingerprint"].split(), self._fingerprint().split(), DIVERGENCES):
+                if before != again:
+                    raise Error(sentence + cause)
+
+    def _check_earlier_states(self) -> None:
+        changed = [part for part, before in self._earlier_parts if part != before]
+        if changed and not {id(part) for part in changed} <= containers(self.c.state).keys():
+            raise Error("what c.state gave before an await was written to after it; read c.state again")
+
+    def result(self) -> Json:
+        c, suspension = self.c, self.c._suspension
+        if suspension and self._continues:
+            return {"journal": {**suspension.journal_fields(), "continues": True, "fingerprint": ""}}
+        if c.state != json.loads(c._state_before):
+            check_stored(c.state, "the state")
+        if not suspension and not c._answered:
+            c._answer(*(("answer", "") if c.failure is None else ("refusal", "This could not be done.")))
+        out = {
+            "send": c._sent,
+            "timers": [{"name": CALL_TIMER}] * bool(self.past and not c._uses_journal) + c._timers,
+            "seal": c._seals,
+            "mail": self._cancels + c._mail,
+            "rows": list(c._changed.values()),
+            "journal": self._journal_update(),
+        }
+        out = {name: value for name, value in out.items() if value}
+        state = join_state(c.state, self._turns_in_state())
+        return out if json.dumps(state) == json.dumps(c.request.get("state")) else {"state": state, **out}
+
+    def query_result(self) -> Json:
+        c, out = self.c, self.result()
+        has_changed_state = c.state != json.loads(c._state_before)
+        if has_changed_state or out.keys() - {"state"} != {"mail"} or len(out["mail"]) != 1:
+            raise Error(READ_ONLY)
+        return {"mail": out["mail"]}
+
+    def _journal_update(self) -> Json | str | None:
+        c = self.c
+        if not (c._suspension or self.past) or not c._uses_journal:
+            return None
+        if not c._suspension:
+            return "end"
+        keeps_state = c._state_before != c._known_state
+        return {**c._suspension.journal_fields(), "fingerprint": self._fingerprint(), "keeps_state": keeps_state}
+
+    def _turns_in_state(self) -> list[Json]:
+        """Without a journal, a suspended handler is stored in the state."""
+        c = self.c
+        if not c._suspension:
+            return [] if self.past else split_state(c.request)[1]
+        if c._uses_journal:
+            return []
+        left_out = ("id", "config", "contract", "begun", "moved")
+        this = {name: value for name, value in c.request.items() if name not in left_out}
+        return [
+            *self.past,
+            {**this, "state": split_state(this)[0], "outside": c._outside, "calls": c._suspension.awaits},
+        ]

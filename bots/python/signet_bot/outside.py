@@ -1,0 +1,164 @@
+"""The second layer of a context: effects, HTTP requests and queries, whose results the node records."""
+from __future__ import annotations
+
+import collections
+import hashlib
+from typing import Any, Callable, Iterable
+
+from .errors import CallFailed, Error, Lacking
+from .protocol import WAITS_MAX, Json, as_text, read_bytes, write_bytes
+from .tables import encode_key
+from .turn import Turn
+
+Response = collections.namedtuple("Response", "status body headers")
+QUERY_URL = "signet:query/"
+READ_ONLY = "a query is read-only: it can only read, and reply or refuse once"
+
+
+def _request(
+    url: str, method: str = "GET", headers: Json | None = None, body: str | bytes = "", timeout_ms: int = 10_000
+) -> Json:
+    return {
+        "url": url,
+        "method": method,
+        "headers": headers or {},
+        "timeout_ms": timeout_ms,
+        **write_bytes(body, "text"),
+    }
+
+
+def _read_response(raw: bytes) -> Response:
+    head, _, body = raw.partition(b"\n\n")
+    status, *lines = head.decode("latin-1").split("\n")
+    return Response(int(status), body, dict(line.split(":", 1) for line in lines))
+
+
+class Outside(Turn):
+    def effect(self, name: str, call: Callable[[str], str | bytes]) -> str | bytes:
+        """Does something outside of Signet once, and records its result for later attempts: text, or bytes that are not UTF-8.
+
+        A crash right after the call repeats it, so `call` is given an idempotency key: pass it to the service. If `call`
+        raises, the turn fails, even if the handler catches the exception.
+        """
+        self._claim(name)
+        if (answer := self._kept(name)) is not None:
+            return as_text(answer)
+        if self._lacking or self.request is not self._now:
+            raise Lacking()
+        self._need_recorded_calls()
+        if self._has_workflows and not self.request.get("begun"):
+            self._ask_node(begin=True)
+        try:
+            made = {"name": name, **write_bytes(call(self._key(name)), "answer")}
+        except BaseException as why:
+            self._failed_outside = name, why
+            raise
+        self._outside.append(made)
+        return as_text(read_bytes(made, "answer"))
+
+    def http(
+        self,
+        name: str,
+        url: str,
+        method: str = "GET",
+        headers: Json | None = None,
+        body: str | bytes = "",
+        timeout_ms: int = 10_000,
+    ) -> Response:
+        """A request that the node makes, to a host that the operator has granted. The body of the Response is bytes."""
+        responses, missing = self._find_responses([(name, _request(url, method, headers, body, timeout_ms))])
+        if missing:
+            self._ask_node(http=missing[0])
+        return responses[0]
+
+    def http_all(self, requests: Iterable[tuple[str, Json | str]]) -> list[Response]:
+        """Sends requests concurrently. Each is a pair of a name and either a URL or a dict with the arguments of `http`."""
+        responses, missing = self._find_responses(self._read_requests("c.http_all", requests))
+        if missing:
+            self._ask_node(http=missing)
+        return list(responses.values())
+
+    def http_first(self, requests: Iterable[tuple[str, Json | str]]) -> tuple[int, Response]:
+        """Like `http_all`, but returns the index and the Response of the request that is answered first."""
+        responses, missing = self._find_responses(self._read_requests("c.http_first", requests), one_suffices=True)
+        if missing:
+            self._ask_node(http=missing, http_first=True)
+        if not responses:
+            raise Error("c.http_first needs at least one request")
+        return next(iter(responses.items()))
+
+    def query(self, kind: str, key: Any, name: str, text: str | bytes = "") -> str | bytes:
+        """The reply of a query of an actor of this bot. It does not wait behind a suspended handler. A refusal raises CallFailed."""
+        self._need_workflows("c.query")
+        request = {"url": f"{QUERY_URL}{kind}/{encode_key(key, True)}", "method": "POST", **write_bytes(text, "text")}
+        self._claim(own := QUERY_URL + str(sum(each.startswith(QUERY_URL) for each in self._asked)))
+        if (raw := self._kept(own)) is None:
+            self._ask_node(
+                http={"name": own, "key": "", "headers": {"name": name, "about": self.user or ""}, **request}
+            )
+        response = _read_response(raw)
+        if response.status != 200:
+            raise CallFailed(response.body.decode(errors="replace"))
+        return as_text(response.body)
+
+    def _read_requests(self, function: str, requests: Iterable[tuple[str, Json | str]]) -> list[tuple[str, Json]]:
+        self._need_workflows(function)
+        out = [(name, _request(each) if isinstance(each, str) else _request(**each)) for name, each in requests]
+        if len(out) > WAITS_MAX:
+            raise Error(f"{function} has more than {WAITS_MAX} requests")
+        return out
+
+    def _find_responses(
+        self, requests: list[tuple[str, Json]], one_suffices: bool = False
+    ) -> tuple[dict[int, Response], list[Json]]:
+        """The recorded responses by index, and the requests that the node still has to make."""
+        responses, missing = {}, []
+        for index, (name, request) in enumerate(requests):
+            self._claim(name)
+            body = {field: request[field] for field in ("text", "base64") if field in request}
+            self._requests.append([request["method"], request["url"], body])
+            if (raw := self._kept(name)) is None:
+                missing.append({"name": name, **request})
+            else:
+                responses[index] = _read_response(raw)
+        if not missing or (responses and one_suffices):
+            return responses, []
+        self._need_recorded_calls()
+        return responses, [{**each, "key": self._key(each["name"])} for each in missing]
+
+    def _claim(self, name: str) -> None:
+        if "query" in self._now:
+            raise Error(READ_ONLY)
+        if name in self._asked:
+            raise Error("two outside calls of one name in one turn: the second would get the answer of the first")
+        self._asked.add(name)
+
+    def _kept(self, name: str) -> bytes | None:
+        return next((read_bytes(made, "answer") for made in self._outside if made["name"] == name), None)
+
+    def _key(self, name: str) -> str:
+        source = bytes.fromhex(self.bot + self.request["user"]) + self._cause() + name.encode()
+        return hashlib.blake2b(source, digest_size=16).hexdigest()
+
+    def _cause(self) -> bytes:
+        """Identifies the cause of this turn permanently, also when a dead letter is retried."""
+        came = self.request
+        if "message" in came:
+            return bytes.fromhex(came["message"]["link"])
+        if "id" in came.get("timer", {}):
+            return came["timer"]["id"].encode()
+        if "timer" in came:
+            name = came["timer"]["name"].encode()
+            return came["timer"]["due_ms"].to_bytes(8, "big") + len(name).to_bytes(8, "big") + name
+        if "sealed" in came:
+            return bytes.fromhex(came["sealed"]["message"]) + b"sealed"
+        return came["mail"]["id"].encode() if "id" in came.get("mail", {}) else came["number"].to_bytes(8, "big")
+
+    def _need_recorded_calls(self) -> None:
+        """A release must not skip what another one has done outside in this turn."""
+        if self._now.get("moved") and self.failure is None:
+            for made in self.request.get("outside", ()):
+                if made["name"] not in self._asked and not made["name"].startswith("signet:"):
+                    raise Error(
+                        f'another release has made the outside call "{made["name"]}" in this turn, and this one does not ask for it first'
+                    )

@@ -1,0 +1,37 @@
+"""The constants and encodings of the JSON protocol."""
+from __future__ import annotations
+
+import base64
+from typing import Any
+
+Json = dict[str, Any]
+
+CALL_TIMER = "signet:call"
+CONTRACT_OF_JOURNALS = 3
+HOUR_MS = 3_600_000
+WAITS_MAX = 100
+
+
+def read_bytes(fields: Json, text_field: str) -> bytes:
+    if "base64" in fields:
+        return base64.urlsafe_b64decode(fields["base64"] + "===")
+    return fields.get(text_field, "").encode()
+
+
+def write_bytes(value: str | bytes, text_field: str) -> Json:
+    if isinstance(value, str):
+        value.encode()  # raises for what no line can carry
+        return {text_field: value}
+    return {"base64": base64.urlsafe_b64encode(value).rstrip(b"=").decode()}
+
+
+def as_text(body: bytes) -> str | bytes:
+    try:
+        return body.decode()
+    except UnicodeDecodeError:
+        return body
+
+
+def address_of(mail: Json) -> str:
+    """BOT/KIND/KEY of the receiver of outgoing mail, or of the sender of incoming mail."""
+    return f"{mail.get('bot', '')}/{mail['actor']}"

@@ -1,0 +1,66 @@
+"""A user in the test environment."""
+from __future__ import annotations
+
+import hashlib
+import json
+from typing import TYPE_CHECKING, Any
+
+import signet_bot
+
+from .records import Json, id_of
+
+if TYPE_CHECKING:
+    from .world import World
+
+
+def value_of(message: Json) -> Any:
+    """A text, or the JSON value of an object."""
+    body = signet_bot._as_text(signet_bot._read_bytes(message, "text"))
+    return body if message.get("type", "text") == "text" else json.loads(body)
+
+
+class Person:
+    def __init__(self, world: World, name: str, bot: str) -> None:
+        self.name, self.id, self._world, self._bot = name, id_of("person " + name), world, bot
+        self._inbox = world._inboxes[self.id, bot]
+
+    def sends(self, what: Any, type: str = "text") -> None:
+        """A text, or with a `type` any JSON value."""
+        self._world._deliver(self._bot, self.id, {"type": type, "text": what if type == "text" else json.dumps(what)})
+
+    def sends_file(self, name: str, content: bytes) -> None:
+        file, metadata = hashlib.sha256(content).hexdigest(), {"name": name, "size": len(content)}
+        self._world._file(file).write_bytes(content)
+        self._world._deliver(self._bot, self.id, {"type": "signet.file", "file": file, "text": json.dumps(metadata)})
+
+    def query(self, name: str, actor: Any = None, text: str = "") -> Any:
+        """Like World.query, as this person. Without an actor, it asks the person's own conversation."""
+        return self._world._ask(self._world._find(actor or self, self._bot), name, text, self.id)
+
+    def connects(self) -> None:
+        """Notifies the bots that have a handler for "online" or "offline" and know the person. Devices are counted."""
+        self._world._connect(self.id, 1)
+
+    def disconnects(self) -> None:
+        self._world._connect(self.id, -1)
+
+    def got_file(self) -> tuple[str, bytes]:
+        """The name and the content."""
+        metadata = self.got(type="signet.file")
+        return metadata["name"], self._world._file(metadata["root"] + ".made").read_bytes()
+
+    def got(self, expected: Any = None, type: str = "text") -> Any:
+        """The next message, which must have this type, and must equal `expected` if that is given."""
+        self._world.settle()
+        came = self._inbox.popleft() if self._inbox else None
+        if came is not None and came.get("type", "text") == type and expected in (None, value := value_of(came)):
+            return value
+        troubles = "".join(
+            f"; {each['actor']} has failed: {each['error']}\n{each['trace']}" for each in self._world.dead_letters()
+        )
+        raise AssertionError(f"{self.name} expects the {type} {expected!r} but received {came or 'nothing'}{troubles}")
+
+    def got_nothing(self) -> None:
+        self._world.settle()
+        if self._inbox:
+            raise AssertionError(f"{self.name} expects nothing more but received {self._inbox[0]}")

@@ -1,0 +1,144 @@
+"""What the test environment stores about a conversation or an actor."""
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+from typing import Any
+
+import signet_bot
+
+Json = dict[str, Any]
+NEVER = float("inf")
+# The number of a call is the number of the turn that has started its wait, plus multiples of these.
+MEMBER_STEP, DISCARDS_LATE_ANSWER = 2**40, 2**50
+
+# Errors of dead letters that no retry can resolve.
+LATE_ANSWER = "the actor has completed this call after the caller's deadline; drop this letter"
+NO_CALLER = "no handler waits for the end of this call; drop this letter"
+JOURNAL_DELETED = "the journal of this handler was deleted by erasure or retention; drop this letter"
+MAIL_ERASED = "the content of this mail was erased with its person, so no handler can run; drop this letter"
+REJECTIONS = (LATE_ANSWER, NO_CALLER, JOURNAL_DELETED, MAIL_ERASED)
+
+
+def id_of(name: str) -> str:
+    return hashlib.sha256(name.encode()).hexdigest()
+
+
+@dataclasses.dataclass(eq=False)
+class Task:
+    """Something that waits for its turn."""
+
+    cause: Json
+    due_ms: float
+    order: int
+    is_deadline: bool = False
+    is_unwanted: bool = (
+        False  # an answer of a retried or cancelled invocation, which makes no dead letter if it is late
+    )
+    letter: Letter | None = None
+    schedule: Json | None = None  # of a recurring timer
+    operator_cancels: Task | None = None  # the task that has started the invocation
+
+    @property
+    def mail(self) -> Json:
+        return self.cause.get("mail", {})
+
+    @property
+    def resumes(self) -> bool:
+        return self.is_deadline or self.mail.get("kind") in ("answer", "refusal")
+
+    def cancels(self, work: Task) -> bool:
+        """Whether this cancellation applies to that task, or to the invocation that it has started."""
+        if self.operator_cancels:
+            return work is self.operator_cancels
+        return (
+            work.mail.get("kind") in ("tell", "call")
+            and work.order < self.order
+            and (work.mail["bot"], work.mail["actor"]) == (self.mail["bot"], self.mail["actor"])
+            and self.mail.get("call", 0) in (0, work.mail.get("call"))
+        )
+
+
+@dataclasses.dataclass
+class Invocation:
+    program: signet_bot.Bot  # on which it continues
+    moved: bool = False
+    steps: list[Json] | None = dataclasses.field(default_factory=list[Json])  # None: they were erased
+    wait_number: int = 0  # of the turn that has started the current wait
+    size: int = 0
+    about: str | None = None
+    started_by: Task | None = None
+    retried: bool = False
+    was_cancelled: bool = False
+
+
+@dataclasses.dataclass(eq=False)
+class Letter:
+    shown: Json
+    where: Conversation
+    task: Task
+    stopped: Invocation
+    outside: list[Json] = dataclasses.field(default_factory=list)
+
+
+@dataclasses.dataclass
+class Attempts:
+    """A turn that has failed, or has begun to act outside. Nothing else runs before it."""
+
+    task: Task
+    since_ms: int
+    outside: list[Json]
+    count: int = 0
+    faults: int = 0
+    next_ms: int = 0
+    is_outage: bool = False
+    pin: Invocation | None = None
+
+
+@dataclasses.dataclass(eq=False)
+class Conversation:
+    bot: str
+    name: str
+    turns: int = 0
+    state: Any = None
+    rows: dict[str, Json] = dataclasses.field(default_factory=dict)
+    timers: dict[str, Task] = dataclasses.field(default_factory=dict)
+    waiting: list[Task] = dataclasses.field(default_factory=list)
+    deadline: Task | None = None  # it is blocked until then
+    callees: list[str] = dataclasses.field(default_factory=list)  # without which its wait cannot end
+    suspended: Invocation | None = None
+    attempts: Attempts | None = None
+    stopped_by: Letter | None = None
+
+    def answers(self) -> list[Task]:
+        """Answers and cancellations, which overtake other mail."""
+        return [each for each in self.waiting if each.resumes and not each.letter]
+
+    def awaits(self, answer: Task) -> bool:
+        """Whether the answer belongs to the current wait. An erased journal takes any answer."""
+        if not self.suspended:
+            return bool(self.deadline)
+        return not self.suspended.steps or self.suspended.wait_number == answer.mail["call"] % MEMBER_STEP
+
+    def blocked_by(self) -> list[tuple[str, str]]:
+        """The bots and names of the callees whose answers are not on their way yet."""
+        left = list(self.callees) if self.deadline else []
+        for each in self.answers():
+            callee = f"{each.mail['bot']}/{each.mail['actor']}"
+            if not each.mail.get("cancelled") and self.awaits(each) and callee in left:
+                left.remove(callee)
+        return [(bot or self.bot, name) for bot, _, name in (each.partition("/") for each in left)]
+
+    def read(self, wanted: Json) -> Json:
+        keys = sorted(key for key in self.rows if wanted["from"] <= key < wanted["before"])[: wanted["max"]]
+        before = keys[-1] + "\1" if len(keys) == wanted["max"] else wanted["before"]
+        return {"from": wanted["from"], "before": before, "rows": [self.rows[key] for key in keys]}
+
+    def next(self) -> tuple[float, Task | None]:
+        """When its next turn is due, and for which task."""
+        if self.attempts:
+            return self.attempts.next_ms, self.attempts.task
+        ready = [*self.answers(), self.deadline] if self.deadline else [each for each in self.waiting if each.letter]
+        if not ready and not self.stopped_by:
+            ready = sorted([*self.waiting, *self.timers.values()], key=lambda each: (each.due_ms, each.order))
+        return (ready[0].due_ms, ready[0]) if ready else (NEVER, None)

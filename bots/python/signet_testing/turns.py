@@ -1,0 +1,202 @@
+"""The third layer of the test environment: it chooses turns, and keeps their journals, attempts and dead letters."""
+from __future__ import annotations
+
+import copy
+import dataclasses
+import itertools
+import json
+
+import signet_bot
+from signet_bot import CALL_TIMER
+
+from .limits import KIB, find_excess, row_size
+from .programs import QUERY_URL, Programs
+from .records import DISCARDS_LATE_ANSWER, JOURNAL_DELETED, LATE_ANSWER, MAIL_ERASED, NEVER, NO_CALLER
+from .records import Attempts, Conversation, Invocation, Json, Letter, Task
+
+TURNS_AT_ONCE_MAX = 100_000
+JOURNAL_BYTES_MAX = 2048 * KIB
+
+
+def _record_step(request: Json, update: Json) -> Json:
+    keeps_state = update.get("keeps_state", False)
+    recorded = {
+        **{
+            name: value
+            for name, value in request.items()
+            if name not in ("contract", "config", "journal", "begun", "moved")
+        },
+        "state": request["state"] if keeps_state else None,
+        "ranges": [{**each, "rows": []} for each in request["ranges"]],
+    }
+    return {
+        "request": json.dumps(recorded, separators=(",", ":")),
+        "awaits": update["awaits"],
+        "fingerprint": update["fingerprint"],
+        "has_state": keeps_state,
+        "rows": [row for each in request["ranges"] for row in each["rows"]],
+    }
+
+
+class Turns(Programs):
+    def __init__(self, bots: tuple[signet_bot.Bot, ...], seed: int) -> None:
+        super().__init__(bots, seed)
+        self._letter_numbers = itertools.count(1)
+        self._counted: list[tuple[signet_bot.Bot, Json, Json]] = []
+
+    def _run_until(self, end_ms: int) -> None:
+        turns = 0
+        while (first := min((each.next()[0] for each in self._conversations.values()), default=NEVER)) <= end_ms:
+            turns, self.now_ms = (0, int(first)) if first > self.now_ms else (turns + 1, self.now_ms)
+            if turns > TURNS_AT_ONCE_MAX:
+                raise AssertionError("endless loop: turns keep running without time advancing")
+            due = [
+                (each, task)
+                for each in self._conversations.values()
+                for at, task in [each.next()]
+                if task and at <= self.now_ms
+            ]
+            self._turn(
+                *(self._draw.choice(due) if self._seed else min(due, key=lambda each: (each[1].due_ms, each[1].order)))
+            )
+        self.now_ms = max(self.now_ms, end_ms)
+
+    def _turn(self, where: Conversation, task: Task) -> None:
+        resumed = (task.letter.stopped if task.letter else where.suspended) if task.resumes else None
+        is_new_answer = task.resumes and not task.is_deadline and not task.letter and not where.attempts
+        if is_new_answer and task.mail.get("cancelled") and not self._take_cancellation(resumed, task):
+            where.waiting.remove(task)
+        elif is_new_answer and not task.mail.get("cancelled") and not where.awaits(task):
+            if task.mail["kind"] == "refusal" or task.is_unwanted or task.mail["call"] & DISCARDS_LATE_ANSWER:
+                self._end_task(where, task)
+            else:
+                self._add_letter(where, task, None, {"error": LATE_ANSWER})
+        elif resumed and resumed.steps == []:
+            self._add_letter(where, task, None, {"error": NO_CALLER})
+        elif resumed and resumed.steps is None:
+            self._reject(where, task, resumed, JOURNAL_DELETED)
+        elif task.mail and not task.mail["type"] and task.mail["kind"] != "refusal":
+            self._reject(where, task, resumed, MAIL_ERASED)
+        else:
+            self._attempt(where, task, resumed)
+
+    @staticmethod
+    def _take_cancellation(suspended: Invocation | None, task: Task) -> bool:
+        """Only the operator cancels an invocation twice, so that a caller does not interrupt its compensation."""
+        if not suspended or not suspended.started_by or not task.cancels(suspended.started_by):
+            return False
+        is_first, suspended.was_cancelled = not suspended.was_cancelled, True
+        return is_first or bool(task.operator_cancels)
+
+    def _reject(self, where: Conversation, task: Task, resumed: Invocation | None, error: str) -> None:
+        self._add_letter(where, task, resumed, {"error": error})
+        first = resumed.started_by if resumed else task
+        if first and first.mail.get("kind") == "call" and not task.letter:
+            self._refuse_call(where, first.mail, "The call was erased.")
+
+    def _attempt(self, where: Conversation, task: Task, resumed: Invocation | None) -> None:
+        letter = task.letter
+        attempts = where.attempts = where.attempts or Attempts(task, self.now_ms, letter.outside if letter else [])
+        pinned, newest = attempts.pin or (None if letter else resumed), self._bots[where.bot]
+        moved = bool(letter and (letter.stopped.moved or letter.stopped.program is not newest))
+        release = pinned or Invocation(newest, moved)
+        request: Json = {
+            **self._common_fields(where),
+            "number": where.turns + 1,
+            "attempt": attempts.count + 1,
+            "outside": [each for each in attempts.outside if not each["name"].startswith(QUERY_URL)],
+            "begun": bool(pinned),
+            "moved": release.moved,
+            **copy.deepcopy(task.cause),
+            **({"journal": resumed.steps} if resumed else {}),
+        }
+        has_begun = pinned or attempts.count or letter
+        if task.mail.get("kind") == "call" and task.mail["deadline_ms"] <= self.now_ms and has_begun:
+            request["mail"]["deadline_ms"] = 2**53 - 1  # a deadline does not stop a callee that has begun
+        result = self._run(where, release, request)
+        if self._seed and self._draw.random() < 0.1:  # the node crashes before the commit
+            return
+        error = result.get("error") or find_excess(request, result) or self._validate(where, result)
+        if error := error or self._follow_journal(where, task, release, resumed, request, result):
+            return self._fail(where, release, resumed, request, {**result, "error": error})
+        self._counted.append((release.program, request, copy.deepcopy(result)))
+        self._end_task(where, task)
+        if letter:
+            self._forget_letter(letter)
+        self._commit(where, request, result, bool(letter or resumed and (resumed.retried or resumed.was_cancelled)))
+
+    def _fail(
+        self, where: Conversation, release: Invocation, resumed: Invocation | None, request: Json, result: Json
+    ) -> None:
+        attempts, rule, manifest = where.attempts, result.get("rule", {}), release.program.describe()
+        assert attempts
+        attempts.is_outage = bool(rule.get("outage") and rule["retry_ms"])
+        attempts.next_ms = self.now_ms + min(60_000, 200 << min(attempts.count, 9))
+        attempts.count += 1
+        attempts.faults += not attempts.is_outage
+        attempts.outside = request["outside"]
+        faults_max = rule.get("attempts", manifest.get("attempts_max", 5))
+        if self.now_ms < attempts.since_ms + rule["retry_ms"] if attempts.is_outage else attempts.faults < faults_max:
+            return
+        request = {**request, "given_up": result["error"], "begun": True}
+        handled = self._run(where, release, request)
+        letter = self._add_letter(where, attempts.task, resumed, result)
+        letter.outside, letter.stopped.moved = request["outside"], letter.stopped.moved or release.moved
+        if not attempts.task.letter:
+            letter.stopped.program = release.program
+        if not where.stopped_by and handled.get("rule", {}).get("pause", manifest.get("pause_on_dead_letter", True)):
+            where.stopped_by = letter
+        counted = {name: handled.get(name, []) for name in ("send", "mail", "timers")}
+        self._commit(where, request, counted, bool(attempts.task.letter))
+
+    def _add_letter(self, where: Conversation, task: Task, resumed: Invocation | None, result: Json) -> Letter:
+        self._end_task(where, task)
+        letter = task.letter
+        if not letter:
+            shown = {"letter": next(self._letter_numbers), "bot": where.bot, "actor": where.name}
+            self._letters.append(letter := Letter(shown, where, task, resumed or Invocation(self._bots[where.bot])))
+            if resumed:
+                where.suspended = where.deadline = None
+        letter.shown.update(error=result["error"], trace=result.get("trace", ""))
+        return letter
+
+    def _follow_journal(
+        self,
+        where: Conversation,
+        task: Task,
+        release: Invocation,
+        resumed: Invocation | None,
+        request: Json,
+        result: Json,
+    ) -> str | None:
+        """Suspends or ends the invocation, or returns an error."""
+        update = result.get("journal")
+        if not isinstance(update, dict):
+            if resumed and not task.letter:
+                where.suspended = where.deadline = None
+            return None
+        step = _record_step(request, update)
+        before = resumed or Invocation(release.program, started_by=task.letter.task if task.letter else task)
+        if (size := before.size + len(step["request"]) + sum(map(row_size, step["rows"]))) > JOURNAL_BYTES_MAX:
+            return f"the journal of this handler would have {size} bytes, and {JOURNAL_BYTES_MAX} are allowed"
+        where.suspended = dataclasses.replace(
+            before,
+            program=release.program,
+            moved=False,
+            steps=[*(before.steps or []), step],
+            wait_number=before.wait_number if update.get("continues") else request["number"],
+            size=size,
+            about=before.about or (task.mail.get("about") if task.mail.get("personal", True) else None),
+            retried=before.retried or bool(task.letter),
+        )
+        if update.get("blocks"):
+            self._block(where, update["awaits"], update["deadline_ms"], update.get("callees", []))
+        else:
+            call = next(each for each in result["mail"] if each.get("kind") == "call")
+            self._block(where, update["awaits"], call["deadline_ms"], [update["awaits"]])
+        return None
+
+    def _block(self, where: Conversation, awaits: str, due_ms: int, callees: list[str]) -> None:
+        order = next(self._count)
+        timer = {"name": CALL_TIMER, "due_ms": due_ms, "text": awaits, "id": str(order)}
+        where.deadline, where.callees = Task({"timer": timer}, max(due_ms, self.now_ms), order, True), callees
