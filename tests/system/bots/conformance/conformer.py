@@ -2,27 +2,30 @@
 
     say [TEXT], send [TEXT], note [TEXT]    reply, write to the person, append to the state; without a text: `last`
     notes, list, release, has_user          read the state, the table, the release, whether there is a person
-    tell, call, try KEY SCRIPT [OPTIONS]    to the actor box/KEY; try catches a failed call. Options: kind, typed, impersonal, within_ms
+    tell, call, try KEY SCRIPT [OPTIONS]    to the actor box/KEY; try catches a failed call. Options: kind, typed, impersonal,
+                                            within_ms (of a call), after_ms (of a tell)
     tell_last KEY                           has box/KEY append `last` to its state
     only RELEASE STEP, repeat COUNT STEP    in a repeated step, a first argument "#" is the number of the repetition
 
 The release "p" is a second bot, "partner". Actors of the kind "brief" have one attempt, wait a second for an outage, and skip dead letters.
-An error that is a script is run by the dead letter handler.
+An error that is a script is run by the dead letter handler. The bot and the kind "box" have the query "run", whose text is a script
+without waits. conformer_workflow.py lists further steps.
 """
 import json
 import pathlib
 
 import signet_bot
+from conformer_workflow import WorkflowSteps, describe
 
 RELEASE = "conformer release 1"[-1]
 
 
-class Script:
+class Script(WorkflowSteps):
     """One method for each verb. It is given the arguments of the step, or `last` if there are none, and may return a new `last`."""
 
     def __init__(self, c, release, text):
         self.c, self.version_name, self.steps, self.last, self.held = c, release, json.loads(text), "", None
-        self.table = c.table("notes")
+        self.table, self.calls = c.table("notes"), []
 
     def __iter__(self):
         while self.steps:
@@ -43,6 +46,9 @@ class Script:
 
     async def run(self):
         for verb, *arguments in self:
+            if verb in ("all", "first", "one"):
+                self.last = await self.wait(verb, *arguments)
+                continue
             if verb not in ("call", "try"):
                 self.take(verb, *arguments)
                 continue
@@ -52,13 +58,17 @@ class Script:
             except signet_bot.CallFailed as why:
                 if verb == "call":
                     raise
-                self.last = f"{'late' if why.late else 'failed'}: {why}"
+                self.last = describe(why)
 
     def mail(self, post, key, script, options=None):
         options, text = options or {}, json.dumps(script)
         what = ({"text": text}, "Notes") if options.get("typed") else (text,)
-        deadline = {"within_ms": options.get("within_ms", 600_000)} if post == self.c.call else {}
-        return post(options.get("kind", "box"), key, *what, personal=not options.get("impersonal"), **deadline)
+        when = (
+            {"within_ms": options.get("within_ms", 600_000)}
+            if post == self.c.call
+            else {"after": options.get("after_ms")}
+        )
+        return post(options.get("kind", "box"), key, *what, personal=not options.get("impersonal"), **when)
 
     # --- messages and mail
 
@@ -200,15 +210,19 @@ def make(release):
     def run_typed(c):
         return Script(c, release, c.object()["text"]).run()
 
-    def apologise(c):
-        script = Script(c, release, c.failure if c.failure.startswith("[[") else "[]")
+    def run_without_waits(c, text=None):
+        script = Script(c, release, text or c.text)
         for step in script:
             script.take(*step)
+
+    def apologise(c):
+        run_without_waits(c, c.failure if c.failure.startswith("[[") else "[]")
         c.reply("sorry: " + c.failure[:3])
 
     box = bot.actor_kind("box", open_to=["conformer" if release == "p" else "partner"])
     bot.on("text")(box.on("text")(box.on("timer:")(run)))
     box.on("Notes")(run_typed)
+    bot.on_query("run")(box.on_query("run")(run_without_waits))
     if release == "p":
         return bot
     bot.actor_kind("brief", attempts=1, retry_ms=1_000, pause=False).on("text")(run)

@@ -3,6 +3,7 @@ import http.server
 import json
 import os
 import pathlib
+import shutil
 import ssl
 import subprocess
 import sys
@@ -16,6 +17,7 @@ import urllib.parse
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1] / "support"), str(HERE.parents[3] / "bots/python")]
 import conformer  # noqa: E402
+import saga  # noqa: E402
 import signet_bot  # noqa: E402
 import signet_testing  # noqa: E402
 from cluster import wait_for  # noqa: E402
@@ -27,14 +29,17 @@ BUILD = pathlib.Path(os.environ.get("SIGNET_BUILD", "."), "tests/system/bots/con
 
 
 class Service:
-    """/gate is away until it is opened, /large answers too much, /NNN gives that status and names /ok, and /loop redirects to itself."""
+    """/gate is away until it is opened, /large answers too much, /NNN gives that status and names /ok, and /loop redirects to itself.
+    /meet answers only when ten requests for it are open."""
 
     def __init__(self):
-        self.is_open, self.seen = False, []
+        self.is_open, self.seen, self.meeting = False, [], threading.Barrier(10, timeout=60)
 
     def answer(self, method, url, key, body):
         path = urllib.parse.urlsplit(url).path[1:]
         self.seen.append((method, path, key))
+        if path == "meet":
+            self.meeting.wait()
         status = (
             503
             if path == "gate" and not self.is_open
@@ -55,7 +60,11 @@ class PythonWorld:
     def __init__(self):
         self.service = Service()
         self.releases = {name: conformer.make(name) for name in "12"}
-        self.world = signet_testing.World(self.releases["1"], conformer.make("p"))
+        self.reset("conformer", 0)
+
+    def reset(self, bot, seed):
+        bots = [saga.bot] if bot == "shop" else [self.releases["1"], conformer.make("p")]
+        self.name, self.world = bot, signet_testing.World(*bots, seed=seed)
         self.world.config["service"] = "https://service.invalid/"
         self.world.services = dict.fromkeys(("pay", "charge", "ship"), self.serve)
         self.retry, self.drop, self.move, self.wait = (
@@ -75,10 +84,10 @@ class PythonWorld:
         return self.world.user(name).id
 
     def partner(self):
-        return signet_testing._id_of("partner")
+        return signet_testing.records.id_of("partner")
 
     def send(self, name, text, kind):
-        self.world._deliver("conformer", self.world.user(name).id, {"type": kind, "text": text})
+        self.world._deliver(self.name, self.world.user(name).id, {"type": kind, "text": text})
 
     def send_file(self, name, content):
         self.world.user(name).sends_file("scan", content.encode())
@@ -87,9 +96,30 @@ class PythonWorld:
         return self.world.user(name).got_file()[1].decode()
 
     def take(self, name):
+        return [text for text, _ in self.take_replies(name)]
+
+    def take_replies(self, name):
         self.world.settle()
         inbox = self.world.user(name)._inbox
-        return [inbox.popleft()["text"] for _ in range(len(inbox))]
+        return [(each["text"], each.get("reply_to", "")) for each in [inbox.popleft() for _ in range(len(inbox))]]
+
+    def query(self, name, actor, text):
+        return self.outcome_of(self.world.query, name, actor, text)
+
+    def query_as(self, who, name, text):
+        return self.outcome_of(self.world.user(who).query, name, None, text)
+
+    @staticmethod
+    def outcome_of(query, *arguments):
+        try:
+            return query(*arguments)
+        except signet_bot.CallFailed as why:
+            return f"refused: {why}"
+        except AssertionError as why:
+            return f"error: {why}"
+
+    def cancel(self, actor):
+        self.world.cancel(actor)
 
     def letters(self):
         return [(each["letter"], each["actor"], each["error"]) for each in self.world.dead_letters()]
@@ -108,10 +138,16 @@ class PythonWorld:
 
 
 class CppWorld:
+    command = [BUILD / "world_driver"]
+
     def __init__(self):
-        self.service = Service()
+        self.service, self.driver = Service(), None
+        self.reset("conformer", 0)
+
+    def reset(self, bot, seed):
+        self.close()
         self.driver = subprocess.Popen(
-            [BUILD / "world_driver"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+            [*self.command, bot, str(seed)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
         )
         self.configure("service", "https://service.invalid/")
 
@@ -133,25 +169,22 @@ class CppWorld:
         return self.__getattr__("person")(name)
 
     def close(self):
-        self.driver.communicate()
+        if self.driver:
+            self.driver.communicate()
 
 
 class RealNode:
     """One node for all cases. Each begins with release 1, without dead letters, and with new people."""
 
-    def __init__(self, program, enter):
+    def __init__(self, program, shop, enter):
+        self.name, self.shop = "conformer", shop
         self.node = enter(self.start_node(enter))
         wait_for("the feature level", lambda: self.node.status()["replica"]["level"] >= 3)
         self.releases, self.identities, self.people = {}, {}, {}
         for release in "p21":
-            copy = self.node.directory / f"release{release}{program.suffix}"
-            copy.write_bytes(
-                program.read_bytes().replace(b"conformer release 1", b"conformer release " + release.encode())
-            )
-            copy.chmod(0o755)
-            deployed = self.order("bot", "deploy", copy)
+            deployed = self.order("bot", "deploy", self.copy_release(program, release))
             self.releases[release], self.identities[release] = deployed["release"], deployed["identity"]
-        self.bot, self.release = bytes.fromhex(self.identities["1"]), "1"
+        self.release = "1"
         self.order(
             "bot",
             "config",
@@ -162,6 +195,12 @@ class RealNode:
             "--allow-address",
             "127.0.0.1",
         )
+
+    def copy_release(self, program, release):
+        copy = self.node.directory / f"release{release}"
+        copy.write_bytes(program.read_bytes().replace(b"conformer release 1", b"conformer release " + release.encode()))
+        copy.chmod(0o755)
+        return copy
 
     def start_node(self, enter):
         environment = self
@@ -185,6 +224,7 @@ class RealNode:
 
         files = make_certificate(pathlib.Path(enter(tempfile.TemporaryDirectory())))
         server = enter(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+        server.socket.listen(64)  # for parallel requests
         server.handle_error = lambda *_: None  # the node hangs up on an answer that is too long
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(files["certificate"], files["key"])
@@ -196,8 +236,23 @@ class RealNode:
 
     def begin(self):
         self.service = Service()
+        self.name, self.bot = "conformer", bytes.fromhex(self.identities["1"])
         self.deploy("1")
         return self
+
+    def reset(self, bot, _):
+        """Only for the shop; a node has no seed."""
+        self.disconnect_people()
+        if bot not in self.identities:
+            self.identities[bot] = self.order("bot", "deploy", self.shop)["identity"]
+        self.name, self.bot = bot, bytes.fromhex(self.identities[bot])
+
+    def crash(self):
+        self.node.kill()
+        self.node.start()
+        for name, who in self.people.items():
+            who.client.close()
+            self.connect(name, True)
 
     def order(self, *words):
         return json.loads(self.node.signet(*words, "--data", self.node.data, "--json").stdout.splitlines()[-1])
@@ -238,21 +293,34 @@ class RealNode:
         return client.ask_desk(FILE, get=file.hex(), first=2, count=1)["bytes"].decode()
 
     def take(self, name):
+        return [text for text, _ in self.take_replies(name)]
+
+    def take_replies(self, name):
         client = self.people[name].client
         client.drain(0.05)
-        return [each["content"].decode() for each in client.messages()]
+        return [(each["content"].decode(), (each["reply_to"] or b"").hex()) for each in client.messages()]
+
+    def query(self, name, actor, text):
+        words = ("actor", "query", self.name, actor, name, text, "--data", self.node.data, "--json")
+        done = self.node.signet(*words, check=False)
+        answer = json.loads(done.stdout or "{}")
+        if "refusal" in answer:
+            return "refused: " + answer["refusal"]
+        return answer["text"] if done.returncode == 0 else "error: " + done.stdout + done.stderr
+
+    def cancel(self, actor):
+        kind, _, key = actor.partition("/")
+        self.order("bot", "cancel", self.name, *(("--user", key) if kind == "user" else ("--actor", actor)))
 
     def letters(self):
-        return [
-            (each["letter"], each["actor"], each["error"]) for each in self.order("bot", "dead-letters", "conformer")
-        ]
+        return [(each["letter"], each["actor"], each["error"]) for each in self.order("bot", "dead-letters", self.name)]
 
     def retry(self, letter):
-        done = self.node.signet("bot", "retry", "conformer", letter, "--data", self.node.data, check=False)
+        done = self.node.signet("bot", "retry", self.name, letter, "--data", self.node.data, check=False)
         assert done.returncode == 0 or "cannot be retried" in done.stderr, done.stderr
 
     def drop(self, letter):
-        self.order("bot", "drop", "conformer", letter)
+        self.order("bot", "drop", self.name, letter)
 
     def erase(self, name):
         self.people[name].is_erased = True
@@ -260,14 +328,14 @@ class RealNode:
 
     def deploy(self, release):
         if self.release != release:
-            self.order("bot", "rollback", "conformer", "--release", self.releases[release])
+            self.order("bot", "rollback", self.name, "--release", self.releases[release])
         self.release = release
 
     def move(self):
-        self.order("bot", "move", "conformer", "--all")
+        self.order("bot", "move", self.name, "--all")
 
     def configure(self, name, text):
-        self.order("bot", "config", "conformer", f"{name}={text}")
+        self.order("bot", "config", self.name, f"{name}={text}")
 
     def wait(self, ms):
         time.sleep(ms / 1000)
@@ -275,13 +343,26 @@ class RealNode:
     def replay(self):
         whose = [("--user", each.identity.permalink.hex()) for each in self.people.values() if not each.is_erased]
         for how in whose + [("--actor", each) for each in self.actors]:
-            done = self.node.signet("replay", "--bot", "conformer", *how, "--data", self.node.data, check=False)
+            done = self.node.signet("replay", "--bot", self.name, *how, "--data", self.node.data, check=False)
             assert "differs" not in done.stdout and (done.returncode == 0 or "no turn to replay" in done.stderr), (
                 done.stdout + done.stderr
             )
 
-    def close(self):
+    def disconnect_people(self):
         for each in self.people.values():
             each.client.close()
         self.people = {}
-        self.order("bot", "drop", "conformer", "--all")
+
+    def close(self):
+        self.disconnect_people()
+        self.order("bot", "drop", self.name, "--all")
+
+
+class PythonNode(RealNode):
+    def copy_release(self, program, release):
+        directory = self.node.directory / f"release{release}"
+        directory.mkdir()
+        source = program.read_text().replace("conformer release 1", "conformer release " + release)
+        (directory / "bot.py").write_text(source)
+        shutil.copy(HERE / "conformer_workflow.py", directory)
+        return directory

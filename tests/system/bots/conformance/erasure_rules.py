@@ -3,10 +3,6 @@ from scenario import GATE, IMPERSONAL, LIST, SAY, Scenario
 
 
 class ErasureRules(Scenario):
-    def hold(self, key):
-        self.says(["tell", key, [GATE]], who="bob")
-        self.waits_at_gate()
-
     def test_erased_mail_becomes_a_dead_letter_and_impersonal_mail_is_delivered(self):
         self.hold(self.a)
         self.says(

@@ -7,6 +7,12 @@ GATE = ["http", "ship", "POST", "gate", ""]
 PAY = ["http", "pay", "POST", "ok", "5"]
 IMPERSONAL, TYPED, BRIEF = {"impersonal": True}, {"typed": True}, {"kind": "brief"}
 COULD_NOT = "This could not be done."
+CATCH, OUTCOMES, DUE = {"catch": True}, ["outcomes"], ["due"]
+HOUR_MS = 3_600_000
+LATE, CANCELLED = "late: There was no answer in time.", "cancelled: The invocation was cancelled."
+LONG_SLEEP = ["sleep", HOUR_MS]
+#: Sends "waiting", sleeps until it is cancelled, and leaves CANCELLED in `last`.
+UNTIL_CANCELLED = [["send", "waiting"], ["one", [LONG_SLEEP], CATCH]]
 
 
 def refusal(sentence):
@@ -17,6 +23,14 @@ class Scenario:
     def setUp(self):
         self.env = self.open_environment()
         self.addCleanup(self.env.close)
+        self.meet_people()
+
+    def reset(self, bot, seed=0):
+        """Continues with this bot and new people. With a seed, a test environment reorders turns and crashes."""
+        self.env.reset(bot, seed)
+        self.meet_people()
+
+    def meet_people(self):
         self.a, self.b, self.c = (name + secrets.token_hex(4) for name in "abc")
         self.env.actors = [f"box/{key}" for key in (self.a, self.b)]
         self.ids = {name: self.env.person(name) for name in ("alice", "bob")}
@@ -40,6 +54,9 @@ class Scenario:
     def gets(self, *texts, who="alice"):
         for text in texts:
             self.assertEqual(self.next_message(who), text)
+
+    def gets_in_any_order(self, *texts):
+        self.assertCountEqual([self.next_message() for _ in texts], texts)
 
     def gets_apology(self):
         """Of the dead letter handler."""
@@ -77,6 +94,11 @@ class Scenario:
 
     def waits_at_gate(self):
         self.until("a request at the gate", lambda: self.requests("gate"))
+
+    def hold(self, key):
+        """The actor handles nothing until the gate opens."""
+        self.says(["tell", key, [GATE]], who="bob")
+        self.waits_at_gate()
 
     def open_gate(self):
         self.env.service.is_open = True

@@ -1,4 +1,4 @@
-"""The rules of docs/bots.md, docs/actors.md and docs/invocations.md, in the C++ and the Python test environment and on a node with both SDKs.
+"""The rules of docs/bots.md, docs/actors.md, docs/invocations.md and docs/workflows.md, in every test environment and on a node with every SDK.
 
 The test environments have no processes, network, secrets, signatures or operator commands. The other tests in tests/system/bots check
 the rules for those on a node: timeouts, memory, the sandbox, granted hosts, hidden secrets, signed copies, pausing and ownership.
@@ -6,42 +6,70 @@ the rules for those on a node: timeouts, memory, the sandbox, granted hosts, hid
 import unittest
 
 from actor_rules import ActorRules
-from cpp_rules import CppRules
+from ask_rules import AskRules
+from cancel_rules import CancelRules
+from clock_rules import ClockRules
+from cpp_rules import CppRules, DialogueRules
+from delivery_rules import DeliveryRules
 from effect_rules import EffectRules
-from environments import BUILD, HERE, CppWorld, PythonWorld, RealNode
+from environments import BUILD, HERE, CppWorld, PythonNode, PythonWorld, RealNode
 from erasure_rules import ErasureRules
+from node_rules import NodeRules
+from query_rules import QueryRules
 from release_rules import ReleaseRules
+from saga_rules import SagaRules
 from turn_rules import TurnRules
+from typescript_environments import TypeScriptNode, TypeScriptWorld
+from wait_rules import WaitRules
 
 
-class Rules(TurnRules, ActorRules, ReleaseRules, EffectRules, ErasureRules):
+class WorkflowRules(WaitRules, CancelRules, DeliveryRules, QueryRules, SagaRules):
     pass
 
 
-class InPythonWorld(Rules, unittest.TestCase):
+class Rules(TurnRules, ActorRules, ReleaseRules, EffectRules, ErasureRules, WorkflowRules):
+    pass
+
+
+class InPythonWorld(Rules, ClockRules, unittest.TestCase):
     open_environment = PythonWorld
 
 
-class InCppWorld(Rules, CppRules, unittest.TestCase):
+class InCppWorld(Rules, ClockRules, CppRules, AskRules, unittest.TestCase):
     open_environment = CppWorld
 
 
-class OnNode(Rules):
+class InTypeScriptWorld(Rules, ClockRules, DialogueRules, AskRules, unittest.TestCase):
+    open_environment = TypeScriptWorld
+
+
+class OnNode(Rules, NodeRules):
+    node_class = RealNode
+
     @classmethod
     def setUpClass(cls):
-        cls.node = RealNode(cls.program, cls.enterClassContext)
+        cls.node = cls.node_class(cls.program, cls.shop, cls.enterClassContext)
         cls.addClassCleanup(cls.node.stop_service)
 
     def open_environment(self):
         return self.node.begin()
 
 
-class OnNodeInCpp(OnNode, CppRules, unittest.TestCase):
+class OnNodeInCpp(OnNode, CppRules, AskRules, unittest.TestCase):
     program = BUILD / "conformer"
+    shop = BUILD.parents[3] / "bots/bot_saga"
 
 
 class OnNodeInPython(OnNode, unittest.TestCase):
+    node_class = PythonNode
     program = HERE / "conformer.py"
+    shop = HERE.parents[3] / "bots/python/saga.py"
+
+
+class OnNodeInTypeScript(OnNode, DialogueRules, AskRules, unittest.TestCase):
+    node_class = TypeScriptNode
+    program = "tests/conformer"
+    shop = "examples/saga"
 
 
 if __name__ == "__main__":

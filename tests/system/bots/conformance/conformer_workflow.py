@@ -1,0 +1,90 @@
+"""The steps of the conformer that use the workflow API. conformer.py describes scripts.
+
+    all, first, one MEMBERS [OPTIONS]       waits for all members, for the first, or for the only one without a group. A member is
+                                            ["call", KEY, SCRIPT, OPTIONS?] or ["sleep", MS]. Options: timeout_ms, catch.
+                                            The result is "RESULT,RESULT", "INDEX:RESULT" or "RESULT"; that of a sleep is empty.
+    outcomes                                for each call of the latest of these steps, its result or its failure, joined by commas
+    cancel_work KEY [OPTIONS]               cancels what was sent to box/KEY. Options: kind
+    every NAME MS SCRIPT, cron NAME RULE ZONE SCRIPT
+    due, link                               the due time of the timer in ms, the link of the message in hexadecimal
+    http_all, http_first REQUESTS           each is [NAME, METHOD, PATH, BODY]. The result is "STATUS BODY,STATUS BODY" or "INDEX:STATUS BODY".
+    query KEY SCRIPT [OPTIONS]              asks box/KEY for the query "run", which runs a script without waits. Options: name, catch
+
+A failure that is caught leaves "late: SENTENCE", "cancelled: SENTENCE" or "failed: SENTENCE".
+"""
+import json
+
+import signet_bot
+
+
+def describe(failure):
+    return f"{'late' if failure.late else 'cancelled' if failure.cancelled else 'failed'}: {failure}"
+
+
+def outcome(call):
+    if call.succeeded():
+        return call.result()
+    try:
+        call.result()
+    except signet_bot.CallFailed as why:
+        return describe(why)
+    raise signet_bot.Error("a call that has not succeeded has a result")
+
+
+class WorkflowSteps:
+    """A part of conformer.Script."""
+
+    async def wait(self, how, members, options=None):
+        c, options = self.c, options or {}
+        waits = [c.sleep(*rest) if verb == "sleep" else self.mail(c.call, *rest) for verb, *rest in members]
+        self.calls = [wait for wait, member in zip(waits, members) if member[0] == "call"]
+        wait = waits[0] if how == "one" else c.all(waits) if how == "all" else c.first(waits)
+        try:
+            result = await (c.timeout(wait, options["timeout_ms"]) if "timeout_ms" in options else wait)
+        except signet_bot.CallFailed as why:
+            if not options.get("catch"):
+                raise
+            return describe(why)
+        if how == "all":
+            return ",".join(each or "" for each in result)
+        return f"{result[0]}:{result[1] or ''}" if how == "first" else result or ""
+
+    def do_outcomes(self, _):
+        return ",".join(map(outcome, self.calls))
+
+    def do_cancel_work(self, key, options=None):
+        self.c.cancel((options or {}).get("kind", "box"), key)
+
+    def do_every(self, name, interval_ms, script):
+        self.c.every(name, interval_ms, json.dumps(script))
+
+    def do_cron(self, name, rule, zone, script):
+        self.c.cron(name, rule, zone, json.dumps(script))
+
+    def do_due(self, _):
+        return self.c.timer["due_ms"]
+
+    def do_link(self, _):
+        return self.c.message["link"]
+
+    def do_http_all(self, requests):
+        return ",".join(f"{each.status} {each.body.decode()}" for each in self.c.http_all(self.requests(requests)))
+
+    def do_http_first(self, requests):
+        index, answer = self.c.http_first(self.requests(requests))
+        return f"{index}:{answer.status} {answer.body.decode()}"
+
+    def requests(self, requests):
+        service = self.c.config("service")
+        return [
+            (name, {"url": service + path, "method": method, "body": body}) for name, method, path, body in requests
+        ]
+
+    def do_query(self, key, script, options=None):
+        options = options or {}
+        try:
+            return self.c.query("box", key, options.get("name", "run"), json.dumps(script))
+        except signet_bot.CallFailed as why:
+            if not options.get("catch"):
+                raise
+            return describe(why)
