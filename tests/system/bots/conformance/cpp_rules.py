@@ -1,10 +1,10 @@
-"""The rules of what only the C++ SDK offers: dialogues with a person, verifications and migrations."""
+"""The rules of what the Python SDK lacks: dialogues with a person and verifications (C++ and TypeScript), and migrations (C++)."""
 import json
 
 from scenario import NOTES, RELEASE, SAY, Scenario, refusal
 
 
-class CppRules(Scenario):
+class DialogueRules(Scenario):
     def answers_length(self, number):
         self.env.send("alice", json.dumps({"bytes": number}), "Length")
 
@@ -76,6 +76,8 @@ class CppRules(Scenario):
         verification = json.loads(self.next_message())
         self.assertEqual((len(verification["what"]), verification["how"]), (64, "by eye"))
 
+
+class CppRules(DialogueRules):
     def test_state_and_rows_are_migrated_when_they_are_read(self):
         self.says(
             ["call", self.a, [["note", "four"], ["put", "k", "seventy"]]], ["tell", self.a, [["state_length"], SAY]]

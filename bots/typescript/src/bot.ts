@@ -1,0 +1,99 @@
+import { splitOnce } from './bytes.js'
+import { Context } from './context.js'
+import { BotError } from './errors.js'
+import { Execution } from './execution.js'
+import { readJournal } from './journal.js'
+import { Kind, type KindOptions, type RetryOptions } from './kind.js'
+import { CONTRACT, isAnswer, type Manifest, type TurnRequest, type TurnResult } from './protocol.js'
+import { resultOfQuery, resultOfTurn } from './results.js'
+import { serve } from './serve.js'
+import { checkName } from './table.js'
+
+export interface BotOptions extends RetryOptions {
+  version?: string
+  /** The number of turns that run concurrently, for different actors and conversations. The default is 1. */
+  parallel?: number
+  /** A turn that takes longer fails. In milliseconds; the default is 10 seconds. */
+  timeout?: number
+  /** The memory limit of the process. The default is 256 MiB. */
+  memoryMib?: number
+  /** Effects open sockets. The operator must grant that with --allow-network. */
+  network?: boolean
+  /** Messages arrive with `signed`, their author's signed copy. */
+  signatures?: boolean
+}
+
+/** What a node or the test environment needs of a bot, whatever the type of its state. */
+export interface Program {
+  readonly name: string
+  describe(): Manifest
+  turn(request: TurnRequest): Promise<TurnResult>
+}
+
+/** A bot. Its own handlers serve conversations, and `State` is what it remembers for each person. */
+export class Bot<State = unknown> extends Kind<State> implements Program {
+  readonly #options: BotOptions
+  readonly #kinds = new Map<string, Kind>()
+
+  constructor(
+    readonly name: string,
+    options: BotOptions = {}
+  ) {
+    super({})
+    checkName(name, 'a bot')
+    this.#options = options
+  }
+
+  /** Declares a kind of actors. Each of its keys is one actor, with a state of this type. */
+  actorKind<ActorState = unknown>(name: string, options: KindOptions = {}): Kind<ActorState> {
+    checkName(name, 'a kind')
+    if (this.#kinds.has(name)) throw new BotError(`the kind ${name} is declared twice`)
+    const kind = new Kind<ActorState>(options)
+    this.#kinds.set(name, kind as Kind)
+    return kind
+  }
+
+  /** Serves the node that started this process, and exits when that closes the standard input. */
+  run(): Promise<never> {
+    return serve(this)
+  }
+
+  /** Returns the manifest, which `--describe` prints. */
+  describe(): Manifest {
+    const { events, queries, hasDeadLetterHandler } = this.declared
+    const ofKinds = [...this.#kinds].flatMap(([name, kind]) => kind.declared.queries.map((query) => `${name}/${query}`))
+    const options = this.#options
+    return {
+      name: this.name,
+      version: options.version,
+      parallel: options.parallel,
+      attempts_max: options.attempts,
+      pause_on_dead_letter: options.pause,
+      turn_timeout_ms: options.timeout,
+      memory_mib: options.memoryMib,
+      network: options.network,
+      wants_signatures: options.signatures,
+      wants_presence: events.includes('online') || events.includes('offline'),
+      last_word: hasDeadLetterHandler || this.#kinds.size > 0,
+      actors: [...this.#kinds.keys()],
+      queries: queries.length + ofKinds.length > 0 ? [...queries, ...ofKinds] : undefined
+    }
+  }
+
+  /** Runs one turn of the JSON protocol. The result lacks only the `id`. */
+  async turn(request: TurnRequest): Promise<TurnResult> {
+    if ((request.contract ?? 1) < CONTRACT)
+      return { error: 'a TypeScript bot needs release 0.3.0 on every node; finish the upgrade' }
+    const kindName = request.actor && splitOnce(request.actor, '/')[0]
+    const kind = kindName ? this.#kinds.get(kindName) : (this as Kind<State> as Kind)
+    if (!kind) return { error: `this version of the bot has no actorKind("${kindName}")`, outside: request.outside }
+    const past = readJournal(request.journal)
+    if (past.length === 0 && isAnswer(request.mail)) return {}
+    const { handler, rule } = kind.route(past[0]?.request ?? request, request, this.#options)
+    const execution = new Execution(this.name, request, past)
+    const outcome = await execution.run(() => handler(new Context(execution)))
+    const result = request.query ? resultOfQuery(execution, outcome) : resultOfTurn(execution, outcome, rule)
+    execution.close()
+    return result
+  }
+}

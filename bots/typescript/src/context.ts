@@ -1,0 +1,348 @@
+import { lendFile, readObject, sendFile, sendVersion, type ObjectVersion } from './attachments.js'
+import { readContent, splitOnce, textOrBytes, writeContent, type Body } from './bytes.js'
+import { BotError } from './errors.js'
+import type { Execution } from './execution.js'
+import { Member } from './group.js'
+import { decodeKey, type Key } from './keys.js'
+import { addressMail, composeMail, composeMessage, composeObject, reply, sendMessage } from './messages.js'
+import type { MailOptions, MessageOptions } from './messages.js'
+import { effect, query, requestAll, requestFirst } from './outside.js'
+import type { HttpRequest, HttpResponse, NamedRequest } from './outside.js'
+import type { Mail, Message, Sealed, Timer, Version } from './protocol.js'
+import { Table } from './table.js'
+import { toMilliseconds } from './values.js'
+import { Call, Wait, type Results } from './wait.js'
+
+const DAY = 86_400_000
+
+export interface TellOptions extends MailOptions {
+  /** Delays the delivery by this many milliseconds. */
+  after?: number
+}
+
+export interface CallOptions extends MailOptions {
+  /** The deadline, in milliseconds from the start of the wait. The default is 24 hours. */
+  within?: number
+}
+
+/** One field of a form, from which the person's client builds the object that a handler asks for. */
+export interface FormField {
+  name: string
+  kind: 'text' | 'number' | 'yesno' | 'data' | 'choice' | 'list' | 'object'
+  choices?: string[]
+}
+
+type Waits = readonly Wait<unknown>[]
+
+/** Everything that a handler reads and does. Durations are in milliseconds. */
+export class Context<State = unknown> {
+  readonly #execution: Execution
+
+  /** @internal */
+  constructor(execution: Execution) {
+    this.#execution = execution
+  }
+
+  // The cause
+
+  /** The permalink of this bot. */
+  get bot(): string {
+    return this.#execution.now.bot
+  }
+
+  /** The permalink of the person. An actor has none in a timer handler, or after the person was erased. */
+  get user(): string | undefined {
+    return this.#execution.person
+  }
+
+  /** The key of this actor. In a conversation, it is the permalink of the person. */
+  get key(): Key {
+    const { actor, user } = this.#execution.now
+    return actor ? decodeKey(splitOnce(actor, '/')[1]) : user
+  }
+
+  get message(): Readonly<Message> | undefined {
+    return this.#execution.cause.message
+  }
+
+  get timer(): Readonly<Timer> | undefined {
+    return this.#execution.cause.timer
+  }
+
+  get mail(): Readonly<Mail> | undefined {
+    return this.#execution.cause.mail
+  }
+
+  get sealed(): Readonly<Sealed> | undefined {
+    return this.#execution.cause.sealed
+  }
+
+  /** In a dead-letter handler: the error of the last attempt. */
+  get failure(): string | undefined {
+    return this.#execution.now.given_up
+  }
+
+  /** The body of the message or the mail, or the payload of the timer. */
+  get body(): Buffer {
+    return readContent(this.message ?? this.timer ?? this.mail ?? {})
+  }
+
+  /** The body as text. Input that is not UTF-8 is refused. */
+  get text(): string {
+    const text = textOrBytes(this.body)
+    return typeof text === 'string' ? text : this.refuse('What you have sent is no text.')
+  }
+
+  /** Parses the body as JSON, and refuses the input if that fails. The shape of the value is not checked. */
+  object<T = unknown>(): T
+  /** Returns the latest version of an object that the bot has. */
+  object(permalink: string): Promise<ObjectVersion>
+  object(permalink?: string): unknown {
+    if (permalink) return this.#execution.perform(() => readObject(this.#execution, permalink))
+    const { text } = this
+    try {
+      return JSON.parse(text)
+    } catch {
+      return this.refuse(`What you have sent as ${(this.message ?? this.mail)?.type ?? 'JSON'} cannot be read.`)
+    }
+  }
+
+  // State and other inputs
+
+  /** Any JSON value. Changes are saved with the turn, and `undefined` deletes it. Read it again after each wait. */
+  get state(): State | undefined {
+    return (this.#execution.step.state ?? undefined) as State | undefined
+  }
+
+  set state(value: State | undefined) {
+    this.#execution.changes.state = { value }
+  }
+
+  table<Value = unknown>(name: string): Table<Value> {
+    return new Table(this.#execution, name)
+  }
+
+  /** When this turn began, in milliseconds since 1970. */
+  get now(): number {
+    return this.#execution.step.request.now_ms
+  }
+
+  /** Like Math.random, but a replay draws the same numbers. */
+  random(): number {
+    this.#execution.checkUsable()
+    return this.#execution.step.random()
+  }
+
+  /** Returns a value that `signet bot config` has set. Without a fallback, a missing setting fails the turn. */
+  config(name: string, fallback?: string): string {
+    const { now, botName } = this.#execution
+    this.#execution.hasReadSettings = true
+    const value = now.config && Object.hasOwn(now.config, name) ? now.config[name] : fallback
+    if (value === undefined) throw new BotError(`a setting is missing: signet bot config ${botName} ${name}=VALUE`)
+    return value
+  }
+
+  // Messages
+
+  /** Answers the caller if this actor was called, and the person otherwise. */
+  reply(body: Body, options: MessageOptions = {}): void {
+    reply(this.#execution, composeMessage(body, options))
+  }
+
+  replyObject(type: string, value: unknown, options: Pick<MessageOptions, 'thread' | 'replyTo'> = {}): void {
+    reply(this.#execution, composeObject(type, value, options))
+  }
+
+  /** `to` is a permalink. It may be `c.user` even if that person was erased; the message is then skipped. */
+  send(to: string | undefined, body: Body, options: MessageOptions = {}): void {
+    sendMessage(this.#execution, to, composeMessage(body, options))
+  }
+
+  /** Stores one message, and adds it to the inbox of each person. */
+  sendToMany(people: Iterable<string>, body: Body): void
+  sendToMany(people: Iterable<string>, value: unknown, options: { type: string }): void
+  sendToMany(people: Iterable<string>, what: unknown, { type = 'text' } = {}): void {
+    const message = type === 'text' ? writeContent(what as Body) : composeObject(type, what)
+    const audience = [...new Set(people)].sort()
+    if (audience.length > 0) this.#execution.changes.sent.push({ audience, ...message })
+  }
+
+  /** Sends the version of an object that follows `after`. Several people may receive the same version. */
+  sendVersion(to: string | undefined, after: Version, body: Body, options: MessageOptions = {}): Version {
+    return sendVersion(this.#execution, to, after, composeMessage(body, options))
+  }
+
+  /** Sends a signed statement that the bot has checked the message with this link. */
+  verify(link: string, how: string): void {
+    sendMessage(this.#execution, this.user, composeObject('Verification', { what: link, how }))
+  }
+
+  /** Ends the handler, rolls back this turn and tells the sender why. Catching the exception does not prevent that. */
+  refuse(sentence: string): never {
+    this.#execution.checkUsable()
+    this.#execution.end({ kind: 'refused', sentence })
+  }
+
+  validate(holds: unknown, sentence: string): void {
+    if (!holds) this.refuse(sentence)
+  }
+
+  /** Requests a seal for the message that caused this turn. The handler of "sealed" receives it. */
+  seal(link: string): void {
+    if (!link || link !== this.#execution.step.request.message?.link)
+      throw new BotError('only the message that came can be sealed by its link; for one that is sent, see sealSent()')
+    this.#execution.changes.seals.add(0)
+  }
+
+  /** Requests a seal for the message that was sent last. */
+  sealSent(): void {
+    const { sent, seals } = this.#execution.changes
+    if (sent.length === 0) throw new BotError('a seal for the message sent last, and none was sent')
+    seals.add(sent.length)
+  }
+
+  // Files
+
+  /** The name that the author gave the attached file. It is not a path. A message without a file is refused. */
+  fileName(): string {
+    const metadata = this.message?.file ? this.object<{ name?: unknown; key?: unknown } | null>() : undefined
+    if (typeof metadata?.name !== 'string' || 'key' in metadata) this.refuse('Send a file, and not a private one.')
+    return metadata.name
+  }
+
+  /** Returns a path at which the attached file can be read. Open it at once. */
+  file(): Promise<string> {
+    this.fileName()
+    return this.#execution.perform(() => lendFile(this.#execution, this.message?.file as string))
+  }
+
+  replyFile(name: string, content: Body, mediaType = 'application/octet-stream'): Promise<void> {
+    return this.#execution.perform(() => sendFile(this.#execution, name, content, mediaType))
+  }
+
+  // Timers
+
+  /** Runs the handler of "timer:NAME" once. It replaces any timer of that name. */
+  remind(name: string, after: number, payload: Body = ''): void {
+    const due_ms = Math.max(1, this.now + toMilliseconds(after))
+    this.#execution.changes.timers.push({ name, due_ms, ...writeContent(payload) })
+  }
+
+  /** Sets a recurring timer. The interval is at least one second. */
+  every(name: string, interval: number, payload: Body = ''): void {
+    this.#execution.changes.timers.push({
+      name,
+      every_ms: Math.max(0, toMilliseconds(interval)),
+      ...writeContent(payload)
+    })
+  }
+
+  /** Sets a recurring timer with a cron rule of five fields, in a time zone such as "Europe/Berlin". */
+  cron(name: string, rule: string, zone = 'UTC', payload: Body = ''): void {
+    this.#execution.changes.timers.push({ name, cron: rule, zone, ...writeContent(payload) })
+  }
+
+  /** Cancels a timer. */
+  cancel(name: string): void
+  /** Cancels all work that this actor or conversation has sent to that actor. */
+  cancel(kind: string, key: Key): void
+  cancel(...[name, ...key]: [string] | [string, Key]): void {
+    const { timers, mail } = this.#execution.changes
+    if (key.length === 0) timers.push({ name })
+    else mail.push({ kind: 'cancel', ...addressMail(this.#execution, name, key[0]) })
+  }
+
+  // Actors and waits
+
+  /** Sends mail to an actor of this bot, or of another one if `kind` is "BOT/KIND". */
+  tell(kind: string, key: Key, body: Body, options?: TellOptions): void
+  tell(kind: string, key: Key, value: unknown, options: TellOptions & { type: string }): void
+  tell(kind: string, key: Key, what: unknown, options: TellOptions = {}): void {
+    const delay = toMilliseconds(options.after ?? 0)
+    const mail = { ...addressMail(this.#execution, kind, key), ...composeMail(this.#execution, what, options) }
+    this.#execution.changes.mail.push({ kind: 'tell', ...mail, due_ms: delay > 0 ? this.now + delay : undefined })
+  }
+
+  /** Awaiting the call sends it. The result is the actor's reply: a text, or the value of `replyObject`. */
+  call<Reply = string>(kind: string, key: Key, body: Body, options?: CallOptions): Call<Reply>
+  call<Reply = string>(kind: string, key: Key, value: unknown, options: CallOptions & { type: string }): Call<Reply>
+  call(kind: string, key: Key, what: unknown, options: CallOptions = {}): Call<unknown> {
+    const within = Math.max(1, toMilliseconds(options.within ?? DAY))
+    const mail = { ...addressMail(this.#execution, kind, key), ...composeMail(this.#execution, what, options) }
+    return new Call(this.#execution, new Member(within, { kind: 'call', ...mail }))
+  }
+
+  /** A durable sleep. The actor handles nothing else meanwhile. */
+  sleep(duration: number): Wait<void> {
+    return new Wait(this.#execution, { mode: 'one', members: [new Member(Math.max(0, toMilliseconds(duration)))] })
+  }
+
+  /** Sends a question to the person at once. Awaiting it gives their next text, or their next object of this type. */
+  ask(question: string): Wait<string>
+  ask<T = unknown>(question: string, form: { type: string; fields?: FormField[] }): Wait<T>
+  ask(question: string, { type = 'text', fields = [] as FormField[] } = {}): Wait<unknown> {
+    if (this.#execution.now.actor) throw new BotError('an actor cannot wait for a person; ask in the conversation')
+    if (type === 'text') this.reply(question)
+    else this.replyObject('Ask', { type, question, fields })
+    const readAnswer = () => (type === 'text' ? this.text : this.object())
+    return new Wait(this.#execution, { mode: 'ask', members: [], type }, readAnswer)
+  }
+
+  /** Runs calls and sleeps in parallel until all have ended. Gives their results, or throws the first failure. */
+  all<const W extends Waits>(waits: W): Wait<Results<W>>
+  all<W extends Waits>(...waits: W): Wait<Results<W>>
+  all(...waits: unknown[]): Wait<unknown> {
+    return Wait.group(this.#execution, 'all', waits.flat())
+  }
+
+  /** Runs calls and sleeps in parallel until one has ended, and cancels the other calls. */
+  first<const W extends Waits>(waits: W): Wait<[index: number, result: Awaited<W[number]>]>
+  first<W extends Waits>(...waits: W): Wait<[index: number, result: Awaited<W[number]>]>
+  first(...waits: unknown[]): Wait<unknown> {
+    return Wait.group(this.#execution, 'first', waits.flat())
+  }
+
+  /** Gives the result of the wait, or cancels its unfinished calls and throws a CallFailed with `late` set. */
+  timeout<T>(wait: Wait<T>, duration: number): Wait<T> {
+    return Wait.limit(wait, Math.max(0, toMilliseconds(duration)))
+  }
+
+  /** Runs a query of an actor of this bot, without waiting behind its other work. A refusal throws a CallFailed. */
+  query(kind: string, key: Key, name: string, text = ''): Promise<string> {
+    return this.#execution.perform(() => query(this.#execution, kind, key, name, text))
+  }
+
+  // External systems
+
+  /**
+   * Runs `work` once and records its result, which is a JSON value, a Uint8Array or nothing. After a crash, `work` runs
+   * again with the same idempotency key. If it throws, the turn fails and is retried; the handler cannot catch that.
+   */
+  effect<T>(name: string, work: (key: string) => T | PromiseLike<T>): Promise<T> {
+    return this.#execution.perform(() => effect(this.#execution, name, work))
+  }
+
+  /** An effect that the node performs: an HTTPS request to a host that the operator has granted. */
+  async http(name: string, request: HttpRequest): Promise<HttpResponse> {
+    const [response] = await this.httpAll([[name, request]])
+    return response as HttpResponse
+  }
+
+  /** Sends the requests concurrently, and gives all responses. */
+  httpAll(requests: readonly NamedRequest[]): Promise<HttpResponse[]> {
+    return this.#execution.perform(() => requestAll(this.#execution, requests))
+  }
+
+  /** Sends the requests concurrently, and gives the first response. */
+  httpFirst(requests: readonly NamedRequest[]): Promise<[index: number, response: HttpResponse]> {
+    return this.#execution.perform(() => requestFirst(this.#execution, requests))
+  }
+}
+
+type QueryInput = 'bot' | 'user' | 'key' | 'body' | 'text' | 'object' | 'state' | 'now' | 'config'
+type QueryOutput = 'reply' | 'replyObject' | 'refuse' | 'validate'
+
+/** What a query handler may use. */
+export interface QueryContext<State = unknown> extends Readonly<Pick<Context<State>, QueryInput | QueryOutput>> {
+  table<Value = unknown>(name: string): Omit<Table<Value>, 'put' | 'erase'>
+}

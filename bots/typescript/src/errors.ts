@@ -1,0 +1,27 @@
+/** Fails a turn. The message is stored for the operator, so it must not quote what a user wrote. */
+export class BotError extends Error {
+  override readonly name = 'BotError'
+}
+
+/** A wait has failed. A handler that does not catch this error refuses its own input with the same sentence. */
+export class CallFailed extends Error {
+  override readonly name = 'CallFailed'
+  /** The deadline or the timeout has passed, so the outcome is unknown. */
+  readonly late: boolean
+  /** The wait was interrupted by a cancellation. */
+  readonly cancelled: boolean
+
+  constructor(sentence: string, { late = false, cancelled = false } = {}) {
+    super(sentence)
+    this.late = late
+    this.cancelled = cancelled
+  }
+}
+
+/** The message of any error other than a BotError may quote a user, so only its type and its stack are reported. */
+export function describeError(error: unknown): { error: string; trace: string } {
+  if (!(error instanceof Error)) return { error: `a thrown ${typeof error}`, trace: '' }
+  const stack = String(error.stack)
+  const frames = stack.slice(stack.indexOf(error.message) + error.message.length).match(/(?<=^ {4}at ).*/gm) ?? []
+  return { error: error instanceof BotError ? error.message : error.constructor.name, trace: frames.join('\n') }
+}

@@ -1,0 +1,13 @@
+// Bots for Signet in TypeScript: docs/typescript.md.
+export type { ObjectVersion } from './attachments.js'
+export { Bot, type BotOptions, type Program } from './bot.js'
+export type { Body } from './bytes.js'
+export type { CallOptions, Context, FormField, QueryContext, TellOptions } from './context.js'
+export { BotError, CallFailed } from './errors.js'
+export type { Key } from './keys.js'
+export type { Handler, Kind, KindOptions, QueryHandler, RetryOptions } from './kind.js'
+export type { MessageOptions } from './messages.js'
+export type { HttpRequest, HttpResponse, NamedRequest } from './outside.js'
+export type { Mail, Message, Sealed, Timer, Version } from './protocol.js'
+export type { Table } from './table.js'
+export type { Call, Wait } from './wait.js'

@@ -1,0 +1,115 @@
+import type { Context, QueryContext } from './context.js'
+import { BotError } from './errors.js'
+import { LATE_SENTENCE, type FailureRule, type Mail, type TurnRequest } from './protocol.js'
+import { checkName } from './table.js'
+
+/** A handler may be async. Its return value is ignored. */
+export type Handler<State = unknown> = (c: Context<State>) => unknown
+export type QueryHandler<State = unknown> = (c: QueryContext<State>) => unknown
+
+/** The most specific setting applies: that of the handler, then of the kind, then of the bot. */
+export interface RetryOptions {
+  /** The number of attempts before the cause becomes a dead letter. The default is 5. */
+  attempts?: number
+  /** How long a failing effect is retried, in milliseconds. The default is 12 hours, unless `attempts` is set. */
+  retryFor?: number
+  /** Whether a dead letter stops the actor or conversation. The default is true. */
+  pause?: boolean
+}
+
+export interface KindOptions extends RetryOptions {
+  /** The other bots that may tell and call these actors. */
+  openTo?: readonly string[]
+}
+
+interface Route<State> {
+  handler: Handler<State>
+  options?: RetryOptions
+}
+
+const skip = { handler: (): void => {} }
+
+function failWith(message: string): { handler: () => never } {
+  return {
+    handler: () => {
+      throw new BotError(message)
+    }
+  }
+}
+
+/** The handlers of one kind of actors, or of a bot's conversations. */
+export class Kind<State = unknown> {
+  readonly #options: KindOptions
+  readonly #routes = new Map<string, Route<State>>()
+  readonly #queries = new Map<string, QueryHandler<State>>()
+  #deadLetterHandler?: Handler<State>
+
+  /** @internal */
+  constructor(options: KindOptions) {
+    this.#options = options
+  }
+
+  /**
+   * `what` is "text" or the type of an object, "message" for all other messages, "timer:NAME", "timer:" for all other
+   * timers, "sealed", "online" or "offline".
+   */
+  on(what: string, handler: Handler<State>, options?: RetryOptions): this {
+    if (this.#routes.has(what)) throw new BotError(`the handler of ${what} is declared twice`)
+    this.#routes.set(what, { handler, options })
+    return this
+  }
+
+  /** Declares a read-only handler, which does not wait behind a suspended one. */
+  onQuery(name: string, handler: QueryHandler<State>): this {
+    checkName(name, 'a query')
+    if (this.#queries.has(name)) throw new BotError(`the query ${name} is declared twice`)
+    this.#queries.set(name, handler)
+    return this
+  }
+
+  /** The handler's messages, tells and timers are committed with the dead letter. Its state and rows are discarded. */
+  onDeadLetter(handler: Handler<State>): this {
+    if (this.#deadLetterHandler) throw new BotError('the dead-letter handler is declared twice')
+    this.#deadLetterHandler = handler
+    return this
+  }
+
+  /** @internal */
+  get declared(): { events: string[]; queries: string[]; hasDeadLetterHandler: boolean } {
+    const hasDeadLetterHandler = this.#deadLetterHandler !== undefined
+    return { events: [...this.#routes.keys()], queries: [...this.#queries.keys()], hasDeadLetterHandler }
+  }
+
+  /** @internal `first` is the turn that started the invocation. */
+  route(first: TurnRequest, now: TurnRequest, ofBot: RetryOptions): { handler: Handler<State>; rule: FailureRule } {
+    const { handler, options } = this.#find(first)
+    const attempts = options?.attempts ?? this.#options.attempts ?? ofBot.attempts
+    const retry_ms = options?.retryFor ?? this.#options.retryFor ?? ofBot.retryFor ?? (attempts ? 0 : 12 * 3_600_000)
+    return {
+      handler: now.given_up === undefined ? handler : (this.#deadLetterHandler ?? skip.handler),
+      rule: { attempts, retry_ms, pause: options?.pause ?? this.#options.pause }
+    }
+  }
+
+  #find({ query, timer, mail, message, presence, now_ms }: TurnRequest): Route<State> {
+    const routes = this.#routes
+    if (query) return { handler: this.#queries.get(query) ?? failWith(`there is no query ${query}`).handler }
+    if (mail) return this.#findForMail(mail, now_ms)
+    if (message) return routes.get(message.type) ?? routes.get('message') ?? skip
+    if (presence) return routes.get(presence.online ? 'online' : 'offline') ?? skip
+    if (!timer) return routes.get('sealed') ?? skip
+    return (
+      routes.get(`timer:${timer.name}`) ?? routes.get('timer:') ?? failWith('this bot has no handler for that timer')
+    )
+  }
+
+  #findForMail({ kind, bot, type, deadline_ms = Infinity }: Mail, now: number): Route<State> {
+    if (bot && !this.#options.openTo?.includes(bot)) {
+      const { handler } = failWith(`bot ${bot} has written to it, and is not in its openTo (open_to) list`)
+      return { handler, options: { attempts: 1, pause: false } }
+    }
+    if (!type) return kind === 'call' ? { handler: (c) => c.refuse('The call was erased.') } : skip
+    if (kind === 'call' && deadline_ms <= now) return { handler: (c) => c.refuse(LATE_SENTENCE) }
+    return this.#routes.get(type) ?? failWith(`this kind has no handler for ${type}`)
+  }
+}

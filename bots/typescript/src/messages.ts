@@ -1,0 +1,75 @@
+// Outgoing messages to people, and mail to actors.
+import { writeContent, type Body } from './bytes.js'
+import { BotError } from './errors.js'
+import type { Execution } from './execution.js'
+import { encodeStoredKey, splitKind, type Key } from './keys.js'
+import type { Content, Mail, Outgoing } from './protocol.js'
+import { toJson } from './values.js'
+
+export interface MessageOptions {
+  type?: string
+  contentType?: string
+  thread?: string
+  /** The link of the message that this one answers. The default is the message that caused the work. */
+  replyTo?: string
+}
+
+export interface MailOptions {
+  /** The type of an object, which is sent as JSON. Without it, the mail is a text. */
+  type?: string
+  /** If false, the mail and its answer are delivered even if the person is erased meanwhile. */
+  personal?: boolean
+}
+
+export function composeMessage(body: Body, { type, contentType, thread, replyTo }: MessageOptions): Outgoing {
+  return { type, content_type: contentType, thread, reply_to: replyTo, ...writeContent(body) }
+}
+
+export function composeObject(type: string, value: unknown, options: MessageOptions = {}): Outgoing {
+  return composeMessage(toJson(value, 'a message'), { ...options, type, contentType: 'application/json' })
+}
+
+export function sendMessage(execution: Execution, to: string | undefined, message: Outgoing): void {
+  const { changes, cause, person } = execution
+  if (!to) {
+    const isPersonErased = cause.mail?.personal === false && !person
+    if (isPersonErased) return
+    throw new BotError(person ? 'a message to nobody' : 'no person is behind this turn of an actor')
+  }
+  const thread = message.thread ?? (to === person ? cause.message?.thread : undefined)
+  const link = message.reply_to ?? (to === person ? originOf(execution) : undefined)
+  changes.sent.push({ ...message, to, thread, reply_to: link })
+}
+
+/** Answers the caller if there is one, and the person otherwise. */
+export function reply(execution: Execution, message: Outgoing): void {
+  const { type = 'text', text, base64 } = message
+  if (isCalled(execution)) answerCaller(execution, 'answer', { text, base64 }, type)
+  else sendMessage(execution, execution.person, message)
+}
+
+export function isCalled(execution: Execution): boolean {
+  return execution.cause.mail?.kind === 'call'
+}
+
+export function answerCaller(execution: Execution, kind: 'answer' | 'refusal', content: Content, type = 'text'): void {
+  if (execution.answeredIn) throw new BotError('a call has one answer; to write to the person, use c.send(c.user, …)')
+  const { bot, actor, call, about, personal } = execution.cause.mail as Mail
+  execution.changes.mail.push({ kind, bot, actor, call, about, personal, type, ...content })
+  execution.answeredIn = execution.step
+}
+
+export function addressMail(execution: Execution, kind: string, key: Key): Pick<Mail, 'bot' | 'actor'> {
+  const [bot, name] = splitKind(kind)
+  return { bot: bot === execution.botName ? '' : bot, actor: `${name}/${encodeStoredKey(key)}` }
+}
+
+export function composeMail(execution: Execution, what: unknown, { type = 'text', personal = true }: MailOptions) {
+  const content = writeContent(type === 'text' ? (what as Body) : toJson(what, 'a tell or a call'))
+  return { type, about: execution.person, ...(personal ? { reply_to: originOf(execution) } : { personal }), ...content }
+}
+
+/** The link of the person's message that caused this work. */
+function originOf({ cause }: Execution): string | undefined {
+  return cause.message?.link ?? cause.mail?.reply_to
+}

@@ -1,0 +1,139 @@
+// Effects, HTTP requests and queries: inputs from outside the turn, which are recorded for retries and replays.
+import { readRecorded, sha256, splitOnce, writeContent, writeRecorded, type Body } from './bytes.js'
+import { BotError, CallFailed } from './errors.js'
+import type { Execution } from './execution.js'
+import { encodeKey, type Key } from './keys.js'
+import { WAITS_MAX, isInternal, type Recorded, type TurnRequest, type WantedRequest } from './protocol.js'
+import { toJson, toMilliseconds } from './values.js'
+
+export interface HttpRequest {
+  url: string
+  method?: string
+  headers?: Record<string, string>
+  body?: Body
+  /** In milliseconds. The default is 10 seconds. */
+  timeout?: number
+}
+
+export interface HttpResponse {
+  status: number
+  /** The names are in lower case. */
+  headers: Record<string, string>
+  body: Buffer
+  /** The body, decoded as UTF-8. */
+  text: string
+}
+
+export type NamedRequest = readonly [name: string, request: HttpRequest]
+
+/** The first byte of the recorded result of an effect that returned binary data. No JSON text begins with it. */
+const BINARY_MARK = 0
+
+export async function effect<T>(execution: Execution, name: string, work: (key: string) => T | PromiseLike<T>) {
+  const { step } = execution
+  const recorded = step.findRecorded(name)
+  if (!recorded) checkRecordedCalls(execution)
+  claimName(execution, name)
+  if (recorded) return decodeResult(recorded) as T
+  if (execution.replayed || !step.request.begun) execution.demand({ begin: true })
+  const key = idempotencyKey(step.request, name)
+  const record = (result: T) => void step.outside.push(writeRecorded(name, encodeResult(result)))
+  await execution.runEffect(name, () => work(key), record)
+  return decodeResult(step.findRecorded(name) as Recorded) as T
+}
+
+export function requestAll(execution: Execution, requests: readonly NamedRequest[]): HttpResponse[] {
+  const [responses, missing] = lookUp(execution, requests)
+  if (missing.length > 0) {
+    checkRecordedCalls(execution)
+    execution.demand({ http: missing.length === 1 ? missing[0] : missing })
+  }
+  return responses.map(([, response]) => response)
+}
+
+export function requestFirst(execution: Execution, requests: readonly NamedRequest[]): [number, HttpResponse] {
+  if (requests.length === 0) throw new BotError('c.httpFirst needs at least one request')
+  const [[winner], missing] = lookUp(execution, requests)
+  if (winner) return winner
+  checkRecordedCalls(execution)
+  return execution.demand({ http: missing, http_first: true })
+}
+
+export function query(execution: Execution, kind: string, key: Key, name: string, text: string): string {
+  const url = `signet:query/${kind}/${encodeKey(key)}`
+  const headers = { name, about: execution.person ?? '' }
+  const wanted = { name: `signet:query/${execution.step.queries++}`, url, method: 'POST', headers }
+  const response = parseResponse(askNode(execution, { ...wanted, ...writeContent(text) }))
+  if (response.status !== 200) throw new CallFailed(response.text)
+  return response.text
+}
+
+/** Returns the answer to a request that the node serves itself. */
+export function askNode(execution: Execution, request: Omit<WantedRequest, 'key'>): Buffer {
+  const recorded = execution.step.findRecorded(request.name)
+  return recorded ? readRecorded(recorded) : execution.demand({ http: { ...request, key: '' } })
+}
+
+/** A release must not skip what another release has already done in this turn. */
+export function checkRecordedCalls(execution: Execution): void {
+  const { now, step } = execution
+  if (!now.moved || now.given_up !== undefined) return
+  const skipped = step.request.outside?.find(({ name }) => !isInternal(name) && !step.asked.has(name))
+  if (!skipped) return
+  const what = `another release has made the outside call "${skipped.name}" in this turn`
+  throw new BotError(`${what}, and this one does not ask for it first`)
+}
+
+/** Returns the recorded responses with their indexes, and the requests that have none. */
+function lookUp(execution: Execution, requests: readonly NamedRequest[]): [[number, HttpResponse][], WantedRequest[]] {
+  if (requests.length > WAITS_MAX)
+    throw new BotError(`a group has ${requests.length} requests, and ${WAITS_MAX} are allowed`)
+  const { step } = execution
+  const responses: [number, HttpResponse][] = []
+  const missing: WantedRequest[] = []
+  for (const [
+    index,
+    [name, { url, method = 'GET', headers = {}, body = '', timeout = 10_000 }]
+  ] of requests.entries()) {
+    claimName(execution, name)
+    const content = writeContent(body)
+    step.requests.push([method, url, content])
+    const recorded = step.findRecorded(name)
+    const key = idempotencyKey(step.request, name)
+    if (recorded) responses.push([index, parseResponse(readRecorded(recorded))])
+    else missing.push({ name, key, url, method, headers, timeout_ms: toMilliseconds(timeout), ...content })
+  }
+  return [responses, missing]
+}
+
+function claimName({ step }: Execution, name: string): void {
+  if (step.asked.has(name))
+    throw new BotError('two outside calls of one name in one turn: the second would get the answer of the first')
+  step.asked.add(name)
+}
+
+/** The key depends on the cause and not on the attempt, so it is the same after a crash, a retry and a restore. */
+function idempotencyKey({ bot, user, number, message, timer, sealed, mail }: TurnRequest, name: string): string {
+  const ofTimer = timer && (timer.id ?? [timer.name, timer.due_ms])
+  const cause = message?.link ?? ofTimer ?? (sealed && ['sealed', sealed.message]) ?? mail?.id ?? number
+  return sha256(JSON.stringify([bot, user, cause, name])).slice(0, 32)
+}
+
+function parseResponse(recorded: Buffer): HttpResponse {
+  const end = recorded.indexOf('\n\n')
+  const [status, ...lines] = recorded.toString('latin1', 0, end).split('\n')
+  const headers = Object.fromEntries(lines.map((line) => splitOnce(line, ':')))
+  const body = recorded.subarray(end + 2)
+  return { status: Number(status), headers, body, text: body.toString() }
+}
+
+function encodeResult(result: unknown): Buffer {
+  if (result instanceof Uint8Array) return Buffer.concat([Buffer.of(BINARY_MARK), result])
+  return Buffer.from(result === undefined ? '' : toJson(result, 'the result of an effect'))
+}
+
+function decodeResult(recorded: Recorded): unknown {
+  const bytes = readRecorded(recorded)
+  if (bytes[0] === BINARY_MARK) return bytes.subarray(1)
+  return bytes.length === 0 ? undefined : JSON.parse(bytes.toString())
+}

@@ -1,0 +1,220 @@
+// The JSON protocol between a node and a program: docs/bots.md, docs/actors.md, docs/invocations.md and docs/workflows.md.
+
+export const CONTRACT = 3
+export const DEADLINE_TIMER = 'signet:call'
+export const AWAITS_GROUP = 'signet:wait'
+export const WAITS_MAX = 100
+/** A call's number is its turn's number, plus its index times MEMBER_STEP, plus RACING if it is a member of `first`. */
+export const MEMBER_STEP = 2 ** 40
+export const RACING = 2 ** 50
+
+export const LATE_SENTENCE = 'There was no answer in time.'
+export const CANCELLED_SENTENCE = 'The invocation was cancelled.'
+
+export interface Content {
+  text?: string
+  base64?: string
+}
+
+/** One version of an object. Number 0 means that there is none yet. */
+export interface Version {
+  object: string
+  number: number
+  link: string
+  previous?: string
+}
+
+export interface Message extends Content {
+  link: string
+  position: number
+  index: number
+  time_ms: number
+  type: string
+  content_type?: string
+  thread?: string
+  reply_to?: string
+  file?: string
+  version?: Version
+  signed?: string
+}
+
+export interface Timer extends Content {
+  name: string
+  due_ms: number
+  id?: string
+}
+
+export interface Sealed {
+  /** The link of the sealed message. */
+  message: string
+  seal: unknown
+}
+
+export interface Mail extends Content {
+  kind: 'tell' | 'call' | 'answer' | 'refusal' | 'cancel'
+  bot?: string
+  actor: string
+  type?: string
+  about?: string
+  personal?: boolean
+  reply_to?: string
+  call?: number
+  deadline_ms?: number
+  due_ms?: number
+  cancelled?: boolean
+  id?: string
+}
+
+export interface Cause {
+  message?: Message
+  timer?: Timer
+  sealed?: Sealed
+  presence?: { online: boolean }
+  mail?: Mail
+}
+
+export interface Row {
+  key: string
+  value: unknown
+  about?: string
+}
+
+export interface Range {
+  from: string
+  before: string
+  rows: Row[]
+}
+
+/** The recorded result of an effect or a request. */
+export interface Recorded {
+  name: string
+  answer?: string
+  base64?: string
+}
+
+export interface JournalStep {
+  request: string
+  awaits: string
+  fingerprint: string
+  has_state?: boolean
+  lacks_rows?: boolean
+  rows?: Row[]
+}
+
+export interface TurnRequest extends Cause {
+  id: number
+  contract?: number
+  bot: string
+  user: string
+  actor?: string
+  number: number
+  attempt: number
+  now_ms: number
+  seed: string
+  state?: unknown
+  outside?: Recorded[]
+  ranges?: Range[]
+  config?: Record<string, string>
+  journal?: JournalStep[]
+  begun?: boolean
+  moved?: boolean
+  given_up?: string
+  query?: string
+}
+
+export interface Outgoing extends Content {
+  to?: string
+  audience?: string[]
+  type?: string
+  content_type?: string
+  thread?: string
+  reply_to?: string
+  file?: string
+  version?: Version
+}
+
+export interface TimerChange extends Content {
+  name: string
+  due_ms?: number
+  every_ms?: number
+  cron?: string
+  zone?: string
+}
+
+export interface WantedRequest extends Content {
+  name: string
+  key: string
+  url: string
+  method?: string
+  headers?: Record<string, string>
+  timeout_ms?: number
+}
+
+export interface Suspension {
+  awaits: string
+  fingerprint: string
+  keeps_state?: boolean
+  deadline_ms?: number
+  blocks?: boolean
+  callees?: string[]
+  continues?: boolean
+}
+
+export interface FailureRule {
+  attempts?: number
+  retry_ms?: number
+  outage?: string
+  pause?: boolean
+}
+
+/** What the node must provide before it runs the turn again. */
+export interface Demand {
+  read?: { from: string; before: string; max: number }
+  http?: WantedRequest | WantedRequest[]
+  http_first?: boolean
+  begin?: boolean
+}
+
+export interface TurnResult extends Demand {
+  state?: unknown
+  send?: Outgoing[]
+  timers?: TimerChange[]
+  seal?: number[]
+  mail?: Mail[]
+  rows?: Row[]
+  journal?: Suspension | 'end' | 'keep'
+  outside?: Recorded[]
+  rule?: FailureRule
+  error?: string
+  trace?: string
+}
+
+export interface Manifest {
+  name: string
+  version?: string
+  parallel?: number
+  attempts_max?: number
+  pause_on_dead_letter?: boolean
+  turn_timeout_ms?: number
+  memory_mib?: number
+  network?: boolean
+  wants_presence?: boolean
+  wants_signatures?: boolean
+  last_word?: boolean
+  actors?: string[]
+  queries?: string[]
+}
+
+/** The other end of the mail, as BOT/KIND/KEY. */
+export function addressOf(mail: Mail): string {
+  return `${mail.bot ?? ''}/${mail.actor}`
+}
+
+export function isAnswer(mail: Mail | undefined): boolean {
+  return mail?.kind === 'answer' || mail?.kind === 'refusal'
+}
+
+/** Whether the node answers this request or writes this record itself. */
+export function isInternal(nameOrUrl: string): boolean {
+  return nameOrUrl.startsWith('signet:')
+}

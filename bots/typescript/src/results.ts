@@ -1,0 +1,104 @@
+// Turns the outcome of an execution into the result that the node receives.
+import { writeContent } from './bytes.js'
+import { BotError, describeError } from './errors.js'
+import type { Execution, Outcome } from './execution.js'
+import { answerCaller, composeObject, isCalled, sendMessage } from './messages.js'
+import { checkRecordedCalls } from './outside.js'
+import type { FailureRule, TurnResult } from './protocol.js'
+
+export function resultOfTurn(execution: Execution, outcome: Outcome, rule: FailureRule): TurnResult {
+  const { now, replayed } = execution
+  if (replayed) return { ...describeDivergence(replayed.awaits, outcome), rule, outside: now.outside }
+  const conclude = now.given_up === undefined ? concludeHandler : concludeDeadLetter
+  return { ...conclude(execution, outcome, rule), outside: unlessEmpty(execution.step.outside) }
+}
+
+export function resultOfQuery(execution: Execution, outcome: Outcome): TurnResult {
+  if (outcome.kind === 'failed') return describeError(outcome.error)
+  if (outcome.kind === 'demands' && outcome.demand.read) return outcome.demand
+  const readOnly = { error: 'a query is read-only: it can read state, tables and settings, and reply or refuse once' }
+  if (outcome.kind === 'demands' || outcome.kind === 'suspended') return readOnly
+  const result = concludeHandler(execution, outcome, {})
+  const { mail, error, trace, ...changes } = result
+  if (error !== undefined) return { error, trace }
+  return mail?.length === 1 && Object.values(changes).every((each) => each === undefined) ? { mail } : readOnly
+}
+
+function concludeHandler(execution: Execution, outcome: Outcome, rule: FailureRule): TurnResult {
+  if (outcome.kind === 'demands') return { ...outcome.demand, rule }
+  if (outcome.kind === 'failed') return { ...describeError(outcome.error), rule: { ...rule, outage: outcome.outage } }
+  try {
+    checkRecordedCalls(execution)
+    if (outcome.kind === 'refused') refuse(execution, outcome.sentence, outcome.cancelled)
+    else execution.earlierStates.check(execution.step.changes.state?.value)
+    if (outcome.kind === 'ended') finish(execution)
+    return { ...changesOf(execution), journal: journalOf(execution, outcome) }
+  } catch (error) {
+    return { ...describeError(error), rule }
+  }
+}
+
+/** Whatever the dead-letter handler does, a caller is told, and the actor then continues with its next mail. */
+function concludeDeadLetter(execution: Execution, outcome: Outcome, rule: FailureRule): TurnResult {
+  if (outcome.kind === 'demands') return { ...outcome.demand, rule }
+  if (outcome.kind === 'refused' && (execution.person || isCalled(execution))) refuse(execution, outcome.sentence)
+  else if (outcome.kind !== 'ended') execution.undo()
+  if (isCalled(execution) && !execution.answeredIn)
+    answerCaller(execution, 'refusal', { text: 'This could not be done.' })
+  execution.step.changes.state = undefined
+  const { send, timers, mail } = changesOf(execution)
+  return { send, timers, mail, rule: isCalled(execution) ? { ...rule, pause: false } : rule }
+}
+
+function finish(execution: Execution): void {
+  if (execution.unawaited.size > 0)
+    throw new BotError('a wait was never awaited; await every call and sleep, or use c.tell for what needs no answer')
+  if (isCalled(execution) && !execution.answeredIn) answerCaller(execution, 'answer', { text: '' })
+}
+
+function refuse(execution: Execution, sentence: string, isCancelled = false): void {
+  execution.undo()
+  if (isCalled(execution) && !execution.answeredIn) answerCaller(execution, 'refusal', writeContent(sentence))
+  else if (execution.person) sendMessage(execution, execution.person, composeObject('Refusal', { sentence }))
+  else if (!isCancelled) throw new BotError('it was refused, or its call has failed, and there is nobody to tell')
+}
+
+function changesOf({ step }: Execution): TurnResult {
+  const { sent, timers, seals, mail, rows } = step.changes
+  const state = step.stateAfter()
+  return {
+    state: state === step.stateBefore ? undefined : JSON.parse(state),
+    send: unlessEmpty(sent),
+    timers: unlessEmpty(timers),
+    seal: unlessEmpty([...seals]),
+    mail: unlessEmpty([...step.cancels, ...mail]),
+    rows: unlessEmpty([...rows.values()])
+  }
+}
+
+function journalOf({ now }: Execution, outcome: Outcome): TurnResult['journal'] {
+  if (outcome.kind === 'suspended') return outcome.journal
+  if (!now.journal) return undefined
+  const awaitsAnotherAnswer = outcome.kind === 'refused' && now.message
+  return awaitsAnotherAnswer ? 'keep' : 'end'
+}
+
+/** The handler has not reached the current turn. */
+function describeDivergence(awaited: string, outcome: Outcome): TurnResult {
+  const ways = {
+    ended: 'it ends',
+    suspended: 'it still waits',
+    refused: 'it refuses what was accepted',
+    demands: 'it asks for something that it did not ask for then'
+  }
+  const { error, trace } =
+    outcome.kind === 'failed' ? describeError(outcome.error) : { error: ways[outcome.kind], trace: '' }
+  return {
+    error: `this version of the bot cannot resume a suspended handler: where ${awaited} was asked for, ${error}`,
+    trace
+  }
+}
+
+function unlessEmpty<T>(list: T[]): T[] | undefined {
+  return list.length > 0 ? list : undefined
+}

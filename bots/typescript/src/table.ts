@@ -1,0 +1,88 @@
+import { BotError } from './errors.js'
+import type { Execution } from './execution.js'
+import { compareKeys, decodeKey, encodeKey, encodeStoredKey, isWithin, type Key } from './keys.js'
+import type { Row } from './protocol.js'
+import { toStoredJson } from './values.js'
+
+const NO_LIMIT = 2 ** 32 - 1
+
+export function checkName(name: string, of: string): void {
+  if (!/^[a-z0-9_-]{1,64}$/.test(name)) throw new BotError(`the name of ${of} has 1 to 64 of a-z 0-9 - _`)
+}
+
+/** The ordered rows of an actor or a conversation. A value that you read is a copy: `put` it back to change the row. */
+export class Table<Value> {
+  readonly #execution: Execution
+  readonly #name: string
+
+  /** @internal */
+  constructor(execution: Execution, name: string) {
+    checkName(name, 'a table')
+    this.#execution = execution
+    this.#name = name
+  }
+
+  async find(key: Key): Promise<Value | undefined> {
+    const [row] = await this.#read(encodeKey(key), encodeKey(key) + '\x01', 1)
+    return row?.[1]
+  }
+
+  /** The row is erased together with the person whom it is `about`. Name that person on every `put`. */
+  put(key: Key, value: Value, { about }: { about?: string } = {}): void {
+    const { now } = this.#execution
+    const copy: unknown = JSON.parse(toStoredJson(value, 'a row'))
+    this.#change({ key: `${this.#name}/${encodeStoredKey(key)}`, value: copy, about: now.actor ? about : now.user })
+  }
+
+  erase(key: Key): void {
+    this.#change({ key: `${this.#name}/${encodeKey(key)}`, value: null })
+  }
+
+  async all(limit = NO_LIMIT): Promise<[Key, Value][]> {
+    return this.#read('', undefined, limit)
+  }
+
+  async range(from: Key, before: Key, limit = NO_LIMIT): Promise<[Key, Value][]> {
+    return this.#read(encodeKey(from), encodeKey(before), limit)
+  }
+
+  async after(key: Key, limit = NO_LIMIT): Promise<[Key, Value][]> {
+    return this.#read(encodeKey(key) + '\x01', undefined, limit)
+  }
+
+  /** Returns the rows whose keys begin with these parts. */
+  async under(parts: Key, limit = NO_LIMIT): Promise<[Key, Value][]> {
+    return this.#read(encodeKey(parts), encodeKey(parts) + '\n', limit)
+  }
+
+  #change(row: Row): void {
+    this.#execution.changes.rows.set(row.key, row)
+  }
+
+  #read(from: string, before: string | undefined, limit: number): Promise<[Key, Value][]> {
+    const prefix = `${this.#name}/`
+    const end = before === undefined ? `${this.#name}0` : prefix + before // "0" follows "/"
+    return this.#execution.perform(() =>
+      this.#collect(prefix + from, end, Math.min(Math.trunc(limit), NO_LIMIT)).map((row) => [
+        decodeKey(row.key.slice(prefix.length)),
+        JSON.parse(JSON.stringify(row.value))
+      ])
+    )
+  }
+
+  #collect(from: string, before: string, limit: number): Row[] {
+    const { request, changes } = this.#execution.step
+    let found: Row[] = []
+    while (compareKeys(from, before) < 0 && found.length < limit) {
+      const known =
+        request.ranges?.find((range) => isWithin(from, range)) ??
+        this.#execution.demand({ read: { from, before, max: limit - found.length } })
+      const part = { from, before: compareKeys(known.before, before) < 0 ? known.before : before }
+      const rows = [...known.rows.filter((row) => !changes.rows.has(row.key)), ...changes.rows.values()]
+      const present = rows.filter((row) => row.value !== null && isWithin(row.key, part))
+      found = found.concat(present.sort((left, right) => compareKeys(left.key, right.key)))
+      from = known.before
+    }
+    return found.slice(0, limit)
+  }
+}

@@ -1,0 +1,82 @@
+// Cron rules: docs/workflows.md.
+
+export interface CronRule {
+  /** The matching times of a day, in minutes since midnight and in ascending order. */
+  times: number[]
+  /** The hour field begins with `*`, so the rule follows the local clock when daylight saving changes. */
+  followsClock: boolean
+  /** The UTC fields of the argument are the local date. */
+  matchesDay(day: Date): boolean
+}
+
+interface Field {
+  title: string
+  min: number
+  max: number
+  names?: string[]
+}
+
+const MINUTE: Field = { title: 'minute', min: 0, max: 59 }
+const HOUR: Field = { title: 'hour', min: 0, max: 23 }
+const DAY: Field = { title: 'day of the month', min: 1, max: 31 }
+const MONTH: Field = {
+  title: 'month',
+  min: 1,
+  max: 12,
+  names: 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ')
+}
+const WEEKDAY: Field = { title: 'day of the week', min: 0, max: 7, names: 'sun mon tue wed thu fri sat'.split(' ') }
+
+const SHORTHANDS = new Map([
+  ['@hourly', '0 * * * *'],
+  ['@daily', '0 0 * * *'],
+  ['@weekly', '0 0 * * 0'],
+  ['@monthly', '0 0 1 * *'],
+  ['@yearly', '0 0 1 1 *']
+])
+
+export function invalidRule(text: string, reason: string): RangeError {
+  return new RangeError(`invalid cron rule "${text}": ${reason}`)
+}
+
+export function parseCron(text: string): CronRule {
+  const normal = text.trim().toLowerCase()
+  const fields = (SHORTHANDS.get(normal) ?? normal).split(/[ \t]+/)
+  if (fields.length !== 5) throw invalidRule(text, `write five fields, or one of ${[...SHORTHANDS.keys()].join(', ')}`)
+  const [minute, hour, day, month, weekday] = fields as [string, string, string, string, string]
+  const minutes = parseField(text, minute, MINUTE)
+  const days = parseField(text, day, DAY)
+  const months = parseField(text, month, MONTH)
+  const weekdays = parseField(text, weekday, WEEKDAY).map((value) => value % 7)
+  const isEitherEnough = !day.startsWith('*') && !weekday.startsWith('*')
+  return {
+    times: parseField(text, hour, HOUR).flatMap((hours) => minutes.map((value) => hours * 60 + value)),
+    followsClock: hour.startsWith('*'),
+    matchesDay(date) {
+      const [isDay, isWeekday] = [days.includes(date.getUTCDate()), weekdays.includes(date.getUTCDay())]
+      return months.includes(date.getUTCMonth() + 1) && (isEitherEnough ? isDay || isWeekday : isDay && isWeekday)
+    }
+  }
+}
+
+function parseField(text: string, list: string, field: Field): number[] {
+  const values = new Set<number>()
+  for (const item of list.split(',')) {
+    const parts = /^(?:\*|(?<from>\w+)-(?<to>\w+))(?:\/(?<step>\d+))?$|^(?<only>\w+)$/.exec(item)?.groups
+    const first = valueOf(parts?.only ?? parts?.from, field) ?? field.min
+    const last = valueOf(parts?.only ?? parts?.to, field) ?? field.max
+    const step = Number(parts?.step ?? 1)
+    const isValid =
+      parts && field.min <= first && first <= last && last <= field.max && step >= 1 && step <= field.max + 1
+    if (!isValid)
+      throw invalidRule(text, `"${item}" is no valid ${field.title}, which is from ${field.min} to ${field.max}`)
+    for (let value = first; value <= last; value += step) values.add(value)
+  }
+  return [...values].sort((left, right) => left - right)
+}
+
+function valueOf(word: string | undefined, { min, names = [] }: Field): number | undefined {
+  if (word === undefined) return undefined
+  if (names.includes(word)) return min + names.indexOf(word)
+  return /^\d+$/.test(word) ? Number(word) : NaN
+}

@@ -1,0 +1,135 @@
+// What a node stores about conversations and actors.
+import type { Program } from '../bot.js'
+import { isAnswer } from '../protocol.js'
+import type { Cause, JournalStep, Mail, Recorded, Row, TimerChange } from '../protocol.js'
+
+/** A cause that waits for its turn. */
+export interface Task {
+  cause: Cause
+  due: number
+  /** Orders the tasks that are due at the same time. */
+  order: number
+  isDeadline?: boolean
+  /** An answer that nobody may be waiting for, because its invocation was retried or cancelled. */
+  isOptional?: boolean
+  /** The dead letter that this task retries. */
+  letter?: Letter
+  /** The rule of a recurring timer. */
+  schedule?: TimerChange
+}
+
+export interface Release {
+  program: Program
+  /** The journal or the effects were recorded by another release. */
+  moved: boolean
+}
+
+export interface Invocation {
+  release: Release
+  /** Absent once the journal was erased. */
+  steps?: JournalStep[]
+  size: number
+  /** The task that started the invocation. */
+  origin: Task
+  /** The person whose erasure deletes the journal. */
+  about?: string
+  isPinned: boolean
+  wasRetried: boolean
+  wasCancelled: boolean
+  wait: {
+    awaits: string
+    /** The number of the turn that started the wait. */
+    number: number
+    blocks: boolean
+    callees: string[]
+    deadline?: Task
+  }
+}
+
+export interface DeadLetter {
+  letter: number
+  bot: string
+  /** KIND/KEY, or user/PERMALINK for a conversation. */
+  actor: string
+  error: string
+  trace: string
+}
+
+export interface Letter {
+  shown: DeadLetter
+  actor: Actor
+  task: Task
+  release: Release
+  stopped?: Invocation
+  outside: Recorded[]
+}
+
+/** A turn that has failed or has begun to act outside. Nothing else runs in its actor before it. */
+export interface Attempts {
+  task: Task
+  since: number
+  next: number
+  count: number
+  /** The failures that were not outages. */
+  faults: number
+  isOutage: boolean
+  outside: Recorded[]
+  pin?: Release
+}
+
+/** Whether the task is an answer, a deadline or an accepted cancellation. */
+export function endsWait(task: Task): boolean {
+  return task.isDeadline === true || isAnswer(task.cause.mail)
+}
+
+export function isCancel(task: Task): boolean {
+  return task.cause.mail?.kind === 'cancel'
+}
+
+export function byDueTime(left: Task, right: Task): number {
+  return left.due - right.due || left.order - right.order
+}
+
+/** An actor, or a conversation if its name is user/PERMALINK. */
+export class Actor {
+  turns = 0
+  state: unknown = null
+  readonly rows = new Map<string, Row>()
+  readonly timers = new Map<string, Task>()
+  waiting: Task[] = []
+  suspended?: Invocation
+  attempts?: Attempts
+  stoppedBy?: Letter
+
+  constructor(
+    readonly bot: string,
+    readonly name: string
+  ) {}
+
+  /** The person of a conversation. */
+  get person(): string | undefined {
+    return this.name.startsWith('user/') ? this.name.slice('user/'.length) : undefined
+  }
+
+  next(): { at: number; task: Task } | undefined {
+    if (this.attempts) return { at: this.attempts.next, task: this.attempts.task }
+    const task = this.#nextTask()
+    return task && { at: task.due, task }
+  }
+
+  /** The mail that has arrived and has not been handled. */
+  get pendingMail(): Mail[] {
+    return this.waiting.flatMap((task) => task.cause.mail ?? [])
+  }
+
+  /** Answers and cancellations overtake other work, and are all that a blocked actor handles besides its deadline. */
+  #nextTask(): Task | undefined {
+    const urgent = this.waiting.find((task) => !task.letter && (endsWait(task) || isCancel(task)))
+    const wait = this.suspended?.wait
+    if (wait?.blocks) return urgent ?? wait.deadline
+    const retry = this.waiting.find((task) => task.letter)
+    if (retry || this.stoppedBy) return retry
+    const others = [...this.waiting, ...this.timers.values(), ...(wait?.deadline ? [wait.deadline] : [])]
+    return urgent ?? others.sort(byDueTime)[0]
+  }
+}

@@ -1,0 +1,141 @@
+// Which turn runs next, how it starts, and what happens when it fails.
+import { fail } from 'node:assert'
+import { MEMBER_STEP, RACING, type TurnResult } from '../protocol.js'
+import { copyJson, type Cluster } from './cluster.js'
+import { commit, endTask, findRejection } from './commit.js'
+import { updateJournal, type Turn } from './journals.js'
+import { REPORTS, addLetter, forgetLetter } from './letters.js'
+import { findExcess } from './limits.js'
+import { applyCancel, post, refusalOf } from './mail.js'
+import { byDueTime, endsWait, isCancel } from './model.js'
+import type { Actor, Attempts, Invocation, Release, Task } from './model.js'
+import { makeRequest, runProgram } from './runner.js'
+
+const TURNS_AT_ONCE_MAX = 100_000
+const CRASH_RATE = 0.1
+
+export async function runUntil(cluster: Cluster, end: number): Promise<void> {
+  for (let turns = 0; turns <= TURNS_AT_ONCE_MAX; turns++) {
+    const work = [...cluster.actors.values()].flatMap((actor) => {
+      const next = actor.next()
+      return next && next.at <= end ? { actor, ...next } : []
+    })
+    const earliest = work.reduce((time, { at }) => Math.min(time, at), end)
+    if (earliest > cluster.now) [cluster.now, turns] = [earliest, 0]
+    const due = work.filter(({ at }) => at <= cluster.now).sort((left, right) => byDueTime(left.task, right.task))
+    const chosen = due[cluster.seed ? Math.floor(cluster.random() * due.length) : 0]
+    if (!chosen) return
+    await start(cluster, chosen.actor, chosen.task)
+  }
+  fail('endless loop: turns keep running without time advancing')
+}
+
+async function start(cluster: Cluster, actor: Actor, task: Task): Promise<void> {
+  if (isCancel(task)) return applyCancel(cluster, actor, task)
+  const { mail } = task.cause
+  const resumed = findResumed(actor, task)
+  if (endsWait(task) && !resumed) {
+    const isReported = mail?.kind === 'answer' && !task.isOptional && (mail.call ?? 0) < RACING
+    if (isReported) addLetter(cluster, actor, task, { error: REPORTS.lateAnswer }, false)
+    endTask(cluster, actor, task)
+  } else if (resumed && !resumed.steps) {
+    reject(cluster, actor, task, resumed, REPORTS.journalDeleted)
+  } else if (mail && !mail.type && mail.kind !== 'refusal') {
+    reject(cluster, actor, task, resumed, REPORTS.mailErased)
+  } else {
+    await attempt(cluster, actor, task, resumed)
+  }
+}
+
+function findResumed({ suspended }: Actor, task: Task): Invocation | undefined {
+  const { message, mail } = task.cause
+  const wait = suspended?.wait
+  if (!endsWait(task)) return message && wait?.awaits === message.type ? suspended : undefined
+  if (task.letter) return task.letter.stopped
+  if (!mail || mail.cancelled) return suspended
+  return wait?.blocks && (!suspended?.steps || wait.number === (mail.call ?? 0) % MEMBER_STEP) ? suspended : undefined
+}
+
+function reject(cluster: Cluster, actor: Actor, task: Task, resumed: Invocation | undefined, error: string): void {
+  addLetter(cluster, actor, task, { error }, resumed !== undefined)
+  endTask(cluster, actor, task)
+  const { mail } = (resumed?.origin ?? task).cause
+  if (mail?.kind === 'call' && !task.letter) post(cluster, actor, refusalOf(mail, 'The call was erased.'))
+}
+
+async function attempt(cluster: Cluster, actor: Actor, task: Task, resumed: Invocation | undefined): Promise<void> {
+  const { now } = cluster
+  const outside = task.letter?.outside ?? []
+  const attempts = (actor.attempts ??= { task, since: now, next: now, count: 0, faults: 0, isOutage: false, outside })
+  const turn = prepare(cluster, actor, attempts, resumed)
+  const { release, request } = turn
+  const result = await runProgram(cluster, actor, release.program, request)
+  if (request.begun) attempts.pin ??= { ...release }
+  if (cluster.seed && cluster.random() < CRASH_RATE) return
+  const error =
+    result.error ??
+    findExcess(request, result) ??
+    findRejection(cluster, actor, result) ??
+    updateJournal(cluster, turn, result)
+  if (error !== undefined) return noteFailure(cluster, turn, attempts, { ...result, error })
+  cluster.committed.push({ program: release.program, request, result: copyJson(result) })
+  endTask(cluster, actor, task)
+  if (task.letter) forgetLetter(cluster, task.letter)
+  commit(cluster, actor, request, result, Boolean(task.letter || resumed?.wasRetried || resumed?.wasCancelled))
+}
+
+function prepare(cluster: Cluster, actor: Actor, attempts: Attempts, resumed: Invocation | undefined): Turn {
+  const { task } = attempts
+  const { letter } = task
+  const pinned = attempts.pin ?? (!letter && resumed?.isPinned ? resumed.release : undefined)
+  const program = cluster.newestOf(actor.bot)
+  const release: Release = pinned ?? {
+    program,
+    moved: Boolean(letter && (letter.release.moved || letter.release.program !== program))
+  }
+  const request = {
+    ...makeRequest(cluster, actor, task.cause),
+    attempt: attempts.count + 1,
+    outside: attempts.outside.filter(({ name }) => !name.startsWith('signet:query/')),
+    journal: resumed?.steps,
+    begun: pinned !== undefined,
+    moved: release.moved
+  }
+  const hasStarted = pinned || attempts.count > 0 || letter
+  if (request.mail?.kind === 'call' && hasStarted) request.mail.deadline_ms = Number.MAX_SAFE_INTEGER
+  return { actor, task, release, resumed, request }
+}
+
+async function noteFailure(cluster: Cluster, turn: Turn, attempts: Attempts, result: TurnResult): Promise<void> {
+  const {
+    outage,
+    retry_ms = 0,
+    attempts: faultsMax = turn.release.program.describe().attempts_max ?? 5
+  } = result.rule ?? {}
+  attempts.isOutage = outage !== undefined && retry_ms > 0
+  attempts.next = cluster.now + Math.min(60_000, 200 * 2 ** attempts.count++)
+  attempts.faults += attempts.isOutage ? 0 : 1
+  attempts.outside = turn.request.outside ?? []
+  const isLast = attempts.isOutage ? cluster.now >= attempts.since + retry_ms : attempts.faults >= faultsMax
+  if (isLast) await giveUp(cluster, turn, result)
+}
+
+async function giveUp(
+  cluster: Cluster,
+  { actor, task, release, resumed, request }: Turn,
+  failure: TurnResult
+): Promise<void> {
+  const last = { ...request, ranges: undefined, given_up: failure.error, begun: true }
+  const { send, mail, timers, rule } = await runProgram(cluster, actor, release.program, last)
+  const letter = addLetter(cluster, actor, task, failure, resumed !== undefined)
+  endTask(cluster, actor, task)
+  letter.outside = last.outside ?? []
+  letter.release = {
+    program: task.letter ? letter.release.program : release.program,
+    moved: letter.release.moved || release.moved
+  }
+  if (rule?.pause ?? release.program.describe().pause_on_dead_letter ?? true) actor.stoppedBy ??= letter
+  const kept = { send, mail, timers }
+  if (!findExcess(last, kept) && !findRejection(cluster, actor, kept))
+    commit(cluster, actor, last, kept, task.letter !== undefined)
+}

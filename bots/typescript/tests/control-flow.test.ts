@@ -1,0 +1,158 @@
+// How handlers interact with promises and exceptions. The conformance suite checks the rules that all SDKs share.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import type { Context } from 'signet-bot'
+import { failureOf, start } from './support.js'
+
+async function afterTasks<T>(count: number, value: T): Promise<T> {
+  for (let task = 0; task < count; task++) await setImmediate()
+  return value
+}
+
+test('catch and finally see nothing of reads, effects, requests and waits', async () => {
+  const seen: unknown[] = []
+  const { world, alice } = start(async (c) => {
+    try {
+      await c.table('rows').find('key')
+      await c.effect('effect', () => 1)
+      await c.http('service', { url: 'https://service.invalid/' })
+      c.reply(await c.call('echo', 1, 'done'))
+    } catch (error) {
+      seen.push(error)
+    } finally {
+      seen.push('finally')
+    }
+  })
+  world.services.service = () => ({})
+  await alice.got('done')
+  assert.deepEqual(seen, ['finally'])
+})
+
+test('a refusal that is caught still refuses, and no effect runs after it', async () => {
+  let effects = 0
+  const { alice } = start(async (c) => {
+    await c.effect('before', () => effects++)
+    try {
+      c.refuse('No.')
+    } catch {
+      c.reply('swallowed')
+    }
+    await c.effect('after', () => effects++)
+  })
+  await alice.gotObject('Refusal', { sentence: 'No.' })
+  await alice.gotNothing()
+  assert.equal(effects, 1)
+})
+
+test('a failing effect fails the turn although the handler catches errors, and its message stays private', async () => {
+  const error = await failureOf((c) =>
+    c.effect('pay', () => Promise.reject(new TypeError('private'))).catch(() => c.reply('caught'))
+  )
+  assert.equal(error, 'TypeError')
+})
+
+test('an effect awaits other promises, runs once, and gives back JSON, bytes or nothing', async () => {
+  const keys: string[] = []
+  const { world, alice } = start(async (c) => {
+    const object = await c.effect('object', (key) => afterTasks(3, { count: keys.push(key) }))
+    const bytes = await c.effect('bytes', () => Buffer.from('"text"'))
+    const nothing = await c.effect('nothing', (key) => void keys.push(key))
+    await afterTasks(2, undefined)
+    await c.sleep(0)
+    c.replyObject('Results', [object, [...bytes].length, nothing === undefined])
+  })
+  await alice.gotObject('Results', [{ count: 1 }, 6, true])
+  await world.checkReplay()
+  assert.equal(new Set(keys).size, 2)
+  assert.equal(keys.length, 2)
+})
+
+test('concurrent effects finish in any order, but the handler continues in the order of their start', async () => {
+  const finished: number[] = []
+  const { world, alice } = start(async (c) => {
+    const branch = async (tasks: number) => {
+      await c.effect(`effect ${tasks}`, async () => finished.push(await afterTasks(tasks, tasks)))
+      c.tell('echo', 1, String(tasks))
+    }
+    await Promise.all([20, 10, 0].map(branch))
+    await c.call('echo', 1, '')
+  })
+  for (const text of ['20', '10', '0']) await alice.got(text)
+  await world.checkReplay()
+  assert.deepEqual(finished, [0, 10, 20])
+})
+
+test('an effect that is still running when the turn needs rows is recorded', async () => {
+  let effects = 0
+  const { alice } = start(async (c) => {
+    await Promise.all([c.effect('slow', () => afterTasks(5, ++effects)), c.table('rows').all()])
+    c.reply('done')
+  })
+  await alice.got('done')
+  assert.equal(effects, 1)
+})
+
+test('an operation that is not awaited still completes', async () => {
+  const { alice } = start((c) => void c.replyFile('note.txt', 'content'))
+  assert.deepEqual(await alice.gotFile(), { name: 'note.txt', content: Buffer.from('content') })
+})
+
+test('waits may be created together and awaited one after the other', async () => {
+  const { alice } = start(async (c) => {
+    const [first, second] = [c.call('echo', 1, 'a'), c.call('echo', 2, 'b')]
+    c.reply((await second) + (await first))
+  })
+  await alice.got('ba')
+})
+
+test('misuse of waits and effects fails the turn with advice', async () => {
+  const twice = async (c: Context, wait = c.sleep(0)) => [await wait, await wait]
+  assert.match(await failureOf((c) => void c.call('echo', 1, '')), /never awaited/)
+  assert.match(await failureOf(twice), /at most once/)
+  assert.match(await failureOf((c) => Promise.all([c.sleep(1), c.sleep(2)])), /use c\.all/)
+  assert.match(await failureOf((c) => c.all(c.first(c.sleep(1)))), /cannot be nested/)
+  assert.match(await failureOf((c) => c.call('echo', 1, '').result()), /until it was awaited/)
+  assert.match(await failureOf((c) => c.sleep(NaN)), /number of milliseconds/)
+  assert.match(await failureOf((c) => c.effect('e', () => setImmediate().then(() => c.reply('')))), /an effect cannot/)
+})
+
+test('the context rejects changes after its turn has ended', async () => {
+  let kept: Context | undefined
+  await start((c) => (kept = c)).world.settle()
+  assert.throws(() => kept?.reply('too late'), /the turn has ended/)
+})
+
+test('a sleep ends at its recorded time although its setting has changed', async () => {
+  for (const changed of ['10', '90000']) {
+    const { world, alice } = start(async (c) => {
+      await c.all(c.sleep(Number(c.config('pause', '1000'))), c.sleep(500))
+      c.reply(await c.call('echo', 1, 'awake'))
+    })
+    await world.advance(700)
+    world.config.pause = changed
+    await world.advance(300)
+    await alice.got('awake')
+  }
+})
+
+test('abandoned handlers are garbage collected', async () => {
+  setFlagsFromString('--expose-gc')
+  const locals: WeakRef<object>[] = []
+  const { world } = start(async (c) => {
+    const local = { text: c.text }
+    locals.push(new WeakRef(local))
+    await c.effect('effect', () => local.text)
+    await c.sleep(1000)
+    c.reply(local.text)
+  })
+  await world.settle()
+  await setImmediate()
+  runInNewContext('gc()')
+  assert.deepEqual(
+    locals.map((local) => local.deref()),
+    [undefined, undefined]
+  )
+})
