@@ -208,6 +208,14 @@ class Tutorials(unittest.TestCase):
     def test_python_actor(self):
         self.reader("python-actor.md").follow()
 
+    def test_workflow_guide(self):
+        reader = Reader(self, TUTORIALS / "README.md", SOURCE / "docs/workflows.md")
+        reader.follow(until="Waits")
+        (reader.directory / "test_shop.py").write_text(
+            next(step[3] for step in reader.steps if step[2] == "test_shop.py")
+        )
+        reader.run(f"PYTHONPATH=$clone/bots/python {shlex.quote(sys.executable)} -B test_shop.py")
+
     def test_cpp_actor(self):
         reader = self.reader("cpp-actor.md")
         if sdk := os.environ.get("SIGNET_SDK"):
