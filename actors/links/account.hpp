@@ -54,14 +54,15 @@ private:
 /// What waits to be sent to one peer. Any thread.
 class link_outbox {
 public:
-  explicit link_outbox(std::size_t bytes_max) : bytes_max_{bytes_max} {}
+  explicit link_outbox(std::size_t bytes_max, std::size_t background_bytes_max = 0)
+    : queues_{{{bytes_max}, {background_bytes_max}}} {}
 
   struct offered {
     link_sent what;
     bool wake = false;  ///< the links' thread must be told
   };
-  offered offer(shared_bytes frame);
-  /// Moves frames in front of the queue into `out` until it has some 128 KiB.
+  offered offer(shared_bytes frame, link_priority priority = link_priority::normal);
+  /// Moves frames in front of the queues into `out` until it has some 128 KiB; background frames only if no other is left.
   void take(bytes& out);
   void open();
   /// What waits is dropped.
@@ -73,10 +74,12 @@ public:
   counts look() const;
 
 private:
+  struct queue {
+    std::size_t bytes_max, size_bytes = 0;
+    std::deque<shared_bytes> frames{};
+  };
   mutable std::mutex mutex_;
-  const std::size_t bytes_max_;
-  std::deque<shared_bytes> queue_;
-  std::size_t bytes_ = 0;
+  std::array<queue, 2> queues_;  // by link_priority
   bool open_ = false, woken_ = false;
   std::uint64_t dropped_ = 0, frames_sent_ = 0, bytes_sent_ = 0;
 };

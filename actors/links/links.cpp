@@ -64,8 +64,8 @@ struct links::inside final : link_owner {
   /// Everything about one peer; on the links' thread but for what says otherwise.
   struct desk {
     desk(inside& home, link_peer from)
-      : config{std::move(from)}, outbox{home.settings.send_queue_bytes_max}, redial{home.settings.redial},
-        timer{home.io} {}
+      : config{std::move(from)}, outbox{home.settings.send_queue_bytes_max, home.settings.background_bytes_max},
+        redial{home.settings.redial}, timer{home.io} {}
     const link_peer config;
     link_outbox outbox;                     // any thread
     std::shared_ptr<link_account> account;  // any thread
@@ -625,7 +625,7 @@ void links::set_peers(std::vector<link_peer> peers) {
     });
 }
 
-link_sent links::send(const std::string& name, shared_bytes frame) {
+link_sent links::send(const std::string& name, shared_bytes frame, link_priority priority) {
   if (!frame || frame->size() > link_data_bytes_max) {
     spdlog::critical("defect where=links::send bytes={} max={}", frame ? frame->size() : 0, link_data_bytes_max);
     std::abort();
@@ -634,7 +634,7 @@ link_sent links::send(const std::string& name, shared_bytes frame) {
   const auto at = in ? in->find(name) : nullptr;
   if (!at)
     return link_sent::no_link;
-  const auto offered = at->outbox.offer(std::move(frame));
+  const auto offered = at->outbox.offer(std::move(frame), priority);
   if (offered.wake)
     asio::post(in->io, [at] {
       if (at->out)

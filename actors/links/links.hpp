@@ -11,6 +11,7 @@
 //   * A frame arrives whole, once, in the order in which it was sent, or not at all: what is queued or under way when a
 //     link goes down is lost, and the sender is told by down().
 //   * A queue for each peer, bounded: a frame that finds it full is dropped and counted. One slow peer holds no other.
+//   * Background frames have a queue of their own, and wait while there are others. Order holds within each queue.
 //   * Nothing is read from a peer while more than receive_credit_bytes of its frames are not processed.
 //   * A silent connection ends after ten heartbeats (at least 500 ms) and is dialed again, 50 ms to 2 s later.
 //   * One process at a time has a node's name: a copy of a node that runs beside it is refused.
@@ -46,6 +47,7 @@ struct links_settings {
 
   std::chrono::milliseconds heartbeat{50};
   std::size_t send_queue_bytes_max = 16U << 20;    ///< for each peer
+  std::size_t background_bytes_max = 4U << 20;     ///< the same of background frames
   std::size_t receive_credit_bytes = 8U << 20;     ///< for each peer: handed up and not processed
   std::chrono::milliseconds dial_max{2'000};       ///< from the dial to the welcome
   std::chrono::milliseconds hello_max{5'000};      ///< from accept to the hello
@@ -103,6 +105,8 @@ enum class link_sent : std::uint8_t {
   no_link,  ///< dropped: not up, or no such peer
 };
 
+enum class link_priority : std::uint8_t { normal, background };
+
 class links {
 public:
   links();
@@ -123,7 +127,7 @@ public:
   /// Itself in the list is ignored.
   void set_peers(std::vector<link_peer> peers);
   /// `frame` has at most link_data_bytes_max bytes (asserted).
-  link_sent send(const std::string& name, shared_bytes frame);
+  link_sent send(const std::string& name, shared_bytes frame, link_priority priority = link_priority::normal);
   /// "127.0.0.1:7601"; empty before start() and after stop().
   std::string listening() const;
   /// By name.

@@ -7,9 +7,19 @@
 #include <spdlog/spdlog.h>
 
 namespace signet {
+namespace {
+
+shared_bytes aside_frame(aside kind, bytes_view content) {
+  bytes raw(1, static_cast<std::uint8_t>(kind));
+  append(raw, content);
+  return share(std::move(raw));
+}
+
+} // namespace
 
 peering::peering(const node_settings& settings, const cluster_id& cluster, peer::process_id process)
-    : settings_{settings}, cluster_{cluster}, process_{process}, wire_{std::make_shared<links>()}, table_{settings.nodes} {}
+    : settings_{settings}, cluster_{cluster}, process_{process}, wire_{std::make_shared<links>()},
+      table_{settings.nodes} {}
 
 std::vector<link_peer> peering::peers_of(const std::vector<cluster_node>& table) const {
   std::vector<link_peer> out;
@@ -19,8 +29,9 @@ std::vector<link_peer> peering::peers_of(const std::vector<cluster_node>& table)
     if (each.link_key)
       out.push_back({each.name, each.link, *each.link_key});
     else
-      spdlog::warn("peer_without_key peer={} next=\"signet node init on that node prints its link_key for cluster.conf\"",
-                   each.name);
+      spdlog::warn(
+          "peer_without_key peer={} next=\"signet node init on that node prints its link_key for cluster.conf\"",
+          each.name);
   }
   return out;
 }
@@ -49,25 +60,29 @@ void peering::run(const replica_actor& replica) {
       spdlog::warn("peer_frame_malformed peer={} bytes={} problem=\"{}\"", node, raw->size(), render(frame.error()));
       return;
     }
-    caf::anon_send(replica, peer_frame_arrived{node, std::make_shared<peer::frame>(std::move(*frame)),
-                                               std::move(credit)});
+    caf::anon_send(replica,
+                   peer_frame_arrived{node, std::make_shared<peer::frame>(std::move(*frame)), std::move(credit)});
   };
   handlers.refused = [this](link_refusal reason, const std::string&, const std::string& address) {
     const std::lock_guard lock{mutex_};
     if (security_)
-      caf::anon_send(security_, security_event_seen{std::string{name(security_kind::peer_handshake_failed)}, {}, {},
-                                                    std::string{name(reason)}, address});
+      caf::anon_send(
+          security_,
+          security_event_seen{
+              std::string{name(security_kind::peer_handshake_failed)}, {}, {}, std::string{name(reason)}, address});
   };
   wire_->run(std::move(handlers), peers_of(table()));
 }
 
 void peering::say(aside kind, bytes_view content, const std::string& node) {
-  bytes raw(1, static_cast<std::uint8_t>(kind));
-  append(raw, content);
-  const auto frame = share(std::move(raw));
+  const auto frame = aside_frame(kind, content);
   for (const auto& each : table())
     if (each.name != settings_.name && (node.empty() || each.name == node))
       wire_->send(each.name, frame);
+}
+
+link_sent peering::say_in_background(aside kind, bytes_view content, const std::string& node) {
+  return wire_->send(node, aside_frame(kind, content), link_priority::background);
 }
 
 void peering::report_to(const security_actor& security) {

@@ -17,8 +17,9 @@
 
 namespace signet {
 
-/// What nodes say to each other beside the log, from level 2 on. The first byte of such a frame; one for the replica begins with 0.
-enum class aside : std::uint8_t { signal = 1, files };
+/// What nodes say to each other beside the log, from level 2 on; bots from level 3.
+/// The first byte of such a frame; one for the replica begins with 0.
+enum class aside : std::uint8_t { signal = 1, files, bots };
 
 class peering {
 public:
@@ -36,6 +37,8 @@ public:
   void listen(aside kind, aside_handler handler) { asides_[kind] = std::move(handler); }
   /// To all if no node is named. It may be lost.
   void say(aside kind, bytes_view content, const std::string& node = {});
+  /// It waits behind every frame of the replica. The caller keeps what finds the queue full, and offers it again.
+  link_sent say_in_background(aside kind, bytes_view content, const std::string& node);
   /// Who writes down what was refused; may be given anew.
   void report_to(const security_actor& security);
   void set_table(const std::vector<cluster_node>& table);
