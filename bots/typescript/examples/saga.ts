@@ -1,5 +1,6 @@
 // An order saga. An order reserves its items in parallel, waits for the payment, and releases the items if anything
 // fails or the customer cancels. Set the time to pay with: signet bot config shop payment_window_ms=900000
+// To run it, use this file as src/bot.ts of a project from `signet new bot shop --language typescript`.
 import { Bot, CallFailed, type Context } from 'signet-bot'
 
 type Status = 'reserving' | 'awaiting payment' | 'confirmed' | 'failed'

@@ -2,19 +2,15 @@ import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import { BotError } from './errors.js'
 import type { Content, Recorded } from './protocol.js'
+import { toUnicode } from './unicode.js'
 
 /** Text or binary data. */
 export type Body = string | Uint8Array
 
-export function isUnicode(text: string): boolean {
-  return !/\p{Surrogate}/u.test(text)
-}
-
 export function writeContent(body: Body): Content {
   if (body instanceof Uint8Array) return { base64: Buffer.from(body).toString('base64url') }
   if (typeof body !== 'string') throw new BotError('a body must be a string or a Uint8Array; an object needs a type')
-  if (!isUnicode(body)) throw new BotError('a text has a lone surrogate, which is not Unicode')
-  return { text: body }
+  return { text: toUnicode(body) }
 }
 
 export function readContent({ text = '', base64 }: Content): Buffer {

@@ -1,3 +1,5 @@
+import { toUnicode } from './unicode.js'
+
 /** Fails a turn. The message is stored for the operator, so it must not quote what a user wrote. */
 export class BotError extends Error {
   override readonly name = 'BotError'
@@ -23,5 +25,8 @@ export function describeError(error: unknown): { error: string; trace: string } 
   if (!(error instanceof Error)) return { error: `a thrown ${typeof error}`, trace: '' }
   const stack = String(error.stack)
   const frames = stack.slice(stack.indexOf(error.message) + error.message.length).match(/(?<=^ {4}at ).*/gm) ?? []
-  return { error: error instanceof BotError ? error.message : error.constructor.name, trace: frames.join('\n') }
+  return {
+    error: error instanceof BotError ? toUnicode(error.message) : error.constructor.name,
+    trace: frames.join('\n')
+  }
 }

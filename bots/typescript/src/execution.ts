@@ -124,7 +124,16 @@ export class Execution {
   runEffect<T>(name: string, work: () => T | PromiseLike<T>, record: (result: T) => void): Promise<void> {
     const effect = runningEffect
       .run(this, async () => work())
-      .then(record, (error: unknown) => this.#failEffect(error, name))
+      .then(
+        (result) => {
+          try {
+            record(result)
+          } catch (error) {
+            this.#failEffect(error)
+          }
+        },
+        (error: unknown) => this.#failEffect(error, name)
+      )
     this.#effects.push(effect)
     return effect
   }
@@ -156,7 +165,8 @@ export class Execution {
     this.#onOutcome()
   }
 
-  #failEffect(error: unknown, outage: string): never {
+  /** This failure replaces any outcome that was recorded while the effect was running. */
+  #failEffect(error: unknown, outage?: string): never {
     this.#outcome = undefined
     this.end({ kind: 'failed', error, outage })
   }

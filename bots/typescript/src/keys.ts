@@ -1,5 +1,5 @@
-import { isUnicode } from './bytes.js'
 import { CallFailed } from './errors.js'
+import { isUnicode } from './unicode.js'
 
 export type KeyPart = string | number | bigint
 /** The key of an actor or a row: a string, an integer, or a list of them. */

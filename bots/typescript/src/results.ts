@@ -1,10 +1,10 @@
 // Turns the outcome of an execution into the result that the node receives.
-import { writeContent } from './bytes.js'
 import { BotError, describeError } from './errors.js'
 import type { Execution, Outcome } from './execution.js'
 import { answerCaller, composeObject, isCalled, sendMessage } from './messages.js'
 import { checkRecordedCalls } from './outside.js'
 import type { FailureRule, TurnResult } from './protocol.js'
+import { toUnicode } from './unicode.js'
 
 export function resultOfTurn(execution: Execution, outcome: Outcome, rule: FailureRule): TurnResult {
   const { now, replayed } = execution
@@ -56,9 +56,10 @@ function finish(execution: Execution): void {
   if (isCalled(execution) && !execution.answeredIn) answerCaller(execution, 'answer', { text: '' })
 }
 
-function refuse(execution: Execution, sentence: string, isCancelled = false): void {
+function refuse(execution: Execution, reason: string, isCancelled = false): void {
+  const sentence = toUnicode(reason)
   execution.undo()
-  if (isCalled(execution) && !execution.answeredIn) answerCaller(execution, 'refusal', writeContent(sentence))
+  if (isCalled(execution) && !execution.answeredIn) answerCaller(execution, 'refusal', { text: sentence })
   else if (execution.person) sendMessage(execution, execution.person, composeObject('Refusal', { sentence }))
   else if (!isCancelled) throw new BotError('it was refused, or its call has failed, and there is nobody to tell')
 }
@@ -99,6 +100,7 @@ function describeDivergence(awaited: string, outcome: Outcome): TurnResult {
   }
 }
 
+/** Returns a copy, because a handler that has caught its refusal may still be adding to the list. */
 function unlessEmpty<T>(list: T[]): T[] | undefined {
-  return list.length > 0 ? list : undefined
+  return list.length > 0 ? [...list] : undefined
 }

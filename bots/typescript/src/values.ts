@@ -1,5 +1,5 @@
-import { isUnicode } from './bytes.js'
 import { BotError } from './errors.js'
+import { isUnicode } from './unicode.js'
 
 /** Serialises a value, and throws if JSON would not give it back unchanged. Undefined properties are left out. */
 export function toJson(value: unknown, where: string): string {

@@ -23,6 +23,16 @@ test('a value that JSON would change fails the turn', async () => {
   }
 })
 
+test('an effect whose result cannot be recorded fails the turn although the handler catches errors', async () => {
+  assert.match(await failureOf((c) => c.effect('date', () => new Date(0)).catch(() => {})), /instance of Date/)
+})
+
+test('a text that was cut inside a character is still sent', async () => {
+  const half = '😀'.slice(0, 1)
+  await start((c) => c.reply(half)).alice.got('\ufffd')
+  await start((c) => c.refuse(half)).alice.gotObject('Refusal', { sentence: '\ufffd' })
+})
+
 test('falsy states and rows are kept', async () => {
   for (const value of [0, '', false]) {
     const { alice } = start(async (c) => {

@@ -73,6 +73,7 @@ export interface Attempts {
   /** The failures that were not outages. */
   faults: number
   isOutage: boolean
+  error?: string
   outside: Recorded[]
   pin?: Release
 }

@@ -109,13 +109,20 @@ export class Person {
   async #take(type: string): Promise<Outgoing> {
     const message = (await this.#inbox()).shift()
     if (message && (message.type ?? 'text') === type) return message
-    const failures = this.#cluster.letters.map(
-      ({ shown }) => `\n${shown.actor} has failed: ${shown.error}\n${shown.trace}`
+    fail(
+      `${this.name} expects a message of type ${type}, but received ${describe(message)}${describeFailures(this.#cluster)}`
     )
-    fail(`${this.name} expects a message of type ${type}, but received ${describe(message)}${failures.join('')}`)
   }
 }
 
 function describe(message: Outgoing | undefined): string {
   return message ? `the ${message.type ?? 'text'} ${JSON.stringify(textOrBytes(readContent(message)))}` : 'nothing'
+}
+
+function describeFailures({ letters, actors }: Cluster): string {
+  const failed = letters.map(({ shown }) => `\n${shown.actor} has failed: ${shown.error}\n${shown.trace}`)
+  const waiting = [...actors.values()].flatMap(({ name, attempts }) =>
+    attempts?.isOutage ? `\n${name} waits for the end of an outage: ${attempts.error}` : []
+  )
+  return [...failed, ...waiting].join('')
 }

@@ -113,6 +113,7 @@ async function noteFailure(cluster: Cluster, turn: Turn, attempts: Attempts, res
     attempts: faultsMax = turn.release.program.describe().attempts_max ?? 5
   } = result.rule ?? {}
   attempts.isOutage = outage !== undefined && retry_ms > 0
+  attempts.error = result.error
   attempts.next = cluster.now + Math.min(60_000, 200 * 2 ** attempts.count++)
   attempts.faults += attempts.isOutage ? 0 : 1
   attempts.outside = turn.request.outside ?? []
