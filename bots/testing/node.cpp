@@ -45,6 +45,11 @@ std::vector<const waiting*> candidates(const conversation& where) {
 
 bool has_handler(const turn_plan& plan) { return plan.start.what <= bots::turn_start::kind::resumes; }
 
+/// After a retry or a cancellation the caller has had its outcome, so an answer that it does not await is no dead letter.
+bool has_caller_moved_on(const waiting& cause, const turn_plan& plan) {
+  return cause.letter != 0 || is_cancellation(cause) || (plan.resumed && (plan.resumed->retried || plan.resumed->was_cancelled));
+}
+
 } // namespace
 
 permalink id_of(std::string_view kind, std::string_view name) {
@@ -304,7 +309,7 @@ void node::commit(bot_at_work& bot, conversation& where, const waiting& cause, c
     if (where.stopped_by == cause.letter)
       where.stopped_by = 0;
   }
-  const auto sent = take_effect(bot, where, cause, result, cause.letter != 0 || (plan.resumed && plan.resumed->retried));
+  const auto sent = take_effect(bot, where, cause, result, has_caller_moved_on(cause, plan));
   for (const auto which : result.seals)
     wait_for_seal(where, which == 0 ? std::get<bots::message_arrived>(request.cause).link : sent[which - 1]);
   const auto step_count = std::exchange(request.journal, {}).size();
@@ -399,7 +404,7 @@ void node::set_aside(bot_at_work& bot, conversation& where, const waiting& cause
   auto pause = manifest.pause_on_dead_letter;
   if (manifest.last_word)
     if (const auto word = call(where, cause, plan, last, false); !word.error && !judge(bot, word)) {
-      take_effect(bot, where, cause, word, cause.letter != 0);
+      take_effect(bot, where, cause, word, has_caller_moved_on(cause, plan));
       bot.parts_of_letters.at(number).outside = word.outside;
       pause = word.rule.pause.value_or(pause);
     }
