@@ -81,6 +81,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
     s->peers = std::make_unique<peering>(settings, s->cluster, replicating.process);
     s->peers->listen(aside::signal, [to = s->signals](const std::string&, bytes_view signal, const link_credit_ptr&) { to->pass_on(signal); });
     s->files->listen_to(*s->peers);
+    listen_for_bots(*s->peers, s->bot_runners);
     if (auto opened_port = s->peers->open(*link_key); !opened_port)
       return tl::make_unexpected(opened_port.error());
   } else if (s->store->picture().role != raft::role::leader) {

@@ -13,6 +13,7 @@
 #include "actors/links/peering.hpp"
 #include "actors/listeners/client_listeners.hpp"
 #include "actors/node.hpp"
+#include "actors/requests/bot_query.hpp"
 #include "actors/retention/reaper.hpp"
 #include "actors/session/admission.hpp"
 #include "actors/session/session.hpp"
@@ -48,9 +49,10 @@ struct node::state {
       peers->say(aside::signal, signal);
   });
   std::shared_ptr<file_service_handle> files = std::make_shared<file_service_handle>(settings);
+  std::shared_ptr<query_service_handle> queries = std::make_shared<query_service_handle>();
   caf_config config;
   std::optional<caf::actor_system> system;
-  supervision::directory services;
+  supervision::directory services, bot_runners;
   supervision::supervisor_actor root;
 
   trusted_bots trusted = built_in_bots();
@@ -66,6 +68,7 @@ struct node::state {
   child_specs tree();
   child_specs background();
   child_specs jobs();
+  bot_services services_of_bots();
   supervision::child_spec bots();
   child_specs clients();
   child_specs listed(child_specs specs);
@@ -75,7 +78,8 @@ struct node::state {
   fanout_actor the_fanout() const { return services.find<fanout_actor>("fan-out"); }
   running_node running() {
     return {settings, cluster, *key,  store->store(), trusted, *clock, door,     peers.get(), disk_watch.get(),
-            readers,  growth,  *live, stopping,       *system, root,   services, *files,      *restored};
+            readers,  growth,  *live, stopping,       *system, root,   services, *files,      *restored,
+            *queries, bot_runners};
   }
   void look_at_clocks();
   /// Trusted programs that this node deploys by itself.

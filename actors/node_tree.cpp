@@ -2,6 +2,7 @@
 #include "actors/admin/log_upkeep.hpp"
 #include "actors/admin/node_status.hpp"
 #include "actors/admin/reporter.hpp"
+#include "actors/bots/query_service.hpp"
 #include "actors/delivery/cursors.hpp"
 #include "actors/fanout/fanout.hpp"
 #include "actors/node_state.hpp"
@@ -91,6 +92,9 @@ child_specs node::state::background() {
   out.push_back(worker("reaper", "reaper", [this, disk](starting& at) {
     return at.self().spawn(reaper, reaper_services{disk, the_replica(), clock.get(), &*restored, fail_stop});
   }));
+  out.push_back(worker("queries", "queries", [this](starting& at) {
+    return spawn_query_service(at.self().system(), services_of_bots(), [this] { return services.find("bots"); });
+  }));
   std::ranges::move(jobs(), std::back_inserter(out));
   return listed(std::move(out));
 }
@@ -117,23 +121,31 @@ child_specs node::state::jobs() {
   return out;
 }
 
+bot_services node::state::services_of_bots() {
+  bot_services shared;
+  shared.store = &store->store();
+  shared.replica = the_replica();
+  shared.fanout = the_fanout();
+  shared.keys = settings.keys();
+  shared.trusted = &trusted;
+  shared.clock = clock.get();
+  shared.files = files;
+  shared.queries = queries;
+  shared.is_encrypted = settings.encrypted_by != nullptr;
+  shared.node = settings.name;
+  shared.runners = &bot_runners;
+  if (peers)
+    shared.send_to_peer = [this](const std::string& to, bytes_view frame) {
+      return peers->say_in_background(aside::bots, frame, to);
+    };
+  shared.own_threads = true;
+  shared.fail_stop = fail_stop;
+  return shared;
+}
+
 supervision::child_spec node::state::bots() {
   return bots_child(
-      "bots",
-      [this](starting&) {
-        bot_services shared;
-        shared.store = &store->store();
-        shared.replica = the_replica();
-        shared.fanout = the_fanout();
-        shared.keys = settings.keys();
-        shared.trusted = &trusted;
-        shared.clock = clock.get();
-        shared.files = files;
-        shared.own_threads = true;
-        shared.fail_stop = fail_stop;
-        return shared;
-      },
-      wanted_bots());
+      "bots", [this](starting&) { return services_of_bots(); }, wanted_bots());
 }
 
 /// In the order in which a message travels back from the log, so that each child may hold the handles of those in front
@@ -179,6 +191,7 @@ caf::actor node::state::open_listeners(starting& at) {
   given->counts = sessions;
   given->beside_log = beside_log;
   given->files = files;
+  given->queries = queries;
   given->signals = signals;
   given->clock = clock.get();
   given->doubted_time = [this] { return clock->doubted(); };

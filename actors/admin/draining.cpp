@@ -6,6 +6,25 @@
 #include <thread>
 
 namespace signet {
+namespace {
+
+/// A turn that is cut short runs again elsewhere, and repeats the effect that it was making.
+void finish_running_turns(const running_node& at, caf::scoped_actor& self) {
+  using namespace std::chrono_literals;
+  auto busy = at.bot_runners.all();
+  const auto until = std::chrono::steady_clock::now() + drain_timeout;
+  for (auto pause = 0ms; !busy.empty() && std::chrono::steady_clock::now() < until; pause = 10ms) {
+    std::this_thread::sleep_for(pause);
+    std::erase_if(busy, [&](const caf::actor& runner) {
+      bool is_done = true;
+      self->request(runner, status_timeout, drain_atom_v)
+          .receive([&](bool is_idle) { is_done = is_idle; }, [](const caf::error&) {});
+      return is_done;
+    });
+  }
+}
+
+} // namespace
 
 void drain(const running_node& at) {
   using namespace std::chrono_literals;
@@ -18,6 +37,7 @@ void drain(const running_node& at) {
   const auto open = at.listeners.standing();
   if (open)
     open->stop_accepting();
+  finish_running_turns(at, self);
   if (at.peers)
     ask("replica", hand_over_timeout, hand_over_asked{});
   ask("sessions", disconnect_timeout, drain_atom_v);

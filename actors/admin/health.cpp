@@ -186,7 +186,7 @@ void judge_bots(const admin::node_status& status, problems& out) {
   for (const auto& bot : status.bots) {
     const auto name = bot.name;
     const auto runner = bot.here.value_or(admin::runner_summary{});
-    const auto& here = runner.activity;
+    const auto& here = runner.cluster ? runner.cluster->activity : runner.activity;
     if (const auto letters = bot.dead_letters; letters > 0)
       out.notice("bot " + name + " has dead letters for " + std::to_string(letters) + (letters == 1 ? " message" : " messages"),
                  "signet bot dead-letters " + name);
@@ -195,8 +195,14 @@ void judge_bots(const admin::node_status& status, problems& out) {
                  "it resumes automatically; signet bot stats " + name + " names the service");
     if (here.never_rests)
       out.notice("bot " + name + " is continuously replying to itself or to another bot", "if that is a loop: signet bot pause " + name);
-    if (runner.phase == "working" && here.host != "ready" && !here.last_cause.empty())
+    const auto nodes = runner.cluster ? runner.cluster->nodes : std::vector<admin::executor_status>{};
+    if (std::ranges::count(nodes, "ready", &admin::executor_status::host) > 0) {
+      for (const auto& each : nodes)
+        if (each.host != "unavailable" && !each.reason.empty())  // a node that is down is reported as such
+          out.notice("bot " + name + " is not running on node " + each.node + ": " + each.reason, "signet bot tail " + name);
+    } else if ((runner.phase == "working" || runner.cluster) && here.host != "ready" && !here.last_cause.empty()) {
       out.notice("bot " + name + " is not running: " + here.last_cause, "signet bot tail " + name);
+    }
   }
 }
 

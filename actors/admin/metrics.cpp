@@ -45,11 +45,13 @@ class page {
 public:
   void add(const char* name, const char* help, MetricType type, sample from, const char* label = nullptr,
            const std::string& label_value = {}) {
-    if (!from.value || (label && !may_be_a_label(label_value)))
+    add(name, help, type, from, label ? std::vector<ClientMetric::Label>{{label, label_value}} : std::vector<ClientMetric::Label>{});
+  }
+  void add(const char* name, const char* help, MetricType type, sample from, std::vector<ClientMetric::Label> labels) {
+    if (!from.value || !std::ranges::all_of(labels, may_be_a_label, &ClientMetric::Label::value))
       return;
     ClientMetric one;
-    if (label)
-      one.label.push_back({label, label_value});
+    one.label = std::move(labels);
     (type == counter ? one.counter.value : one.gauge.value) = *from.value;
     family(name, help, type).metric.push_back(std::move(one));
   }
@@ -226,6 +228,14 @@ void add_bots(page& out, const std::vector<admin::bot_overview>& bots) {
     out.add("signet_bot_dead_letters",
             "Dead letters of the bot that have not been retried or dropped", gauge, bot.dead_letters, "bot", bot.name);
     out.add("signet_bot_paused", "1 while the bot is paused", gauge, bot.paused, "bot", bot.name);
+    if (!bot.here || !bot.here->cluster)
+      continue;
+    for (const auto& each : bot.here->cluster->nodes) {
+      const std::vector<ClientMetric::Label> labels{{"bot", bot.name}, {"executor", each.node}};
+      out.add("signet_bot_executor_ready", "1 while this node takes turns of the bot", gauge, each.host == "ready", labels);
+      out.add("signet_bot_executor_runs_total", "Runs of the bot's program on this node, as counted by the current leader",
+              counter, each.runs, labels);
+    }
   }
 }
 

@@ -26,6 +26,7 @@ constexpr std::string_view shown_parts[] = {
   "/replica", "/replica/members", "/replica/commit_seconds", "/replica/sync_seconds", "/replica/turn_entries",
   "/cluster_members", "/links", "/links/peers", "/links/refused",
   "/tree", "/tree/children", "/supervision", "/supervision/children", "/bots", "/bots/here",
+  "/bots/here/cluster", "/bots/here/cluster/nodes",
   "/damage", "/healed", "/long_readers", "/retention/leftovers", "/replica/beginning_waits_for",
 };
 
@@ -40,6 +41,8 @@ constexpr std::string_view shown_texts[] = {
   "/tree/strategy", "/tree/children/id", "/tree/children/kind", "/tree/children/state",
   "/supervision/strategy", "/supervision/children/id", "/supervision/children/kind", "/supervision/children/state",
   "/bots/name", "/bots/here/phase", "/bots/here/host", "/bots/here/last_cause",  // last_cause is in words of this node alone
+  "/bots/here/cluster/leader", "/bots/here/cluster/host", "/bots/here/cluster/last_cause", "/bots/here/cluster/nodes/node",
+  "/bots/here/cluster/nodes/host", "/bots/here/cluster/nodes/reason",
 };
 
 template <std::size_t Size>

@@ -17,6 +17,7 @@ class growth_watch;
 class live_settings;
 class node_clock;
 class peering;
+class query_service_handle;
 class reader_watch;
 class restore_gate;
 class store_watch;
@@ -43,6 +44,8 @@ struct running_node {
   const supervision::directory& services;
   file_service_handle& files;
   const restore_gate& restored;
+  const query_service_handle& queries;
+  const supervision::directory& bot_runners; ///< by the name of the bot
 
   caf::actor child(const char* id) const { return services.find(id); }
 };

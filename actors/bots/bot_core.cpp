@@ -59,6 +59,7 @@ bot_picture bot_core::picture() const {
   out.release = scene_.standing.row.release;
   queue_.show(out);
   hosts_.show(out);
+  out.is_idle = phase_ != phase::working || (out.is_idle && out.unwritten == 0);
   return out;
 }
 

@@ -2,16 +2,17 @@
 
 #include "actors/bots/turn_inputs.hpp"
 #include "actors/bots/turn_judge.hpp"
+#include "messages/util/hooks.hpp"
 
 #include <algorithm>
 
 namespace signet {
 namespace {
 
-constexpr std::size_t turns_ahead = 16; ///< for each turn that the program runs at once, so that it never waits for us
-constexpr std::size_t turns_ahead_max = 64;
 constexpr std::uint64_t starved_times_max =
     20; ///< the time a turn may take, on a machine that has none for bots; the brake needs ten
+/// Bounds the backoff for a node that was lost or is behind, so that it soon takes work again.
+constexpr std::uint64_t node_failures_max = 4;
 constexpr std::uint64_t told_late_ms = 200; ///< that a process was held, at most
 /// How the error of a handler begins that has used up the memory of its process, which ends by itself then:
 /// bots/sdk/program/serve.cpp.
@@ -20,37 +21,39 @@ constexpr std::string_view out_of_memory = "std::bad_alloc";
 } // namespace
 
 void bot_hosts::begin_turns() {
-  begin_turns(main_, false);
-  begin_turns(ward_, true);
+  begin_placed_turns();
+  begin_isolated_turns();
   run_pinned_turns();
 }
 
-std::size_t bot_hosts::turns_at_once(const host& of) {
-  return of.suspects ? 1 : std::min(turns_ahead_max, of.program.parallel * turns_ahead);
+void bot_hosts::begin_isolated_turns() {
+  if (!is_ready(ward_))
+    return;
+  const auto& ward = hosts_.at(ward_);
+  for (auto& again = queue_.unfinished(true); !again.empty() && takes_more(ward); again.pop_front())
+    resume(ward_, std::move(again.front()));
+  auto& isolated = queue_.ready_suspects();
+  for (auto left = isolated.size(); left > 0 && !is_draining_ && takes_more(ward) && queue_.takes_more(); --left) {
+    const auto user = isolated.front();
+    isolated.pop_front();
+    begin_if_due(ward_, user, true);
+  }
 }
 
-void bot_hosts::begin_turns(std::uint64_t host, bool suspects) {
-  auto& ready = queue_.ready(suspects);
-  const auto here = hosts_.find(host);
-  if (here == hosts_.end() || !here->second.ready)
+void bot_hosts::resume(std::uint64_t host, turn_so_far what) {
+  if (auto* where = queue_.find(what.turn.user); where != nullptr && where->running == what.id)
+    dispatch(host, std::move(what), *where);
+}
+
+void bot_hosts::begin_if_due(std::uint64_t host, const permalink& user, bool suspects) {
+  const auto found = queue_.find(user);
+  if (found == nullptr)
     return;
-  const auto at_once = turns_at_once(here->second);
-  for (auto& again = queue_.unfinished(suspects); !again.empty() && here->second.turns.size() < at_once;
-       again.pop_front())
-    if (auto* where = queue_.find(again.front().turn.user); where != nullptr && where->running == again.front().id)
-      dispatch(host, std::move(again.front()), *where);
-  for (auto left = ready.size(); left > 0 && here->second.turns.size() < at_once && queue_.takes_more(); --left) {
-    const auto user = ready.front();
-    ready.pop_front();
-    const auto found = queue_.find(user);
-    if (found == nullptr)
-      continue;
-    found->listed = false;
-    if (found->suspect != suspects)
-      queue_.list(user, *found);
-    else if (queue_.may_run(*found) && !is_at_work(user))
-      begin_turn(host, user, *found);
-  }
+  found->listed = false;
+  if (found->suspect != suspects)
+    queue_.list(user, *found);
+  else if (queue_.may_run(*found) && !is_at_work(user))
+    begin_turn(host, user, *found);
 }
 
 /// In a turn that no longer counts: its result is dropped, and then the conversation goes on.
@@ -63,7 +66,8 @@ bool bot_hosts::is_at_work(const permalink& user) const {
 
 /// Not of who may call others over the network: he mostly waits, and to begin anew would mean to call twice.
 bool bot_hosts::is_wary(std::uint64_t host) const {
-  return host == main_ && scene_.now.steady < wary_until_ && !scene_.standing.program.network;
+  return scene_.now.steady < wary_until_ && !scene_.standing.program.network &&
+         nodes_.at(hosts_.at(host).node).main == host;
 }
 /// Turns that are as long as others before them are none of those that never end.
 std::uint64_t bot_hosts::time_of_a_turn(std::uint64_t host) const {
@@ -83,6 +87,9 @@ void bot_hosts::run(std::uint64_t host, turn_so_far what, conversation& where) {
   turn_at_work work{
       user,          {}, scene_.now.steady, deadline, std::max(deadline, scene_.now.steady + time * starved_times_max),
       !is_wary(host)};
+  work.is_queued = here.turns.size() >= here.program.parallel;
+  work.expected_ms = expected_ms(where);
+  here.expected_ms += work.expected_ms;
   what.id = where.running = queue_.next_turn_id();
   auto order = order_for(scene_, where, what);
   order.host = host;
@@ -96,6 +103,8 @@ void bot_hosts::run(std::uint64_t host, turn_so_far what, conversation& where) {
 }
 
 void bot_hosts::on(bot_turn_ended&& event) {
+  if (SIGNET_BUG("STALE_EXECUTOR"))
+    mistake_for_current(event);
   const auto host = hosts_.find(event.host);
   if (host == hosts_.end())
     return;
@@ -108,9 +117,16 @@ void bot_hosts::on(bot_turn_ended&& event) {
   const auto passed = value(scene_.now.steady) -
                       value(std::max(work->second.since, host->second.idle_since)); // it may have waited for others
   const auto took = passed - std::min(passed, work->second.starved_ms);
+  const auto in_host = value(scene_.now.steady) - value(work->second.since);
+  const auto in_slot = work->second.is_queued ? std::min(in_host, passed * host->second.program.parallel) : in_host;
+  host->second.expected_ms -= work->second.expected_ms;
+  host->second.transit_ms = event.transit_ms;
   host->second.turns.erase(work);
   host->second.idle_since = scene_.now.steady;
-  host_failures_ = 0;
+  auto& its_node = nodes_.at(host->second.node);
+  its_node.failures = 0;
+  ++its_node.runs;
+  note_use_of_files(host->second, turn.user, event.result);
   const auto found = queue_.find(turn.user);
   if (found == nullptr)
     return;
@@ -126,6 +142,7 @@ void bot_hosts::on(bot_turn_ended&& event) {
   if (!event.result.error) {
     longest_turn_ms_ = std::max(longest_turn_ms_, took);
     longest_cpu_ms_ = std::max(longest_cpu_ms_, event.cpu_ms);
+    measure(*found, std::min(in_slot, in_host - std::min(in_host, event.transit_ms)));
   }
   conclude(event.host, std::move(begun), std::move(event.result));
 }
@@ -156,19 +173,26 @@ void bot_hosts::on(bot_host_overdrawn&& event) {
     found->second.turns.begin()->second.deadline = scene_.now.steady;
 }
 
-std::uint64_t bot_hosts::start_host(log_index release, bool suspects) {
-  hosts_[++last_host_] = {release, scene_.program_of(release), suspects};
-  scene_.orders.push_back(start_bot_host{last_host_, release, suspects});
-  return last_host_;
+std::uint64_t bot_hosts::start_host(log_index release, bool suspects, const std::string& node) {
+  auto id = ++last_host_;
+  if (!node.empty()) {
+    std::array<std::uint8_t, 8> drawn;
+    scene_.random.fill(drawn);
+    id = read_u64(drawn.data()) | (std::uint64_t{1} << 63);
+  }
+  hosts_[id] = {release, scene_.program_of(release), node, suspects};
+  scene_.orders.push_back(start_bot_host{id, release, suspects, node});
+  return id;
 }
 
 /// With the brake on a turn may take ten times as long. Who waits there and has not failed yet shall not wait for all
 /// of that, but every attempt comes to its end the second time.
 void bot_hosts::make_way_in_ward() {
-  if (ward_ == 0 || queue_.ready(true).empty() || hosts_.at(ward_).turns.empty() || scene_.standing.program.network)
+  if (ward_ == 0 || queue_.ready_suspects().empty() || hosts_.at(ward_).turns.empty() ||
+      scene_.standing.program.network)
     return;
   const auto& turn = hosts_.at(ward_).turns.begin()->second;
-  const auto at_work = queue_.find(turn.user), waits = queue_.find(queue_.ready(true).front());
+  const auto at_work = queue_.find(turn.user), waits = queue_.find(queue_.ready_suspects().front());
   if (scene_.now.steady < turn.since + scene_.standing.program.turn_timeout_ms + told_late_ms || at_work == nullptr ||
       at_work->gave_way || waits == nullptr || waits->ahead.attempts > 0)
     return;
@@ -177,66 +201,94 @@ void bot_hosts::make_way_in_ward() {
   lose_host(ward_, {}, fault::none);
 }
 
-void bot_hosts::step() {
-  // A turn that takes too long takes its process with it.
+/// A turn that takes too long takes its process with it.
+void bot_hosts::end_overdue_turns() {
   for (auto next = hosts_.begin(); next != hosts_.end();) {
-    const auto host = next++;
-    if (std::any_of(host->second.turns.begin(), host->second.turns.end(),
-                    [&](const auto& turn) { return turn.second.deadline <= scene_.now.steady; })) {
-      scene_.orders.push_back(stop_bot_host{host->first});
-      lose_host(host->first, "it took longer than " + std::to_string(host->second.program.turn_timeout_ms) + " ms",
-                fault::overdue);
-    }
+    auto& [id, here] = *next++;
+    const auto first = std::ranges::min_element(here.turns, {}, [](const auto& turn) { return turn.second.deadline; });
+    if (here.checked_until <= scene_.now.steady)
+      on(bot_host_lost{id, "its node does not answer"});
+    else if (first == here.turns.end() || first->second.deadline > scene_.now.steady)
+      continue;
+    else if (here.node.empty())
+      end_overdue_host(id);
+    else
+      check(id, here, first->first);
   }
+}
+
+void bot_hosts::end_overdue_host(std::uint64_t id) {
+  scene_.orders.push_back(stop_bot_host{id});
+  lose_host(id, "it took longer than " + std::to_string(hosts_.at(id).program.turn_timeout_ms) + " ms", fault::overdue);
+}
+
+void bot_hosts::step() {
+  end_overdue_turns();
   make_way_in_ward();
-  // A new release gets new hosts; the old ones finish what they have begun.
+  // A new release gets new hosts. The old ones finish what they have begun, and so do those of a node that leaves.
   const auto outdated = [&](std::uint64_t id) {
-    return id != 0 && hosts_.at(id).release != scene_.standing.row.release;
+    return id != 0 && (hosts_.at(id).release != scene_.standing.row.release || is_retired(hosts_.at(id)));
   };
-  if (outdated(main_))
-    main_ = 0;
+  for (auto& [name, each] : nodes_)
+    if (outdated(each.main))
+      each.main = 0;
   if (outdated(ward_) || (ward_ != 0 && !has_suspects() && hosts_.at(ward_).turns.empty() && hosts_.at(ward_).ready &&
                           hosts_.at(ward_).idle_since + scene_.rules.ward_idle_ms <= scene_.now.steady))
     ward_ = 0;
   std::erase_if(hosts_, [&](const auto& each) {
-    const bool over = each.first != main_ && each.first != ward_ && !each.second.is_pinned && each.second.turns.empty();
+    const auto& [id, here] = each;
+    const bool over = here.turns.empty() && id != ward_ && !here.is_pinned && id != nodes_.at(here.node).main;
     if (over)
-      scene_.orders.push_back(stop_bot_host{each.first});
+      scene_.orders.push_back(stop_bot_host{id});
     return over;
   });
-  if (start_host_at_ > scene_.now.steady)
-    return;
-  if (main_ == 0)
-    main_ = start_host(scene_.standing.row.release, false);
+  for (auto& [name, each] : nodes_)
+    if (each.main == 0 && each.is_available && each.start_at <= scene_.now.steady)
+      each.main = start_host(scene_.standing.row.release, false, name);
   if (ward_ == 0 && has_suspects() && start_ward_at_ <= scene_.now.steady)
-    ward_ = start_host(scene_.standing.row.release, true);
+    if (const auto& name = node_for_extra_hosts(); nodes_.at(name).start_at <= scene_.now.steady)
+      ward_ = start_host(scene_.standing.row.release, true, name);
+}
+
+void bot_hosts::delay_next_host(const host& lost, const std::string& why, fault whose) {
+  auto& its_node = nodes_.at(lost.node);
+  const bool has_run = !lost.turns.empty() && whose != fault::of_the_program && whose != fault::of_the_node;
+  const bool is_passing =
+      whose == fault::of_the_node && its_node.failures == 0; // as a follower's lag after a deployment
+  its_node.failure = has_run || is_passing ? "" : why;
+  if (!has_run && lost.node.empty())
+    scene_.counts.last_failure = scene_.counts.last_cause = why;
+  if (lost.is_pinned)
+    return;
+  if (whose == fault::of_the_node) {
+    its_node.start_at = scene_.after(scene_.rules.host_start, std::min(++its_node.failures, node_failures_max));
+  } else if (!has_run) {
+    its_node.start_at = scene_.after(scene_.rules.host_start, ++its_node.failures);
+  } else {
+    if (scene_.now.steady < wary_until_)
+      its_node.start_at = scene_.now.steady + scene_.rules.wary_rest_ms;
+    wary_until_ = scene_.now.steady + scene_.rules.wary_ms;
+  }
 }
 
 /// Whoever was at work there begins anew. At fault is who was overdue, or who was alone; else all of them are suspects.
 /// A program that does not even start has no turn to blame: it would make a dead letter of everybody's message.
 void bot_hosts::lose_host(std::uint64_t id, const std::string& why, fault whose) {
-  const auto turns = std::move(hosts_.at(id).turns);
-  const bool is_pinned = hosts_.at(id).is_pinned, has_run = !turns.empty() && whose != fault::of_the_program;
-  hosts_.erase(id);
-  if (main_ == id)
-    main_ = 0;
+  const auto lost = std::move(hosts_.extract(id).mapped());
+  const auto& turns = lost.turns;
+  if (auto& main = nodes_.at(lost.node).main; main == id)
+    main = 0;
   if (ward_ == id) {
     ward_ = 0;
     start_ward_at_ = scene_.now.steady + scene_.rules.ward_rest_ms;
   }
-  ++scene_.counts.hosts_lost;
-  if (!has_run)
-    scene_.counts.last_failure = scene_.counts.last_cause = why;
-  if (is_pinned) {
-    lose_pinned_host(id, has_run);
-  } else if (!has_run) {
-    start_host_at_ = scene_.after(scene_.rules.host_start, ++host_failures_);
-  } else {
-    if (scene_.now.steady < wary_until_)
-      start_host_at_ = scene_.now.steady + scene_.rules.wary_rest_ms;
-    wary_until_ = scene_.now.steady + scene_.rules.wary_ms;
-  }
+  scene_.counts.hosts_lost += whose != fault::of_the_node;
+  delay_next_host(lost, why, whose);
+  if (lost.is_pinned)
+    lose_pinned_host(id, !turns.empty() && whose != fault::of_the_program);
   for (const auto& [turn_id, turn] : turns) {
+    if (SIGNET_BUG("STALE_EXECUTOR") && !lost.node.empty())
+      lost_runs_.emplace(turn_id, turn.user);
     const auto found = queue_.find(turn.user);
     if (found == nullptr)
       continue;
@@ -259,13 +311,17 @@ void bot_hosts::lose_host(std::uint64_t id, const std::string& why, fault whose)
 
 steady_ms bot_hosts::next_step() const {
   auto at = next_pinned_step();
-  for (const auto& [id, host] : hosts_)
-    for (const auto& [turn_id, turn] : host.turns)
-      at = std::min(at, turn.deadline);
-  if (main_ == 0)
-    at = std::min(at, start_host_at_);
+  for (const auto& [id, host] : hosts_) {
+    at = std::min(at, host.checked_until);
+    if (host.checked_until == never)
+      for (const auto& [turn_id, turn] : host.turns)
+        at = std::min(at, turn.deadline);
+  }
+  for (const auto& [name, each] : nodes_)
+    if (each.main == 0 && each.is_available)
+      at = std::min(at, each.start_at);
   if (ward_ == 0 && has_suspects())
-    at = std::min(at, std::max(start_host_at_, start_ward_at_));
+    at = std::min(at, std::max(nodes_.at(node_for_extra_hosts()).start_at, start_ward_at_));
   if (ward_ != 0 && hosts_.at(ward_).ready && hosts_.at(ward_).turns.empty())
     at = std::min(at, hosts_.at(ward_).idle_since + scene_.rules.ward_idle_ms);
   return at;
@@ -275,14 +331,23 @@ void bot_hosts::stop_all() {
   for (const auto& [id, each] : hosts_)
     scene_.orders.push_back(stop_bot_host{id});
   hosts_.clear();
-  fetching_.clear();
+  requests_.forget();
   pinned_.clear();
-  main_ = ward_ = 0;
+  use_files_.clear();
+  ward_ = 0;
+  for (auto& [name, each] : nodes_)
+    each.main = 0;
 }
 
 void bot_hosts::forgive() {
-  start_host_at_ = start_ward_at_ = wary_until_ = {};
-  host_failures_ = longest_turn_ms_ = longest_cpu_ms_ = 0;
+  for (auto& [name, each] : nodes_) {
+    each.start_at = {};
+    each.failures = 0;
+    each.failure.clear();
+  }
+  start_ward_at_ = wary_until_ = {};
+  longest_turn_ms_ = longest_cpu_ms_ = 0;
+  turn_ms_.clear();
   scene_.counts.last_failure.clear();
   scene_.counts.last_cause.clear();
 }
@@ -290,8 +355,11 @@ void bot_hosts::forgive() {
 void bot_hosts::show(bot_picture& out) const {
   for (const auto& [id, each] : hosts_)
     out.running += each.turns.size();
-  const auto main = hosts_.find(main_);
-  out.host = main == hosts_.end() ? "none" : main->second.ready ? "ready" : "starting";
+  show_nodes(out);
+  out.host = out.nodes.front().host;
+  out.is_idle = out.running == 0 && requests_.is_idle() && queue_.unfinished(false).empty() &&
+                queue_.unfinished(true).empty() &&
+                std::ranges::all_of(pinned_, [](const auto& each) { return each.second.waiting.empty(); });
 }
 
 } // namespace signet

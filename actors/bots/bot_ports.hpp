@@ -31,7 +31,7 @@ inline bots::version_mark mark_of(const object_place& of) { return {of.object, o
 struct bot_party {
   std::string actor;                   ///< KIND/KEY; empty: a user
   bool is_bot = false;
-  std::optional<std::string> calling;  ///< payload of the timer for the deadline
+  std::optional<std::string> calling;  ///< payload of the timer for the deadline: whom it waits for, one on each line
   bool answered = false;               ///< an answer waits for it
   storage::open_work work{};
   /// The name of that timer.
@@ -102,8 +102,10 @@ public:
   virtual bool is_erased(const permalink& user) = 0;
   /// See storage::read_mailbox.
   virtual std::vector<mail_place> mailbox(const permalink& user, const mail_place& after, std::size_t max) = 0;
-  /// Who has got mail behind `seen`, which moves on, and whether it is an answer.
-  virtual std::vector<std::pair<permalink, bool>> mail_arrivals(mail_place& seen, std::size_t max) = 0;
+  /// KIND/KEY. It is empty for a person.
+  virtual std::string actor_named(const permalink& user) = 0;
+  /// Who has got mail behind `seen`, which moves on, and where that mail is.
+  virtual std::vector<std::pair<permalink, mail_place>> mail_arrivals(mail_place& seen, std::size_t max) = 0;
   virtual void rows(const permalink& user, const std::string& from, const std::function<bool(bot_row_change)>& visit) = 0;
 
   /// As bots::object_answer.
@@ -138,13 +140,29 @@ struct bot_turn_ended {
   std::uint64_t host = 0;
   bots::turn_result result;
   std::uint64_t cpu_ms = 0;
+  std::uint64_t transit_ms = 0;  ///< on the way to another node and back
 };
+/// The nodes on which new turns may begin. A node that is no longer listed finishes its turns, and then its hosts are stopped.
+struct bot_nodes {
+  std::string self;
+  std::vector<std::string> others;
+};
+/// The node of this host, the link to it or a frame was lost. No turn is to blame.
+struct bot_host_lost { std::uint64_t host = 0; std::string why; };
+/// Answers check_bot_host, after every result that the host has produced before.
+struct bot_host_checked {
+  std::uint64_t host = 0, id = 0;
+  std::optional<std::uint64_t> held_ms;  ///< how long its node has had the turn and was itself running; nothing: it does not have it
+};
+/// This node is about to stop: no new turn begins on any node. bot_picture::is_idle tells when the others are durable.
+struct bot_drains {};
 /// Its oldest turn has used more CPU time than run_bot_turn allowed.
 struct bot_host_overdrawn { std::uint64_t host = 0; };
 struct bot_presence { permalink user; };  ///< he may have come, or gone
 struct bot_tick {};  ///< the time that wake_bot_at asked for has come, or some other time
 using bot_event = std::variant<bot_leads, bot_woken, bot_changed, bot_answered, bot_host_ready, bot_host_ended, bot_host_starved,
-                               bot_host_overdrawn, bot_turn_ended, bot_fetched, bot_presence, bot_tick>;
+                               bot_host_overdrawn, bot_turn_ended, bot_fetched, bot_presence, bot_tick, bot_nodes, bot_host_lost,
+                               bot_host_checked, bot_drains>;
 
 // ---- orders ----------------------------------------------------------------------------------------------------------
 
@@ -154,7 +172,10 @@ struct start_bot_host {
   std::uint64_t host = 0;
   log_index release{};
   bool suspects = false;  ///< it gets the turns of those who may have taken a process down
+  std::string node{};     ///< empty: this one
 };
+/// A turn on another node is overdue, but that node may be the slow one. bot_host_checked; without it the host counts as lost.
+struct check_bot_host { std::uint64_t host = 0, id = 0; };
 /// At once, whatever it does. Nothing is said of it any more.
 struct stop_bot_host { std::uint64_t host = 0; };
 /// bot_turn_ended with this id, or bot_host_ended.
@@ -186,6 +207,7 @@ struct tell_of_bot {
 };
 /// One at a time: another one is earlier, and replaces it. The tick may come before its time.
 struct wake_bot_at { steady_ms at{}; };
-using bot_order = std::variant<propose_for_bot, start_bot_host, stop_bot_host, run_bot_turn, fetch_for_bot, tell_of_bot, wake_bot_at>;
+using bot_order = std::variant<propose_for_bot, start_bot_host, stop_bot_host, check_bot_host, run_bot_turn, fetch_for_bot,
+                               tell_of_bot, wake_bot_at>;
 
 } // namespace signet

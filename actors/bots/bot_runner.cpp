@@ -1,6 +1,6 @@
 #include "actors/bots/bot_runner.hpp"
 
-#include "actors/bots/sandbox.hpp"
+#include "actors/bots/query_rules.hpp"
 #include "actors/files/bot_access.hpp"
 #include "actors/requests/answer_or_else.hpp"
 #include "actors/supervision/guard.hpp"
@@ -15,14 +15,11 @@
 #include <caf/sec.hpp>
 #include <nlohmann/json.hpp>
 #include <spdlog/spdlog.h>
-#include <numeric>
 #include <sstream>
-#include <system_error>
 
 namespace signet {
 namespace {
 constexpr std::chrono::milliseconds look_again_after{1'000};
-constexpr std::size_t log_lines_kept = 500;
 /// Timers may be due in a thousand years, which no clock of CAF can count.
 constexpr std::uint64_t sleep_ms_max = 60'000;
 
@@ -69,6 +66,7 @@ void bot_state::prepare() {
   who_ = here->who;
   settings_key_ = find_settings_key(services_.keys, name_).value();
   keys_.emplace(std::move(here->keys));
+  factory_.emplace(services_, name_, who_);
   std::optional<cluster_id> cluster;
   stored_ = std::make_unique<stored_bot>(*services_.store, who_, keys_->sign.public_half());
   try {
@@ -83,6 +81,8 @@ void bot_state::prepare() {
   // FAN-OUT wakes at once, so nothing is missed between our first look and its first wake-up.
   self_->send(services_.fanout, follow_atom_v, who_, caf::actor_cast<caf::actor>(self_), wake_);
   feed(bot_leads{leads_.surely, leads_.term});
+  if (services_.send_to_peer)
+    begin_placement();
   watch_sessions();
 }
 
@@ -115,7 +115,10 @@ bot_actor::behavior_type bot_state::make_behavior() {
           [this](const bot_host_event& event) { feed(std::move(*event.what)); },
           [this](const bot_said& what) { said(what); },
           [this](const bot_time_due& time) { due(time); },
-          [this](const bot_log_asked&) { return log(); },
+          [this](const bot_task& task) { guarded(task.run); },
+          [this](const bot_frame_arrived& what) { guarded([&] { hear(what); }); },
+          [this](drain_atom) { return drain(); },
+          [this](const bot_log_asked&) { return to_json_text(log_.after(0)); },
           [this](const status_asked&) {
             feed(bot_woken{});  // what it shows depends on the time
             return status();
@@ -132,6 +135,8 @@ void bot_state::lead(const leadership& node) {
   if (changed)
     spdlog::info("bot_{} bot={} term={}", to.surely ? "works" : "rests", name_, to.term);
   feed(bot_leads{to.surely, to.term});
+  if (remote_)
+    guarded([this] { look_at_cluster(); });
 }
 
 /// What has become of it is in the views.
@@ -166,20 +171,34 @@ void bot_state::feed(bot_event event) {
   if (!core_)
     return;
   events_.push_back(std::move(event));
+  feed_pending();
+}
+
+void bot_state::feed_pending() {
   if (std::exchange(feeding_, true))
     return;
-  try {
-    while (!events_.empty()) {
+  guarded([this] {
+    for (;;) {
+      if (remote_)
+        std::ranges::move(remote_->take_events(), std::back_inserter(events_));
+      if (events_.empty())
+        return;
       auto next = std::move(events_.front());
       events_.pop_front();
       look_at(next);
       for (const auto& order : core_->step(std::move(next), {services_.clock->steady(), services_.clock->wall()}))
         std::visit([this](const auto& what) { carry_out(what); }, order);
     }
+  });
+  feeding_ = false;
+}
+
+void bot_state::guarded(const std::function<void()>& work) {
+  try {
+    work();
   } catch (const storage::storage_failure& why) {
     row_is_bad(why);
   }
-  feeding_ = false;
 }
 
 /// Nobody may go on with a store like that: the node ends, and a restart recovers from what is durable.
@@ -214,59 +233,41 @@ host_listener bot_state::listener(std::uint64_t host) {
 }
 
 void bot_state::carry_out(const start_bot_host& order) {
-  const auto release = storage::find_release(services_.store->read(), who_, order.release);
-  const auto refuse = [&](std::string why) {
-    spdlog::warn("bot_not_started bot={} reason=\"{}\"", name_, why);
-    said({why});
-    feed(bot_host_ended{order.host, std::move(why), false});
-  };
-  if (!release)
-    return refuse("its release is not in the log");
-  lent_in_ = services_.files ? make_lending_directory(services_.files->lent_in, name_).value_or("").string() : "";
-  if (release->program.is_zero()) {
-    const auto program = services_.trusted->find(name_);
-    if (program == services_.trusted->end())
-      return refuse("it is a trusted bot, but this node has not loaded its module; list it in node.trusted_bots on every node");
-    hosts_within_.insert(order.host);
-    hosts_[order.host] = start_trusted_host(program->second, listener(order.host));
+  if (!order.node.empty())
+    return remote_->start(order);
+  auto started = factory_->start(order.release, order.suspects, listener(order.host));
+  if (started) {
+    hosts_.insert_or_assign(order.host, std::move(*started));
     return;
   }
-  if (program_ != release->program) {
-    const auto file = storage::read_program(services_.store->read(), release->program);
-    if (!file)
-      return refuse("its program is not in the log");
-    auto held = hold_program(name_, *file);
-    if (!held)
-      return refuse("there is no memory for its program: " + std::generic_category().message(errno));
-    program_file_ = std::make_shared<const descriptor>(std::move(held));
-    program_ = release->program;
-  }
-  spdlog::info("bot_host_started bot={} release={} program={}", name_, to_string(order.release), release->program.hex());
-  host_program program{name_, bots::read_manifest(release->manifest), program_file_, services_.launcher, {}, order.suspects, lent_in_};
-  hosts_[order.host] = start_process_host(std::move(program), listener(order.host));
+  said({started.error().context});
+  feed(bot_host_ended{order.host, started.error().context, false});
 }
 
 void bot_state::carry_out(const stop_bot_host& order) {
-  hosts_.erase(order.host);
-  hosts_within_.erase(order.host);
+  if (hosts_.erase(order.host) == 0 && remote_)
+    remote_->stop(order.host);
 }
 
 void bot_state::carry_out(const run_bot_turn& order) {
-  const auto host = hosts_.find(order.host);
-  if (host == hosts_.end())
-    return;
   auto request = stored_->request_for(order);
   request.config = settings_.values;
-  if (!lent_in_.empty() && request.contract >= bots::contract_of_actors)
-    request.config.emplace(bots::files_setting, hosts_within_.contains(order.host) ? lent_in_ : sandbox_files_path);
-  host->second->run(std::move(request), std::chrono::milliseconds{order.cpu_ms_max});
+  if (const auto host = hosts_.find(order.host); host != hosts_.end())
+    host->second.run(std::move(request), std::chrono::milliseconds{order.cpu_ms_max});
+  else if (remote_)
+    remote_->run(order.host, std::move(request), order.cpu_ms_max);
 }
 
 void bot_state::carry_out(const fetch_for_bot& order) {
   const auto tell = [self = caf::actor_cast<bot_actor>(self_)](bot_fetched done) {
     caf::anon_send(self, bot_host_event{std::make_shared<bot_event>(std::move(done))});
   };
-  if (!lent_in_.empty() && order.wanted.request.url.starts_with(bots::file_url)) {
+  if (services_.queries && order.wanted.request.url.starts_with(bots::query_url)) {
+    const auto answer = [tell, id = order.id](query_outcome outcome) { tell(answer_of_query(id, std::move(outcome))); };
+    auto query = query_of_request(who_, order.wanted.request);
+    return query ? services_.queries->ask(std::move(*query), answer) : answer(std::move(query.error()));
+  }
+  if (services_.files && order.wanted.request.url.starts_with(bots::file_url)) {
     const auto if_lost = [tell, id = order.id] { tell({id, bot_fetched::kind::away, "the file service is restarting"}); };
     const bot_file_access::job job{who_, name_, order, answer_or_else(std::function<void(bot_fetched)>{tell}, if_lost)};
     return services_.files->post([job](file_service&, bot_file_access& bot_access) { bot_access.serve(job); });
@@ -299,49 +300,14 @@ void bot_state::carry_out(const wake_bot_at& order) {
   self_->delayed_send(self_, std::chrono::milliseconds{in}, bot_time_due{++times_ordered_});
 }
 
-void bot_state::said(const bot_said& what) {
-  log_.push_back({++lines_said_, services_.clock->wall(), what.line});
-  settings_.hide_parts_of_secrets(log_.back().line);
-  if (log_.size() > log_lines_kept)
-    log_.pop_front();
-}
-
-std::string bot_state::log() const {
-  std::vector<admin::bot_log_line> out;
-  for (const auto& each : log_)
-    out.push_back({.number = each.number, .time_ms = value(each.time), .line = each.line});
-  return to_json_text(out);
-}
-
-std::string bot_state::status() const {
-  if (!core_)
-    return to_json_text(admin::runner_status{.bot = name_, .phase = "no keys", .reason = waits_because_});
-  const auto picture = core_->picture();
-  const admin::runner_activity activity{
-    .host = std::string{picture.host},
-    .conversations = picture.conversations,
-    .running = picture.running,
-    .backing_off = picture.backing_off,
-    .hosts_lost = picture.hosts_lost,
-    .in_outage = std::accumulate(picture.outages.begin(), picture.outages.end(), std::size_t{0},
-                                 [](std::size_t sum, const auto& each) { return sum + each.second; }),
-    .calls = picture.calls,
-    .never_rests = !picture.restless.empty(),
-    .last_cause = picture.last_cause};
-  const admin::runner_details details{
-    .identity = who_.hex(),
-    .epoch = picture.epoch,
-    .release = value(picture.release),
-    .unwritten = picture.unwritten,
-    .turns = picture.turns,
-    .messages = picture.messages,
-    .failures = picture.failures,
-    .dead_letters = picture.dead_letters,
-    .in_doubt = picture.in_doubt,
-    .outages = {picture.outages.begin(), picture.outages.end()},
-    .restless = picture.restless,
-    .last_failure = picture.last_failure};
-  return to_json_text(admin::runner_status{.bot = name_, .phase = std::string{picture.phase}, .activity = activity, .details = details});
+/// Lines of other nodes are hidden here too, because this runner knows every secret that it has put into a request.
+void bot_state::said_on(const std::string& node, std::string line) {
+  settings_.hide_parts_of_secrets(line);
+  if (executor_ && executor_->forward_line(line))  // of a query that runs here
+    return;
+  log_.add({.time_ms = value(services_.clock->wall()),
+            .line = std::move(line),
+            .node = services_.send_to_peer ? std::optional{node} : std::nullopt});
 }
 
 bot_actor::behavior_type bot_runner(bot_actor::stateful_pointer<bot_state> self, bot_services services, std::string bot_name) {

@@ -1,12 +1,13 @@
 #pragma once
 // BOT: runs one deployed bot. bot_core decides; this reads the store, proposes, keeps hosts and timers. One on every node for
-// each bot; it works where the node leads surely (REPLICA says so) and rests elsewhere. Under a supervisor: killed at any
+// each bot; it works where the node leads surely (REPLICA says so) and is an executor for that one elsewhere. Under a supervisor: killed at any
 // point and started again it claims the bot anew and goes on from what the log says.
 
 #include "actors/bots/bot_core.hpp"
 #include "actors/bots/bot_settings.hpp"
-#include "actors/bots/host.hpp"
+#include "actors/bots/executor.hpp"
 #include "actors/bots/http_fetcher.hpp"
+#include "actors/bots/remote_hosts.hpp"
 #include "actors/bots/stored_bot.hpp"
 #include "actors/supervision/supervisor.hpp"
 #include "messages/actors.hpp"
@@ -25,6 +26,9 @@ struct bot_said { std::string line; };
 struct bot_time_due { std::uint64_t order = 0; };
 /// What the program has said last, as JSON: [{"number", "time_ms", "line"}].
 struct bot_log_asked {};
+struct bot_frame_arrived { std::string node; executor_frame frame; };
+/// To be run on the runner's thread.
+struct bot_task { std::function<void()> run; };
 
 } // namespace signet
 
@@ -33,11 +37,15 @@ CAF_ADD_TYPE_ID(signet_bots, (signet::bot_host_event))
 CAF_ADD_TYPE_ID(signet_bots, (signet::bot_said))
 CAF_ADD_TYPE_ID(signet_bots, (signet::bot_time_due))
 CAF_ADD_TYPE_ID(signet_bots, (signet::bot_log_asked))
+CAF_ADD_TYPE_ID(signet_bots, (signet::bot_frame_arrived))
+CAF_ADD_TYPE_ID(signet_bots, (signet::bot_task))
 CAF_END_TYPE_ID_BLOCK(signet_bots)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::bot_host_event)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::bot_said)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::bot_time_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::bot_log_asked)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::bot_frame_arrived)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::bot_task)
 
 namespace signet {
 
@@ -50,27 +58,11 @@ using bot_actor = caf::typed_actor<
   caf::reacts_to<bot_host_event>,                       // INTERNAL: HOST
   caf::reacts_to<bot_said>,                             // INTERNAL: HOST
   caf::reacts_to<bot_time_due>,                         // INTERNAL
+  caf::reacts_to<bot_task>,                             // INTERNAL
+  caf::reacts_to<bot_frame_arrived>,                    // LINKS
+  caf::replies_to<drain_atom>::with<bool>,              // NODE: it is about to stop; true: no turn is at work here
   caf::replies_to<bot_log_asked>::with<std::string>,    // ADMIN
   caf::replies_to<status_asked>::with<std::string>>;    // ADMIN
-
-/// What every bot of a node shares. Pointers outlive the bots.
-struct bot_services {
-  const storage::environment* store = nullptr;
-  replica_actor replica;
-  fanout_actor fanout;
-  key_folder keys;
-  std::string launcher = "/proc/self/exe";  ///< a signet binary, for hosts in a process of their own
-  std::shared_ptr<class file_service_handle> files{};  ///< null: bots get none
-  const trusted_bots* trusted = nullptr;
-  clock_source* clock = &system_clock();
-  random_source* random = &system_random();
-  std::chrono::milliseconds propose_timeout{10'000};
-  /// A bot waits for processes to end, and a trusted one for its handlers: nobody else shall wait for that.
-  bool own_threads = false;
-  bot_rules rules;
-  /// Called when a row of the store is not what was written; must end the process.
-  std::function<void(const std::string&)> fail_stop;
-};
 
 class bot_state {
 public:
@@ -86,16 +78,29 @@ private:
   void lead(const leadership& node);
   void sessions(const sessions_changed& news);
   void due(const bot_time_due& time);
-  void said(const bot_said& what);
-  std::string status() const;
-  std::string log() const;
+  void said(const bot_said& what) { said_on(services_.node, what.line); }
+  void said_on(const std::string& node, std::string line);
+  void guarded(const std::function<void()>& work);
 
+  // runner_peers.cpp
+  void begin_placement();
+  void tick_peers();
+  void look_at_cluster();
+  void hear(const bot_frame_arrived& what);
+  bool drain();
+
+  // runner_status.cpp
+  std::string status() const;
+  admin::cluster_runner_status cluster_status(const bot_picture& picture) const;
+
+  void feed_pending();
   void look_at(bot_event& event);
   void feed(bot_event event);
   void row_is_bad(const storage::storage_failure& why);
   void carry_out(const propose_for_bot& order);
   void carry_out(const start_bot_host& order);
   void carry_out(const stop_bot_host& order);
+  void carry_out(const check_bot_host& order) { remote_->check(order); }
   void carry_out(const run_bot_turn& order);
   void carry_out(const fetch_for_bot& order);
   void carry_out(const tell_of_bot& order);
@@ -116,22 +121,15 @@ private:
   std::uint64_t times_ordered_ = 0;
   bool watches_ = false;
   wake_flag wake_;
-  struct log_line {
-    std::uint64_t number = 0;
-    wall_ms time{};
-    std::string line;
-  };
-  std::deque<log_line> log_;
-  std::uint64_t lines_said_ = 0;
+  bot_log log_;
   std::optional<data_key> settings_key_;
   bot_settings settings_;
   std::uint64_t told_in_s_ = 0, told_ = 0;   // lines in the node's log, in this second
   std::unique_ptr<http_fetcher> fetcher_;
-  digest program_{};  // what program_file_ holds; processes start often when a bot is bad
-  std::shared_ptr<const descriptor> program_file_;
-  std::map<std::uint64_t, std::unique_ptr<bot_host>> hosts_;  // last: their threads call us
-  std::string lent_in_;      // the directory of its files; empty: it has none
-  std::set<std::uint64_t> hosts_within_;  // of the node, which see that by its own name
+  std::optional<host_factory> factory_;
+  std::optional<remote_hosts> remote_;    // both exist only if this node has peers
+  std::optional<bot_executor> executor_;
+  std::map<std::uint64_t, local_host> hosts_;  // last: their threads call us
 };
 
 bot_actor::behavior_type bot_runner(bot_actor::stateful_pointer<bot_state> self, bot_services services, std::string bot_name);

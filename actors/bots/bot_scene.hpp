@@ -26,6 +26,9 @@ struct bot_rules {
       1'000;                       ///< the same in the ward: a process that ends there has filled its memory, perhaps
   std::uint64_t changes_told = 16; ///< more than that behind: only whether he is there now
   std::uint64_t restless_turns = 1'000; ///< in a row that bring about the next one: then the operator is told
+  std::uint64_t check_ms = 2'000;       ///< for the answer to check_bot_host
+  std::uint64_t look_ahead_ms = 10;     ///< of expected work that a host may hold for each turn that it runs at once
+  std::uint64_t unmeasured_turn_ms = 10; ///< is expected of a kind until one of its turns has succeeded
 };
 /// Of one entry.
 inline constexpr std::size_t bot_entry_bytes_full = 900 * 1024;
@@ -46,6 +49,15 @@ struct bot_picture {
   std::string last_cause;                     ///< the same in words of this node alone
   std::map<std::string, std::size_t> outages; ///< outside call → conversations that wait for it
   std::string restless;                       ///< a conversation that keeps itself busy; empty: none
+  bool is_idle = true;                        ///< every turn that has begun is durable
+  struct node {
+    std::string name; ///< empty: this one
+    std::string_view host;
+    std::size_t running = 0;
+    std::uint64_t runs = 0; ///< of the program, since the runner started
+    std::string failure;    ///< why it has no ready host
+  };
+  std::vector<node> nodes;
 };
 
 struct bot_scene {

@@ -1,5 +1,6 @@
 #include "actors/bots/bots.hpp"
 
+#include "actors/links/peering.hpp"
 #include "actors/supervision/guard.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/views/level.hpp"
@@ -59,6 +60,8 @@ private:
                                         : at.self().spawn(bot_runner, services, name);
           },
           supervision::restart::transient);
+        if (services_.runners != nullptr)
+          spec = services_.runners->list(std::move(spec));
         self_->request(parent_, 10s, supervision::add_child{std::make_shared<supervision::child_spec>(std::move(spec))})
           .then([](const supervision::child_added&) {},
                 [this, name = bot.row.name](const caf::error& why) {
@@ -73,11 +76,8 @@ private:
   void deploy_wanted() {
     if (!leads_)
       return;
-    for (const auto& name : wanted_)
-      if (!deploy(name)) {
-        self_->delayed_send(self_, look_for_bots_after, tick_atom_v);
-        return;
-      }
+    if (std::ranges::count_if(wanted_, [this](const auto& each) { return !deploy(each); }) > 0)
+      self_->delayed_send(self_, look_for_bots_after, tick_atom_v);
   }
 
   /// False: not now.
@@ -94,6 +94,11 @@ private:
     const auto txn = services_.store->read();
     if (program.manifest.is_of_actors() && storage::find_level(txn) == level_first)  // older nodes could not read its manifest
       return false;
+    if (!program.manifest.queries.empty() && storage::find_level(txn) < storage::level_of_journals) {
+      if (++waits_for_level_[name] == 2)  // a new cluster raises its level before the second attempt
+        spdlog::warn("bot_not_deployed bot={} reason=\"queries need release 0.3.0 on every node; finish the rolling upgrade\"", name);
+      return false;
+    }
     const auto standing = storage::find_release(txn, here->who);
     const auto charter = storage::read_charter(txn, here->who);
     const auto cluster = storage::find_cluster(txn);
@@ -117,6 +122,7 @@ private:
   std::vector<std::string> wanted_;
   supervision::supervisor_actor parent_;
   std::set<std::string> started_;
+  std::map<std::string, std::uint64_t> waits_for_level_;  // attempts to deploy, by bot
   bool leads_ = false;
   wake_flag wake_;
 };
@@ -128,6 +134,18 @@ keeper_actor::behavior_type keeper(keeper_actor::stateful_pointer<keeper_state> 
 }
 
 } // namespace
+
+/// The link's credit is not held, because a busy runner would then stop the replica's frames too. The hosts' windows
+/// and the limit on log lines bound what a runner is sent.
+void listen_for_bots(peering& peers, const supervision::directory& runners) {
+  peers.listen(aside::bots, [&runners](const std::string& node, bytes_view raw, const link_credit_ptr&) {
+    auto frame = executor_frame::decode(raw);
+    if (!frame)
+      return spdlog::warn("peer_frame_malformed peer={} bytes={} problem=\"it is no frame of a bot\"", node, raw.size());
+    if (const auto runner = runners.find<bot_actor>(frame->bot))
+      caf::anon_send(runner, bot_frame_arrived{node, std::move(*frame)});
+  });
+}
 
 supervision::child_spec bots_child(std::string id, std::function<bot_services(supervision::starting& at)> services,
                                    std::vector<std::string> wanted) {

@@ -14,4 +14,7 @@ namespace signet {
 supervision::child_spec bots_child(std::string id, std::function<bot_services(supervision::starting& at)> services,
                                    std::vector<std::string> wanted);
 
+/// Passes the frames of other nodes on to the runners. Before the links run; `runners` outlives them.
+void listen_for_bots(class peering& peers, const supervision::directory& runners);
+
 } // namespace signet

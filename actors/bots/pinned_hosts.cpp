@@ -7,13 +7,18 @@ void bot_hosts::run_pinned_turns() {
   for (auto next = pinned_.begin(); next != pinned_.end();) {
     const auto [release, suspects] = next->first;
     auto& pinned = next->second;
+    if (pinned.host != 0 && is_retired(hosts_.at(pinned.host))) { // it finishes what it has begun
+      const auto id = std::exchange(pinned.host, 0);
+      hosts_.at(id).is_pinned = false;
+      if (hosts_.at(id).turns.empty() && hosts_.erase(id) > 0)
+        scene_.orders.push_back(stop_bot_host{id});
+    }
     if (pinned.host == 0 && !pinned.waiting.empty() && pinned.start_at <= scene_.now.steady) {
-      pinned.host = start_host(release, suspects);
+      pinned.host = start_host(release, suspects, node_for_extra_hosts());
       hosts_.at(pinned.host).is_pinned = true;
     }
     auto* here = pinned.host == 0 ? nullptr : &hosts_.at(pinned.host);
-    for (; here != nullptr && here->ready && !pinned.waiting.empty() && here->turns.size() < turns_at_once(*here);
-         pinned.waiting.pop_front())
+    for (; here != nullptr && here->ready && !pinned.waiting.empty() && takes_more(*here); pinned.waiting.pop_front())
       if (auto* where = queue_.find(pinned.waiting.front().turn.user);
           where != nullptr && where->running == pinned.waiting.front().id)
         run(pinned.host, std::move(pinned.waiting.front()), *where);

@@ -29,6 +29,16 @@ public:
     return caf::actor_cast<Handle>(found == actors_.end() ? caf::actor_addr{} : found->second);
   }
 
+  /// It may include services that have just ended.
+  std::vector<caf::actor> all() const {
+    const std::lock_guard lock{mutex_};
+    std::vector<caf::actor> out;
+    for (const auto& [id, address] : actors_)
+      if (auto handle = caf::actor_cast<caf::actor>(address))
+        out.push_back(std::move(handle));
+    return out;
+  }
+
 private:
   mutable std::mutex mutex_;
   std::map<std::string, caf::actor_addr, std::less<>> actors_;

@@ -250,13 +250,19 @@ function draw_nodes(status) {
   }, 'No members yet.');
 }
 
+function runner_of(bot) {
+  return bot.here?.cluster ?? bot.here ?? {};
+}
 function state_of_bot(bot, leader) {
   if (bot.paused) return {text: 'paused', state: 'warn'};
   if (!bot.here) return {text: 'does not answer', state: 'warn'};
-  if (bot.here.phase !== 'working') return leader ? `works on ${leader}` : bot.here.phase;
-  if (bot.here.in_outage > 0) return {text: `${count(bot.here.in_outage)} waiting for a service`, state: 'warn'};
-  if (bot.here.never_rests) return {text: 'possible loop', state: 'warn'};
-  return bot.here.host === 'ready' ? {text: 'running', state: 'good'} : {text: `process: ${bot.here.host}`, state: 'warn'};
+  if (bot.here.phase !== 'working' && !bot.here.cluster) return leader ? `works on ${leader}` : bot.here.phase;
+  const runner = runner_of(bot);
+  if (runner.in_outage > 0) return {text: `${count(runner.in_outage)} waiting for a service`, state: 'warn'};
+  if (runner.never_rests) return {text: 'possible loop', state: 'warn'};
+  const nodes = (runner.nodes ?? []).filter((each) => each.host === 'ready').map((each) => each.node);
+  if (nodes.length > 0) return {text: `running on ${nodes.join(', ')}`, state: 'good'};
+  return runner.host === 'ready' ? {text: 'running', state: 'good'} : {text: `process: ${runner.host}`, state: 'warn'};
 }
 function draw_bots(status) {
   const elsewhere = get(status, 'replica.role') === 'leader' ? '' : get(status, 'replica.leader');
@@ -264,8 +270,8 @@ function draw_bots(status) {
     bot.name, state_of_bot(bot, elsewhere), count(bot.turns),
     {text: bot.users_waiting >= 100 ? '100 or more' : count(bot.users_waiting), state: bot.users_waiting > 0 ? 'busy' : ''},
     {text: count(bot.dead_letters), state: bot.dead_letters > 0 ? 'warn' : ''},
-    {text: count(bot.here?.hosts_lost), state: bot.here?.hosts_lost > 0 ? 'warn' : ''},
-    bot.here?.last_cause || '–', count(bot.here?.calls),
+    {text: count(runner_of(bot).hosts_lost), state: runner_of(bot).hosts_lost > 0 ? 'warn' : ''},
+    runner_of(bot).last_cause || '–', count(runner_of(bot).calls),
   ], 'No bot is deployed.');
 }
 

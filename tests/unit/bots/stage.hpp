@@ -36,10 +36,14 @@ struct stage {
     log_index release{};
     bool suspects = false;
     std::deque<run_bot_turn> waiting;
+    std::string node{};
   };
   std::map<std::uint64_t, process> hosts;
   std::deque<propose_for_bot> proposals;
   std::deque<fetch_for_bot> fetches;
+  std::deque<check_bot_host> checks;
+  std::set<std::string> lack_interpreter;  ///< nodes
+  std::uint64_t unmeasured_turn_ms = 0;    ///< so a host is given many turns from the beginning
   std::vector<tell_of_bot> told;
   steady_ms wake = never;
   std::uint64_t term = 0, entries = 0;
@@ -98,6 +102,7 @@ struct stage {
 
   // -- the node --------------------------------------------------------------------------------------------------------
   void start(bot_rules rules = {}) {
+    rules.unmeasured_turn_ms = unmeasured_turn_ms;
     core = std::make_unique<bot_core>(bot(), world.cluster, keys.sign, reads, world.random, rules);
     lead(true);
   }
@@ -194,11 +199,15 @@ private:
   }
   void take(propose_for_bot& order) { proposals.push_back(std::move(order)); }
   void take(const start_bot_host& order) {
-    hosts[order.host] = {order.release, order.suspects, {}};
-    feed(bot_host_ready{order.host});
+    hosts[order.host] = {order.release, order.suspects, {}, order.node};
+    if (!lack_interpreter.contains(order.node))
+      return feed(bot_host_ready{order.host});
+    hosts.erase(order.host);
+    feed(bot_host_ended{order.host, "there is no interpreter", false});
   }
   void take(const stop_bot_host& order) { hosts.erase(order.host); }
   void take(run_bot_turn& order) { hosts.at(order.host).waiting.push_back(std::move(order)); }
+  void take(const check_bot_host& order) { checks.push_back(order); }
   void take(const fetch_for_bot& order) { fetches.push_back(order); }
   void take(const tell_of_bot& order) { told.push_back(order); }
   void take(const wake_bot_at& order) { wake = order.at; }

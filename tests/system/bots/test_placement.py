@@ -1,0 +1,139 @@
+"""Turns on three real nodes: they are spread, and they move when a node is paused, killed, stopped or unsuitable."""
+import os
+import pathlib
+import signal
+import sys
+import unittest
+from typing import Any
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from cluster import Member, wait_for  # noqa: E402
+from operating import Operating  # noqa: E402
+
+CELLS = 24
+SECRET = "a secret that no log may show"
+PROGRAM = f"""
+import sys, time
+import signet_bot
+bot = signet_bot.Bot("mill")
+
+@bot.on("text")
+def order(c):
+    what, _, key = c.text.partition(" ")
+    for each in [key] if key else map(str, range({CELLS})):
+        c.tell("cell", each, what + " " + each)
+
+@bot.actor_kind("cell").on("text")
+def work(c):
+    if c.text.startswith("slow"):
+        print("begins", c.text, c.config("token"), file=sys.stderr, flush=True)
+        time.sleep(1.5)
+    c.state = (c.state or 0) + 1
+    c.reply(f"{{c.text}} {{c.state}}")
+
+bot.run()
+"""
+
+
+class Placement(Operating):
+    def setUp(self) -> None:
+        self.found("abc")
+        self.node = self.cluster.leader()
+        (self.here / "mill.py").write_text(PROGRAM)
+        self.order("bot", "deploy", self.here / "mill.py")
+        (self.here / "token").write_text(SECRET)
+        self.order("bot", "config", "mill", "--secret", f"token=@{self.here}/token")
+        self.handled = [0] * CELLS
+        self.expected: list[str] = []
+
+    def ask(self, node: Member, *words: object) -> Any:
+        """Any node answers for the whole cluster."""
+        asked, self.node = self.node, node
+        try:
+            return self.order(*words)
+        finally:
+            self.node = asked
+
+    def executors(self, node: Member) -> dict[str, Any]:
+        here = self.ask(node, "bot", "stats", "mill")[0].get("here", {})
+        return {each["node"]: each for each in here.get("cluster", {}).get("nodes", ())}
+
+    def wait_for_hosts(self, *nodes: Member) -> None:
+        def ready(at: Member) -> set[str]:
+            return {name for name, each in self.executors(at).items() if each["host"] == "ready"}
+
+        names = {each.name for each in nodes}
+        wait_for(f"hosts on {names}", lambda: all(ready(each) == names for each in nodes))
+
+    def expect(self, what: str, key: int) -> None:
+        self.handled[key] += 1
+        self.expected.append(f"{what} {key} {self.handled[key]}")
+
+    def check_replies(self) -> None:
+        wait_for("all replies", lambda: len(self.inbox("alice")) >= len(self.expected))
+        self.assertCountEqual(self.inbox("alice"), self.expected)
+        self.assertEqual(self.order("bot", "stats", "mill")[0]["failures"], 0)
+
+    def work_everywhere(self) -> None:
+        self.send("alice", "mill", "quick")
+        for key in range(CELLS):
+            self.expect("quick", key)
+        self.check_replies()
+
+    def beginnings(self, node: Member) -> list[tuple[str, str]]:
+        said = self.ask(node, "bot", "tail", "mill")
+        return [(each["node"], each["line"]) for each in said if each["line"].startswith("begins")]
+
+    def begin_slow_turn(self, node: Member) -> None:
+        actors = self.ask(node, "actor", "list", "mill")
+        key = int(next(each["actor"] for each in actors if each["node"] == node.name).partition("/")[2])
+        before = len(self.beginnings(self.node))
+        self.send("alice", "mill", f"slow {key}")
+        self.expect("slow", key)
+        begun = wait_for("the slow turn", lambda: self.beginnings(self.node)[before:])
+        self.assertEqual(begun[0], (node.name, f"begins slow {key} (secret)"))
+
+    def test_turns_are_spread_and_move(self) -> None:
+        everybody = self.cluster.members
+        self.wait_for_hosts(*everybody)
+        self.work_everywhere()
+        follower, other = self.cluster.followers()
+        wait_for("runs on every node", lambda: all(each["runs"] > 0 for each in self.executors(follower).values()))
+
+        self.begin_slow_turn(follower)
+        os.kill(follower.process.pid, signal.SIGSTOP)
+        try:
+            self.check_replies()
+        finally:
+            os.kill(follower.process.pid, signal.SIGCONT)
+        self.wait_for_hosts(*everybody)
+        self.work_everywhere()
+
+        self.node = self.cluster.leader()
+        follower, other = self.cluster.followers()
+        self.begin_slow_turn(follower)
+        follower.kill()
+        self.check_replies()
+        wait_for("the leader's log on another node", lambda: self.beginnings(other) == self.beginnings(self.node))
+
+        follower.start(BOT_MILL__SERVICE="another one")
+        wait_for("the reason", lambda: "BOT_ variables" in self.executors(other)[follower.name]["reason"])
+        self.work_everywhere()
+        follower.stop()
+        self.serving(follower)
+
+        for stops_leader in (False, True):
+            self.wait_for_hosts(*everybody)
+            self.node, stopped = self.cluster.followers()
+            stopped = self.cluster.leader() if stops_leader else stopped
+            before = len(self.beginnings(self.node))
+            self.begin_slow_turn(stopped)
+            self.assertEqual(stopped.stop(), 0)
+            self.check_replies()
+            self.wait_for_hosts(*self.cluster.running())
+            self.assertEqual(len(self.beginnings(self.node)), before + 1, "the turn has run twice")
+            self.serving(stopped)
+
+
+if __name__ == "__main__":
+    unittest.main()
