@@ -6,6 +6,7 @@ import itertools
 from typing import Any
 
 import signet_bot
+from signet_bot import CALL_TIMER
 
 from .records import Conversation, Invocation, Json, Letter, Task, id_of
 from .schedules import next_run
@@ -89,7 +90,12 @@ class Mailboxes:
 
     def _change_timer(self, where: Conversation, timer: Json) -> None:
         where.timers.pop(timer["name"], None)
-        if schedule := {name: timer.pop(name) for name in SCHEDULE_FIELDS if name in timer}:
+        if timer["name"] == CALL_TIMER and not where.suspended and (where.deadline or "/" in timer.get("text", "")):
+            # A copy of signet_bot.py from release 0.2.0 has no journal, and marks a call with this timer.
+            where.deadline = None
+            if "after_ms" in timer:
+                self._block(where, timer["text"], self.now_ms + timer["after_ms"], [timer["text"]])
+        elif schedule := {name: timer.pop(name) for name in SCHEDULE_FIELDS if name in timer}:
             self._set_timer(where, {**timer, "due_ms": next_run(schedule, self.now_ms, self.now_ms)}, schedule)
         elif "after_ms" in timer or "due_ms" in timer:
             self._set_timer(where, {"due_ms": self.now_ms + timer.pop("after_ms", 0), **timer}, None)
@@ -98,10 +104,17 @@ class Mailboxes:
         due_ms = max(timer["due_ms"], self.now_ms)
         where.timers[timer["name"]] = Task({"timer": timer}, due_ms, next(self._count), schedule=schedule)
 
+    def _block(self, where: Conversation, awaits: str, due_ms: int, callees: list[str]) -> None:
+        order = next(self._count)
+        timer = {"name": CALL_TIMER, "due_ms": due_ms, "text": awaits, "id": str(order)}
+        where.deadline, where.callees = Task({"timer": timer}, max(due_ms, self.now_ms), order, True), callees
+
     def _end_task(self, where: Conversation, task: Task) -> None:
         where.turns, where.attempts = where.turns + 1, None
         where.waiting = [each for each in where.waiting if each is not task]
         where.timers = {name: each for name, each in where.timers.items() if each is not task}
+        if where.deadline is task:
+            where.deadline = None
         if task.schedule:
             due_ms = next_run(task.schedule, task.cause["timer"]["due_ms"], self.now_ms)
             self._set_timer(where, {**task.cause["timer"], "due_ms": due_ms}, task.schedule)

@@ -7,7 +7,6 @@ import itertools
 import json
 
 import signet_bot
-from signet_bot import CALL_TIMER
 
 from .limits import KIB, find_excess, row_size
 from .programs import QUERY_URL, Programs
@@ -195,8 +194,3 @@ class Turns(Programs):
             call = next(each for each in result["mail"] if each.get("kind") == "call")
             self._block(where, update["awaits"], call["deadline_ms"], [update["awaits"]])
         return None
-
-    def _block(self, where: Conversation, awaits: str, due_ms: int, callees: list[str]) -> None:
-        order = next(self._count)
-        timer = {"name": CALL_TIMER, "due_ms": due_ms, "text": awaits, "id": str(order)}
-        where.deadline, where.callees = Task({"timer": timer}, max(due_ms, self.now_ms), order, True), callees

@@ -1,0 +1,185 @@
+"""What the conformance suite cannot express about workflows in Python: handles, misuse, old nodes and the schedule vectors."""
+import asyncio
+import datetime
+import json
+import pathlib
+import sys
+import unittest
+
+SOURCE = pathlib.Path(__file__).resolve().parents[3]
+sys.path.insert(0, str(SOURCE / "bots/python"))
+import saga
+import signet_bot
+from bot_process import request
+from signet_testing import World
+from signet_testing.schedules import next_run
+
+
+def make_bot(handler):
+    """The actors of the kind "box" append each text to their state and reply with the whole state."""
+    bot = signet_bot.Bot("flows", attempts_max=1)
+    bot.on("text")(handler)
+
+    @bot.actor_kind("box").on("text")
+    def append(c):
+        c.state = (c.state or "") + c.text
+        c.reply(c.state)
+
+    return bot
+
+
+def start(handler):
+    world = World(make_bot(handler))
+    world.user("alice").sends("go")
+    return world, world.user("alice")
+
+
+class Handles(unittest.TestCase):
+    def test_a_wait_starts_in_the_turn_in_which_it_is_awaited(self):
+        async def handler(c):
+            began, later, nap = c.now_ms, c.call("box", "a", "2", within_ms=500), c.sleep(1_000)
+            await c.sleep(1_000)
+            await c.call("box", "a", "1")
+            c.reply(f"{later.succeeded()} {await c.all(later, nap)} {later.succeeded()} {c.now_ms - began}")
+
+        world, alice = start(handler)
+        world.advance(2_000)
+        alice.got("False ['12', None] True 2000")
+        world.check_replay()
+
+    def test_a_call_precedes_the_tells_that_are_made_before_its_await(self):
+        async def handler(c):
+            call = c.call("box", "a", "1")
+            c.tell("box", "a", "2")
+            await call
+
+        self.assertEqual(start(handler)[0].state("box", "a"), "12")
+
+    def test_the_shorter_of_nested_timeouts_applies(self):
+        async def handler(c):
+            await c.timeout(c.timeout(c.sleep(3_000), 1_000), 2_000)
+
+        world, alice = start(handler)
+        world.advance(1_000)
+        alice.got({"sentence": "There was no answer in time."}, "Refusal")
+
+    def test_misuse_fails_the_turn_with_advice(self):
+        async def twice(c):
+            await (nap := c.sleep(0))
+            await nap
+
+        async def forgets_a_group(c):
+            c.all(c.call("box", "a", "x"))
+            await c.sleep(0)
+
+        async def uses_asyncio(c):
+            await asyncio.sleep(0)
+
+        for handler, error in (
+            (lambda c: c.sleep(1), "await every"),
+            (forgets_a_group, "await every"),
+            (uses_asyncio, "await every"),
+            (twice, "awaited at most once"),
+            (lambda c: c.all([c.sleep(1)] * 2), "awaited at most once"),
+            (lambda c: c.first(c.all(), c.sleep(1)), "holds only calls and sleeps"),
+            (lambda c: c.timeout("a reply", 1), "without await"),
+            (lambda c: c.call("box", "a", "x").result(), "no result before"),
+            (lambda c: c.http_first([]), "at least one"),
+            (lambda c: c.http_all((str(number), "https://a.invalid") for number in range(101)), "more than 100"),
+        ):
+            with self.subTest(error):
+                world, _ = start(handler)
+                self.assertIn(error, world.dead_letters()[0]["error"])
+                self.assertIsNone(world.state("box", "a"))
+
+    def test_every_new_function_fails_during_an_upgrade(self):
+        for handler in (
+            lambda c: c.sleep(1),
+            lambda c: c.all(),
+            lambda c: c.first(c.call("box", "a", "")),
+            lambda c: c.timeout(c.call("box", "a", ""), 1),
+            lambda c: c.tell("box", "a", "", after=1),
+            lambda c: c.cancel("box", "a"),
+            lambda c: c.every("t", 1_000),
+            lambda c: c.cron("t", "@daily"),
+            lambda c: c.http_all([]),
+            lambda c: c.http_first([]),
+            lambda c: c.query("box", "a", "state"),
+        ):
+            self.assertIn("finish the upgrade", make_bot(handler).turn(request(1, "go", contract=2))["error"])
+
+
+class Queries(unittest.TestCase):
+    def test_a_query_returns_objects_and_cannot_wait(self):
+        bot = make_bot(lambda c: None)
+        box = bot.actor_kind("box")
+        box.on_query("who")(lambda c: c.reply_object("Who", {"key": c.key, "user": c.user}))
+
+        @box.on_query("waits")
+        async def waits(c):
+            await c.sleep(1)
+
+        world = World(bot)
+        alice = world.user("alice")
+        self.assertEqual(bot.describe()["queries"], ["box/who", "box/waits"])
+        self.assertEqual(world.query("who", ("box", 7)), {"key": 7, "user": None})
+        self.assertEqual(alice.query("who", "box/a"), {"key": "a", "user": alice.id})
+        self.assertRaisesRegex(AssertionError, "read-only", world.query, "waits", "box/a")
+        self.assertRaisesRegex(AssertionError, "no invocation is suspended", world.cancel, alice)
+        self.assertRaisesRegex(ValueError, "declared twice", box.on_query("who"), print)
+        self.assertRaisesRegex(ValueError, "1 to 64", box.on_query, "Who")
+
+
+class Saga(unittest.TestCase):
+    def test_a_changed_payment_window_does_not_break_an_order_in_flight(self):
+        for window_ms in (1, 5_000):
+            world = World(saga.bot)
+            world.config["payment_window_ms"], alice = "1000", world.user("alice")
+            for text in ("supply tea 1", "pay 1", "order 1 tea"):
+                alice.sends(text)
+            alice.got("Order 1 is reserved.")
+            world.config["payment_window_ms"] = str(window_ms)
+            world.advance(1_000)
+            alice.got("Order 1 is confirmed.")
+
+    def test_competing_orders_neither_lose_nor_create_stock(self):
+        def scenario(world):
+            alice, bob = world.user("alice"), world.user("bob")
+            for text in ("supply tea 2", "supply cup 1", "pay 1", "pay 2"):
+                alice.sends(text)
+            world.settle()
+            alice.sends("order 1 tea,cup")
+            bob.sends("order 2 cup,tea,tea")
+            world.advance(signet_bot.HOUR_MS)
+            statuses = tuple(world.query("status", ("order", number)) for number in "12")
+            outcomes.add((*statuses, world.query("left", "stock/tea"), world.query("left", "stock/cup")))
+            self.assertEqual(world.dead_letters(), [])
+
+        outcomes = set()
+        World(saga.bot).explore(50, scenario)
+        outcomes.discard(("failed", "failed", "2", "1"))  # each has held an item that the other needed
+        self.assertEqual(outcomes, {("confirmed", "failed", "1", "0"), ("failed", "confirmed", "0", "0")})
+
+
+class Schedules(unittest.TestCase):
+    vectors = json.loads((SOURCE / "tests/vectors/schedules.json").read_text())
+
+    def test_the_runs_are_those_of_the_vectors(self):
+        def time_ms(text):
+            return round(datetime.datetime.fromisoformat(text).timestamp() * 1000)
+
+        for case in self.vectors["schedules"]:
+            with self.subTest(case["name"]):
+                previous, now = time_ms(case.get("previous", case["now"])), time_ms(case["now"])
+                for expected in case["runs"]:
+                    previous = now = next_run(case, previous, now)
+                    self.assertEqual(now, time_ms(expected))
+
+    def test_invalid_schedules_are_refused(self):
+        for case in self.vectors["invalid"]:
+            with self.subTest(case):
+                self.assertRaises(ValueError, next_run, case, 0, 0)
+
+
+if __name__ == "__main__":
+    unittest.main()
