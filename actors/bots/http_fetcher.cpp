@@ -1,8 +1,8 @@
 #include "actors/bots/http_fetcher.hpp"
 #include "actor_rules.hpp"
+#include "actors/bots/fair_queue.hpp"
 
 #include <curl/curl.h>
-#include <deque>
 #include <mutex>
 #include <netdb.h>
 #include <thread>
@@ -10,7 +10,6 @@
 namespace signet {
 namespace {
 
-constexpr std::size_t requests_at_once = 64;
 using fetch_end = bot_fetched::kind;
 
 std::string in_lower_case(std::string text) {
@@ -45,6 +44,8 @@ public:
       progress_.method = request.method;
   }
   CURL* handle() const { return easy_.get(); }
+  /// The host that the handler named. The request counts towards its share through all redirects.
+  const std::string& origin() const { return origin_; }
 
   /// Nothing: handle() is ready to be sent.
   std::optional<bot_fetched> prepare() {
@@ -159,6 +160,7 @@ private:
     set(CURLOPT_PROTOCOLS_STR, "https");
     set(CURLOPT_PROXY, "");
     set(CURLOPT_NOSIGNAL, 1L);
+    set(CURLOPT_QUICK_EXIT, 1L);   // after a timeout, other requests do not wait for this one's name lookup
     set(CURLOPT_FORBID_REUSE, 1L); // each connection is judged by the grants of its request
     set(CURLOPT_FRESH_CONNECT, 1L);
     set(CURLOPT_TIMEOUT_MS, std::max(1L, std::chrono::ceil<std::chrono::milliseconds>(until_ - now).count()));
@@ -236,35 +238,58 @@ struct http_fetcher::state {
   std::function<void(bot_fetched)> done;
   CURLM* multi = nullptr;
   std::mutex mutex;
-  std::deque<std::pair<fetch_for_bot, http_grants>> waiting;
+  fair_queue<std::unique_ptr<transfer>> queue; // guarded by `mutex`
+  std::map<CURL*, std::unique_ptr<transfer>> running;
   std::jthread thread;
 
+  void complete(const transfer& one, bot_fetched outcome) {
+    {
+      const std::lock_guard lock{mutex};
+      queue.finish(one.origin());
+    }
+    done(std::move(outcome));
+  }
+
+  void send(std::unique_ptr<transfer> one) {
+    if (auto refused = one->prepare())
+      return complete(*one, std::move(*refused));
+    auto* handle = one->handle();
+    curl_multi_add_handle(multi, handle);
+    running.emplace(handle, std::move(one));
+  }
+
+  void advance() {
+    int count = 0;
+    curl_multi_perform(multi, &count);
+    while (const auto* news = curl_multi_info_read(multi, &count)) {
+      auto one = std::move(running.extract(news->easy_handle).mapped());
+      auto ended = one->finish(news->data.result);
+      curl_multi_remove_handle(multi, one->handle());
+      if (ended)
+        complete(*one, std::move(*ended));
+      else
+        send(std::move(one));
+    }
+  }
+
+  std::vector<std::unique_ptr<transfer>> take_next() {
+    const std::lock_guard lock{mutex};
+    return queue.start_next();
+  }
+
+  /// Each round starts one request for each host, so that a burst for one host does not hold up the others.
   void work(const std::stop_token& stop) {
-    std::map<CURL*, std::unique_ptr<transfer>> running;
-    const auto send = [&](std::unique_ptr<transfer> one) {
-      if (const auto refused = one->prepare())
-        return done(*refused);
-      auto* handle = one->handle();
-      curl_multi_add_handle(multi, handle);
-      running.emplace(handle, std::move(one));
-    };
-    for (int count = 0; !stop.stop_requested(); curl_multi_poll(multi, nullptr, 0, 60'000, nullptr)) {
-      curl_multi_perform(multi, &count);
-      while (const auto* news = curl_multi_info_read(multi, &count)) {
-        auto one = std::move(running.extract(news->easy_handle).mapped());
-        const auto ended = one->finish(news->data.result);
-        curl_multi_remove_handle(multi, one->handle());
-        if (ended)
-          done(*ended);
-        else
-          send(std::move(one));
-      }
-      for (const std::lock_guard lock{mutex}; !waiting.empty() && running.size() < requests_at_once;
-           waiting.pop_front())
-        send(std::make_unique<transfer>(std::move(waiting.front().first), std::move(waiting.front().second), bot));
+    while (!stop.stop_requested()) {
+      advance();
+      auto next = take_next();
+      if (next.empty())
+        curl_multi_poll(multi, nullptr, 0, 60'000, nullptr);
+      for (auto& one : next)
+        send(std::move(one));
     }
     for (const auto& [handle, one] : running)
       curl_multi_remove_handle(multi, handle);
+    running.clear();
   }
 };
 
@@ -286,8 +311,10 @@ http_fetcher::~http_fetcher() {
 }
 
 void http_fetcher::fetch(fetch_for_bot order, http_grants grants) {
+  auto one = std::make_unique<transfer>(std::move(order), std::move(grants), state_->bot);
+  const auto host = one->origin();
   const std::lock_guard lock{state_->mutex};
-  state_->waiting.emplace_back(std::move(order), std::move(grants));
+  state_->queue.push(host, std::move(one));
   curl_multi_wakeup(state_->multi);
 }
 

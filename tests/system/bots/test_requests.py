@@ -2,6 +2,7 @@
 import http.server
 import os
 import pathlib
+import socket
 import ssl
 import sys
 import tempfile
@@ -15,6 +16,23 @@ from juggling import PROGRAMS, Juggling  # noqa: E402
 from node import Node, make_certificate  # noqa: E402
 
 SECRET = "correct-horse-battery"
+CRAWLER = """
+import signet_bot
+bot = signet_bot.Bot("crawler")
+
+@bot.on("text")
+def text(c):
+    if c.text.endswith("/quick"):
+        return c.reply(c.http("quick", c.text).body)
+    for number in range(70):
+        c.tell("job", number, c.text)
+
+@bot.actor_kind("job").on("text")
+def job(c):
+    c.http("slow", c.text, timeout_ms=100_000)
+
+bot.run()
+"""
 
 
 class Service(http.server.BaseHTTPRequestHandler):
@@ -138,6 +156,19 @@ class Requests(Juggling):
         self.assertIn("--allow-address 127.0.0.1", self.error_of(self.ask))
         self.order("bot", "config", "juggler", "token=a\r\nOther: b")
         self.assertIn("not one line", self.error_of(self.ask))
+
+    def test_a_slow_service_delays_no_request_to_another_host(self):
+        slow = self.enterContext(socket.create_server(("127.0.0.1", 0), backlog=128))
+        slow.settimeout(60)
+        slow_host = f"127.0.0.1:{slow.getsockname()[1]}"
+        (self.node.directory / "crawler.py").write_text(CRAWLER)
+        self.bots["crawler"] = bytes.fromhex(self.order("bot", "deploy", "crawler.py")[-1]["identity"])
+        for host in (slow_host, self.service.host):
+            self.order("bot", "config", "crawler", "--allow-host", host, "--allow-address", "127.0.0.1")
+        self.person("crawler")(f"https://{slow_host}/", answers=0)
+        for _ in range(64):
+            self.enterContext(slow.accept()[0])
+        self.assertEqual(self.person("crawler")(f"https://{self.service.host}/quick"), ["GET"])
 
     def test_a_service_that_is_away_is_one_outage(self):
         def fails_with(why):
