@@ -39,11 +39,12 @@ public:
 struct host_program {
   std::string name;
   bots::program_manifest manifest;
-  std::shared_ptr<const descriptor> file;  ///< of hold_program(): an executable, or a script that names its interpreter
+  std::shared_ptr<const descriptor> file;  ///< of hold_program(): an executable, a script that names its interpreter, or an archive
   std::string launcher;               ///< path of a signet binary: see sandbox.hpp
   std::vector<std::string> arguments{};
   bool braked = false;                ///< cpu_brake holds it while it has turns at work
   std::string files{};                ///< see sandbox_rules
+  bool memory_only = false;           ///< the store is encrypted, so an archive must not be unpacked on a disk
 };
 /// Never fails here: what goes wrong comes as `ended`.
 std::unique_ptr<bot_host> start_process_host(host_program program, host_listener listener);

@@ -3,7 +3,9 @@
 #include "actors/bots/cpu_brake.hpp"
 #include "actors/bots/host.hpp"
 #include "actors/bots/line_buffer.hpp"
+#include "actors/bots/process_memory.hpp"
 #include "actors/bots/sandbox.hpp"
+#include "actors/bots/unpacked_program.hpp"
 #include "signet/turn_json.hpp"
 
 #include <algorithm>
@@ -44,6 +46,7 @@ constexpr auto said_period = std::chrono::milliseconds{100};
 /// How often a process is looked at until it has read something, and while a turn may not use much CPU time.
 constexpr auto watch_period = std::chrono::milliseconds{5};
 constexpr int bot_nice = 10;
+constexpr auto memory_period = std::chrono::milliseconds{250};
 /// How often it is asked whether a process gets a core. Often enough for the time of its turns; each answer costs some file reads.
 constexpr std::chrono::milliseconds starving_period_min{10}, starving_period_max{100};
 
@@ -61,6 +64,22 @@ void stand_back() {
     ++first;
   CPU_CLR(first, &cores);
   ::sched_setaffinity(0, sizeof cores, &cores);
+}
+
+/// Whether a line that names no open turn was probably meant to be a result.
+bool resembles_result(std::string_view line) {
+  const auto has = [&](std::string_view field) { return line.find(field) != std::string_view::npos; };
+  return line.ends_with('}') && (has("\"id\":") || has("\"send\":") || has("\"state\":"));
+}
+
+/// Whether the program has printed a request. The line has the id of an open turn, but it is not a failed attempt at a result.
+bool is_printed_request(std::string_view line) {
+  try {
+    bots::read_request(line);
+    return true;
+  } catch (const std::invalid_argument&) {
+    return false;
+  }
 }
 
 class process_host final : public bot_host {
@@ -114,6 +133,7 @@ private:
     }
     if (!is_stopping())
       listener_.ended(std::move(why), has_begun_);
+    unpacked_.reset();
   }
 
   /// Why it is over.
@@ -127,6 +147,7 @@ private:
     ::kill(child_, SIGKILL);
     if (brake_)
       brake_->take_off();
+    report_dropped_lines();
     int status = 0;
     while (::waitpid(child_, &status, 0) < 0 && errno == EINTR) {}
     return why.empty() ? describe_end(status) : why;
@@ -134,6 +155,10 @@ private:
 
   /// Empty: it runs.
   std::string start() {
+    auto unpacked = unpacked_program::unpack(program_.name, *program_.file, program_.memory_only);
+    if (!unpacked)
+      return "it could not be started: " + unpacked.error().context;
+    unpacked_ = std::move(*unpacked);
     int talk[2], says[2], starts[2];
     if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, talk) != 0)
       return "it could not be started: socketpair: " + std::string{std::strerror(errno)};
@@ -155,7 +180,7 @@ private:
     ::posix_spawn_file_actions_adddup2(&files, its_channel.get(), STDIN_FILENO);
     ::posix_spawn_file_actions_adddup2(&files, its_channel.get(), STDOUT_FILENO);
     ::posix_spawn_file_actions_adddup2(&files, its_said.get(), STDERR_FILENO);
-    ::posix_spawn_file_actions_adddup2(&files, program_.file->get(), sandbox_program_fd);
+    ::posix_spawn_file_actions_adddup2(&files, (unpacked_ ? unpacked_->directory() : *program_.file).get(), sandbox_program_fd);
     ::posix_spawn_file_actions_adddup2(&files, its_started.get(), sandbox_started_fd);
     posix_spawnattr_t how;
     ::posix_spawnattr_init(&how);
@@ -210,12 +235,20 @@ private:
   std::string talk() {
     const std::chrono::milliseconds turn_time{program_.manifest.turn_timeout_ms};
     const auto starving_period = std::clamp(turn_time / 8, starving_period_min, starving_period_max);
-    auto said_again = std::chrono::steady_clock::now(), starving_again = said_again;
+    auto said_again = std::chrono::steady_clock::now(), starving_again = said_again, memory_again = said_again + memory_period;
     while (!is_stopping() && !(is_outdated_ && open_.empty())) {
       const auto now = std::chrono::steady_clock::now();
       if (now >= said_again) {
         said_ahead_ = 0;
         said_again = now + said_period;
+        report_dropped_lines();
+      }
+      if (now >= memory_again) {
+        memory_again = now + memory_period;
+        if (exceeds_memory()) {
+          has_begun_ = has_read_ && !open_.empty();
+          return "its process exceeded the memory limit of " + std::to_string(program_.manifest.memory_mib) + " MiB";
+        }
       }
       if (now >= starving_again && !open_.empty()) {
         starving_again = now + starving_period;
@@ -236,7 +269,7 @@ private:
       const bool muted = said_.get() >= 0 && !listens;
       const bool is_watched = !open_.empty() && (!has_read_ || open_.begin()->second.cpu_max.count() > 0);
       const auto wait = is_watched ? watch_period : starving_period;
-      if (::poll(all, std::size(all), muted || !open_.empty() ? static_cast<int>(wait.count()) : -1) < 0 && errno != EINTR)
+      if (::poll(all, std::size(all), static_cast<int>((muted || !open_.empty() ? wait : memory_period).count())) < 0 && errno != EINTR)
         return "poll: " + std::string{std::strerror(errno)};
       if (all[3].revents != 0) {
         started_.close();
@@ -258,6 +291,17 @@ private:
       brake();
     }
     return {};
+  }
+
+  /// For memory that the kernel's limit does not count, such as shared or write-protected pages. The margin leaves an ordinary
+  /// leak to the kernel, which fails the allocation in the turn that makes it.
+  bool exceeds_memory() const {
+#ifdef __SANITIZE_ADDRESS__
+    return false;
+#else
+    const auto limit = std::uint64_t{program_.manifest.memory_mib} << 20;
+    return memory_bytes_of(child_) > limit + limit / 4;
+#endif
   }
 
   bool is_overdrawn() const {
@@ -350,25 +394,40 @@ private:
     const auto id = bots::find_id(line);
     const auto found = id ? open_.find(*id) : open_.end();
     if (found == open_.end()) {  // a print that was left in the program, mostly
-      babble_ += line.size() + 1;
-      if (said_ahead_ < said_bytes_per_period)
-        say(line);
+      log_output(line);
+      if (resembles_result(line) && !std::exchange(has_explained_results_, true))
+        say("(logged, because a result must be a JSON object on a line of its own, with the numeric \"id\" of an open request)");
       return;
     }
-    babble_ = 0;
-    const bool is_first = !std::exchange(has_read_, true);  // what it took to start is no turn's
     bots::turn_result result;
     try {
       result = bots::read_result(line, found->second.request);
     } catch (const std::invalid_argument& why) {
+      if (is_printed_request(line))
+        return log_output(line);
       result.error = why.what();
       result.outside = bots::find_outside_calls(line, found->second.request);
     }
+    babble_ = 0;
+    const bool is_first = !std::exchange(has_read_, true);  // what it took to start is no turn's
     result.id = *id;
     open_.erase(found);
     const auto used = cpu_time_of(child_);
     const auto by_it = used - std::exchange(used_before_, used);
     listener_.turn_ended(std::move(result), is_first ? std::chrono::milliseconds{} : std::chrono::ceil<std::chrono::milliseconds>(by_it));
+  }
+
+  /// Standard output carries results too, so it cannot be made to wait as standard error does.
+  void log_output(std::string_view line) {
+    babble_ += line.size() + 1;
+    if (said_ahead_ < said_bytes_per_period)
+      say(line);
+    else
+      ++lines_dropped_;
+  }
+  void report_dropped_lines() {
+    if (const auto count = std::exchange(lines_dropped_, 0); count > 0)
+      say("(" + std::to_string(count) + " lines of standard output were dropped; standard error is logged without loss)");
   }
 
   void say(std::string_view line) {
@@ -405,6 +464,7 @@ private:
   descriptor channel_, said_;
   descriptor started_;  ///< hangs up when the program begins, or the process ends
   pid_t child_ = -1;
+  std::unique_ptr<unpacked_program> unpacked_;  ///< null: the program is a single file
   std::optional<cpu_brake> brake_;
   std::string out_;
   std::size_t first_left_ = 0;      ///< of the first request, to be written
@@ -416,7 +476,8 @@ private:
   std::map<std::uint64_t, turn> open_;
   std::chrono::nanoseconds used_before_{};  ///< CPU time, when the oldest turn began
   line_buffer results_, lines_;
-  std::size_t babble_ = 0;
+  std::size_t babble_ = 0, lines_dropped_ = 0;
+  bool has_explained_results_ = false;
   std::size_t said_ahead_ = 0;  ///< in this period
   std::map<std::string, std::uint64_t> waited_;  ///< for a core, in ns: its threads
 

@@ -1,11 +1,17 @@
 #include "actors/bots/sandbox.hpp"
 
+#include "actors/bots/language_runtimes.hpp"
+#include "actors/bots/program_archive.hpp"
+
+#include <algorithm>
 #include <asm/sockios.h>
 #include <cctype>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
 #include <fcntl.h>
+#include <filesystem>
+#include <fstream>
 #include <grp.h>
 #include <initializer_list>
 #include <linux/landlock.h>
@@ -43,26 +49,28 @@ void limit(int what, std::uint64_t amount) {
     give_up("setrlimit", errno);
 }
 
-/// From the range that systemd gives to dynamic users, which no package and no person has.
-std::uint32_t user_of(std::string_view bot) {
-  std::uint32_t hash = 2166136261U;  // FNV-1a
-  for (const char c : bot)
-    hash = (hash ^ static_cast<std::uint8_t>(c)) * 16777619U;
-  return 61184 + hash % (65520 - 61184);
+/// RLIMIT_DATA counts private memory once it is writable, so the address space that a runtime only reserves is free. The host
+/// watches what this limit does not count: process_host.cpp.
+void limit_memory([[maybe_unused]] std::uint64_t memory_bytes) {
+#ifndef __SANITIZE_ADDRESS__  // its shadow memory alone is larger than any limit
+  constexpr rlim_t usual_stack_bytes = 8U << 20;
+  rlimit stack{};
+  ::getrlimit(RLIMIT_STACK, &stack);
+  stack.rlim_max = std::min<rlim_t>(stack.rlim_max, memory_bytes);
+  stack.rlim_cur = std::min(stack.rlim_max, usual_stack_bytes);  // also the default size of each thread's stack
+  if (::setrlimit(RLIMIT_STACK, &stack) != 0)
+    give_up("setrlimit", errno);
+  limit(RLIMIT_DATA, memory_bytes);
+#endif
 }
 
-/// What the operator tells a bot: BOT_HTTP_LOOKUP__… for http_lookup. Two lines, so that a bot http does not see them.
-std::string variables_of(std::string_view bot) {
-  std::string out{"BOT_"};
-  for (const char c : bot)
-    out += c == '-' ? '_' : static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-  return out + "__";
-}
+/// If the machine runs out of memory, the kernel ends a bot rather than the node.
+void volunteer_for_oom_killer() { std::ofstream{"/proc/self/oom_score_adj"} << 1'000; }
 
 void leave_root(std::string_view bot) {
   if (::geteuid() != 0)
     return;
-  const auto user = user_of(bot);
+  const auto user = sandbox_user(bot);
   if (::setgroups(0, nullptr) != 0 || ::setresgid(user, user, user) != 0 || ::setresuid(user, user, user) != 0)
     give_up("changing the user", errno);
   limit(RLIMIT_NPROC, threads_max);  // counts all of this user, so it makes sense only here
@@ -86,7 +94,7 @@ void do_without_landlock() {
 }
 
 /// What libraries and interpreters need to read. Everything else in the file system is closed, for writing all of it.
-void close_files(const std::string& lent) {
+void close_files(const std::string& lent, const std::string& own_directory) {
   if (!lent.empty() && ::dup2(::open(lent.c_str(), O_PATH | O_DIRECTORY), sandbox_files_fd) < 0)
     give_up(lent, errno);
   landlock_ruleset_attr all{};
@@ -113,6 +121,11 @@ void close_files(const std::string& lent) {
     allow(path, LANDLOCK_ACCESS_FS_READ_FILE);
   for (const char* path : name_files)
     allow(path, LANDLOCK_ACCESS_FS_READ_FILE);
+  for (const auto& path : runtime_data_paths()) {
+    std::error_code unreadable;
+    allow(path.c_str(), std::filesystem::is_directory(path, unreadable) ? read : LANDLOCK_ACCESS_FS_READ_FILE);
+  }
+  allow(own_directory.c_str(), read | LANDLOCK_ACCESS_FS_EXECUTE);
 #ifdef __SANITIZE_ADDRESS__  // its variables, and where the stack is that an exception leaves
   allow("/proc", read);
 #endif
@@ -167,7 +180,7 @@ void close_neighbours(const Refuse& refuse) {
   refuse(SCMP_SYS(prctl), {is(0, PR_SET_PDEATHSIG)});
 }
 
-void close_system_calls(bool network) {
+void close_system_calls(bool network, std::uint64_t memory_bytes) {
   const scmp_filter_ctx filter = ::seccomp_init(SCMP_ACT_ALLOW);
   if (filter == nullptr)
     give_up("seccomp", ENOMEM);
@@ -194,6 +207,10 @@ void close_system_calls(bool network) {
   // Memory that no limit of a process counts and that outlives it.
   for (const int call : {SCMP_SYS(shmget), SCMP_SYS(msgget), SCMP_SYS(semget), SCMP_SYS(mq_open)})
     refuse(call);
+  // Mappings that RLIMIT_DATA does not count: further stacks, and shared memory, which Python's mmap module uses by default.
+  constexpr scmp_datum_t shared_memory = MAP_SHARED | MAP_ANONYMOUS;
+  refuse(SCMP_SYS(mmap), {is(3, MAP_GROWSDOWN, MAP_GROWSDOWN)});
+  refuse(SCMP_SYS(mmap), {{1, SCMP_CMP_GT, memory_bytes, 0}, is(3, shared_memory, shared_memory)}, ENOMEM);
   // Threads, but no processes. The flags of clone3 stand in memory, where no filter sees them; libc then takes clone.
   refuse(SCMP_SYS(clone), {is(0, 0, CLONE_THREAD)});
   refuse(SCMP_SYS(clone3), {}, ENOSYS);
@@ -204,7 +221,63 @@ void close_system_calls(bool network) {
   ::seccomp_release(filter);
 }
 
+/// The path of the program if it is a directory. Empty: it is a single file.
+std::string find_own_directory() {
+  if (struct stat about {}; ::fstat(sandbox_program_fd, &about) != 0 || !S_ISDIR(about.st_mode))
+    return {};
+  ::fcntl(sandbox_program_fd, F_SETFD, FD_CLOEXEC);
+  std::error_code failed;
+  const auto path = std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(sandbox_program_fd), failed);
+  if (failed)
+    give_up("finding the bot's directory", failed.value());
+  return path;
+}
+
+/// Perl reads its script from the descriptor itself, whose position all processes of a bot would otherwise share.
+void reopen_program() {
+  const descriptor again{::open(("/proc/self/fd/" + std::to_string(sandbox_program_fd)).c_str(), O_RDONLY)};
+  if (again)
+    ::dup2(again.get(), sandbox_program_fd);
+}
+
+/// Enters the directory of a bot, and returns the command that starts it there.
+std::vector<std::string> enter_own_directory(const std::string& path) {
+  if (::chdir(path.c_str()) != 0)
+    give_up(path, errno);
+  std::vector<std::string> words;
+  std::ifstream command{program_command_file};
+  for (std::string word; std::getline(command, word, '\0');)
+    words.push_back(word);
+  if (words.empty())
+    give_up("the bot's directory names no entry point", ENOEXEC);
+  return words;
+}
+
+std::vector<char*> exec_pointers(std::vector<std::string>& words) {
+  std::vector<char*> out;
+  for (auto& word : words)
+    out.push_back(word.data());
+  out.push_back(nullptr);
+  return out;
+}
+
 } // namespace
+
+/// From the range that systemd gives to dynamic users, which no package and no person has.
+std::uint32_t sandbox_user(std::string_view bot) {
+  std::uint32_t hash = 2166136261U;  // FNV-1a
+  for (const char c : bot)
+    hash = (hash ^ static_cast<std::uint8_t>(c)) * 16777619U;
+  return 61184 + hash % (65520 - 61184);
+}
+
+/// What the operator tells a bot: BOT_HTTP_LOOKUP__… for http_lookup. Two lines, so that a bot http does not see them.
+std::string variables_of(std::string_view bot) {
+  std::string out{"BOT_"};
+  for (const char c : bot)
+    out += c == '-' ? '_' : static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  return out + "__";
+}
 
 std::vector<std::string> sandbox_arguments(const sandbox_rules& rules) {
   std::vector<std::string> out{sandbox_word, rules.bot, std::to_string(rules.memory_mib),
@@ -261,29 +334,31 @@ int enter_sandbox(int argc, char** argv) {
   if (::chdir("/") != 0)
     give_up("chdir", errno);
   ::umask(077);
+  volunteer_for_oom_killer();
   limit(RLIMIT_CORE, 0);
   limit(RLIMIT_NOFILE, 64);
   limit(RLIMIT_FSIZE, 0);
-  close_files(files);
+  const auto directory = find_own_directory();
+  if (directory.empty())
+    reopen_program();
+  close_files(files, directory);
   leave_root(bot);
   if (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0)  // changing the user has taken it away
     give_up("prctl", errno);
-  close_system_calls(network);
-#ifndef __SANITIZE_ADDRESS__  // its shadow memory alone is larger than any limit
-  limit(RLIMIT_AS, memory_mib << 20);
-#else
-  (void)memory_mib;
-#endif
-  char path[] = "PATH=/usr/bin:/bin", locale[] = "LANG=C.UTF-8", no_pyc[] = "PYTHONDONTWRITEBYTECODE=1";
-  char hash_seed[] = "PYTHONHASHSEED=0";  // a handler that iterates over a set must do the same in every process
-  std::vector<char*> variables{path, locale, no_pyc, hash_seed};
+  close_system_calls(network, memory_mib << 20);
+  auto variables = runtime_variables(memory_mib, directory);
   const auto own = variables_of(bot);
   for (char** each = environ; *each != nullptr; ++each)
     if (std::string_view{*each}.starts_with(own))
-      variables.push_back(*each);
-  variables.push_back(nullptr);
-  argv[5] = const_cast<char*>(bot.c_str());  // its own arguments stand behind
-  ::syscall(SYS_execveat, sandbox_program_fd, "", argv + 5, variables.data(), AT_EMPTY_PATH);
+      variables.emplace_back(*each);
+  auto words = directory.empty() ? std::vector{bot} : enter_own_directory(directory);
+  words.insert(words.end(), argv + 6, argv + argc);
+  const auto arguments = exec_pointers(words), environment = exec_pointers(variables);
+  limit_memory(memory_mib << 20);
+  if (directory.empty())
+    ::syscall(SYS_execveat, sandbox_program_fd, "", arguments.data(), environment.data(), AT_EMPTY_PATH);
+  else
+    ::execve(arguments[0], arguments.data(), environment.data());
   give_up("starting the program", errno);
 }
 

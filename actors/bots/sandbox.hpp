@@ -8,7 +8,7 @@
 //                  not started, unless the operator allows it: node.unconfined_bots
 //   system calls   seccomp: no new processes, no sockets unless granted and then only IP, no signals to others, no tracing, no
 //                  changes of files by their path, no mounts, no kernel modules or keys
-//   amounts        address space, open files, file size, threads, no core dumps. A node adds a low priority, and one core less
+//   amounts        writable memory, stack, open files, file size, threads, no core dumps. A node adds a low priority, and one core less
 //                  than it has: process_host.cpp
 //   environment    of the node's variables only those that begin with BOT_, the bot's name and __: addresses and passwords for it
 //   time           the runner ends a process whose turn takes too long; the process dies with the node
@@ -25,7 +25,7 @@ namespace signet {
 
 struct sandbox_rules {
   std::string bot;                 ///< its name
-  std::uint32_t memory_mib = 256;  ///< address space
+  std::uint32_t memory_mib = 256;  ///< writable private memory
   bool network = false;
   std::vector<std::string> arguments;  ///< of the program
   std::string files{};                 ///< a directory whose files it may read, as sandbox_files_path
@@ -36,7 +36,11 @@ descriptor hold_program(const std::string& name, bytes_view program);
 
 /// Which files tell how names are looked up. A program may read those that stood when it began, and none that has taken their place.
 std::string name_files_now();
-/// The descriptor on which the program must be open in the new process.
+/// The prefix of the node's environment variables that a bot sees.
+std::string variables_of(std::string_view bot);
+/// The user and the group of a bot's processes where the node runs as root.
+std::uint32_t sandbox_user(std::string_view bot);
+/// The descriptor on which the program must be open in the new process: a file, or the directory of an unpacked_program.
 inline constexpr int sandbox_program_fd = 3;
 /// If something is open on this one, the launcher closes it when it becomes the program, or ends.
 inline constexpr int sandbox_started_fd = 4;

@@ -1,12 +1,15 @@
 #include "tools/cli/bot_program.hpp"
 
 #include "actors/bots/sandbox.hpp"
+#include "actors/bots/unpacked_program.hpp"
 #include "json_fields.hpp"
 #include "messages/entries/entries.hpp"
 #include "signet/turn_json.hpp"
 #include "messages/envelope/saved_text.hpp"
+#include "tools/cli/bot_directory.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/client_library.hpp"
+#include "tools/cli/python_packaging.hpp"
 
 #include <cerrno>
 #include <chrono>
@@ -16,6 +19,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <spawn.h>
+#include <sstream>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -24,6 +28,8 @@ extern char** environ;
 namespace signet::cli {
 namespace {
 constexpr std::size_t output_bytes_max = 1U << 20;
+constexpr const char* describing_bot = "describe";
+constexpr int command_not_found = 127;  ///< exit status of env and of shells
 constexpr unsigned describe_seconds = 10;
 constexpr std::uint32_t describe_memory_mib = 1'024;
 constexpr std::size_t state_text_bytes_max = output_bytes_max;
@@ -52,20 +58,45 @@ result<finished_command> ask_program(bytes_view program, const std::string& argu
   if (!file || !given)
     return fail(ec::io, "no memory for a copy of the program");
   ::lseek(given.get(), 0, SEEK_SET);
-  auto command = sandbox_arguments({"describe", describe_memory_mib, false, {argument}});
+  const auto unpacked = unpacked_program::unpack(describing_bot, file, false);
+  if (!unpacked)
+    return tl::make_unexpected(unpacked.error());
+  auto command = sandbox_arguments({describing_bot, describe_memory_mib, false, {argument}});
   command.insert(command.begin(), "/proc/self/exe");
   // It may write to no file, and our standard error may be one. What does not fit the pipe is lost.
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0)
     return fail(ec::io, std::string{"pipe: "} + std::strerror(errno));
   descriptor said{ends[0]}, says{ends[1]};
-  auto done = run_command(command, describe_seconds, file.get(), given.get(), says.get());
+  auto done = run_command(command, describe_seconds, (*unpacked ? (*unpacked)->directory() : file).get(), given.get(), says.get());
   says.close();
   std::string errors;
   read_all(said.get(), errors, std::chrono::steady_clock::now() + std::chrono::seconds{1});
   if (argument != "--shapes")  // programs need not know it
     std::cerr << harmless_lines(errors);
   return done;
+}
+
+/// A program may print while it starts, so its manifest is either all of its output or the last line that holds an object.
+bots::program_manifest find_manifest(const std::string& output) {
+  try {
+    return bots::read_manifest(output);
+  } catch (const std::invalid_argument&) {
+    std::istringstream lines{output};
+    std::string last_object;
+    for (std::string line; std::getline(lines, line);)
+      if (line.starts_with('{') && line.find('}') != std::string::npos)
+        last_object = line;
+    if (last_object.empty())
+      throw;
+    return bots::read_manifest(last_object);
+  }
+}
+
+/// Node.js tells an ES module by its file name, which a program that runs from memory does not have.
+bool needs_file_name(const std::filesystem::path& file, bytes_view content) {
+  const auto type = file.extension();
+  return type == ".mjs" || ((type == ".js" || type == ".cjs") && !as_text(content).starts_with("#!"));
 }
 } // namespace
 
@@ -110,12 +141,13 @@ result<finished_command> run_command(const std::vector<std::string>& arguments, 
 }
 
 result<bytes> read_program_file(const std::filesystem::path& file) {
-  constexpr std::string_view module =
-#include "embedded/bots/python/signet_bot.py.inc"
-    ;
+  if (std::error_code absent; std::filesystem::is_directory(file, absent))
+    return pack_bot_directory(file);
   auto content = read_file(file, program_bytes_max);
   if (!content && content.error().code == ec::not_found)
     return fail(ec::not_found, "cannot read " + file.string() + ": no such file, or no permission to read it");
+  if (content && needs_file_name(file, *content))
+    return pack_javascript_file(*content, file.filename());
   if (!content || file.extension() != ".py")
     return content;
   // Python itself reads what a coding line announces.
@@ -125,13 +157,7 @@ result<bytes> read_program_file(const std::filesystem::path& file) {
   };
   if (!imports("import signet_bot") && !imports("from signet_bot") && as_text(*content).starts_with("#!"))
     return content;
-  const auto run = [](bytes_view text, const std::string& name, const std::string& within) {
-    // A traceback prints the statement that failed, so the encoded source is in a statement of its own.
-    return "_signet_source = bytes.fromhex('" + to_hex(text) + "'), bytes.fromhex('" + to_hex(as_bytes(name)) + "')\n" +
-           "exec(compile(*_signet_source, 'exec'), " + within + ")\n";
-  };
-  return to_bytes(as_bytes("#!/usr/bin/env python3\nimport sys, types\nsys.modules['signet_bot'] = types.ModuleType('signet_bot')\n" +
-                           run(as_bytes(module), "signet_bot.py", "vars(sys.modules['signet_bot'])") + run(source, file.filename(), "globals()")));
+  return package_python_script(source, file.filename());
 }
 
 result<bots::program_manifest> describe_program(const std::filesystem::path& file) {
@@ -139,24 +165,27 @@ result<bots::program_manifest> describe_program(const std::filesystem::path& fil
     return fail(ec::configuration, file.string() + " --describe " + why + ", so it is not a valid bot program (see docs/bots.md)");
   };
   const auto path = std::filesystem::absolute(file).string();
-  if (file.extension() != ".py" && ::access(path.c_str(), X_OK) != 0)
-    return fail(ec::configuration, path + " cannot be executed: " + std::strerror(errno));
   const auto content = read_program_file(path);
   if (!content)
     return tl::make_unexpected(content.error());
+  if (file.extension() != ".py" && !is_program_archive(*content) && ::access(path.c_str(), X_OK) != 0)
+    return fail(ec::configuration, path + " cannot be executed: " + std::strerror(errno));
   const auto done = ask_program(*content, "--describe");
   if (!done)
     return refuse("did not answer (" + done.error().context + ")");
   if (done->status == sandbox_failed)
     return fail(ec::configuration, path + " was not started in a sandbox; the line above says why");
+  if (done->status == command_not_found)
+    return fail(ec::configuration, path + " needs an interpreter or a library that the sandbox does not find; install it under /usr, here and on "
+        "every node (see docs/sandbox.md)");
   if (done->status != 0)
     return refuse("exited with status " + std::to_string(done->status));
   if (done->output.empty() && file.extension() == ".py")
     return refuse("printed no manifest (a Python bot must end by calling bot.run())");
   try {
-    return bots::read_manifest(done->output);
+    return find_manifest(done->output);
   } catch (const std::invalid_argument& why) {
-    const auto* hint = file.extension() == ".py" ? " (a Python bot must call bot.run(), and print nothing before it)" : "";
+    const auto* hint = file.extension() == ".py" ? " (a Python bot must call bot.run())" : "";
     return refuse(std::string{"printed an invalid manifest: "} + why.what() + hint);
   }
 }

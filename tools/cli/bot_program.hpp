@@ -20,7 +20,7 @@ struct finished_command {
 /// or -1: nothing. Errors: not_found, io; unknown_outcome: it took longer than `seconds` and was ended.
 result<finished_command> run_command(const std::vector<std::string>& arguments, unsigned seconds, int program = -1, int input = -1, int errors = -1);
 
-/// As a node is to get it: a file of Python that imports signet_bot is packed with that module.
+/// As a node is to get it: a file of Python that imports signet_bot is packed with that module, and a directory becomes an archive.
 result<bytes> read_program_file(const std::filesystem::path& file);
 
 /// What `FILE --describe` says, in the sandbox where it will run: nobody trusts it yet. configuration: this is no program of a bot; says why.

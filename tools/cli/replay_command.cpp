@@ -3,6 +3,7 @@
 #include "actors/bots/bot_settings.hpp"
 #include "actors/bots/history.hpp"
 #include "actors/bots/host.hpp"
+#include "actors/bots/program_archive.hpp"
 #include "actors/bots/sandbox.hpp"
 #include "actors/bots/turn_judge.hpp"
 #include "signet/bot.hpp"
@@ -105,6 +106,7 @@ private:
 struct where {
   std::unique_ptr<storage::environment> store;
   permalink bot, user;
+  bool is_encrypted = false;
 };
 
 result<where> open(const replay_flags& flags, const common_flags& common) {
@@ -112,13 +114,14 @@ result<where> open(const replay_flags& flags, const common_flags& common) {
   auto user = is_actor ? id_of_actor(of_bots::encoded_key(flags.user)) : home::find(common.home).resolve(flags.user);
   if (!user)
     return tl::make_unexpected(user.error());
+  const bool is_encrypted = storage::environment::encrypted(flags.data).value_or(false);
   auto store = open_store(flags.data, common);
   if (!store)
     return tl::make_unexpected(store.error());
   const auto bot = storage::find_bot_named((*store)->read(), flags.bot);
   if (!bot)
     return fail(ec::not_found, "no bot " + flags.bot + " in " + flags.data);
-  return where{std::move(*store), *bot, *user};
+  return where{std::move(*store), *bot, *user, is_encrypted};
 }
 
 std::string describe(const bots::turn_cause& cause) {
@@ -218,6 +221,7 @@ private:
     host_program program{name_, manifest.empty() ? bots::program_manifest{} : bots::read_manifest(manifest),
                          file ? std::make_shared<const descriptor>(hold_program(name_, *file)) : nullptr,
                          std::filesystem::read_symlink("/proc/self/exe").string(), {"--witness", disguise}};
+    program.memory_only = at_.is_encrypted;
     const auto* trusted = program.file ? nullptr : &trusted_.at(name_);
     return std::make_unique<patient_host>(std::move(program), trusted);
   }
@@ -235,6 +239,8 @@ int debug(replayer& with, const past_turn& turn) {
   const auto file = with.program(turn.release);
   if (!file)
     return report({ec::configuration, "this program is built into the node; give yours with --program"}, {});
+  if (is_program_archive(*file))
+    return report({ec::configuration, "--gdb cannot run a directory; name the bot's executable with --program"}, {});
   std::string directory = (std::filesystem::temp_directory_path() / "signet-replay-XXXXXX").string();
   if (::mkdtemp(directory.data()) == nullptr)
     return report({ec::io, "cannot create " + directory}, {});
@@ -346,7 +352,7 @@ void add_replay_commands(CLI::App& app, invocation& call) {
   auto* replayed = app.add_subcommand("replay",
                                       "Replay a bot's conversation from the log and report differences; nothing is sent or changed");
   common(*replayed);
-  replayed->add_option("--program", flags->program, "Replay with this program instead of the release that originally ran")
+  replayed->add_option("--program", flags->program, "Replay with this file or directory instead of the release that originally ran")
     ->check(not_empty())->option_text("FILE");
   replayed->add_flag("--gdb", flags->gdb, "Open the last selected turn in gdb");
   example(*replayed, "signet replay --bot counter --user alice\n  signet replay --bot counter --user alice --until 12 --gdb");

@@ -1,0 +1,163 @@
+"""Bots that are directories: what is packed, where it is unpacked, and when that copy is removed."""
+import os
+import pathlib
+import shutil
+import subprocess
+import unittest
+
+from sandboxed import LANGUAGES, Node, Sandboxed, UnprivilegedNode, binary, wait_for
+
+EVALUATOR = (LANGUAGES / "evaluator.py").read_text()
+LIST_FILES = "import pathlib; answer = ' '.join(sorted(map(str, pathlib.Path().rglob('*'))))"
+OWN_DIRECTORY = "import os; answer = os.getcwd()"
+GREETER = """
+import signet_bot
+from greetings import greet
+
+bot = signet_bot.Bot("plain")
+bot.on("text")(lambda c: c.reply(greet(open("word.txt").read(), c.text)))
+bot.run()
+"""
+MODULE = """
+import { createInterface } from 'node:readline'
+import shout from 'shout'
+
+if (process.argv.includes('--describe')) console.log('{"name":"plain"}')
+else
+  for await (const line of createInterface({ input: process.stdin })) {
+    const { id, message } = JSON.parse(line)
+    console.log(JSON.stringify({ id, send: [{ text: shout(message.text) }] }))
+  }
+"""
+
+
+class WithProject(Sandboxed):
+    def write(self, files: dict[str, str], name: str = "project") -> pathlib.Path:
+        for path, text in files.items():
+            file = self.here / name / path
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_text(text)
+        return self.here / name
+
+    def write_greeter(self) -> pathlib.Path:
+        library = "def greet(word, name): return f'{word}, {name}'"
+        return self.write({"bot.py": GREETER, "vendor/greetings/__init__.py": library, "word.txt": "Hello"})
+
+
+class Packing(WithProject):
+    def setUp(self) -> None:
+        self.start(Node())
+
+    def test_python_with_the_module_a_vendored_package_and_a_data_file(self) -> None:
+        project = self.write_greeter()
+        self.deploy(project)
+        says = self.person("plain")
+        self.assertEqual(says("Ada"), ["Hello, Ada"])
+        replay = ("replay", "--bot", "plain", "--user", says.who)
+        self.write({"word.txt": "Welcome"})
+        self.assertIn("1 turns, 0 differ", self.shown(*replay))
+        self.assertIn("1 turns, 1 differ", self.shown(*replay, "--program", project))
+
+    @unittest.skipUnless(shutil.which("node", path="/usr/bin:/usr/local/bin"), "needs Node.js")
+    def test_javascript_with_a_linked_package_and_as_a_single_module(self) -> None:
+        project = self.write(
+            {
+                "package.json": '{"type": "module", "main": "./dist/main.js"}',
+                "dist/main.js": MODULE,
+                "node_modules/.store/shout/index.js": "module.exports = (text) => text + '!'",
+            }
+        )
+        (project / "node_modules/shout").symlink_to(project / "node_modules/.store/shout")
+        self.deploy(project)
+        shutil.rmtree(project)
+        self.assertEqual(self.answer("hi"), "hi!")
+        single = MODULE.replace("import shout from 'shout'", "const shout = (text) => text + '?'")
+        self.deploy(self.write({"bot.mjs": single}) / "bot.mjs")
+        self.assertEqual(self.answer("hi"), "hi?")
+
+    def test_equal_contents_are_one_program_without_hidden_or_ignored_files_or_keys(self) -> None:
+        files = {"bot": EVALUATOR, "data/a": "1", "data/.b": "2"}
+        left_out = dict.fromkeys((".env", "data/__pycache__/a.pyc", "data/a.log", "data/raw/a"), "x")
+        plain = self.write(files, "plain")
+        cluttered = self.write({**left_out, **dict(reversed(files.items())), ".signetignore": "*.log\ndata/raw/\n"})
+        self.signet("id", "new", "alice", "--home", cluttered / "home")
+        shutil.copytree(self.node.data, cluttered / "store", ignore=shutil.ignore_patterns("*.sock"))
+        for project in (plain, cluttered):
+            (project / "bot").chmod(0o755)
+        self.assertEqual(self.deploy(plain), self.deploy(cluttered))
+        self.assertEqual(self.answer(LIST_FILES), ".command bot data data/.b data/a")
+
+    def test_a_directory_that_cannot_be_deployed_is_refused_with_the_reason(self) -> None:
+        def refusal(project: pathlib.Path) -> str:
+            done = self.signet("bot", "deploy", project, "--data", self.node.data, check=False)
+            self.assertNotEqual(done.returncode, 0)
+            return done.stderr
+
+        self.assertIn("has no entry point", refusal(self.write({"main.py": ""}, "nameless")))
+        self.assertIn("build the bot first", refusal(self.write({"package.json": '{"main": "a.js"}'}, "unbuilt")))
+        project = self.write({"bot.py": EVALUATOR})
+        extra = project / "extra"
+        extra.symlink_to("../unbuilt")
+        self.assertIn("extra is a symbolic link that leaves", refusal(project))
+        extra.unlink()
+        os.mkfifo(extra)
+        self.assertIn("extra is not a regular file", refusal(project))
+        extra.unlink()
+        with extra.open("w") as sparse:
+            sparse.truncate(65 << 20)
+        self.assertIn("more than 64 MiB", refusal(project))
+
+    def test_bot_run_deploys_again_when_any_file_changes(self) -> None:
+        command = [binary(), "bot", "run", self.write_greeter(), "--data", self.node.data]
+        with subprocess.Popen(command, env=self.node.environment(), stdout=subprocess.DEVNULL) as run:
+            try:
+                bot = wait_for("the bot", lambda: self.order("bot", "list")[0])[0]
+                self.bots = {"plain": bytes.fromhex(bot["bot"])}
+                self.write({"word.txt": "Welcome"})
+                wait_for("the new release", lambda: self.answer("Ada") == "Welcome, Ada")
+            finally:
+                run.terminate()
+
+
+class Copies(WithProject):
+    def check_lifetime(self, node: Node) -> None:
+        self.start(node)
+        self.deploy(self.write({"__main__.py": EVALUATOR, "data": "1"}))
+        for change in ("open('data', 'w')", "open('new', 'w')", "import os; os.remove('data')", "open('..')"):
+            self.assertEqual(self.answer(change), "PermissionError", change)
+        first = pathlib.Path(self.answer(OWN_DIRECTORY))
+        self.assertEqual(first.stat().st_mode & 0o007, 0)
+        node.kill()
+        node.start()
+        second = pathlib.Path(self.answer(OWN_DIRECTORY))
+        wait_for("the removal of the killed node's copy", lambda: not first.exists())
+        self.assertTrue(second.exists())
+        node.stop()
+        self.assertFalse(second.exists())
+
+    def test_a_copy_is_private_read_only_and_removed(self) -> None:
+        self.check_lifetime(Node())
+
+    def test_the_same_holds_without_root(self) -> None:
+        self.check_lifetime(UnprivilegedNode())
+
+    def test_a_restored_and_encrypted_store_runs_the_bot_from_memory(self) -> None:
+        self.start(Node())
+        self.deploy(self.write({"__main__.py": EVALUATOR}))
+        self.node.stop()
+        self.signet("backup", "--data", self.node.data, "node.backup")
+        (self.here / "restored").mkdir(mode=0o700)
+        shutil.copytree(self.node.data / "keys", self.here / "restored/keys")
+        self.signet("restore", "node.backup", "--data", "restored")
+        self.node.data = self.here / "restored"
+        self.signet("encryption", "new-key", "disk.key")
+        self.signet("encryption", "on", "--data", self.node.data, "--key-file", "disk.key")
+        self.node.settings["storage.key_file"] = self.here / "disk.key"
+        self.node.start()
+        kind = subprocess.check_output(["stat", "--file-system", "--format=%T", self.answer(OWN_DIRECTORY)], text=True)
+        self.assertEqual(kind, "tmpfs\n")
+        self.node.stop()
+
+
+if __name__ == "__main__":
+    unittest.main()

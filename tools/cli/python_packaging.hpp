@@ -1,0 +1,14 @@
+#pragma once
+// The module signet_bot, which this binary contains and deploys together with each Python bot.
+
+#include "actors/bots/program_archive.hpp"
+
+namespace signet::cli {
+
+/// One script that contains the module and runs `source`. `file_name` is what tracebacks show.
+bytes package_python_script(bytes_view source, const std::string& file_name);
+
+/// Adds the module to a directory bot, unless the directory contains its own copy.
+void add_python_module(archive_entries& entries);
+
+} // namespace signet::cli
