@@ -1,13 +1,17 @@
 #include "actors/bots/actor_turns.hpp"
 
 #include "actor_rules.hpp"
+#include "actors/bots/cancellations.hpp"
 #include "actors/bots/turn_inputs.hpp"
 #include "actors/bots/turn_judge.hpp"
 #include "invocation_rules.hpp"
+#include "schedule.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
+
+#include <charconv>
 
 namespace signet {
 namespace {
@@ -16,22 +20,43 @@ static_assert(static_cast<int>(mail_head::kind::refusal) == static_cast<int>(bot
 static_assert(bots::key_bytes_max < actor_text_bytes_max && bots::row_bytes_max <= actor_content_bytes_max &&
               bots::mail_bytes_max + bots::message_type_bytes_max < actor_content_bytes_max);
 
-/// What is in memory is ahead of the store.
-std::optional<bots::actor_address> waits_for(bot_scene& scene, conversation_queue& queue,
-                                             const bots::actor_address& who) {
-  const auto bot = who.bot == scene.standing.row.name ? scene.standing.id
-                                                      : scene.reads.bot_named(who.bot).value_or(bot_standing{}).id;
+constexpr std::string_view upgrade_error =
+    "cancellations, delayed tells and recurring timers need release 0.3.0 on every node; finish the upgrade";
+
+/// The callees of `who` whose answers have yet to be sent. What is in memory is ahead of the store.
+std::vector<bots::actor_address> waits_for(bot_scene& scene, conversation_queue& queue,
+                                           const bots::actor_address& who) {
+  const auto& own = scene.standing;
+  const auto bot = who.bot == own.row.name ? own.id : scene.reads.bot_named(who.bot).value_or(bot_standing{}).id;
   const auto id = id_of_actor(who.actor);
-  const auto* known = bot == scene.standing.id ? queue.find(id) : nullptr;
-  auto party = known ? known->party : scene.reads.party(bot, id);
-  if (!party.calling)
-    return std::nullopt;
-  if (known)
-    party.answered = !scene.reads.mailbox(id, known->answer_done, 1).empty();
+  const auto* known = bot == own.id ? queue.find(id) : nullptr;
+  const auto party = known ? known->party : scene.reads.party(bot, id);
+  if (!party.calling || (bot != own.id && party.answered))
+    return {};
+  auto callees = bots::read_callees(*party.calling, who.bot);
+  const auto answered_by = [&](const std::string& of_bot, const permalink& actor) {
+    std::erase_if(callees, [&](const bots::actor_address& callee) {
+      return callee.bot == of_bot && id_of_actor(callee.actor) == actor;
+    });
+  };
+  if (bot == own.id)
+    for (const auto& place :
+         scene.reads.mailbox(id, known ? known->answer_done : mail_place{.answers = true}, bots::turn_waits_max)) {
+      const auto content =
+          scene.reads.content_of(id, {.what = bot_cause::kind::mail, .timer = {}, .seal = {}, .mail = place}, false);
+      if (const auto& answer = std::get<bots::actor_mail>(content.what); !answer.cancels)
+        answered_by(answer.bot.empty() ? who.bot : answer.bot, id_of_actor(answer.actor));
+    }
   for (const auto& each : queue.ended())
-    for (const auto& mail : each.turn.mail)
-      party.answered = party.answered || (mail.head.answers() && mail.bot == bot && mail.actor == who.actor);
-  return party.answered ? std::nullopt : std::optional{bots::read_callee(*party.calling, who.bot)};
+    for (const auto& mail : each.turn.mail) {
+      if (!mail.head.answers() || mail.bot != bot || mail.actor != who.actor)
+        continue;
+      if (const auto content = decode_mail(mail.content); content.bounced)
+        answered_by(content.bounced->bot.empty() ? who.bot : content.bounced->bot, id_of_actor(content.bounced->actor));
+      else if (!content.cancels)
+        answered_by(own.row.name, each.turn.user);
+    }
+  return callees;
 }
 
 /// `of_bot`, `actor`: who is at the other end.
@@ -47,7 +72,10 @@ bots::actor_mail mail_for_program(const storage::read_txn& txn, const permalink&
           .about = content.personal ? head.about : content.person,
           .type = std::move(content.type),
           .body = std::move(content.body),
-          .personal = content.personal};
+          .personal = content.personal,
+          .due = content.due,
+          .cancels = content.cancels,
+          .reply_to = content.reply_to};
 }
 
 /// Puts what a result brings about into its turn.
@@ -61,9 +89,11 @@ public:
   /// Why the turn has failed; nothing: it has not.
   std::optional<std::string> add_mail() {
     for (const auto& mail : result_.mail) {
+      if (!scene_.has_journals && (mail.cancels || value(mail.due) != 0))
+        return std::string{upgrade_error};
       const auto other = mail.bot.empty() ? std::nullopt : scene_.reads.bot_named(mail.bot);
       const auto* to = mail.bot.empty() ? &scene_.standing : other ? &*other : nullptr;
-      if (to == nullptr && mail.answers()) // its bot was removed
+      if (to == nullptr && mail.answers() && !(mail.cancels && mail.call == 0)) // its bot was removed
         continue;
       if (auto wrong = bots::judge_address(mail, to ? &to->program.actors : nullptr); wrong || !to)
         return wrong;
@@ -75,7 +105,7 @@ public:
       mail_content content{mail.type, mail.body};
       if (scene_.has_journals)
         complete(mail, out.head, content);
-      if (auto cycle = mail.kind == bots::mail_kind::call ? find_cycle() : std::nullopt) {
+      if (auto cycle = mail.kind == bots::mail_kind::call ? find_cycle(mail) : std::nullopt) {
         if (!scene_.has_journals)
           return cycle;
         bounce(mail, clean(*cycle, bot_error_bytes_max), out, content);
@@ -85,27 +115,51 @@ public:
     return std::nullopt;
   }
 
+  /// Why the turn has failed; nothing: it has not.
+  std::optional<std::string> add_timers() {
+    for (const auto& timer : result_.timers) {
+      if (timer.repeat && !scene_.has_journals)
+        return std::string{upgrade_error};
+      try {
+        const auto due =
+            timer.repeat ? bots::next_run(*timer.repeat, turn_.now, turn_.now) : timer.due.value_or(wall_ms{});
+        turn_.timers.push_back({timer.name, due, timer.payload});
+      } catch (const std::invalid_argument& why) {
+        return why.what();
+      }
+    }
+    std::set<std::string_view> set_later;
+    for (auto at = turn_.timers.size(); scene_.has_journals && at-- > 0;)
+      if (const auto& timer = turn_.timers[at];
+          set_later.insert(timer.name).second && value(timer.due) != 0 &&
+          (timer.name != legacy_deadline_timer || result_.journal || !storage::makes_call(turn_)))
+        turn_.rows
+            .emplace_back(timer_origin_row(
+                timer, {turn_.now, extend_path(path(), "timer " + timer.name), result_.timers[at].repeat}))
+            .about = about({});
+    return std::nullopt;
+  }
+
   void add_rows() {
     for (const auto& row : result_.rows)
       turn_.rows.push_back({row.key, about(row.about), {row.value.json, row.value.data}});
-    std::set<std::string_view> set_later;
-    for (auto timer = turn_.timers.rbegin(); scene_.has_journals && timer != turn_.timers.rend(); ++timer)
-      if (set_later.insert(timer->name).second && value(timer->due) != 0 &&
-          (timer->name != legacy_deadline_timer || result_.journal || !storage::makes_call(turn_)))
-        turn_.rows.emplace_back(timer_origin_row(*timer, {turn_.now, extend_path(path(), "timer " + timer->name)}))
-            .about = about({});
   }
 
   std::optional<std::string> add_journal() {
     using enum bots::journal_update::kind;
-    const bool ends_call = turn_.marks.resumes && turn_.cause.what != bot_cause::kind::message;
-    if (ends_call && turn_.cause.mail.answers && turn_.cause.letter == 0)
+    const bool ends_wait = turn_.marks.resumes && turn_.cause.what != bot_cause::kind::message;
+    if (ends_wait && interrupts_wait(turn_.cause) && turn_.cause.letter == 0)
       turn_.timers.insert(turn_.timers.begin(), {std::string{deadline_timer}, {}, {}});
     const auto update = result_.journal ? result_.journal->what : keep;
     const auto& waiting = where_.party.work.suspended;
+    const bool is_asking = waiting && !waiting->calls;
+    const bool ends = ends_wait || (update == end && is_asking);
+    const bool has_own_journal = inputs_.retried && inputs_.retried->steps > 0;
+    if (is_asking && (update == suspend || (ends && !has_own_journal)))
+      turn_.timers.push_back({std::string{ask_timer}, {}, {}});
     if (update == suspend)
       return add_step();
-    if (ends_call || (update == end && waiting && !waiting->calls))
+    if (ends)
       turn_.marks.journal = journal_change::ends;
     return std::nullopt;
   }
@@ -121,18 +175,33 @@ private:
   }
 
   void complete(const bots::actor_mail& mail, mail_head& head, mail_content& content) {
-    const auto name = mail.answers() ? std::string{"answer"} : mail.bot + "/" + mail.actor + "\n" + mail.type;
+    const auto name = mail.cancels     ? std::string{"cancel"}
+                      : mail.answers() ? std::string{"answer"}
+                                       : mail.bot + "/" + mail.actor + "\n" + mail.type;
     content.id = extend_path(path(), name + "\n" + std::to_string(sent_[name]++));
+    content.due = mail.due;
+    content.cancels = mail.cancels;
+    if (mail.cancels) { // no erasure may empty it, because it would then look like an answer
+      content.body.clear();
+      head.about = {};
+      return;
+    }
     content.personal = mail.personal;
-    if (!mail.personal)
+    if (mail.personal)
+      content.reply_to = mail.reply_to;
+    else
       content.person = std::exchange(head.about, {});
     const auto& waiting = where_.party.work.suspended;
-    content.follows_retry = turn_.cause.letter != 0 || (waiting && waiting->calls && waiting->retried);
+    const auto* came = std::get_if<bots::actor_mail>(&inputs_.content.what);
+    const auto& origin = inputs_.journal.origin;
+    const bool was_cancelled =
+        turn_.marks.resumes && ((came != nullptr && came->cancels) || (origin && origin->was_cancelled));
+    content.follows_retry = turn_.cause.letter != 0 || (waiting && waiting->calls && waiting->retried) || was_cancelled;
   }
 
-  std::optional<std::string> find_cycle() {
-    return bots::find_ring({scene_.standing.row.name, self()}, result_,
-                           [&](const bots::actor_address& who) { return waits_for(scene_, queue_, who); });
+  std::optional<std::string> find_cycle(const bots::actor_mail& call) {
+    return bots::find_cycle({scene_.standing.row.name, self()}, call, result_,
+                            [&](const bots::actor_address& who) { return waits_for(scene_, queue_, who); });
   }
 
   void bounce(const bots::actor_mail& call, const std::string& sentence, bot_mail& out, mail_content& content) {
@@ -155,12 +224,20 @@ private:
     const auto person =
         !before.about.is_zero() ? before.about : about(came != nullptr && came->personal ? came->about : permalink{});
     const auto id = turn_.marks.resumes ? inputs_.invocation->id : turn_.number;
-    if (came != nullptr && came->kind == bots::mail_kind::call)
-      turn_.rows.push_back(caller_row(id, *came));
-    add_step_rows(step, {id, turn_.number, before.steps.size(), path(), person}, turn_.rows);
-    if (const auto* call = bots::find_call(result_))
-      turn_.timers.push_back(
-          {std::string{deadline_timer}, call->deadline, to_bytes(as_bytes(call->bot + "/" + call->actor))});
+    if (came != nullptr && !came->answers())
+      turn_.rows.push_back(origin_row(id, {*came, inputs_.sent_at}));
+    else if (came != nullptr && came->cancels && before.origin) // no second cancellation interrupts the compensation
+      turn_.rows.push_back(origin_row(id, {before.origin->mail, before.origin->place, true}));
+    // The answers within a group leave its path as it is, so their number and order change no idempotency key.
+    const bool continues = result_.journal->continues;
+    add_step_rows(step,
+                  {id, continues ? before.last_number : turn_.number, before.steps.size(),
+                   continues ? before.path : path(), person},
+                  turn_.rows);
+    if (const auto wait = bots::suspension_of(result_); wait.blocks)
+      turn_.timers.push_back({std::string{deadline_timer}, wait.deadline, to_bytes(as_bytes(wait.callees))});
+    else if (value(wait.deadline) != 0)
+      turn_.timers.push_back({std::string{ask_timer}, wait.deadline, to_bytes(as_bytes(std::to_string(turn_.number)))});
     turn_.marks.journal = journal_change::suspends;
     return std::nullopt;
   }
@@ -191,7 +268,7 @@ bot_party read_party(const storage::read_txn& txn, const permalink& bot, const p
     return out;
   // A program may give a timer of its own the name of the legacy deadline.
   if (const auto callee = as_text(get<table::bot_timers>(txn, {bot, due->due, user, timer}).value_or(raw_value{}).raw);
-      bots::names_callee(callee))
+      timer == deadline_timer || bots::names_callee(callee))
     out.calling = callee;
   return out;
 }
@@ -214,8 +291,21 @@ bots::actor_mail arrived_mail(const storage::read_txn& txn, const storage::mail_
     out.type = "text";
     out.body = to_bytes(as_bytes(content.bounced->sentence));
   }
-  if (!out.personal && storage::is_erased(txn, out.about))
-    out.about = {};
+  if (out.cancels && out.answers())
+    out.body = bots::cancellation().body;
+  return without_erased_person(txn, std::move(out));
+}
+
+bots::actor_mail without_erased_person(const storage::read_txn& txn, bots::actor_mail mail) {
+  if (!mail.personal && storage::is_erased(txn, mail.about))
+    mail.about = {};
+  return mail;
+}
+
+std::uint64_t number_in(bytes_view payload) {
+  std::uint64_t out = 0;
+  const auto text = as_text(payload);
+  std::from_chars(text.data(), text.data() + text.size(), out);
   return out;
 }
 
@@ -227,13 +317,11 @@ bool has_acted_outside(const bot_turn& turn) {
   return std::ranges::any_of(turn.outside, bots::is_external, &bot_outside_call::name);
 }
 
-void refuse_caller(bot_scene& scene, const bots::actor_mail& call, bot_turn& turn) {
+void refuse_caller(bot_scene& scene, const bots::actor_mail& call, std::string_view sentence, bot_turn& turn) {
   const auto bot = call.bot.empty() ? scene.standing.id : scene.reads.bot_named(call.bot).value_or(bot_standing{}).id;
   if (!bot.is_zero())
-    turn.mail.push_back({bot,
-                         call.actor,
-                         {mail_head::kind::refusal, call.call},
-                         encode_mail({"text", to_bytes(as_bytes(bots::erased_call_sentence))})});
+    turn.mail.push_back(
+        {bot, call.actor, {mail_head::kind::refusal, call.call}, encode_mail({"text", to_bytes(as_bytes(sentence))})});
 }
 
 std::optional<std::string> read_rows(const conversation_queue& queue, const bots::rows_wanted& wanted,
@@ -253,13 +341,14 @@ std::optional<std::string> take_result(bot_scene& scene, conversation_queue& que
   for (std::uint32_t i = 0; i < turn.messages; ++i)
     if (const auto& people = result.messages[i].audience; !people.empty())
       turn.audiences.push_back({i, people});
-  for (const auto& timer : result.timers)
-    turn.timers.push_back({timer.name, timer.due.value_or(wall_ms{}), timer.payload});
   for (const auto& range : of.rows)
     turn.reads.push_back({range.from, range.before, static_cast<std::uint32_t>(range.rows.size())});
   result_writer writer{scene, queue, of, result, turn};
   if (auto wrong = writer.add_mail())
     return wrong;
+  if (auto wrong = writer.add_timers())
+    return wrong;
+  note_cancellation(scene, queue, of.inputs->content.what, turn);
   if (of.is_given_up()) {
     turn.pause = result.rule.pause.value_or(turn.pause);
   } else {

@@ -3,19 +3,6 @@
 
 namespace signet {
 
-/// However many are in memory: they may all wait for this mail.
-void conversation_queue::find_mail() {
-  while (mail_arrived_ && ready_.size() < read_at_once) {
-    const auto arrived = scene_.reads.mail_arrivals(mail_seen_, read_at_once);
-    mail_arrived_ = arrived.size() == read_at_once;
-    for (const auto& [user, answers] : arrived) {
-      auto& to = find_or_add(user);
-      (answers ? to.party.answered : to.more) = true;
-      let_go(user);
-    }
-  }
-}
-
 /// Whether the store may hold more.
 bool conversation_queue::read_mail(const permalink& user, conversation& to, mail_place& read) {
   const auto found = scene_.reads.mailbox(user, read, scene_.rules.tasks_read);
@@ -38,18 +25,20 @@ void conversation_queue::add_answers(const permalink& user, conversation& to) {
     return;
   if (to.party.answered)
     to.party.answered = read_mail(user, to, to.answer_read);
-  if (!to.party.calling || to.running != 0)
+  // Answers come first also if the actor does not wait, because a cancellation overtakes the mail that it cancels.
+  if (to.running != 0 || to.tasks.empty() || (!to.party.calling && to.tasks.front().letter != 0))
     return;
-  auto next =
-      std::ranges::find_if(to.tasks, [](const bot_cause& each) { return each.letter == 0 && each.mail.answers; });
-  if (next == to.tasks.end())
+  const auto is_answer = [](const bot_cause& each) { return each.letter == 0 && each.mail.answers; };
+  auto next = to.answer_read > to.answer_done ? std::ranges::find_if(to.tasks, is_answer) : to.tasks.end();
+  if (next == to.tasks.end() && to.party.calling)
     next = std::ranges::find_if(to.tasks, [&](const bot_cause& each) { return ends_call(to, each); });
   if (next != to.tasks.end())
     std::rotate(to.tasks.begin(), next, next + 1);
 }
 
 bool conversation_queue::ends_call(const conversation& what, const bot_cause& cause) {
-  return cause.letter == 0 && (cause.mail.answers || (what.party.calling && cause.timer == what.party.deadline()));
+  return cause.letter == 0 && (cause.mail.answers || (what.party.calling && (cause.timer == what.party.deadline() ||
+                                                                             cause.timer == cancel_timer)));
 }
 
 void conversation_queue::follow_calls(conversation& what, const bot_turn& turn) {
@@ -62,7 +51,7 @@ void conversation_queue::follow_calls(conversation& what, const bot_turn& turn) 
   if (is_end_of_call && cause.mail.answers) {
     what.answer_done = cause.mail;
     what.answer_read = std::max(what.answer_read, cause.mail);
-  } else if (is_end_of_call) {
+  } else if (is_end_of_call && cause.timer != cancel_timer) {
     what.party.calling.reset();
   } else if (cause.letter == 0) {
     what.mail_read = std::max(what.mail_read, cause.mail);
@@ -72,7 +61,7 @@ void conversation_queue::follow_calls(conversation& what, const bot_turn& turn) 
       continue;
     if (value(timer.due) == 0)
       what.party.calling.reset();
-    else if (storage::makes_call(turn))
+    else if (timer.name == deadline_timer || storage::makes_call(turn))
       what.party.calling = as_text(timer.payload);
   }
 }

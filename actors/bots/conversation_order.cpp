@@ -57,14 +57,17 @@ void conversation_queue::insert_task(const permalink& user, conversation& to, bo
   tasks.insert(place, std::move(cause));
 }
 
+void conversation_queue::read_timers(const permalink& user, conversation& to) {
+  for (auto& each : scene_.reads.timers_of(user, scene_.now.wall))
+    insert_task(user, to, {.what = bot_cause::kind::timer, .timer = std::move(each.name), .due = each.at, .seal = {}});
+}
+
 void conversation_queue::order_tasks(const permalink& user, conversation& what) {
   auto& tasks = what.tasks;
-  if (what.is_bound() || what.party.calling || tasks.front().letter != 0)
+  if (what.is_bound() || what.party.calling || tasks.front().letter != 0 || tasks.front().mail.answers)
     return;
-  if (timers_due_ && what.timers.empty()) // the timers of the whole bot have not been read up to now
-    for (auto& each : scene_.reads.timers_of(user, scene_.now.wall))
-      insert_task(user, what,
-                  {.what = bot_cause::kind::timer, .timer = std::move(each.name), .due = each.at, .seal = {}});
+  if (what.timers.empty() && has_unread_timers(kind_of(what.party.actor)))
+    read_timers(user, what);
   if (what.timers.empty())
     return;
   if (std::ranges::none_of(tasks, is_input))

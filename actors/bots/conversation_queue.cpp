@@ -1,5 +1,6 @@
 #include "actors/bots/conversation_queue.hpp"
 
+#include "actors/bots/recurring_timers.hpp"
 #include "actors/bots/turn_judge.hpp"
 #include "storage/views/bots.hpp"
 
@@ -9,9 +10,6 @@ namespace signet {
 namespace {
 
 using kind = bot_cause::kind;
-constexpr std::uint64_t look_for_seals_every_ms = 500;
-/// The wall clock may run ahead of the one that wakes us: this machine slept, or a jump was followed.
-constexpr std::uint64_t look_at_clock_every_ms = 30'000;
 
 } // namespace
 
@@ -26,6 +24,9 @@ void conversation_queue::begin() {
 /// Everything that the log can tell again.
 void conversation_queue::forget() {
   conversations_.clear();
+  kinds_.clear();
+  unloaded_.clear();
+  has_unlisted_unloaded_ = false;
   ready_.clear();
   ward_ready_.clear();
   unfinished_.clear();
@@ -54,7 +55,7 @@ void conversation_queue::written(std::size_t count) {
       if (value(timer.due) == 0)
         continue;
       if (timers_read_ && timer.due <= timers_read_->at)
-        timers_read_.reset();
+        timers_read_ = {{}, {}, timer.due};
       if (timer.due <= scene_.now.wall)
         timers_due_ = true;
       else if (value(next_timer_) == 0 || timer.due < next_timer_)
@@ -113,6 +114,9 @@ conversation_queue::conversation& conversation_queue::reload(const permalink& us
       ++fresh.unwritten;
     }
   fresh.read = fresh.ahead.handled;
+  if (const auto known = conversations_.find(user); known != conversations_.end())
+    unload(known);
+  ++state_of(kind_of(fresh.party.actor)).loaded;
   snapshot_.erase(user);
   timers_read_.reset(); // what else it had to do is read again
   timers_due_ = retries_asked_ = true;
@@ -162,8 +166,9 @@ void conversation_queue::look_again(bool same_release) {
   retries_asked_ = mail_arrived_ = true;
   mail_seen_ = {};
   discovered_ = moved_ = permalink{};
-  std::erase_if(conversations_,
-                [](const auto& each) { return each.second.running == 0 && each.second.unwritten == 0; });
+  for (auto next = conversations_.begin(); next != conversations_.end();)
+    if (const auto at = next++; at->second.running == 0 && at->second.unwritten == 0)
+      unload(at);
   for (auto& [user, each] : conversations_)
     each.ahead = scene_.reads.conversation(user);
   for (const auto& each : ended_)
@@ -214,6 +219,8 @@ conversation_queue::conversation& conversation_queue::find_or_add(const permalin
   conversation.ahead = scene_.reads.conversation(user);
   conversation.read = conversation.ahead.handled;
   conversation.party = scene_.reads.party(scene_.standing.id, user);
+  ++state_of(kind_of(conversation.party.actor)).loaded;
+  conversation.has_unread_tasks = unloaded_.erase(user) > 0 || (has_unlisted_unloaded_ && conversation.party.calling);
   if (conversation.ahead.attempts > 0) {
     // A former epoch has failed here, perhaps because its whole process did. What it waited, we wait again.
     // Only an outage leads beyond the attempts of a program.
@@ -243,6 +250,8 @@ void conversation_queue::list(const permalink& user, conversation& what) {
   if (what.more && what.tasks.size() < scene_.rules.tasks_read / 2 &&
       what.ahead.status == storage::conversation_status::running)
     read_inputs(user, what);
+  if (what.has_unread_tasks && !what.party.calling)
+    read_tasks_again(user, what);
   add_answers(user, what);
   if (what.moved && scene_.standing.program.wants_presence)
     add_presence(user, what);
@@ -256,7 +265,7 @@ void conversation_queue::list(const permalink& user, conversation& what) {
     return;
   what.listed = true;
   if (!what.suspect)
-    return ready_.push_back(user);
+    return ready_.push(user, kind_of(what.party.actor));
   // Who may be innocent does not wait for the next attempts of those who have failed already.
   const auto has_failed = [this](const permalink& other) {
     const auto found = conversations_.find(other);
@@ -280,82 +289,22 @@ void conversation_queue::let_go(const permalink& user) {
   const auto status = conversation.ahead.status;
   const bool nothing_to_do = conversation.tasks.empty() || status == conversation_status::paused ||
                              (!takes_answers(conversation) && conversation.tasks.front().letter == 0);
-  if (nothing_to_do && !conversation.listed && conversation.running == 0 && conversation.unwritten == 0)
-    conversations_.erase(found);
-}
-
-void conversation_queue::step() {
-  for (; !later_.empty() && later_.begin()->first <= scene_.now.steady; later_.erase(later_.begin()))
-    if (auto found = conversations_.find(later_.begin()->second); found != conversations_.end())
-      list(found->first, found->second);
-
-  if (ready_.size() < read_at_once && std::exchange(mail_first_, !mail_first_))
-    find_mail();
-  while (discovered_ && conversations_.size() < scene_.rules.conversations_max && ready_.size() < read_at_once) {
-    const auto users = scene_.reads.users_waiting(*discovered_, read_at_once);
-    const auto last = users.size() == read_at_once ? std::optional{users.back()} : std::nullopt;
-    discovered_ = last;
-    for (const auto& user : users) {
-      find_or_add(user).more = true;
-      let_go(user);
-    }
-  }
-  while (arrived_ && conversations_.size() < scene_.rules.conversations_max && ready_.size() < read_at_once) {
-    const auto before = seen_;
-    for (const auto& user : scene_.reads.arrivals(seen_, read_at_once)) {
-      find_or_add(user).more = true;
-      let_go(user);
-    }
-    arrived_ = seen_ != before;
-  }
-  while (moved_ && scene_.standing.program.wants_presence && conversations_.size() < scene_.rules.conversations_max &&
-         ready_.size() < read_at_once) {
-    const auto users = scene_.reads.users_moved(*moved_, read_at_once);
-    moved_ = users.size() == read_at_once ? std::optional{users.back()} : std::nullopt;
-    for (const auto& user : users) {
-      find_or_add(user).moved = true;
-      let_go(user);
-    }
-  }
-  if (value(next_timer_) != 0 && next_timer_ <= scene_.now.wall)
-    timers_due_ = true;
-  while (timers_due_ && conversations_.size() < scene_.rules.conversations_max && ready_.size() < read_at_once) {
-    const auto due = scene_.reads.timers(timers_read_, scene_.now.wall, read_at_once);
-    for (const auto& each : due) {
-      bot_cause cause;
-      cause.what = kind::timer;
-      cause.timer = each.name;
-      cause.due = each.at;
-      add_task(each.user, std::move(cause));
-    }
-    if (!due.empty())
-      timers_read_ = due.back();
-    timers_due_ = due.size() == read_at_once;
-    if (!timers_due_)
-      next_timer_ = scene_.reads.next_timer(scene_.now.wall).value_or(wall_ms{});
-  }
-  while (seals_at_ <= scene_.now.steady && conversations_.size() < scene_.rules.conversations_max &&
-         ready_.size() < read_at_once) {
-    const auto sealed = scene_.reads.seals(seals_read_, read_at_once);
-    for (const auto& each : sealed) {
-      bot_cause cause;
-      cause.what = kind::sealed;
-      cause.seal = each.seal;
-      add_task(each.user, std::move(cause));
-    }
-    if (!sealed.empty())
-      seals_read_ = sealed.back();
-    if (sealed.size() < read_at_once)
-      seals_at_ = scene_.reads.waits_for_seals() ? scene_.now.steady + look_for_seals_every_ms : never;
-  }
-  find_mail();
-  if (std::exchange(retries_asked_, false))
-    for (const auto& each : scene_.reads.retries(read_at_once))
-      add_task(each.user, each.cause);
+  if (conversation.listed || conversation.running != 0 || conversation.unwritten != 0)
+    return;
+  const bool is_blocked = conversation.party.calling && !conversation.is_bound() &&
+                          (nothing_to_do || !ends_call(conversation, conversation.tasks.front()));
+  if (is_blocked && conversation.timers.size() > scene_.rules.tasks_read) // too many to read again after each call
+    return stop_counting(conversation);
+  if (is_blocked)
+    note_unread_tasks(user, conversation);
+  if (nothing_to_do || is_blocked)
+    unload(found);
 }
 
 void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> messages) {
   auto& conversation = conversations_.at(turn.user);
+  if (scene_.has_journals && turn.what != bot_turn::outcome::failed)
+    set_next_run(scene_, *this, turn);
   if (const auto task = std::ranges::find(conversation.tasks, turn.cause);
       turn.what != bot_turn::outcome::failed && task != conversation.tasks.end()) {
     conversation.tasks.erase(task);
@@ -388,18 +337,6 @@ void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> mes
   if (!ended_.back().turn.is_begin_record())
     watch_for_rest(conversation, ended_.back());
   list(user, conversation);
-}
-
-steady_ms conversation_queue::next_step() const {
-  auto at = later_.empty() ? never : later_.begin()->first;
-  if (seals_at_ != never)
-    at = std::min(at, seals_at_ > scene_.now.steady ? seals_at_ : scene_.now.steady + look_for_seals_every_ms);
-  if (value(next_timer_) != 0)
-    at = std::min(at, scene_.now.steady +
-                          (next_timer_ > scene_.now.wall
-                               ? std::min(value(next_timer_) - value(scene_.now.wall), look_at_clock_every_ms)
-                               : 0));
-  return at;
 }
 
 conversation_queue::conversation* conversation_queue::find(const permalink& user) {

@@ -5,11 +5,13 @@
 
 #include "actors/bots/bot_scene.hpp"
 #include "actors/bots/journal.hpp"
+#include "actors/bots/ready_queue.hpp"
 
 #include <deque>
 #include <map>
 #include <set>
 #include <unordered_map>
+#include <unordered_set>
 
 namespace signet {
 
@@ -19,6 +21,7 @@ struct turn_inputs {
   std::optional<storage::invocation_row> retried{};    ///< of the dead letter that is tried again
   std::optional<storage::invocation_row> invocation{}; ///< that the cause might resume
   signet::journal journal{};                           ///< of `invocation`
+  mail_place sent_at{};                                ///< of the mail that is the cause, also if it was delayed
 };
 
 /// A turn takes several runs if its program asks for rows or a request, or has a last word.
@@ -31,6 +34,8 @@ struct turn_so_far {
   bool is_given_up() const { return turn.what == bot_turn::outcome::set_aside; }
 };
 
+/// Of KIND/KEY. It is empty for the conversation with a person.
+inline std::string_view kind_of(std::string_view actor) { return actor.substr(0, actor.find('/')); }
 /// A timer that stands; not a dead letter that was one.
 inline bool is_timer(const bot_cause& cause) { return cause.what == bot_cause::kind::timer && cause.letter == 0; }
 /// The timer of this cause is another one after that turn, or none.
@@ -55,10 +60,12 @@ public:
     steady_ms not_before{}; ///< never: a failure of it is not durable yet
     bot_party party;        ///< as `ahead`; answered: the store may hold answers behind `answer_read`
     mail_place mail_read{}, answer_read{.answers = true}, answer_done{.answers = true};
-    std::uint32_t excused = 0; ///< failed attempts that were outages
-    std::string outage;        ///< the outside call for which it waits
-    steady_ms retry_at{};      ///< a service has asked not to be tried before
-    bool is_erased = false;    ///< it was read again after its user was erased
+    std::uint32_t excused = 0;     ///< failed attempts that were outages
+    std::string outage;            ///< the outside call for which it waits
+    steady_ms retry_at{};          ///< a service has asked not to be tried before
+    bool is_erased = false;        ///< it was read again after its user was erased
+    bool has_unread_tasks = false; ///< it was unloaded with due timers, seals or retries, which waited behind a call
+    bool is_counted = true;        ///< towards the limit of its kind
     /// Whether ahead.cause comes before everything else.
     bool is_bound() const { return ahead.attempts > 0 || party.work.begun; }
   };
@@ -82,8 +89,10 @@ public:
   void came_or_went(const permalink& user);
 
   // for who runs the turns
-  /// Users whose turn may begin, the next one first.
-  std::deque<permalink>& ready(bool suspects) { return suspects ? ward_ready_ : ready_; }
+  /// Users whose turn may begin.
+  ready_queue& ready() { return ready_; }
+  /// The same for those that run in isolation, the next one first.
+  std::deque<permalink>& ready_suspects() { return ward_ready_; }
   conversation* find(const permalink& user);
   bool may_run(const conversation& what) const;
   bool takes_more() const {
@@ -119,6 +128,16 @@ public:
 
 private:
   static constexpr std::size_t read_at_once = 256;
+  static constexpr std::uint64_t look_for_seals_every_ms = 500;
+  using conversation_map = std::unordered_map<permalink, conversation, id_hash>;
+
+  /// What is in memory of one kind of actors, and where its backlog in the store begins.
+  struct kind_state {
+    std::size_t loaded = 0;
+    std::optional<mail_place> mail_after{};
+    std::optional<bot_reads::due> timers_after{};
+    bool mail_first = true; ///< the two backlogs take turns, so neither starves
+  };
 
   conversation& find_or_add(const permalink& user);
   void add_task(const permalink& user, bot_cause cause);
@@ -126,12 +145,31 @@ private:
   void add_presence(const permalink& user, conversation& to);
   void let_go(const permalink& user);
 
+  // conversation_admission.cpp
+  kind_state& state_of(std::string_view kind);
+  bool has_room(std::string_view kind) const;
+  bool wants_backlog(std::string_view kind, const kind_state& state) const;
+  bool has_unread_timers(std::string_view kind) const;
+  std::string kind_of_user(const permalink& user);
+  void add_mail(const permalink& user, const mail_place& place);
+  void add_timer(const bot_reads::due& timer);
+  void find_mail();
+  void find_timers();
+  void find_users();
+  void find_seals();
+  void read_mail_backlog(const std::string& kind, kind_state& of);
+  void read_timer_backlog(const std::string& kind, kind_state& of);
+  void stop_counting(conversation& what);
+  void unload(conversation_map::iterator at);
+  void note_unread_tasks(const permalink& user, const conversation& what);
+  void read_tasks_again(const permalink& user, conversation& to);
+
   // conversation_order.cpp
+  void read_timers(const permalink& user, conversation& to);
   void insert_task(const permalink& user, conversation& to, bot_cause cause);
   void read_inputs(const permalink& user, conversation& to);
 
   // conversation_mail.cpp
-  void find_mail();
   bool read_mail(const permalink& user, conversation& to, mail_place& read);
   void add_answers(const permalink& user, conversation& to);
   bool takes_answers(const conversation& what) const;
@@ -144,8 +182,12 @@ private:
   void show_troubles(bot_picture& out) const;
 
   bot_scene& scene_;
-  std::unordered_map<permalink, conversation, id_hash> conversations_;
-  std::deque<permalink> ready_, ward_ready_;
+  conversation_map conversations_;
+  std::map<std::string, kind_state, std::less<>> kinds_;
+  std::unordered_set<permalink, id_hash> unloaded_; // those that will have has_unread_tasks
+  bool has_unlisted_unloaded_ = false;              // there were too many for that set, so any caller may be one
+  ready_queue ready_;
+  std::deque<permalink> ward_ready_;
   std::multimap<steady_ms, permalink> later_; // conversations that wait before they try again
   std::optional<permalink> discovered_;       // users up to here are known; nothing: all of them
   std::optional<permalink> moved_;            // the same of those who have come or gone
@@ -160,7 +202,6 @@ private:
 
   mail_place mail_seen_{};
   bool mail_arrived_ = false; // there may be more behind mail_seen_
-  bool mail_first_ = true;    // mail and the rest take turns, so neither starves
   std::deque<turn_so_far> unfinished_, ward_unfinished_;
   std::unordered_map<permalink, turn_so_far, id_hash> snapshot_; // they wait until their beginning is durable
   std::uint64_t last_turn_ = 0;

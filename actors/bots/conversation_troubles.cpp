@@ -1,6 +1,7 @@
 // Of conversation_queue: what becomes of a turn that fails, and what the operator is told.
 #include "actor_rules.hpp"
 #include "actors/bots/actor_turns.hpp"
+#include "actors/bots/cancellations.hpp"
 #include "actors/bots/turn_judge.hpp"
 #include "invocation_rules.hpp"
 
@@ -54,14 +55,15 @@ void conversation_queue::fail_turn(turn_so_far what, std::string_view error, std
       turn.what = bot_turn::outcome::set_aside;
       turn.trace = news.trace;
       turn.pause = rule.pause.value_or(program.pause_on_dead_letter);
-      if (where.party.calling && turn.cause.mail.answers)
+      if (where.party.calling && interrupts_wait(turn.cause))
         turn.timers.push_back({std::string{where.party.deadline()}, {}, {}});
       where.not_before = {};
     } else {
       turn.what = bot_turn::outcome::failed;
       where.not_before = never; // until it is durable
       // Programs without journals make their effects without saying so before.
-      const bool has_acted = has_acted_outside(turn) || (!rule.outage.empty() && rule.outage != files_outage);
+      const bool has_acted = has_acted_outside(turn) ||
+                             (!rule.outage.empty() && rule.outage != files_outage && rule.outage != queries_outage);
       turn.marks.begun = turn.marks.begun || (scene_.has_journals && has_acted);
     }
   }
@@ -77,9 +79,10 @@ void conversation_queue::fail_turn(turn_so_far what, std::string_view error, std
           tell_of_bot{"outage", news.actor, where.outage + " is away, and turns wait for it: " + news.sentence});
   }
   if (news.event == "dead_letter" && program.last_word)
-    run_again(std::move(what));
-  else
-    end_turn(std::move(turn), {});
+    return run_again(std::move(what));
+  if (what.is_given_up() && turn.cause.mail.answers)
+    note_cancellation(scene_, *this, scene_.reads.content_of(turn.user, turn.cause, false).what, turn);
+  end_turn(std::move(turn), {});
 }
 
 /// A turn feeds a loop if it writes to the bot that has written, tells itself, or sets a timer that is due.

@@ -2,6 +2,9 @@
 
 #include "actors/bots/actor_turns.hpp"
 #include "actors/bots/bot_settings.hpp"
+#include "actors/bots/cancellations.hpp"
+#include "actors/bots/delayed_tells.hpp"
+#include "actors/bots/recurring_timers.hpp"
 #include "actors/bots/stored_bot.hpp"
 #include "invocation_rules.hpp"
 #include "messages/envelope/batch.hpp"
@@ -109,7 +112,7 @@ private:
     if (std::exchange(counted_, found.turn.number) + 1 != found.turn.number)
       memory_gone_ = true;
     const auto& cause = found.turn.cause;
-    if (cause.what == bot_cause::kind::timer && !payloads_.contains({cause.timer, cause.due}))
+    if (cause.what == bot_cause::kind::timer && cause.timer != cancel_timer && !payloads_.contains({cause.timer, cause.due}))
       timers_gone_.emplace(cause.timer, cause.due);
     past_turn out;
     out.index = found.index;
@@ -142,7 +145,8 @@ private:
       if (audience.message < out.result.messages.size())
         out.result.messages[audience.message].audience = audience.people;
     for (const auto& mail : turn.mail)
-      out.result.mail.push_back(sent_mail(txn, bot_, mail));
+      if (auto sent = sent_mail(txn, bot_, mail); !is_marker(sent))
+        out.result.mail.push_back(std::move(sent));
     for (const auto& row : turn.rows)
       if (!is_key_of_node(row.key))
         out.result.rows.push_back(seen_row(row));
@@ -178,7 +182,11 @@ private:
         if (const auto& row = next->second; !storage::is_erased(txn, row.about) && !visit({row.key, row.about, {row.value.json, row.value.data}}))
           return;
     };
-    to.timer_id = find_timer_origin(turn.cause.timer, turn.cause.due, rows).value_or(timer_origin{}).id;
+    if (is_delayed_tell(turn.cause)) {
+      const auto& mail = to.cause.emplace<bots::actor_mail>(find_parked_tell(turn.cause.timer, rows).mail);
+      return !mail.type.empty() && !storage::is_erased(txn, mail.about);
+    }
+    to.timer_id = find_timer_id(turn.cause.timer, turn.cause.due, rows);
     bots::waive_deadline(to, turn.cause.letter != 0);
     if (!turn.marks.resumes)
       return true;
@@ -193,7 +201,8 @@ private:
   bool is_whole(const found_turn& found, const past_turn& read) const {
     const auto* came = std::get_if<bots::message_arrived>(&read.request.cause);
     const bool seal_gone = found.turn.cause.what == bot_cause::kind::sealed && found.turn.cause.seal.index <= front_;  // it has another tree head now
-    return !found.gone && !seal_gone && !bots::is_rejection(found.turn.error) && !memory_gone_ && !(came && (came->type == gone_type || came->type == file_type)) &&
+    const bool had_handler = found.turn.seed != seed_without_handler;
+    return had_handler && !found.gone && !seal_gone && !bots::is_rejection(found.turn.error) && !memory_gone_ && !(came && (came->type == gone_type || came->type == file_type)) &&
            read.result.messages.size() == found.turn.messages &&
            !timers_gone_.contains({found.turn.cause.timer, found.turn.cause.due});
   }
@@ -227,7 +236,7 @@ private:
     if (turn.state)
       out.state = bots::state_value{turn.state->json, turn.state->data};
     for (const auto& timer : turn.timers)
-      if (timer.name != deadline_timer)
+      if (!is_timer_of_node(timer.name) && !is_next_run(turn, timer))
         out.timers.push_back({timer.name, value(timer.due) == 0 ? std::nullopt : std::optional{timer.due}, timer.payload});
     for (const auto& call : turn.outside)
       out.outside.push_back({call.name, std::string{as_text(call.answer)}});

@@ -3,7 +3,6 @@
 #include "actors/bots/mail_content.hpp"
 #include "invocation_rules.hpp"
 #include "messages/envelope/labels.hpp"
-#include "storage/tables/row_reader.hpp"
 
 namespace signet {
 namespace {
@@ -61,7 +60,12 @@ journal load_journal(const storage::invocation_row& invocation, const row_scan& 
       return false;
     if (row.key == prefix) {
       storage::reader in{row.value.data};
-      out.call = {.kind = bots::mail_kind::call, .bot = text_field(in), .actor = text_field(in), .call = in.u64()};
+      out.origin = {{.kind = static_cast<bots::mail_kind>(in.u8()),
+                     .bot = text_field(in),
+                     .actor = text_field(in),
+                     .call = in.u64()},
+                    read_place(in),
+                    in.flag()};
       return true;
     }
     if (const auto of = row.key.substr(prefix.size(), place_digits); std::exchange(step, of) != of)
@@ -105,30 +109,71 @@ void add_step_rows(const bots::journal_step& step, const step_place& place, std:
   }
 }
 
-bot_row_change caller_row(std::uint64_t invocation, const bots::actor_mail& call) {
-  bytes raw;
-  append_field(raw, as_bytes(call.bot));
-  append_field(raw, as_bytes(call.actor));
-  append_u64(raw, call.call);
+bot_row_change origin_row(std::uint64_t invocation, const invocation_origin& origin) {
+  bytes raw{static_cast<std::uint8_t>(origin.mail.kind)};
+  append_field(raw, as_bytes(origin.mail.bot));
+  append_field(raw, as_bytes(origin.mail.actor));
+  append_u64(raw, origin.mail.call);
+  append_place(raw, origin.place);
+  raw.push_back(origin.was_cancelled ? 1 : 0);
   return {journal_prefix(invocation), {}, {false, std::move(raw)}};
 }
 
-bot_row_change timer_origin_row(const bot_timer& timer, const timer_origin& origin) {
-  bytes raw;
-  append_u64(raw, value(origin.set_at));
-  append(raw, as_bytes(origin.id));
-  return {timer_origin_key(timer.name, timer.due), {}, {false, std::move(raw)}};
-}
-
-std::optional<timer_origin> find_timer_origin(std::string_view name, wall_ms due, const row_scan& rows) {
-  std::optional<timer_origin> out;
-  const auto key = timer_origin_key(name, due);
-  rows(key, [&](const bot_row_change& row) {
-    if (storage::reader in{row.value.data}; row.key == key)
-      out = {in.as<wall_ms>(), std::string{as_text(in.rest())}};
+std::optional<bytes> find_row(const std::string& key, const row_scan& rows) {
+  std::optional<bytes> out;
+  rows(key, [&](bot_row_change row) {
+    if (row.key == key)
+      out = std::move(row.value.data);
     return false;
   });
   return out;
+}
+
+void append_place(bytes& to, const mail_place& place) {
+  append_u64(to, value(place.index));
+  append_u16(to, place.item);
+}
+
+mail_place read_place(storage::reader& in) { return {in.as<log_index>(), in.u16()}; }
+
+bytes encode_origin(const timer_origin& origin) {
+  bytes raw;
+  append_u64(raw, value(origin.set_at));
+  append_field(raw, as_bytes(origin.id));
+  raw.push_back(origin.repeat ? 1 : 0);
+  if (origin.repeat) {
+    append_u64(raw, origin.repeat->every_ms);
+    append_field(raw, as_bytes(origin.repeat->cron));
+    append_field(raw, as_bytes(origin.repeat->zone));
+    raw.push_back(origin.is_next_run ? 1 : 0);
+  }
+  return raw;
+}
+
+timer_origin read_origin(storage::reader& in) {
+  timer_origin out{in.as<wall_ms>(), text_field(in)};
+  if (in.flag()) {
+    out.repeat = {in.u64(), text_field(in), text_field(in)};
+    out.is_next_run = in.flag();
+  }
+  return out;
+}
+
+bot_row_change timer_origin_row(const bot_timer& timer, const timer_origin& origin) {
+  return {timer_origin_key(timer.name, timer.due), {}, {false, encode_origin(origin)}};
+}
+
+std::optional<timer_origin> find_timer_origin(std::string_view name, wall_ms due, const row_scan& rows) {
+  const auto raw = find_row(timer_origin_key(name, due), rows);
+  if (!raw)
+    return std::nullopt;
+  storage::reader in{*raw};
+  return read_origin(in);
+}
+
+std::string find_timer_id(std::string_view name, wall_ms due, const row_scan& rows) {
+  const auto origin = find_timer_origin(name, due, rows).value_or(timer_origin{});
+  return origin.is_next_run ? extend_path(origin.id, "run at " + to_string(due)) : origin.id;
 }
 
 std::string extend_path(std::string_view path, std::string_view what) {

@@ -2,8 +2,8 @@
 // The rows in which the node keeps journals and the origins of timers, and the paths from which idempotency keys
 // follow.
 //
-//   PREFIX                 who has called this invocation. It is about nobody, so the caller can be refused after an
-//                          erasure
+//   PREFIX                 who has started this invocation by mail. It is about nobody, so a caller can be refused
+//                          after an erasure
 //   PREFIX STEP m PART     the step, in parts that fit a row
 //   PREFIX STEP r NUMBER   a row that the step has read. It is erased with the person whom that row is about
 //
@@ -13,6 +13,7 @@
 #include "messages/entries/entries.hpp"
 #include "signet/turn.hpp"
 #include "storage/tables/invocation_tables.hpp"
+#include "storage/tables/row_reader.hpp"
 
 #include <functional>
 
@@ -21,12 +22,19 @@ namespace signet {
 /// Visits the rows of one conversation from a key on, until `visit` returns false.
 using row_scan = std::function<void(const std::string& from, const std::function<bool(bot_row_change)>& visit)>;
 
+/// The tell or call that has started an invocation, without its content.
+struct invocation_origin {
+  bots::actor_mail mail;
+  mail_place place{};
+  bool was_cancelled = false;
+};
+
 struct journal {
   std::vector<bots::journal_step> steps{}; ///< empty: a step was deleted
   std::string path{};                      ///< of the last step
-  std::uint64_t last_number = 0;           ///< of its turn
+  std::uint64_t last_number = 0;           ///< of the turn that began its wait
   permalink about{};                       ///< the person with whom it is erased
-  std::optional<bots::actor_mail> call{};  ///< that has begun the invocation, without its content
+  std::optional<invocation_origin> origin{};
   std::size_t size_bytes = 0;
 };
 journal load_journal(const storage::invocation_row& invocation, const row_scan& rows);
@@ -38,14 +46,26 @@ struct step_place {
   permalink about;
 };
 void add_step_rows(const bots::journal_step& step, const step_place& place, std::vector<bot_row_change>& into);
-bot_row_change caller_row(std::uint64_t invocation, const bots::actor_mail& call);
+bot_row_change origin_row(std::uint64_t invocation, const invocation_origin& origin);
+/// The value of one row of the node.
+std::optional<bytes> find_row(const std::string& key, const row_scan& rows);
+void append_place(bytes& to, const mail_place& place);
+mail_place read_place(storage::reader& in);
 
 struct timer_origin {
   wall_ms set_at{};
   std::string id;
+  std::optional<bots::recurrence> repeat{};
+  bool is_next_run = false; ///< the node has set the timer, because the run before it had ended
 };
+bytes encode_origin(const timer_origin& origin);
+/// The row of a delayed tell continues behind these fields.
+timer_origin read_origin(storage::reader& in);
 bot_row_change timer_origin_row(const bot_timer& timer, const timer_origin& origin);
 std::optional<timer_origin> find_timer_origin(std::string_view name, wall_ms due, const row_scan& rows);
+
+/// See bots::turn_request. A run of a recurring timer is named by its time, so a restore that loses runs reuses no id.
+std::string find_timer_id(std::string_view name, wall_ms due, const row_scan& rows);
 
 /// `timer_id`: see bots::turn_request.
 std::string path_of(const permalink& bot, const bot_turn& turn, const bots::turn_cause& cause,

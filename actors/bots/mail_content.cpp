@@ -5,7 +5,8 @@
 namespace signet {
 namespace {
 
-constexpr std::uint8_t impersonal_flag = 1, retry_flag = 2, bounce_flag = 4;
+constexpr std::uint8_t impersonal_flag = 1, retry_flag = 2, bounce_flag = 4, due_flag = 8, cancel_flag = 16,
+                       link_flag = 32;
 
 } // namespace
 
@@ -15,13 +16,19 @@ bytes encode_mail(const mail_content& what) {
   if (!what.id.empty()) {
     out.push_back(0);
     out.push_back(static_cast<std::uint8_t>((what.personal ? 0 : impersonal_flag) |
-                                            (what.follows_retry ? retry_flag : 0) | (what.bounced ? bounce_flag : 0)));
+                                            (what.follows_retry ? retry_flag : 0) | (what.bounced ? bounce_flag : 0) |
+                                            (value(what.due) != 0 ? due_flag : 0) | (what.cancels ? cancel_flag : 0) |
+                                            (what.reply_to.is_zero() ? 0 : link_flag)));
     append(out, from_hex(what.id).value());
     if (!what.personal)
       append(out, what.person.view());
     if (what.bounced)
       for (const auto* text : {&what.bounced->bot, &what.bounced->actor, &what.bounced->sentence})
         storage::append_field(out, as_bytes(*text));
+    if (value(what.due) != 0)
+      append_u64(out, value(what.due));
+    if (!what.reply_to.is_zero())
+      append(out, what.reply_to.view());
   }
   append(out, as_bytes(what.type));
   out.push_back(0);
@@ -41,6 +48,11 @@ mail_content decode_mail(bytes_view raw) {
       out.person = in.as<permalink>();
     if ((flags & bounce_flag) != 0)
       out.bounced = {storage::text_field(in), storage::text_field(in), storage::text_field(in)};
+    if ((flags & due_flag) != 0)
+      out.due = in.as<wall_ms>();
+    out.cancels = (flags & cancel_flag) != 0;
+    if ((flags & link_flag) != 0)
+      out.reply_to = in.as<link>();
   }
   const auto plain = as_text(in.rest());
   const auto end = plain.find('\0');

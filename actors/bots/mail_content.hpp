@@ -3,7 +3,7 @@
 //
 //   plain                  type ‖ 0 ‖ body
 //   from feature level 3   0 ‖ flags u8 ‖ id 16 ‖ person 32, if it is impersonal ‖ bot, actor and sentence, if it has
-//                          bounced ‖ plain
+//                          bounced ‖ due u64, if it is delayed ‖ link 32, if it names a message ‖ plain
 //
 // Impersonal mail names its person here and not in its head, so erasure does not empty it. A call that would deadlock
 // bounces: it is addressed to its caller as a refusal, and the content keeps whom it was meant for.
@@ -23,8 +23,11 @@ struct mail_content {
   std::string id{}; ///< hexadecimal; empty: the content is plain
   bool personal = true;
   permalink person{};
-  bool follows_retry = false; ///< an answer whose caller has already had a refusal
+  bool follows_retry = false; ///< an answer after a retry or a cancellation, which is discarded if nobody awaits it
   std::optional<bounce> bounced{};
+  wall_ms due{};        ///< of a delayed tell
+  bool cancels = false; ///< see cancellations.hpp
+  link reply_to{};
 };
 bytes encode_mail(const mail_content& what);
 mail_content decode_mail(bytes_view raw);

@@ -1,6 +1,7 @@
 #include "actors/bots/stored_bot.hpp"
 
 #include "actors/bots/actor_turns.hpp"
+#include "actors/bots/delayed_tells.hpp"
 #include "actors/bots/mail_content.hpp"
 #include "invocation_rules.hpp"
 #include "messages/envelope/delivery.hpp"
@@ -81,15 +82,17 @@ std::vector<mail_place> stored_bot::mailbox(const permalink& user, const mail_pl
   return storage::read_mailbox(store_.read(), who_, user, after, max);
 }
 
-std::vector<std::pair<permalink, bool>> stored_bot::mail_arrivals(mail_place& seen, std::size_t max) {
-  std::vector<std::pair<permalink, bool>> out;
+std::vector<std::pair<permalink, mail_place>> stored_bot::mail_arrivals(mail_place& seen, std::size_t max) {
+  std::vector<std::pair<permalink, mail_place>> out;
   storage::scan<storage::table::mail>(store_.read(), storage::encode_key(storage::mail_key{who_, seen}), [&](const auto& key, const auto& mail) {
     if (key.bot == who_ && std::exchange(seen, key.place) != key.place)
-      out.emplace_back(mail.to, key.place.answers);
+      out.emplace_back(mail.to, key.place);
     return key.bot == who_ && out.size() < max;
   });
   return out;
 }
+
+std::string stored_bot::actor_named(const permalink& user) { return storage::find_actor_name(store_.read(), who_, user); }
 
 void stored_bot::rows(const permalink& user, const std::string& from, const std::function<bool(bot_row_change)>& visit) {
   storage::scan_actor_rows(store_.read(), {who_, user, from}, visit);
@@ -250,16 +253,25 @@ cause_content stored_bot::content_of(const permalink& user, const bot_cause& cau
   switch (cause.what) {
     case bot_cause::kind::message: out.what = message(txn, cause.position, with_signature); break;
     case bot_cause::kind::timer: {
-      bots::timer_fired timer{cause.timer == deadline_timer ? std::string{bots::call_timer} : cause.timer, cause.due, {}};
+      bots::timer_fired timer{is_timer_of_node(cause.timer) ? std::string{bots::call_timer} : cause.timer, cause.due, {}};
       if (cause.letter != 0) {
         if (auto letter = storage::find_dead_letter(txn, who_, cause.letter))
           timer.payload = std::move(letter->payload);
       } else if (auto payload = storage::get<storage::table::bot_timers>(txn, {who_, cause.due, user, cause.timer})) {
         timer.payload = to_bytes(payload->raw);
       }
-      out.what = std::move(timer);
       const auto stored_rows = [&](const std::string& from, const auto& visit) { storage::scan_actor_rows(txn, {who_, user, from}, visit); };
-      out.timer_id = find_timer_origin(cause.timer, cause.due, stored_rows).value_or(timer_origin{}).id;
+      if (is_delayed_tell(cause)) {
+        out.what = without_erased_person(txn, find_parked_tell(cause.timer, stored_rows).mail);
+        break;
+      }
+      if (cause.timer == cancel_timer) {
+        auto& mail = out.what.emplace<bots::actor_mail>(bots::cancellation());
+        mail.call = number_in(timer.payload);
+        break;
+      }
+      out.what = std::move(timer);
+      out.timer_id = find_timer_id(cause.timer, cause.due, stored_rows);
       break;
     }
     case bot_cause::kind::online: out.what = bots::presence_changed{true}; break;

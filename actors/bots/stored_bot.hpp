@@ -40,7 +40,8 @@ public:
   std::vector<due> timers_of(const permalink& user, wall_ms until) override;
   std::optional<bots::program_manifest> program_of(log_index release) override;
   std::vector<mail_place> mailbox(const permalink& user, const mail_place& after, std::size_t max) override;
-  std::vector<std::pair<permalink, bool>> mail_arrivals(mail_place& seen, std::size_t max) override;
+  std::string actor_named(const permalink& user) override;
+  std::vector<std::pair<permalink, mail_place>> mail_arrivals(mail_place& seen, std::size_t max) override;
   std::string object(const permalink& which) override;
   void rows(const permalink& user, const std::string& from, const std::function<bool(bot_row_change)>& visit) override;
   lane_tail lane(const permalink& recipient) override;

@@ -1,6 +1,8 @@
 #include "actors/bots/turn_inputs.hpp"
 
 #include "actors/bots/actor_turns.hpp"
+#include "actors/bots/cancellations.hpp"
+#include "actors/bots/delayed_tells.hpp"
 #include "messages/util/hooks.hpp"
 
 namespace signet {
@@ -9,11 +11,31 @@ namespace {
 /// The invocation whose journal this cause might resume.
 std::optional<storage::invocation_row> find_resumable(const bot_party& party, const bot_cause& cause,
                                                       const std::optional<storage::invocation_row>& retried) {
+  if (cause.timer == cancel_timer || cause.timer == ask_timer) { // the payload of the timer says whether it fits
+    const auto& candidate = retried && retried->steps > 0 ? retried : party.work.suspended;
+    return candidate && candidate->steps > 0 ? candidate : std::nullopt;
+  }
   const bool ends_call = cause.mail.answers || cause.timer == deadline_timer;
   const auto& candidate = ends_call && cause.letter != 0 ? retried : party.work.suspended;
   const bool fits =
       candidate && candidate->steps > 0 && (candidate->calls ? ends_call : cause.what == bot_cause::kind::message);
   return fits ? candidate : std::nullopt;
+}
+
+/// Whether the cause is a cancellation that applies to the invocation in `inputs`.
+bool is_cancelled(const turn_inputs& inputs, const bot_cause& cause) {
+  const auto* mail = std::get_if<bots::actor_mail>(&inputs.content.what);
+  if (mail == nullptr || !mail->cancels || !inputs.invocation)
+    return false;
+  if (cause.timer == cancel_timer)
+    return mail->call == inputs.invocation->id;
+  return cause.letter != 0 || (inputs.journal.origin && cancels(*mail, cause.mail, *inputs.journal.origin));
+}
+
+/// Whether the cause is the timeout of the question at which the invocation in `inputs` waits.
+bool is_timeout_of_question(const turn_inputs& inputs, const bot_cause& cause) {
+  return cause.timer == ask_timer && !inputs.journal.steps.empty() &&
+         inputs.journal.last_number == number_in(std::get<bots::timer_fired>(inputs.content.what).payload);
 }
 
 struct pin {
@@ -55,16 +77,19 @@ bots::turn_start load_inputs(bot_scene& scene, const conversation_queue& queue,
   inputs.invocation = is_erased ? std::nullopt : find_resumable(where.party, cause, inputs.retried);
   if (inputs.invocation)
     inputs.journal = load_journal(*inputs.invocation, queue.rows_of(turn.user));
+  inputs.sent_at = is_delayed_tell(cause) ? find_parked_tell(cause.timer, queue.rows_of(turn.user)).place : cause.mail;
   const auto& steps = inputs.journal.steps;
+  const bool times_out = is_timeout_of_question(inputs, cause);
   auto start = bots::judge_start(inputs.content.what, {.has_journals = scene.has_journals,
                                                        .is_retry = cause.letter != 0,
                                                        .is_calling = where.party.calling && !is_erased,
-                                                       .is_deadline = cause.timer == deadline_timer,
+                                                       .is_deadline = cause.timer == deadline_timer || times_out,
                                                        .follows_retry = inputs.content.follows_retry,
                                                        .has_journal = inputs.invocation.has_value(),
                                                        .last_step = steps.empty() ? nullptr : &steps.back(),
-                                                       .last_number = inputs.journal.last_number});
-  if (is_erased && start.what != bots::turn_start::kind::is_late)
+                                                       .last_number = inputs.journal.last_number,
+                                                       .is_cancelled = is_cancelled(inputs, cause)});
+  if ((is_erased && start.what != bots::turn_start::kind::is_late) || (cause.timer == ask_timer && !times_out))
     start = {bots::turn_start::kind::is_skipped};
   turn.marks.resumes = start.what == bots::turn_start::kind::resumes;
   if (turn.marks.resumes)

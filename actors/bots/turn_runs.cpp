@@ -2,6 +2,8 @@
 // requests.
 #include "actors/bots/actor_turns.hpp"
 #include "actors/bots/bot_hosts.hpp"
+#include "actors/bots/cancellations.hpp"
+#include "actors/bots/delayed_tells.hpp"
 #include "actors/bots/turn_inputs.hpp"
 #include "actors/bots/turn_judge.hpp"
 
@@ -10,9 +12,9 @@
 namespace signet {
 namespace {
 
-constexpr std::uint64_t retry_after_ms_max = 600'000;
-
-bool reads_object(const bot_outside_call& call) { return call.name.starts_with(bots::object_url); }
+bool is_read(const bot_outside_call& call) {
+  return call.name.starts_with(bots::object_url) || call.name.starts_with(bots::query_url);
+}
 
 /// With what turns have written that are not in the log yet.
 std::string latest_object(bot_reads& reads, const conversation_queue& queue, std::string_view url) {
@@ -39,12 +41,40 @@ bool renew_objects(bot_reads& reads, const conversation_queue& queue, bots::turn
   return changed;
 }
 
-bool is_about_to_act_outside(const bots::turn_result& result) {
-  return result.begin || (result.http && bots::is_external(result.http->request.url));
+/// Does the work of a turn whose cause is mail that no handler is to see now. False: it is not such mail.
+bool settle_mail(bot_scene& scene, conversation_queue& queue, turn_so_far& what) {
+  auto& turn = what.turn;
+  const auto* mail = std::get_if<bots::actor_mail>(&what.inputs->content.what);
+  // A turn that has begun or has failed before is not interrupted.
+  if (mail == nullptr || mail->answers() || !scene.has_journals || turn.cause.letter != 0 ||
+      queue.find(turn.user)->is_bound())
+    return false;
+  if (is_marker(*mail)) {
+    finish_cancellation(scene, queue, *mail, turn);
+  } else if (was_cancelled(*mail, what.inputs->sent_at, queue.rows_of(turn.user))) {
+    if (mail->kind == bots::mail_kind::call)
+      refuse_caller(scene, *mail, bots::cancelled_call_sentence, turn);
+  } else if (value(mail->due) != 0) {
+    park_tell(*mail, scene.reads.arrival_of(turn.cause), turn);
+  } else {
+    return false;
+  }
+  return true;
 }
 
-std::string outside_excess() {
-  return "its outside calls hold more than " + std::to_string(bot_outside_bytes_max) + " bytes";
+/// Who waits for the answer of the invocation that this turn starts or resumes.
+std::optional<bots::actor_mail> find_caller(const turn_inputs& inputs) {
+  if (const auto* came = std::get_if<bots::actor_mail>(&inputs.content.what);
+      came != nullptr && came->kind == bots::mail_kind::call)
+    return *came;
+  const auto& origin = inputs.journal.origin;
+  return origin && origin->mail.kind == bots::mail_kind::call ? std::optional{origin->mail} : std::nullopt;
+}
+
+bool is_about_to_act_outside(const bots::turn_result& result) {
+  const auto is_external = [](const bots::http_wanted& wanted) { return bots::is_external(wanted.request.url); };
+  return result.begin || (result.http && is_external(*result.http)) ||
+         std::ranges::any_of(result.more_http, is_external);
 }
 
 } // namespace
@@ -65,19 +95,23 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, conversati
     turn.outside = scene_.reads.outside_of(turn.cause.letter);
     reopen_safe_requests(turn.outside);
   }
-  std::erase_if(turn.outside, reads_object); // each attempt reads anew
+  std::erase_if(turn.outside, is_read); // each attempt reads anew
   const auto start = load_inputs(scene_, queue_, where, what);
   using enum bots::turn_start::kind;
-  if (start.what == runs || start.what == resumes)
+  const bool is_settled = start.what != is_rejected && settle_mail(scene_, queue_, what);
+  if (!is_settled && (start.what == runs || start.what == resumes))
     return dispatch(host, std::move(what), where);
   turn.outside.clear();
-  if (start.what == is_skipped)
+  note_cancellation(scene_, queue_, what.inputs->content.what, turn);
+  if (is_settled || start.what == is_skipped) {
+    if (scene_.has_journals)
+      turn.seed = seed_without_handler;
     return queue_.end_turn(std::move(turn), {});
+  }
   if (start.what == is_rejected && turn.cause.letter == 0) {
-    const auto* came = std::get_if<bots::actor_mail>(&what.inputs->content.what);
-    if (const auto call = came != nullptr && came->kind == bots::mail_kind::call ? *came : what.inputs->journal.call)
-      refuse_caller(scene_, *call, turn);
-    if (turn.cause.mail.answers)
+    if (const auto call = find_caller(*what.inputs))
+      refuse_caller(scene_, *call, bots::erased_call_sentence, turn);
+    if (interrupts_wait(turn.cause))
       turn.timers.push_back({std::string{deadline_timer}, {}, {}});
   }
   queue_.reject_turn(std::move(turn), start.error);
@@ -127,14 +161,7 @@ std::optional<std::string> bot_hosts::continue_turn(std::uint64_t host, turn_so_
       return excess;
     run(host, std::move(what), where);
   } else if (result.http) {
-    auto progress = find_progress(what.turn.outside, result.http->name);
-    if (progress && !progress->error.empty()) {
-      result.rule = {.attempts = 1, .pause = result.rule.pause};
-      return progress->error;
-    }
-    where.running = what.id;
-    scene_.orders.push_back(fetch_for_bot{what.id, *result.http, std::move(progress)});
-    fetching_.try_emplace(where.running, std::move(what), std::move(result));
+    return requests_.send(what, result);
   } else if (marks.resumes && !result.journal && !marks.begun && value(what.fallback_release) == 0) {
     // The newest program was built without journals, so this dialogue ends on the release that has recorded it.
     what.fallback_release = what.inputs->invocation->release;
@@ -148,43 +175,6 @@ std::optional<std::string> bot_hosts::continue_turn(std::uint64_t host, turn_so_
     queue_.end_turn(std::move(turn), std::move(result.messages));
   }
   return std::nullopt;
-}
-
-void bot_hosts::on(bot_fetched&& event) {
-  auto fetched = fetching_.extract(event.id);
-  auto* where = fetched ? queue_.find(fetched.mapped().first.turn.user) : nullptr;
-  if (where == nullptr || where->running != event.id)
-    return;
-  where->running = 0;
-  auto& [what, asked] = fetched.mapped();
-  const auto& name = asked.http->name;
-  const bool is_of_files = asked.http->request.url.starts_with(bots::file_url);
-  auto outside = what.turn.outside;
-  if (event.how == bot_fetched::kind::answered) {
-    record_progress(outside, name, std::nullopt);
-    if (!name.empty() || !is_of_files)
-      outside.push_back({name, to_bytes(as_bytes(event.text))});
-    if (outside_fits(outside)) {
-      what.turn.outside = std::move(outside);
-      return queue_.run_again(std::move(what));
-    }
-    outside = what.turn.outside;
-    event.text = outside_excess();
-    if (event.progress)
-      event.progress->error = event.text;
-  }
-  if (const auto& progress = event.progress; progress && (!progress->error.empty() || !progress->url.empty())) {
-    record_progress(outside, name, progress);
-    const bool is_recorded = outside_fits(outside);
-    if (is_recorded)
-      what.turn.outside = std::move(outside);
-    if (!progress->error.empty() || !is_recorded) // another attempt could only repeat the request
-      asked.rule.attempts = 1;
-  }
-  where->retry_at = scene_.now.steady + std::min(event.retry_after_ms, retry_after_ms_max);
-  asked.rule.outage = event.how != bot_fetched::kind::away ? "" : is_of_files ? std::string{files_outage} : name;
-  queue_.fail_turn(std::move(what), event.text, {}, asked.rule);
-  scene_.counts.last_cause = "a request failed";
 }
 
 } // namespace signet

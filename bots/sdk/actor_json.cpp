@@ -46,6 +46,18 @@ http_wanted http_from_json(const json& value) {
   return out;
 }
 
+/// One request, or a list of them.
+void read_requests(const json& value, turn_result& into) {
+  if (!value.is_array()) {
+    into.http = http_from_json(value);
+    return;
+  }
+  if (value.empty() || value.size() > turn_waits_max)
+    throw std::invalid_argument{"http: does not have 1 to " + std::to_string(turn_waits_max) + " requests"};
+  into.http = http_from_json(value.front());
+  std::transform(value.begin() + 1, value.end(), std::back_inserter(into.more_http), http_from_json);
+}
+
 failure_rule rule_from_json(const json& value) {
   json_fields fields{value, "rule"};
   failure_rule out;
@@ -117,15 +129,24 @@ json mail_to_json(const actor_mail& mail) {
     out["id"] = mail.id;
   if (!mail.personal)
     out["personal"] = false;
+  if (value(mail.due) != 0)
+    out["due_ms"] = value(mail.due);
+  if (!mail.reply_to.is_zero())
+    out["reply_to"] = mail.reply_to.hex();
+  if (mail.cancels && mail.body.empty()) // it is sent; one that has arrived has a sentence
+    out["kind"] = "cancel";
+  else if (mail.cancels)
+    out["cancelled"] = true;
   write_body(out, mail.body);
   return out;
 }
 
 actor_mail mail_from_json(const json& value) {
   json_fields fields{value, "mail"};
-  const auto* kind = std::ranges::find(mail_kinds, text_or(fields, "kind", "tell"));
+  const auto kind_name = text_or(fields, "kind", "tell");
+  const auto* kind = std::ranges::find(mail_kinds, kind_name == "cancel" ? "refusal" : kind_name);
   if (kind == mail_kinds.end())
-    fields.refuse("kind", "is none of tell, call, answer and refusal");
+    fields.refuse("kind", "is none of tell, call, answer, refusal and cancel");
   actor_mail out{static_cast<mail_kind>(kind - mail_kinds.begin())};
   out.bot = text_or(fields, "bot");
   out.actor = fields.get_text("actor");
@@ -136,6 +157,11 @@ actor_mail mail_from_json(const json& value) {
   out.body = fields.body();
   out.id = text_or(fields, "id");
   out.personal = fields.find_bool("personal").value_or(true);
+  out.due = wall_ms{fields.find_number("due_ms").value_or(0)};
+  out.reply_to = fields.find_id<link>("reply_to").value_or(link{});
+  out.cancels = kind_name == "cancel" || (out.kind == mail_kind::refusal && fields.find_bool("cancelled") == true);
+  if (signet::value(out.due) != 0 && out.kind != mail_kind::tell)
+    fields.refuse("due_ms", "is only for a tell");
   return out;
 }
 
@@ -150,6 +176,8 @@ void write_actor_fields(json& into, const turn_request& request) {
     into["config"] = request.config;
   if (request.given_up)
     into["given_up"] = *request.given_up;
+  if (!request.query.empty())
+    into["query"] = request.query;
 }
 
 void read_actor_fields(json_fields& from, turn_request& request) {
@@ -162,6 +190,7 @@ void read_actor_fields(json_fields& from, turn_request& request) {
   request.config = texts_in(from, "config");
   if (const auto* why = from.find_text("given_up"))
     request.given_up = *why;
+  request.query = text_or(from, "query");
 }
 
 void write_actor_fields(json& into, const turn_result& result) {
@@ -183,15 +212,21 @@ void write_actor_fields(json& into, const turn_result& result) {
   if (result.read)
     into["read"] = {{"from", result.read->from}, {"before", result.read->before}, {"max", result.read->max}};
   if (result.http)
-    into["http"] = http_to_json(*result.http);
+    into["http"] = result.more_http.empty() ? http_to_json(*result.http) : json::array({http_to_json(*result.http)});
+  for (const auto& wanted : result.more_http)
+    into["http"].push_back(http_to_json(wanted));
+  if (result.http_first)
+    into["http_first"] = true;
 }
 
 void read_actor_fields(json_fields& from, bool failed, turn_result& result) {
   if (const auto* rule = from.find("rule"))
     result.rule = rule_from_json(*rule);
   const auto *mail = from.find("mail"), *rows = from.find("rows"), *read = from.find("read"), *http = from.find("http");
+  const bool http_first = from.find_bool("http_first").value_or(false);
   if (failed)
     return;
+  result.http_first = http_first;
   each(mail, "mail", [&](const json& item) { result.mail.push_back(mail_from_json(item)); });
   result.rows = rows_from_json(rows);
   if (read) {
@@ -201,7 +236,7 @@ void read_actor_fields(json_fields& from, bool failed, turn_result& result) {
     fields.end();
   }
   if (http)
-    result.http = http_from_json(*http);
+    read_requests(*http, result);
 }
 
 } // namespace signet::bots

@@ -8,7 +8,7 @@
 namespace signet::bots {
 namespace {
 
-constexpr std::size_t ring_max = 1'024;
+constexpr std::size_t cycle_search_max = 1'024; ///< actors that one search visits
 
 bool is_key(std::string_view key) {
   return key.find('/') != std::string_view::npos && key.size() <= key_bytes_max && is_utf8(key) &&
@@ -108,7 +108,7 @@ std::optional<std::string> judge_address(const actor_mail& mail, const std::vect
   const auto kind = mail.actor.substr(0, mail.actor.find('/'));
   if (kinds == nullptr)
     return "there is no bot " + mail.bot;
-  if (!mail.answers() && std::ranges::count(*kinds, kind) == 0)
+  if ((!mail.answers() || (mail.cancels && mail.call == 0)) && std::ranges::count(*kinds, kind) == 0)
     return (mail.bot.empty() ? "this bot" : "bot " + mail.bot) + " has no actor_kind(\"" + kind + "\")";
   return std::nullopt;
 }
@@ -122,27 +122,42 @@ bool names_callee(std::string_view payload) {
   return kind_end != std::string_view::npos && kind_end > bot_end + 1 && payload[kind_end] == '/';
 }
 
-actor_address read_callee(std::string_view payload, const std::string& own_bot) {
-  const auto end = payload.find('/');
-  return {end == 0 ? own_bot : std::string{payload.substr(0, end)}, std::string{payload.substr(end + 1)}};
+std::vector<actor_address> read_callees(std::string_view payload, const std::string& own_bot) {
+  std::vector<actor_address> out;
+  while (!payload.empty()) {
+    const auto line = payload.substr(0, payload.find('\n'));
+    payload.remove_prefix(std::min(payload.size(), line.size() + 1));
+    const auto end = line.find('/');
+    out.push_back({end == 0 ? own_bot : std::string{line.substr(0, end)}, std::string{line.substr(end + 1)}});
+  }
+  return out;
 }
 
 std::optional<std::string>
-find_ring(const actor_address& self, const turn_result& result,
-          const std::function<std::optional<actor_address>(const actor_address&)>& waits_for) {
+find_cycle(const actor_address& self, const actor_mail& call, const turn_result& result,
+           const std::function<std::vector<actor_address>(const actor_address&)>& waits_for) {
   const auto address = [&](const actor_mail& mail) {
     return actor_address{mail.bot.empty() ? self.bot : mail.bot, mail.actor};
   };
-  const auto call = std::ranges::find(result.mail, mail_kind::call, &actor_mail::kind);
-  auto next = call == result.mail.end() ? std::nullopt : std::optional{address(*call)};
-  std::string ring = self.actor;
-  for (std::size_t steps = 0; next && steps < ring_max; ++steps, next = waits_for(*next)) {
-    ring += " calls " + (next->bot == self.bot ? "" : next->bot + "/") + next->actor;
-    if (*next == self)
-      return "This call would deadlock: " + ring;
-    if (std::ranges::any_of(result.mail,
-                            [&](const actor_mail& mail) { return mail.answers() && address(mail) == *next; }))
-      break;
+  // A breadth-first search. Each actor is listed with the place of the one that waits for it.
+  std::vector<std::pair<actor_address, std::size_t>> found{{self, 0}, {address(call), 0}};
+  for (std::size_t at = 1; at < found.size() && at <= cycle_search_max; ++at) {
+    const auto who = found[at].first;
+    if (who == self) {
+      std::string calls;
+      for (auto place = at; place != 0; place = found[place].second) {
+        const auto& [bot, actor] = found[place].first;
+        calls.insert(0, " calls " + (bot == self.bot ? "" : bot + "/") + actor);
+      }
+      return "This call would deadlock: " + self.actor + calls;
+    }
+    // This turn may answer it, and then it no longer waits for this actor.
+    const bool is_answered = std::ranges::any_of(
+        result.mail, [&](const actor_mail& mail) { return mail.answers() && !mail.cancels && address(mail) == who; });
+    for (auto& next : waits_for(who))
+      if (next == self ? !is_answered
+                       : std::ranges::none_of(found, [&](const auto& each) { return each.first == next; }))
+        found.emplace_back(std::move(next), at);
   }
   return std::nullopt;
 }

@@ -31,13 +31,12 @@ struct actor_address {
 };
 /// Whether a payload has the form that call_timer has with a call.
 bool names_callee(std::string_view payload);
-/// Of such a payload.
-actor_address read_callee(std::string_view payload, const std::string& own_bot);
-/// The sentence that lists the cycle, if the call in this result would deadlock. `waits_for`: whose answer has yet to
-/// be sent.
-std::optional<std::string>
-find_ring(const actor_address& self, const turn_result& result,
-          const std::function<std::optional<actor_address>(const actor_address&)>& waits_for);
+/// Of a payload that has such a name on each line.
+std::vector<actor_address> read_callees(std::string_view payload, const std::string& own_bot);
+/// The sentence that lists the cycle, if this call of `result` would deadlock. `waits_for`: whose answers have yet to be
+/// sent.
+std::optional<std::string> find_cycle(const actor_address& self, const actor_mail& call, const turn_result& result,
+                                      const std::function<std::vector<actor_address>(const actor_address&)>& waits_for);
 
 /// Gathers the answer to one read, of rows that are offered in order.
 class range_reader {

@@ -65,12 +65,17 @@ found differ(const std::string& where, const outgoing& before, const outgoing& a
   return differ(where + ": what it replies to", before.reply_to, again.reply_to);
 }
 
-std::string time_of(const timer_change& timer) { return timer.due ? to_string(*timer.due) + " ms" : "taken away"; }
+std::string time_of(const timer_change& timer) {
+  if (const auto& repeat = timer.repeat)
+    return repeat->cron.empty() ? "every " + std::to_string(repeat->every_ms) + " ms" : repeat->cron + " in " + repeat->zone;
+  return timer.due ? to_string(*timer.due) + " ms" : "taken away";
+}
 
 found differ(const std::string& where, const timer_change& before, const timer_change& again) {
   if (auto out = differ(where + ": its name", before.name, again.name))
     return out;
-  if (auto out = differ(where + " \"" + before.name + "\": when it is due", time_of(before), time_of(again)))
+  const bool is_computed = before.due && again.repeat; // the log holds the time that the node has computed
+  if (auto out = differ(where + " \"" + before.name + "\": when it is due", time_of(before), time_of(again)); out && !is_computed)
     return out;
   return differ(where + " \"" + before.name + "\": its payload", before.payload, again.payload);
 }

@@ -27,9 +27,10 @@ constexpr wall_ms no_deadline{(std::uint64_t{1} << 53) - 1};
 
 turn_start judge_answer(const actor_mail& answer, const turn_situation& now) {
   const bool is_awaited =
-      now.is_retry || (now.is_calling && (now.last_step == nullptr || now.last_number == answer.call));
+      now.is_retry || (now.is_calling && (now.last_step == nullptr || now.last_number == turn_of_call(answer.call)));
   if (!is_awaited)
-    return now.has_journals && answer.kind == mail_kind::answer && !now.follows_retry
+    return now.has_journals && answer.kind == mail_kind::answer && !now.follows_retry &&
+                   (answer.call & call_is_optional) == 0
                ? turn_start{start::is_late, late_answer_error}
                : turn_start{start::is_skipped};
   if (!now.has_journal)
@@ -40,9 +41,34 @@ turn_start judge_answer(const actor_mail& answer, const turn_situation& now) {
                                                                  : turn_start{start::resumes};
 }
 
+turn_start judge_cancellation(const turn_situation& now) {
+  if (now.is_cancelled && now.last_step != nullptr)
+    return {start::resumes};
+  return now.is_cancelled && (now.is_calling || now.is_retry) ? turn_start{start::is_rejected, deleted_journal_error}
+                                                              : turn_start{start::is_skipped};
+}
+
+std::optional<std::string> judge_suspension(bool resumes, const turn_result& result) {
+  const auto& update = *result.journal;
+  const auto calls = static_cast<std::size_t>(std::ranges::count(result.mail, mail_kind::call, &actor_mail::kind));
+  if (std::ranges::any_of(result.mail, [](const actor_mail& mail) {
+        return mail.kind == mail_kind::call && value(mail.deadline) == 0;
+      }))
+    return "a turn that suspends makes a call without a deadline";
+  if (calls > (update.blocks ? turn_waits_max : 1))
+    return "a turn that suspends makes at most one call, or " + std::to_string(turn_waits_max) + " in a group";
+  if (update.blocks && value(update.deadline) == 0)
+    return "a turn that waits for a group has no deadline";
+  if (update.continues && !(update.blocks && resumes && calls == 0))
+    return "a turn continues to wait for a group, but it was not resumed, does not block, or makes new calls";
+  return std::nullopt;
+}
+
 } // namespace
 
 turn_start judge_start(const turn_cause& cause, const turn_situation& now) {
+  if (const auto* mail = std::get_if<actor_mail>(&cause); mail != nullptr && mail->cancels)
+    return judge_cancellation(now);
   if (const auto* mail = std::get_if<actor_mail>(&cause))
     return mail->answers()      ? judge_answer(*mail, now)
            : mail->type.empty() ? turn_start{start::is_rejected, erased_mail_error}
@@ -85,16 +111,23 @@ std::optional<std::string> judge_journal_update(const turn_cause& cause, bool re
            "this letter";
   if (!result.journal || result.journal->what != journal_update::kind::suspend)
     return std::nullopt;
-  const auto* call = find_call(result);
-  if (std::ranges::count(result.mail, mail_kind::call, &actor_mail::kind) > 1 ||
-      (call != nullptr && value(call->deadline) == 0))
-    return "a turn that suspends makes at most one call, and that has a deadline";
-  return std::nullopt;
+  return judge_suspension(resumes, result);
 }
 
-const actor_mail* find_call(const turn_result& result) {
-  const auto found = std::ranges::find(result.mail, mail_kind::call, &actor_mail::kind);
-  return found == result.mail.end() ? nullptr : &*found;
+suspension suspension_of(const turn_result& result) {
+  const auto& update = *result.journal;
+  const auto call = std::ranges::find(result.mail, mail_kind::call, &actor_mail::kind);
+  if (!update.blocks && call != result.mail.end())
+    return {true, call->deadline, call->bot + "/" + call->actor};
+  suspension out{update.blocks, update.deadline};
+  for (const auto& callee : update.callees) // a cycle through those that do not fit lasts until a deadline
+    if (out.callees.size() + 1 + callee.size() <= timer_payload_bytes_max)
+      out.callees.append(out.callees.empty() ? "" : "\n").append(callee);
+  return out;
+}
+
+actor_mail cancellation() {
+  return {.kind = mail_kind::refusal, .type = "text", .body = to_bytes(as_bytes(cancelled_sentence)), .cancels = true};
 }
 
 actor_mail refusal_of(const actor_mail& call, std::string_view sentence) {

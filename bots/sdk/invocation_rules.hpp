@@ -11,16 +11,27 @@ inline constexpr std::string_view late_answer_error =
     "the actor has completed this call after the caller's deadline, and no handler has seen the answer; check the "
     "result, then drop this letter";
 
+/// The sentences for a wait that a cancellation interrupts, and for a call that is cancelled before it starts.
+inline constexpr std::string_view cancelled_sentence = "The invocation was cancelled.",
+                                  cancelled_call_sentence = "The call was cancelled.";
+
+/// The number of a call is that of its turn, plus this step for each member of its group before it.
+inline constexpr std::uint64_t call_member_step = std::uint64_t{1} << 40;
+/// It is added to the number of a call whose answer may be discarded.
+inline constexpr std::uint64_t call_is_optional = std::uint64_t{1} << 50;
+inline std::uint64_t turn_of_call(std::uint64_t call) { return call % call_member_step; }
+
 /// What is known before a turn begins.
 struct turn_situation {
   bool has_journals = false;               ///< contract_of_journals holds
   bool is_retry = false;                   ///< of a dead letter
   bool is_calling = false;                 ///< the conversation waits for an answer
-  bool is_deadline = false;                ///< the cause is the deadline of a call with a journal
+  bool is_deadline = false;                ///< the cause is the deadline of a wait with a journal
   bool follows_retry = false;              ///< the cause answers a call whose caller has already had a refusal
   bool has_journal = false;                ///< there is an invocation that the cause might resume
   const journal_step* last_step = nullptr; ///< of its journal; null: that was deleted
-  std::uint64_t last_number = 0;           ///< of that turn
+  std::uint64_t last_number = 0;           ///< of the turn that began its wait
+  bool is_cancelled = false;               ///< the cause is a cancellation, and it applies to that invocation
 };
 struct turn_start {
   enum class kind : std::uint8_t {
@@ -42,8 +53,16 @@ void waive_deadline(turn_request& request, bool is_retry);
 /// Why this result cannot end a turn with this request; nothing: it can.
 std::optional<std::string> judge_journal_update(const turn_cause& cause, bool resumes, bool is_retry,
                                                 const turn_result& result);
-/// Null: it makes none.
-const actor_mail* find_call(const turn_result& result);
+/// How a handler that suspends waits.
+struct suspension {
+  bool blocks = false;   ///< its actor handles nothing else
+  wall_ms deadline{};    ///< 0: none
+  std::string callees{}; ///< the payload of the timer for the deadline: see read_callees
+};
+/// `result` suspends.
+suspension suspension_of(const turn_result& result);
+/// What an invocation is resumed with when it is cancelled.
+actor_mail cancellation();
 /// What the caller receives in place of an answer.
 actor_mail refusal_of(const actor_mail& call, std::string_view sentence);
 

@@ -1,6 +1,7 @@
 #include "journal_json.hpp"
 
 #include "actor_json.hpp"
+#include "actor_rules.hpp"
 
 namespace signet::bots {
 namespace {
@@ -23,6 +24,14 @@ journal_update update_from_json(const json& value) {
   json_fields fields{value, "journal"};
   journal_update out{journal_update::kind::suspend, fields.get_text("awaits"), fingerprint_in(fields),
                      fields.find_bool("keeps_state").value_or(false)};
+  out.deadline = wall_ms{fields.find_number("deadline_ms").value_or(0)};
+  out.blocks = fields.find_bool("blocks").value_or(false);
+  out.continues = fields.find_bool("continues").value_or(false);
+  each(fields.find("callees"), "callees", [&](const json& callee) {
+    if (!callee.is_string() || !names_callee(callee.get<std::string>()) || out.callees.size() == turn_waits_max)
+      fields.refuse("callees", "is no list of at most " + std::to_string(turn_waits_max) + " BOT/KIND/KEY");
+    out.callees.push_back(callee.get<std::string>());
+  });
   fields.end();
   if (out.awaits.empty() || out.awaits.size() > awaits_bytes_max)
     fields.refuse("awaits", "does not have 1 to " + std::to_string(awaits_bytes_max) + " bytes");
@@ -32,6 +41,25 @@ journal_update update_from_json(const json& value) {
 }
 
 } // namespace
+
+void write_recurrence(json& into, const recurrence& repeat) {
+  if (repeat.cron.empty()) {
+    into["every_ms"] = repeat.every_ms;
+  } else {
+    into["cron"] = repeat.cron;
+    into["zone"] = repeat.zone;
+  }
+}
+
+std::optional<recurrence> read_recurrence(json_fields& from) {
+  const auto every = from.find_number("every_ms");
+  const auto *cron = from.find_text("cron"), *zone = from.find_text("zone");
+  if ((every && cron) || (zone && !cron))
+    from.refuse("every_ms", "and \"cron\" exclude each other, and only \"cron\" has a \"zone\"");
+  if (cron)
+    return recurrence{0, *cron, zone ? *zone : "UTC"};
+  return every ? std::optional{recurrence{*every}} : std::nullopt;
+}
 
 void write_journal_fields(json& into, const turn_request& request) {
   write_flag(into, "begun", request.begun);
@@ -80,6 +108,12 @@ void write_journal_fields(json& into, const turn_result& result) {
   out["awaits"] = result.journal->awaits;
   out["fingerprint"] = result.journal->fingerprint;
   write_flag(out, "keeps_state", result.journal->keeps_state);
+  write_flag(out, "blocks", result.journal->blocks);
+  write_flag(out, "continues", result.journal->continues);
+  if (value(result.journal->deadline) != 0)
+    out["deadline_ms"] = value(result.journal->deadline);
+  if (!result.journal->callees.empty())
+    out["callees"] = result.journal->callees;
 }
 
 void read_journal_fields(json_fields& from, bool failed, turn_result& result) {

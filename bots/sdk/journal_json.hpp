@@ -7,6 +7,10 @@
 namespace signet::bots {
 
 /// After the cause has been written.
+void write_recurrence(json& into, const recurrence& repeat);
+/// Nothing: the timer does not recur.
+std::optional<recurrence> read_recurrence(json_fields& from);
+
 void write_journal_fields(json& into, const turn_request& request);
 void read_journal_fields(json_fields& from, turn_request& request);
 void write_journal_fields(json& into, const turn_result& result);

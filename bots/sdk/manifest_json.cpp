@@ -34,6 +34,8 @@ std::string to_text(const program_manifest& manifest) {
     out["last_word"] = true;
   if (manifest.wants_signatures)
     out["wants_signatures"] = true;
+  if (!manifest.queries.empty())
+    out["queries"] = manifest.queries;
   return out.dump(2);
 }
 
@@ -62,6 +64,13 @@ program_manifest read_manifest(std::string_view text) {
   });
   out.last_word = fields.find_bool("last_word").value_or(false);
   out.wants_signatures = fields.find_bool("wants_signatures").value_or(false);
+  each(fields.find("queries"), "queries", [&](const json& query) {
+    const auto name = query.is_string() ? query.get<std::string>() : "";
+    const auto slash = name.find('/');
+    if (!is_name(name.substr(slash + 1)) || (slash != std::string::npos && std::ranges::count(out.actors, name.substr(0, slash)) == 0))
+      fields.refuse("queries", "has an entry that is not NAME or KIND/NAME, with 1 to 64 characters from a-z 0-9 - _ and a declared kind");
+    out.queries.push_back(name);
+  });
   fields.end();
   return out;
 }

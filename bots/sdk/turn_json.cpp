@@ -202,6 +202,8 @@ json to_json(const timer_change& timer) {
   json out{{"name", timer.name}};
   if (timer.due)
     out["due_ms"] = value(*timer.due);
+  if (timer.repeat)
+    write_recurrence(out, *timer.repeat);
   write_body(out, timer.payload);
   return out;
 }
@@ -215,10 +217,13 @@ timer_change timer_change_from_json(const json& value, wall_ms now) {
   const auto after = overdue_ms > 0 ? std::optional<std::uint64_t>{0} : fields.find_number("after_ms", 0, after_ms_max);
   const auto due = fields.find_number("due_ms");
   timer.payload = fields.body();
+  timer.repeat = read_recurrence(fields);
   fields.end();
+  if (timer.repeat && (after || due))
+    fields.refuse("name", "has a schedule and a time: the node computes the times of a recurring timer");
   if (after && due)
     fields.refuse("after_ms", "stands beside \"due_ms\": one of them says when");
-  if (!after && !due && !timer.payload.empty())
+  if (!after && !due && !timer.repeat && !timer.payload.empty())
     fields.refuse("name", "has a payload and no time: a timer that is taken away carries nothing");
   if (after)
     timer.due = wall_ms{signet::value(now) + *after - std::min(overdue_ms, signet::value(now))};
@@ -404,7 +409,8 @@ turn_result read_result(std::string_view line, const turn_request& of) {
     each(timers, "timers", [&](const json& item) { result.timers.push_back(timer_change_from_json(item, of.now)); });
     each(seals, "seal", [&](const json& item) { result.seals.push_back(seal_from_json(item, of)); });
   }
-  if (const auto excess = find_excess(result))
+  // The reply to a query names no actor, and the node checks it by the stricter rules for queries.
+  if (const auto excess = of.query.empty() ? find_excess(result) : std::nullopt)
     throw std::invalid_argument{*excess};
   return result;
 }

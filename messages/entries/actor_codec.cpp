@@ -109,7 +109,8 @@ bool read_actor_parts(schema::TurnOfActor::Reader in, bot_turn& turn) {
     return read.good && turn.marks != turn_marks{} && turn.marks.journal <= journal_change::begins &&
            turn.mail.empty() && turn.rows.empty() && turn.reads.empty();
   if (turn.what == bot_turn::outcome::set_aside)
-    return read.good && turn.rows.empty() && turn.marks.journal == journal_change::unchanged;
+    return read.good && std::ranges::all_of(turn.rows, is_key_of_node, &bot_row_change::key) &&
+           turn.marks.journal == journal_change::unchanged;
   return read.good && !turn.is_begin_record();
 }
 

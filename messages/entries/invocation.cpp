@@ -5,6 +5,12 @@
 namespace signet {
 
 static_assert(deadline_timer.size() == bot_timer_name_bytes_max + 1);
+static_assert(ask_timer.size() == deadline_timer.size() && cancel_timer.size() == deadline_timer.size());
+
+bool is_timer_of_node(std::string_view name) {
+  return name.size() == deadline_timer.size() &&
+         (name == deadline_timer || name == ask_timer || name == cancel_timer || name.starts_with(delayed_tell_timer));
+}
 
 std::string journal_prefix(std::uint64_t id) {
   bytes number;
@@ -13,6 +19,8 @@ std::string journal_prefix(std::uint64_t id) {
 }
 
 std::string timer_origin_key(std::string_view name, wall_ms due) {
+  if (is_timer_of_node(name) && name.starts_with(delayed_tell_timer))
+    return std::string{delayed_tell_rows}.append(name.substr(delayed_tell_timer.size()));
   return "!t" + to_string(due) + " " + to_hex(as_bytes(name));
 }
 

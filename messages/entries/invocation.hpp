@@ -28,6 +28,14 @@ struct turn_marks {
 
 /// The deadline of a call with a journal. The name has 65 bytes, one more than a program may use.
 inline constexpr std::string_view deadline_timer = "signet:deadline of the call for which a suspended handler waits  ";
+/// The timeout of a dialogue that waits for a person. Its payload is the number of the turn that began to wait.
+inline constexpr std::string_view ask_timer = "signet:deadline of the question for which a dialogue waits       ";
+/// Apply sets it when an operator cancels an invocation. Its payload is the id of the invocation, in decimal digits.
+inline constexpr std::string_view cancel_timer = "signet:cancellation of a suspended invocation by an operator     ";
+/// Followed by 24 hexadecimal digits that name the sender and 32 that name the mail. Its origin row holds the mail.
+inline constexpr std::string_view delayed_tell_timer = "signet:t ";
+/// Whether the node has set this timer. These names are longer than any that a program may use.
+bool is_timer_of_node(std::string_view name);
 /// The deadline of a call whose program keeps the suspended handler in its state, as those built with release c218285
 /// do.
 inline constexpr std::string_view legacy_deadline_timer = "signet:call";
@@ -43,5 +51,7 @@ inline bool is_key_of_node(std::string_view key) { return key.find('/') == std::
 std::string journal_prefix(std::uint64_t id);
 /// The row that tells which turn has set this timer.
 std::string timer_origin_key(std::string_view name, wall_ms due);
+/// Every origin row of a delayed tell begins with this, followed by the rest of its timer's name.
+inline constexpr std::string_view delayed_tell_rows = "!d";
 
 } // namespace signet

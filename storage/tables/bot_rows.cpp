@@ -70,7 +70,7 @@ std::vector<bot_outside_call> outside_field(reader& in) {
 }
 
 bool is_timer_name(std::string_view name) {
-  return !name.empty() && (name.size() <= bot_timer_name_bytes_max || name == deadline_timer);
+  return !name.empty() && (name.size() <= bot_timer_name_bytes_max || is_timer_of_node(name));
 }
 
 } // namespace

@@ -2,6 +2,7 @@
 
 #include "storage/views/bot_removal.hpp"
 #include "storage/views/erased.hpp"
+#include "storage/views/level.hpp"
 
 namespace signet::storage {
 namespace {
@@ -15,7 +16,9 @@ void write_part(write_txn& txn, const mail_key& item, const bot_turn& turn, cons
     return;
   const auto to = id_of_actor(mail.actor);
   const mail_place place{item.place.index, item.place.item, mail.head.answers()};
-  if (!place.answers && !get<table::actors>(txn, {mail.bot, to}))
+  // A cancellation travels as an answer, and may be the first mail of its actor.
+  if ((!place.answers || mail.actor != actor_of_user(to)) && !get<table::actors>(txn, {mail.bot, to}) &&
+      (!place.answers || find_level(txn) >= level_of_journals))
     put<table::actors>(txn, {mail.bot, to}, {as_bytes(mail.actor)});
   put<table::mail>(txn, {mail.bot, place},
                    {to, item.bot, turn.user, mail.head, is_erased(txn, mail.head.about) ? bytes{} : mail.content});

@@ -33,8 +33,10 @@ struct parcel {
 /// deadline has passed. A handler that does not catch it refuses with the same sentence.
 class call_failed : public std::runtime_error {
 public:
-  call_failed(const std::string& sentence, bool too_late) : runtime_error{sentence}, late{too_late} {}
+  call_failed(const std::string& sentence, bool too_late, bool was_cancelled = false)
+      : runtime_error{sentence}, late{too_late}, cancelled{was_cancelled} {}
   bool late; ///< the deadline has passed: a call that had begun may still count
+  bool cancelled; ///< the invocation that waited was cancelled
 };
 
 } // namespace signet::bots

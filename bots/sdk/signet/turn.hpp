@@ -43,6 +43,7 @@ inline constexpr std::size_t turn_rows_max = 1024;              ///< that are wr
 inline constexpr std::size_t turn_reads_max = 256;
 inline constexpr std::size_t turn_read_bytes_max = 768 * 1024;  ///< see size_of(table_row)
 inline constexpr std::size_t journal_bytes_max = 2 * 1024 * 1024;  ///< of one invocation: about 3,000 awaits with short messages
+inline constexpr std::size_t turn_waits_max = 100;              ///< calls and sleeps, or requests, that are awaited together
 
 /// From this one on a node knows actors, tables, rules for failures, settings and HTTP.
 inline constexpr std::uint32_t contract_of_actors = 2;
@@ -54,6 +55,8 @@ inline constexpr std::string_view call_timer = "signet:call";
 
 /// Requests that the node answers itself, and the setting that names the directory of files: docs/files.md.
 inline constexpr std::string_view file_url = "signet:file/", object_url = "signet:object/", files_setting = "signet:files";
+/// The request by which a handler runs a query of an actor: docs/workflows.md.
+inline constexpr std::string_view query_url = "signet:query/";
 
 /// Which version of an object a message carries. Number 0: none.
 struct version_mark {
@@ -119,6 +122,9 @@ struct actor_mail {
   bytes body{};
   std::string id{};        ///< of mail that has come: names it for ever
   bool personal = true;    ///< false: erasing `about` removes the person and leaves the content
+  wall_ms due{};           ///< of a tell that is sent: it is not handled before this time
+  bool cancels = false;    ///< of a refusal: it cancels work of the receiver. `call` names one call; 0: all
+  signet::link reply_to{}; ///< the message of `about` that has caused the work
   bool answers() const { return kind >= mail_kind::answer; }
   bool operator==(const actor_mail&) const = default;
 
@@ -205,6 +211,10 @@ struct journal_update {
   std::string awaits{};       ///< suspend: BOT/KIND/KEY of the call that this turn makes, or else the type of a message
   std::string fingerprint{};  ///< suspend: of what the handler has asked for. Only the program reads it
   bool keeps_state = false;   ///< suspend: a replay needs the state of this request
+  wall_ms deadline{};         ///< suspend: the handler is resumed then at the latest. 0: at the deadline of its one call, or never
+  bool blocks = false;        ///< suspend: it waits for a group of calls and sleeps, and handles nothing else
+  bool continues = false;     ///< suspend: it is the same group as in the step before
+  std::vector<std::string> callees{};  ///< suspend: BOT/KIND/KEY of the calls without which the group cannot end
   bool operator==(const journal_update&) const = default;
 };
 
@@ -227,6 +237,7 @@ struct turn_request {
   bool begun = false;                     ///< the log has recorded that this turn may act outside
   bool moved = false;                     ///< another release has made the journal or the outside calls
   std::string timer_id{};                 ///< names a timer by the turn that has set it; may be empty
+  std::string query{};                    ///< not empty: this is no turn, and the read-only handler of this name runs
 };
 
 /// A message that the bot wants to send. Number, signature and place in the lane are the node's business.
@@ -242,11 +253,18 @@ struct outgoing {
   version_mark version{};
   bool operator==(const outgoing&) const = default;
 };
+/// When a recurring timer is due: at an interval, or by a cron rule in a time zone.
+struct recurrence {
+  std::uint64_t every_ms = 0;
+  std::string cron{}, zone{};
+  bool operator==(const recurrence&) const = default;
+};
 /// Sets the timer of that name of this conversation, in place of one that stands; without `due` takes it away.
 struct timer_change {
   std::string name;            ///< 1 to 64 bytes
   std::optional<wall_ms> due;
   bytes payload;
+  std::optional<recurrence> repeat{};  ///< in place of `due`: the node computes the times
   bool operator==(const timer_change&) const = default;
 };
 
@@ -270,6 +288,8 @@ struct turn_result {
   failure_rule rule{};
   std::optional<journal_update> journal{};
   bool begin = false;  ///< as `read`: the handler is about to act outside, and the request was not `begun`
+  std::vector<http_wanted> more_http{};  ///< are sent together with `http`
+  bool http_first = false;               ///< the first response is enough
   bool operator==(const turn_result&) const = default;
 };
 /// Which of the limits above a result breaks, as a sentence for the author of the program. Nothing: none.
@@ -289,6 +309,7 @@ struct program_manifest {
   std::vector<std::string> actors{};   ///< its kinds
   bool last_word = false;              ///< it is asked once more when a cause is given up
   bool wants_signatures = false;
+  std::vector<std::string> queries{};  ///< NAME or KIND/NAME. Nodes before feature level 3 refuse them
   /// Nodes of the first release refuse it then.
   bool is_of_actors() const { return !actors.empty() || last_word || wants_signatures; }
   bool operator==(const program_manifest&) const = default;

@@ -160,7 +160,7 @@ BOOST_FIXTURE_TEST_CASE(retention_deletes_the_journal_of_a_dead_letter, juggling
   };
   order(todo::resume, 0, id_of_actor("box/b"));
   advance(5'000);
-  BOOST_TEST((dead_letters().size() == 1 && world.env->read().count(storage::table::actor_rows::ref) == 1));
+  BOOST_TEST((dead_letters().size() == 1 && world.env->read().count(storage::table::actor_rows::ref) == 2));
   world.now = wall_ms{value(world.now) + 5'000};
   must_apply(retention_entry({.what = retention_command::kind::step, .place = 4'096, .until = world.now}));
   BOOST_TEST(world.env->read().count(storage::table::actor_rows::ref) == 0U);
