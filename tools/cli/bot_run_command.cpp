@@ -1,11 +1,11 @@
-// signet new bot, signet bot run: for those who write one.
+// signet bot run: for those who write a bot.
 
 #include "actors/admin/admin_server.hpp"
 #include "tools/cli/bot_commands.hpp"
+#include "tools/cli/bot_directory.hpp"
 #include "tools/cli/bot_program.hpp"
 #include "tools/cli/client_library.hpp"
 
-#include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
@@ -25,73 +25,6 @@ using namespace std::chrono_literals;
 namespace fs = std::filesystem;
 
 constexpr unsigned compile_seconds = 300;
-
-/// Where the SDK is installed: SIGNET_SDK, or beside this binary, as `tools/build` and `cmake --install` leave it.
-result<fs::path> find_sdk() {
-  std::vector<fs::path> places;
-  if (const char* said = std::getenv("SIGNET_SDK"); said && *said)
-    places.emplace_back(said);
-  const auto binary = fs::read_symlink("/proc/self/exe").parent_path();
-  places.push_back(binary);
-  places.push_back(binary.parent_path());
-  for (const auto& each : places)
-    if (fs::exists(each / "lib/cmake/Signet/SignetConfig.cmake"))
-      return fs::absolute(each);
-  return fail(ec::not_found, "cannot find Signet's SDK next to this binary. Install the package signet-dev, run tools/build in the source "
-      "tree, or set SIGNET_SDK to the SDK's directory");
-}
-
-// ---- signet new bot --------------------------------------------------------------------------------------------------
-
-constexpr std::string_view template_name = "greeter";
-
-bool is_identifier(const std::string& name) {
-  return !name.empty() && name.size() <= 64 && name[0] >= 'a' && name[0] <= 'z' &&
-         std::all_of(name.begin(), name.end(), [](char c) { return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_'; });
-}
-
-std::string renamed(std::string text, const std::string& name) {
-  for (auto at = text.find(template_name); at != std::string::npos; at = text.find(template_name, at + name.size()))
-    text.replace(at, template_name.size(), name);
-  return text;
-}
-
-int new_bot(const std::string& name, const common_flags& common) {
-  if (!is_identifier(name))
-    return report({ec::configuration, "invalid name \"" + name + "\": a bot's name must start with a letter and contain only a-z, 0-9 and _, because it becomes part of "
-        "C++ names"}, common);
-  if (fs::exists(name))
-    return report({ec::already_exists, name + " already exists, and nothing was changed; choose another name"}, common);
-  const auto sdk = find_sdk();
-  if (!sdk)
-    return report(sdk.error(), common);
-  const auto from = *sdk / "share/signet/template";
-  for (const auto& each : fs::recursive_directory_iterator(from)) {
-    if (!each.is_regular_file())
-      continue;
-    const auto to = fs::path(name) / renamed(fs::relative(each.path(), from).string(), name);
-    auto content = read_file(each.path(), 1U << 20);
-    std::error_code ignored;
-    fs::create_directories(to.parent_path(), ignored);
-    if (auto written = content.and_then([&](const bytes& raw) { return write_file(to, as_bytes(renamed(std::string{as_text(raw)}, name)), false); }); !written) {
-      fs::remove_all(name, ignored);  // half a template would keep the command from being repeated
-      return report(written.error(), common);
-    }
-    fs::permissions(to, each.status().permissions());
-  }
-  if (common.json) {
-    print({{"bot", name}, {"directory", fs::absolute(name).string()}, {"sdk", sdk->string()}});
-    return exit_good;
-  }
-  std::cout << "created an example bot in " << name << "/; its source is " << name << "/" << name << ".cpp\n"
-            << "  cd " << name << "\n"
-            << "  cmake -B build -G Ninja -DCMAKE_PREFIX_PATH=" << sdk->string() << "\n"
-            << "  cmake --build build && ctest --test-dir build\n"
-            << "  signet bot run build/" << name << "        runs the bot on a local node and reloads it after each build\n";
-  return exit_good;
-}
-
-// ---- signet bot run --------------------------------------------------------------------------------------------------
 
 struct run_flags {
   std::string file, data = "signet-data", as;
@@ -174,10 +107,13 @@ private:
   sigset_t all_{};
 };
 
-std::optional<fs::file_time_type> changed_at(const fs::path& file) {
+/// A text that changes with the file, or with any file of a directory.
+std::optional<std::string> changed_at(const fs::path& file) {
   std::error_code missing;  // an editor or a linker may be replacing it
+  if (fs::is_directory(file, missing))
+    return bot_directory_fingerprint(file);
   const auto time = fs::last_write_time(file, missing);
-  return missing ? std::nullopt : std::optional{time};
+  return missing ? std::nullopt : std::optional{std::to_string(time.time_since_epoch().count())};
 }
 
 int run_bot(const run_flags& flags, const common_flags& common) {
@@ -191,7 +127,7 @@ int run_bot(const run_flags& flags, const common_flags& common) {
   const auto program = fs::absolute(data / "bot-in-development");
   std::string bot;
   std::uint64_t seen = 0;
-  std::optional<fs::file_time_type> deployed_from;
+  std::optional<std::string> deployed_from;
   while (*node == 0 ? is_ready(data) : ::waitpid(*node, nullptr, WNOHANG) == 0) {
     if (const auto changed = changed_at(file); changed && changed != deployed_from) {
       std::this_thread::sleep_for(100ms);  // until it is written
@@ -219,10 +155,24 @@ int run_bot(const run_flags& flags, const common_flags& common) {
 
 } // namespace
 
+result<fs::path> find_sdk() {
+  std::vector<fs::path> places;
+  if (const char* said = std::getenv("SIGNET_SDK"); said && *said)
+    places.emplace_back(said);
+  const auto binary = fs::read_symlink("/proc/self/exe").parent_path();
+  places.push_back(binary);
+  places.push_back(binary.parent_path());
+  for (const auto& each : places)
+    if (fs::exists(each / "lib/cmake/Signet/SignetConfig.cmake"))
+      return fs::absolute(each);
+  return fail(ec::not_found, "cannot find Signet's SDK next to this binary. Install the package signet-dev, run tools/build in the source "
+      "tree, or set SIGNET_SDK to the SDK's directory");
+}
+
 void add_bot_run(CLI::App& bot, invocation& call) {
   auto flags = std::make_shared<run_flags>();
   auto* run = bot.add_subcommand("run", "Run a bot on a local development node, print its log, and redeploy it whenever the file changes");
-  run->add_option("FILE", flags->file, "A single C++ or Python source file, or a compiled bot")->required();
+  run->add_option("FILE", flags->file, "A single C++ source file, a script, a compiled bot, or a directory with a bot")->required();
   run->add_option("--data", flags->data, "Data directory of the node; a node that is already running there is reused")
     ->capture_default_str()->option_text("DIR");
   run->add_option("--mqtt", flags->mqtt, "MQTT port of the node, if this command starts one")->capture_default_str()->option_text("PORT");
@@ -230,17 +180,6 @@ void add_bot_run(CLI::App& bot, invocation& call) {
   add_home(*run, call);
   example(*run, "signet bot run echo.cpp");
   run->callback([flags, &call] { call.code = run_bot(*flags, call.flags); });
-}
-
-void add_new_commands(CLI::App& app, invocation& call) {
-  auto name = std::make_shared<std::string>();
-  auto* made = app.add_subcommand("new", "Create a project from a template");
-  made->require_subcommand(1);
-  auto* bot = made->add_subcommand("bot", "Create a directory with a C++ bot, its test and a CMake project");
-  bot->add_option("NAME", *name, "Name of the bot and its directory: a-z, 0-9 and _, starting with a letter")->required();
-  add_json(*bot, call);
-  example(*bot, "signet new bot greeter");
-  bot->callback([name, &call] { call.code = new_bot(*name, call.flags); });
 }
 
 } // namespace signet::cli
