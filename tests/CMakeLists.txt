@@ -71,6 +71,7 @@ signet_compile_together(messages batch box entry_kinds identity json_input json_
 signet_compile_together(messages canonical delivery merkle passphrase typed_values)
 signet_compile_together(bots actors bot_core bot_keys bot_runner bot_seals cpu_brake history process_host rejections)
 signet_compile_together(bots fairness workflows)
+signet_compile_together(bots placement executor_session)
 signet_compile_together(testing actors capture explore replay seals waiting)
 signet_compile_together(testing saga workflows world)
 signet_compile_together(sdk bot dialogue state turn_json witness)

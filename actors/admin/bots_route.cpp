@@ -2,7 +2,9 @@
 
 #include "actors/admin/actor_queries.hpp"
 #include "actors/admin/invocation_queries.hpp"
+#include "actors/admin/timer_display.hpp"
 #include "actors/bots/bot_runner.hpp"
+#include "actors/bots/rendezvous.hpp"
 #include "actors/replica/propose_and_wait.hpp"
 #include "invocation_rules.hpp"
 #include "messages/admin/dispatcher.hpp"
@@ -29,12 +31,10 @@ api::deployment describe(const storage::release_row& row) {
   return {.program = or_null(row.program), .signer = or_null(row.signer), .manifest = {row.manifest}};
 }
 
-std::string_view shown_name(std::string_view timer) { return timer == deadline_timer ? bots::call_timer : timer; }
-
 api::turn_cause describe(const bot_cause& cause) {
   switch (cause.what) {
     case bot_cause::kind::message: return {.message = value(cause.position)};
-    case bot_cause::kind::timer: return {.timer = std::string{shown_name(cause.timer)}, .due_ms = value(cause.due)};
+    case bot_cause::kind::timer: return {.timer = shown_timer_name(cause.timer), .due_ms = value(cause.due)};
     case bot_cause::kind::online: return {.presence = "online"};
     case bot_cause::kind::offline: return {.presence = "offline"};
     case bot_cause::kind::sealed: return {.sealed = value(cause.seal.index), .leaf = cause.seal.leaf};
@@ -66,7 +66,8 @@ public:
                  !(is_of_removal && storage::is_removal_unfinished(txn_, *bot))))
       return fail(ec::not_found, "no bot " + name_ + "; signet bot list shows the deployed bots");
     who_ = *bot;
-    if ((is_of_removal || what == api::move.action) && storage::find_level(txn_) < storage::level_of_journals)
+    if ((is_of_removal || what == api::move.action || what == api::cancel.action) &&
+        storage::find_level(txn_) < storage::level_of_journals)
       return fail(ec::configuration,
                   "this command needs a higher cluster feature level; finish the rolling upgrade first");
     return request.on(api::show, [&](const auto&) { return show(who_, *storage::find_bot(txn_, who_)); })
@@ -75,14 +76,15 @@ public:
         .on(api::conversation, &answering::conversation, this)
         .on(api::dead_letters, &answering::dead_letters, this)
         .on(api::program, &answering::program_part_now, this)
-        .on(api::actors,
-            [&](const auto& asked) { return list_actors(txn_, who_, asked.kind, id<permalink>(asked.after)); })
+        .on(api::actors, &answering::actors, this)
         .on(api::settings, [&](const auto&) { return show_settings(storage::read_settings(txn_, who_)); })
         .on(api::holdings, [&](const auto&) { return show_holdings(txn_, who_); })
         .on(api::configure, &answering::configure, this)
         .on(api::release, &answering::release, this)
         .on(api::remove, [&](const auto&) { return remove(); })
         .on(api::move, &answering::move, this)
+        .on(api::cancel, &answering::cancel, this)
+        .on(api::query, [&](const auto& asked) { return run_operator_query(route_.queries, who_, asked); })
         .on(api::pause, &answering::order, this, kind::pause)
         .on(api::resume, &answering::order, this, kind::resume)
         .on(api::hand_over, &answering::order, this, kind::hand_over)
@@ -153,8 +155,28 @@ private:
       return fail(ec::not_found, "the bot is not running on this node yet");
     auto lines = read_json_text<std::vector<admin::bot_log_line>>(*said);
     std::erase_if(lines, [&](const auto& each) { return each.number <= asked.after; });
-    return api::log_lines{.lines = std::move(lines),
-                          .runs_here = read_json_text<admin::runner_status>(*status).phase == "working"};
+    const auto runner = read_json_text<admin::runner_status>(*status);
+    const bool runs_here = runner.phase == "working";
+    return api::log_lines{std::move(lines), runs_here, runs_here || runner.cluster};
+  }
+
+  /// Those over which the actors are spread.
+  std::vector<std::string> ready_nodes() {
+    std::vector<std::string> out;
+    if (const auto said = ask_runner(name_, status_asked{}))
+      if (const auto cluster = read_json_text<admin::runner_status>(*said).cluster)
+        for (const auto& each : cluster->nodes)
+          if (each.host == "ready")
+            out.push_back(each.node);
+    return out;
+  }
+
+  api::actor_page actors(const api::actors_request& asked) {
+    auto out = list_actors(txn_, who_, asked.kind, id<permalink>(asked.after));
+    const auto nodes = ready_nodes();
+    for (auto& each : out.actors)
+      each.node = node_of_actor(id_of_actor(each.actor), nodes);
+    return out;
   }
 
   api::conversation_state conversation(const api::conversation_request& asked) {
@@ -173,16 +195,10 @@ private:
       out.state = show_state(memory->data, memory->json);
     if (const auto* within = memory && !memory->json ? find_trusted() : nullptr)
       out.shown = raw_json{within->show_state(memory->data)};
-    storage::scan<storage::table::bot_timer_names>(
-        txn_, storage::encode_key(storage::bot_user_key{who_, user}),
-        [&](const storage::bot_timer_name_key& key, const storage::due_row& due) {
-          if (key.bot != who_ || key.user != user)
-            return false;
-          out.timers.push_back({.name = std::string{shown_name(key.name)}, .due_ms = value(due.due)});
-          return out.timers.size() < 100;
-        });
-    show_actor(txn_, who_, user, asked.table, asked.after, out);
+    out.timers = show_timers(txn_, who_, user);
     show_invocation(txn_, who_, user, out);
+    out.node = node_of_actor(user, ready_nodes());
+    show_actor(txn_, who_, user, asked.table, asked.after, out);
     return out;
   }
 
@@ -246,6 +262,19 @@ private:
                        {who_, bot_order_given::kind::move, value(target), id<permalink>(asked.user), asked.from}),
                    "these invocations have ended")
         .map([&](const auto&) { return api::moved_invocations{.moved = count, .release = value(target)}; });
+  }
+
+  result<api::applied> cancel(const api::control_request& asked) {
+    const auto user = id<permalink>(asked.user);
+    if (user.is_zero())
+      return fail(ec::configuration, "'" + asked.user + "' is not a permalink; nothing was cancelled");
+    const auto answer = propose_and_wait(*route_.system, route_.replica,
+                                         bot_ordered_entry({who_, bot_order_given::kind::cancel, 0, user}));
+    return answer.and_then([&](const entry_result& applied) {
+      return explain_cancellation(route_.store->read(), who_, user, applied.code).map([&] {
+        return api::applied{.index = value(applied.index), .epoch = applied.epoch};
+      });
+    });
   }
 
   /// Deletes a part. The caller repeats it until there is no such bot.
@@ -363,6 +392,8 @@ private:
         return fail(ec::configuration,
                     "actors, signatures() and dead-letter handlers need a higher cluster feature level; finish the "
                     "rolling upgrade first");
+      if (!manifest.queries.empty() && storage::find_level(txn_) < storage::level_of_journals)
+        return fail(ec::configuration, "queries need release 0.3.0 on every node; finish the rolling upgrade first");
       if (manifest.network && !asked.allow_network)
         return fail(ec::configuration,
                     "this program requires network access; to grant it: signet bot deploy --allow-network");

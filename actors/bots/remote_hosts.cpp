@@ -35,7 +35,7 @@ void remote_hosts::tick(const cluster_view& cluster, const std::string& status) 
   for (auto next = peers_.begin(); next != peers_.end();) {
     const auto each = next++;
     if (std::ranges::find(cluster.members, each->first) == cluster.members.end()) {
-      close(each->first, each->second, "it was removed from the cluster");
+      close(each->first, each->second, "the node or the bot was removed");
       peers_.erase(each);
     }
   }

@@ -63,6 +63,12 @@ struct move_request {
   SIGNET_JSON_FIELDS(bot, user, index, from)
 };
 
+/// `actor` is KIND/KEY, or user/PERMALINK for a conversation.
+struct query_request {
+  std::string bot{}, actor{}, name{}, text{};
+  SIGNET_JSON_FIELDS(bot, actor, name, text)
+};
+
 struct store_request {
   std::string program{};
   std::uint64_t size{};
@@ -131,7 +137,8 @@ struct release_entry {
 struct log_lines {
   std::vector<bot_log_line> lines{};
   bool runs_here{};
-  SIGNET_JSON_FIELDS(lines, runs_here)
+  bool covers_cluster{}; ///< this node leads, or the leader copies its lines here
+  SIGNET_JSON_FIELDS(lines, runs_here, covers_cluster)
 };
 
 struct program_chunk {
@@ -149,10 +156,13 @@ struct binary_state {
   }
 };
 
+/// The node's own timers are named signet:call (a wait), signet:ask, signet:cancel and signet:tell.
 struct timer {
   std::string name{};
   std::uint64_t due_ms{};
-  SIGNET_JSON_FIELDS(name, due_ms)
+  std::optional<std::string> repeats{}; ///< the rule of a recurring timer
+  std::optional<std::string> from{};    ///< the sender of a delayed tell
+  SIGNET_JSON_FIELDS(name, due_ms, repeats, from)
 };
 
 struct table_row {
@@ -166,7 +176,8 @@ struct open_invocation {
   std::uint64_t steps{};
   nullable<std::uint64_t> pinned_to{};
   std::optional<std::string> waits_for{};
-  SIGNET_JSON_FIELDS(steps, pinned_to, waits_for)
+  omitted_if_empty<std::string> callees{}; ///< the actors whose answers it waits for
+  SIGNET_JSON_FIELDS(steps, pinned_to, waits_for, callees)
 };
 
 struct conversation_state {
@@ -180,8 +191,9 @@ struct conversation_state {
   omitted_if_empty<std::string> tables{};
   std::optional<std::vector<table_row>> rows{};
   std::optional<open_invocation> invocation{};
+  std::optional<std::string> node{}; ///< on which its turns run; a node without peers does not say
   SIGNET_JSON_FIELDS(user, status, turn, attempts, waiting, state, shown, timers, letter, actor, calls, tables, rows,
-                     invocation)
+                     invocation, node)
 };
 
 /// It has the fields of one kind of cause.
@@ -210,7 +222,8 @@ struct dead_letter {
 struct actor_entry {
   std::string actor{}, status{};
   std::uint64_t turn{}, waiting{};
-  SIGNET_JSON_FIELDS(actor, status, turn, waiting)
+  std::optional<std::string> node{}; ///< as in conversation_state
+  SIGNET_JSON_FIELDS(actor, status, turn, waiting, node)
 };
 
 struct actor_page {
@@ -237,6 +250,12 @@ struct moved_invocations {
   SIGNET_JSON_FIELDS(moved, release)
 };
 
+/// It has the reply and its type, or the sentence with which the handler has refused, or why the handler has failed.
+struct query_answer {
+  std::optional<std::string> type{}, text{}, refusal{}, failure{};
+  SIGNET_JSON_FIELDS(type, text, refusal, failure)
+};
+
 // ---- Endpoints
 
 inline constexpr std::string_view path = "/bots";
@@ -252,6 +271,8 @@ inline constexpr endpoint<program_request, program_chunk> program{path, "program
 inline constexpr endpoint<actors_request, actor_page> actors{path, "actors"};
 inline constexpr endpoint<bot_request, configuration> settings{path, "settings"};
 inline constexpr endpoint<bot_request, stored_counts> holdings{path, "holdings"};
+/// Runs a read-only handler of the bot on this node.
+inline constexpr endpoint<query_request, query_answer> query{path, "query"};
 
 inline constexpr endpoint<store_request, applied> store{path, "store"};
 inline constexpr endpoint<deploy_request, applied> deploy{path, "deploy"};
@@ -266,6 +287,8 @@ using control_endpoint = endpoint<control_request, applied>;
 inline constexpr control_endpoint pause{path, "pause"}, resume{path, "resume"};
 /// These need `letter`.
 inline constexpr control_endpoint retry{path, "retry"}, drop{path, "drop"};
+/// Requests the cancellation of the invocation that is suspended in the conversation or actor `user`.
+inline constexpr control_endpoint cancel{path, "cancel"};
 /// Makes `user` the owner; without it, the operators of the cluster.
 inline constexpr control_endpoint hand_over{path, "hand-over"};
 

@@ -21,7 +21,7 @@ foreach(source IN LISTS targets)
 endforeach()
 foreach(program IN ITEMS fuzz_websocket replay_websocket fuzz_session_preauth replay_session_preauth
     fuzz_link_frame replay_link_frame fuzz_proxy_header replay_proxy_header fuzz_question replay_question
-    fuzz_turn_json replay_turn_json)
+    fuzz_turn_json replay_turn_json fuzz_executor_frame replay_executor_frame)
   if(TARGET ${program})
     target_link_libraries(${program} PRIVATE signet_actors)
   endif()

@@ -30,7 +30,7 @@ int list_actors(const bot_flags& flags, const common_flags& common) {
       print(raw);
     else
       std::cout << harmless(each.actor) << "  turn " << each.turn << "  " << harmless(each.status) << "  waiting "
-                << each.waiting << "\n";
+                << each.waiting << (each.node ? "  node " + harmless(*each.node) : "") << "\n";
   }
   return exit_good;
 }
@@ -76,7 +76,7 @@ result<permalink> find_actor(const bot_flags& flags) {
 void add_actor_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<bot_flags>();
   auto* actor =
-      app.add_subcommand("actor", "Inspect, stop and resume the keyed actors of a bot")->require_subcommand(1);
+      app.add_subcommand("actor", "Inspect, query, stop and resume the keyed actors of a bot")->require_subcommand(1);
   const auto of_bot = [&](const char* name, const char* help, const std::string& more, std::function<int()> run) {
     auto* out = of_bots::add_subcommand(*actor, *flags, call, name, help,
                                         std::string{"signet actor "} + name + " clinic " + more, std::move(run));
@@ -103,6 +103,7 @@ void add_actor_commands(CLI::App& app, invocation& call) {
   of_one("stop", "Stop an actor from starting new turns; its messages wait",
          control_actor(admin::bots::pause, "stopped: a running turn finishes, and new messages wait"));
   of_one("resume", "Resume a stopped actor", control_actor(admin::bots::resume, "resumed"));
+  add_query_commands(app, *actor, call);
 }
 
 } // namespace signet::cli

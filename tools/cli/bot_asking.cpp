@@ -128,22 +128,49 @@ struct decoded_conversation {
   SIGNET_JSON_FIELDS(conversation, state_type, unreadable, waits_for)
 };
 
+/// Empty: a program has set the timer.
+std::string meaning_of(const admin::bots::timer& timer, const admin::bots::conversation_state& of) {
+  if (timer.name == "signet:tell")
+    return timer.from ? "a delayed tell from " + readable_key(*timer.from) : "a delayed tell that was erased";
+  if (timer.repeats)
+    return "repeats: " + *timer.repeats;
+  if (timer.name == "signet:cancel")
+    return "a cancellation is pending";
+  if (timer.name == "signet:ask")
+    return "the timeout of a question";
+  return timer.name == bots::call_timer && of.invocation && !of.calls ? "the handler resumes then at the latest" : "";
+}
+
+void show_wait(const admin::bots::conversation_state& what, const std::string& awaited) {
+  auto callees = what.invocation ? what.invocation->callees : omitted_if_empty<std::string>{};
+  if (callees.empty() && what.calls)
+    callees.push_back(*what.calls);
+  for (const auto& callee : callees)
+    std::cout << "  waits for the answer of " << harmless(readable_key(callee)) << "\n";
+  if (callees.empty() && awaited == of_bots::awaits_group)
+    std::cout << "  waits for the end of a sleep, or for the first of several calls\n";
+  else if (callees.empty() && !awaited.empty())
+    std::cout << "  waits for an answer of type " << harmless(awaited) << "\n";
+}
+
 void show_conversation(const decoded_conversation& decoded) {
   const auto& [what, type, unreadable, awaited] = decoded;
   std::cout << "turn " << what.turn << "  " << harmless(what.status) << "  waiting messages " << what.waiting;
+  if (what.node)
+    std::cout << "  node " << harmless(*what.node);
   if (what.attempts > 0)
     std::cout << "  failed attempts " << what.attempts;
   if (what.letter)
     std::cout << "  stopped by dead letter " << *what.letter;
   std::cout << "\n";
-  for (const auto& timer : what.timers)
-    std::cout << "  timer " << harmless(timer.name) << "  due " << utc_text(timer.due_ms) << "\n";
+  for (const auto& timer : what.timers) {
+    const auto meaning = meaning_of(timer, what);
+    std::cout << "  timer " << harmless(timer.name) << "  due " << utc_text(timer.due_ms)
+              << (meaning.empty() ? "" : "  (" + harmless(meaning) + ")") << "\n";
+  }
   if (!what.tables.empty())
     std::cout << "  tables " << harmless(to_json_text<std::vector<std::string>>(what.tables)) << "\n";
-  if (what.calls)
-    std::cout << "  waits for the answer of " << harmless(readable_key(*what.calls)) << "\n";
-  else if (!awaited.empty())
-    std::cout << "  waits for an answer of type " << harmless(awaited) << "\n";
+  show_wait(what, awaited);
   if (what.invocation && what.invocation->pinned_to)
     std::cout << "  pinned to release " << *what.invocation->pinned_to << "\n";
   std::cout << "  state " << harmless(type) << (type.empty() ? "" : " ") << harmless(what.state.text)

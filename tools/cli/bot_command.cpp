@@ -1,5 +1,6 @@
 // signet bot: deploys bots to a running node and operates them. For those who write one see bot_run_command.cpp.
 
+#include "actors/bots/program_archive.hpp"
 #include "messages/entries/entries.hpp"
 #include "signet/turn_json.hpp"
 #include "tools/cli/ask_node.hpp"
@@ -54,16 +55,23 @@ void show_bot(const admin::bots::description& bot) {
                 : owner == bot.bot ? "the cluster operator"
                                             : "identity " + owner)
             << "\n";
-  const auto here = bot.here.value_or(admin::runner_status{});
-  if (here.phase != "working") {
+  const auto runner = bot.here.value_or(admin::runner_status{});
+  const bool leads_here = runner.phase == "working";
+  if (!leads_here && !runner.cluster) {
     std::cout << "  runs on the leader, which is another node (see signet cluster status)\n";
     return;
   }
-  std::cout << "  runs on this node, epoch " << here.details.epoch << ", process " << harmless(here.activity.host)
+  const auto here = runner.cluster.value_or(admin::cluster_runner_status{{}, runner.activity, runner.details});
+  const auto leader = leads_here ? std::string{"this node"} : "node " + harmless(here.leader);
+  std::cout << (here.nodes.size() > 1 ? "  scheduled on " : "  runs on ") << leader << ", epoch " << here.details.epoch
+            << ", process " << harmless(here.activity.host)
             << "\n  conversations at work " << here.activity.conversations << ", turns running " << here.activity.running << ", waiting to retry "
-            << here.activity.backing_off << "\n  since it started on this node: turns " << here.details.turns << ", messages "
+            << here.activity.backing_off << "\n  since it started on " << leader << ": turns " << here.details.turns << ", messages "
             << here.details.messages << ", failures " << here.details.failures << ", processes lost "
             << here.activity.hosts_lost << "\n";
+  for (const auto& each : here.nodes)
+    std::cout << "  node " << harmless(each.node) << ": " << harmless(each.host) << ", running " << each.running << ", runs "
+              << each.runs << (each.reason.empty() ? "" : "; " + harmless(each.reason)) << "\n";
   for (const auto& [name, waiting] : here.details.outages)
     std::cout << paint(colour::yellow, "  outage: ") << harmless(name) << " is unavailable; conversations waiting for it: " << waiting << "\n";
   if (const auto restless = harmless(here.details.restless); !restless.empty())
@@ -83,7 +91,8 @@ void show_letters(const std::vector<admin::bots::dead_letter>& letters) {
     if (const auto steps = each.steps; steps > 0)
       std::cout << "  steps in its journal: " << steps << "; they have taken effect, and a retry does not repeat them\n";
     for (const auto& awaited : each.awaited)
-      std::cout << "    awaited " << harmless(readable_key(awaited.substr(awaited.starts_with('/') ? 1 : 0))) << "\n";
+      std::cout << "    awaited " << (awaited == of_bots::awaits_group ? "a sleep or a group of calls"
+                                        : harmless(readable_key(awaited.substr(awaited.starts_with('/') ? 1 : 0)))) << "\n";
     if (const auto trace = each.trace; !trace.empty())
       std::cout << paint(colour::dim, harmless_lines(trace)) << "\n";
   }
@@ -200,6 +209,22 @@ std::string find_trouble(const bot_flags& flags, std::uint64_t release) {
   return "it has not started yet; see signet bot stats " + flags.bot;
 }
 
+/// Any node may come to run a bot, so all of them must be able to unpack it.
+status check_archives_supported(const bot_flags& flags) {
+  std::uint64_t level = 0;
+  for (int tries = 0; tries < 20; ++tries, std::this_thread::sleep_for(100ms)) {  // a new cluster raises its level in a moment
+    const auto picture = ask_status(flags.data);
+    if (!picture)
+      return tl::make_unexpected(picture.error());
+    level = picture->replica.values.level;
+    if (level >= level_of_program_archives)
+      return {};
+  }
+  return fail(ec::configuration, "cannot deploy " + flags.file + ": it needs cluster feature level " +
+      std::to_string(level_of_program_archives) + ", and this cluster is at level " + std::to_string(std::max<std::uint64_t>(level, 1)) +
+      ". Upgrade every node first; signet cluster status shows the level of each");
+}
+
 int deploy(bot_flags flags, const common_flags& common) {
   auto file = read_program_file(flags.file);
   if (!file)
@@ -207,6 +232,8 @@ int deploy(bot_flags flags, const common_flags& common) {
   auto manifest = describe_program(flags.file);
   if (!manifest)
     return report(manifest.error(), common);
+  if (auto supported = is_program_archive(*file) ? check_archives_supported(flags) : status{}; !supported)
+    return report(supported.error(), common);
   const auto program = hash(label::program, *file);
   flags.bot = manifest->name;
   if (const auto runs = flags.changed_fields ? fail(ec::not_found) : load_program(flags))
@@ -355,7 +382,7 @@ status print_bot_log(const std::filesystem::path& data, const std::string& bot, 
   auto said = ask(flags, admin::bots::tail, {.after = seen});
   if (!said)
     return tl::make_unexpected(said.error());
-  if (seen == 0 && !said->runs_here)
+  if (seen == 0 && !said->runs_here && !said->covers_cluster)
     std::cerr << "the bot is not running on this node; its log is on the leader (see signet cluster status)\n";
   for (const auto& raw : said->raw["lines"]) {
     const auto each = read_json<admin::bot_log_line>(raw);
@@ -365,7 +392,7 @@ status print_bot_log(const std::filesystem::path& data, const std::string& bot, 
     if (common.json)
       print(raw);
     else
-      std::cout << utc_text(each.time_ms) << "  " << harmless(each.line) << "\n";
+      std::cout << utc_text(each.time_ms) << "  " << (each.node ? harmless(*each.node) + "  " : "") << harmless(each.line) << "\n";
   }
   std::cout.flush();
   return {};
@@ -397,7 +424,7 @@ void add_bot_commands(CLI::App& app, invocation& call) {
   add_bot_config(*bot, call);
   add_bot_lifecycle(*bot, call);
   add_actor_commands(app, call);
-  deployed->add_option("FILE", flags->file, "Executable built with the SDK, or a script that implements the bot protocol")->required();
+  deployed->add_option("FILE", flags->file, "Executable, script, or directory with a bot and its dependencies")->required();
   const auto signed_as = [&](CLI::App* command) {
     command->add_option("--as", flags->as, "Sign as this local identity, the bot's owner (default: act as the cluster operator)")
       ->option_text("NAME");

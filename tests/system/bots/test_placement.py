@@ -27,9 +27,11 @@ def order(c):
 def work(c):
     if c.text.startswith("slow"):
         print("begins", c.text, c.config("token"), file=sys.stderr, flush=True)
-        time.sleep(1.5)
-    c.state = (c.state or 0) + 1
-    c.reply(f"{{c.text}} {{c.state}}")
+        time.sleep(1)
+    count = int(c.state or 0) + 1
+    c.state = str(count).ljust(65_000)  # so that requests and results take more than one frame
+    c.table("copies").put("last", c.state)
+    c.reply(f"{{c.text}} {{count}}")
 
 bot.run()
 """
