@@ -6,8 +6,8 @@ signet_compile_schemas(bank_schema ${CMAKE_CURRENT_SOURCE_DIR}/bank.capnp)
 add_library(simulation_bank_schema STATIC ${bank_schema})
 target_link_libraries(simulation_bank_schema PUBLIC signet_bot)
 add_executable(simulation main.cpp bank.cpp bank_program.cpp bots.cpp campaign.cpp cast.cpp client.cpp decisions.cpp deeds.cpp retention.cpp front.cpp judge.cpp member.cpp
-  network.cpp nodes.cpp operators.cpp phone.cpp scenarios.cpp world.cpp)
-target_link_libraries(simulation PRIVATE signet_decisions simulation_bank_schema Lmdb::Lmdb signet_flags)
+  executors.cpp jobs.cpp jobs_program.cpp shop.cpp workload.cpp network.cpp nodes.cpp operators.cpp phone.cpp scenarios.cpp world.cpp)
+target_link_libraries(simulation PRIVATE signet_decisions simulation_bank_schema bot_saga_objects Lmdb::Lmdb signet_flags)
 signet_compile_by_room(simulation)
 
 # The slice that every run of the tests takes; campaigns of more seeds: tests/simulation/run, tools/test sim.

@@ -1,9 +1,7 @@
 #include "tests/simulation/bots.hpp"
 
-#include "signet/turn_json.hpp"
-#include "tests/simulation/bank.hpp"
-#include "tests/simulation/bank_program.hpp"
-#include "tests/simulation/cast.hpp"
+#include "actors/bots/query_rules.hpp"
+#include "tests/simulation/workload.hpp"
 
 namespace signet::simulation {
 
@@ -13,23 +11,33 @@ namespace {
 
 constexpr micros believe_again_every = 50 * ms;
 
-bot_rules quick_rules() {
+bot_rules quick_rules(const world& in) {
   using std::chrono::milliseconds;
   bot_rules out;
   out.retry = {milliseconds{10}, milliseconds{200}, milliseconds{5}};
   out.in_doubt = {milliseconds{20}, milliseconds{200}, milliseconds{10}};
   out.host_start = {milliseconds{10}, milliseconds{200}, milliseconds{5}};
   out.wary_rest_ms = out.ward_rest_ms = 20;
+  out.check_ms = 300;
+  if (chance how{in.seed(), 72}; how.percent(40)) {
+    out.conversations_max = how.between(1, 3);
+    out.tasks_read = how.between(2, 4);
+  }
   return out;
 }
 
 } // namespace
 
-bot_seat::bot_seat(world& in, std::size_t node, std::uint64_t life, bank* runs)
-    : world_{in}, node_{node}, bank_{runs}, who_{runs != nullptr ? bank::identity() : cast::get().who(cast::bot)},
-      how_{in.seed(), runs != nullptr ? 64U : 63U, node * 1'000 + life},
-      reads_{in.store(node), who_.id(), who_.device()}, core_{who_.id(), the_cluster, who_.sign,
-                                                              reads_,    how_,        quick_rules()} {}
+bot_seat::bot_seat(world& in, std::size_t node, std::uint64_t life, workload* runs)
+    : world_{in}, node_{node}, workload_{runs}, who_{runs != nullptr ? workload::identity()
+                                                                     : cast::get().who(cast::bot)},
+      how_{in.seed(), runs != nullptr ? 64U : 63U, node * 1'000 + life}, reads_{in.store(node), who_.id(),
+                                                                                who_.device()},
+      core_{who_.id(), the_cluster, who_.sign, reads_, how_, quick_rules(in)}, hosts_{std::make_shared<executors>(
+                                                                                   in, node, how_, runs != nullptr,
+                                                                                   [this](bot_event event) {
+                                                                                     feed(std::move(event));
+                                                                                   })} {}
 
 void bot_seat::turned(const shown& now, bool leads_surely) {
   const bool moved = std::exchange(applied_, now.applied) != now.applied;
@@ -41,7 +49,7 @@ void bot_seat::turned(const shown& now, bool leads_surely) {
   leads_ = leads_surely;
   term_ = value(now.term);
   tell_who_leads();
-  if (moved && bank_ != nullptr && (leads_ || believes_))
+  if (moved && workload_ != nullptr && (leads_ || believes_))
     look_for_orders();
   if (moved && (leads_ || believes_))
     feed(bot_woken{});
@@ -51,7 +59,13 @@ void bot_seat::look_for_orders() {
   const auto seen = [&] {
     const auto txn = world_.store(node_).read();
     const auto row = find_bot(txn, who_.id()).value_or(bot_row{});
-    return std::array{value(row.release), row.dead_letters, row.letters, txn.count(table::letter_retries::ref)};
+    std::uint64_t cancellations = 0;
+    scan<table::bot_timer_names>(txn, {}, [&](const bot_timer_name_key& key, const due_row& timer) {
+      cancellations += key.name == cancel_timer ? value(timer.due) : 0;
+      return true;
+    });
+    return std::array{value(row.release), row.dead_letters, row.letters, txn.count(table::letter_retries::ref),
+                      cancellations};
   }();
   if (std::exchange(orders_seen_, seen) != seen)
     feed(bot_changed{});
@@ -68,6 +82,7 @@ void bot_seat::tick() {
     if (auto self = me.lock())
       self->tick();
   });
+  hosts_->watch_nodes();
   believes_ = !world_.quiet() && how_.percent(believes_ ? 70 : 5);
   tell_who_leads();
   if (said_ && !world_.quiet() && how_.percent(5))
@@ -78,9 +93,11 @@ void bot_seat::feed(bot_event event) {
   events_.push_back(std::move(event));
   if (std::exchange(feeding_, true))
     return;
-  for (; !events_.empty(); events_.pop_front())
+  for (; !events_.empty(); events_.pop_front()) {
+    has_stopped_own_host_ = false;
     for (const auto& order : core_.step(std::move(events_.front()), world_.clock(node_)))
       std::visit([this](const auto& what) { carry_out(what); }, order);
+  }
   feeding_ = false;
 }
 
@@ -94,6 +111,9 @@ void bot_seat::feed_later(micros after, bot_event event) {
 
 void bot_seat::carry_out(const propose_for_bot& order) {
   said_ = order.entry;
+  if (const auto read = read_entry(aligned_bytes{*order.entry}.view()); !read)
+    throw finding("a runner proposes an entry that cannot be read: " + render(read.error()));
+  world_.count(happening::memory_limit_reached, core_.picture().conversations >= quick_rules(world_).conversations_max);
   world_.ask(node_, {*order.entry},
              [me = weak_from_this(), number = order.number](std::size_t, const result<entry_result>& said) {
                if (auto self = me.lock())
@@ -102,36 +122,31 @@ void bot_seat::carry_out(const propose_for_bot& order) {
 }
 
 void bot_seat::carry_out(const start_bot_host& order) {
-  hosts_[order.host] = order.release;
-  feed_later(how_.between(500, 5'000), bot_host_ready{order.host});
-}
-
-void bot_seat::carry_out(const run_bot_turn& order) {
-  if (!hosts_.contains(order.host))
-    return;
-  const auto after = how_.between(50, 2'000);
-  if (!world_.quiet() && order.attempt == 1 && !order.given_up && how_.percent(2)) {
-    hosts_.erase(order.host);
-    return feed_later(after, bot_host_ended{order.host, "it died"});
-  }
-  const auto asked = reads_.request_for(order);
-  auto did = bank_ != nullptr ? run_bank(asked, hosts_.at(order.host)) : run(asked);
-  did.id = order.id;
-  feed_later(after, bot_turn_ended{order.host, std::move(did)});
+  hosts_->start(order, [this, version = reads_.program_of(order.release).value().version](const auto& request) {
+    return workload_ != nullptr ? workload_->run(version, request) : run(request);
+  });
 }
 
 void bot_seat::carry_out(const fetch_for_bot& order) {
-  const auto answer = bank_->pay(order.wanted);
+  if (order.wanted.request.url.starts_with(bots::query_url)) {
+    world_.count(happening::query_answered);
+    const auto query = query_of_request(who_.id(), order.wanted.request).value();
+    return feed_later(how_.between(100, 3'000),
+                      answer_of_query(order.id, workload_->query(world_.store(node_).read(), query)));
+  }
+  const auto answer = workload_->serve(order.wanted);
   feed_later(how_.between(1, 80) * ms,
              answer ? bot_fetched{order.id, bot_fetched::kind::answered, bots::to_answer(*answer)}
                     : bot_fetched{order.id, bot_fetched::kind::away, "the service is away"});
 }
 
-bots::turn_result bot_seat::run_bank(const bots::turn_request& asked, log_index release) {
-  return bots::run_turn(bank_release(reads_.program_of(release).value().version), asked,
-                        [&](auto, const auto& key, const auto& call) {
-                          return bank_->is_printer_away() ? throw bots::error{"the printer is away"} : call(key);
-                        });
+/// Every turn is quick. A pause of this node counts against its own turns, but nothing may count against other ones.
+void bot_seat::carry_out(const tell_of_bot& order) const {
+  if (world_.traced())
+    world_.say(node_name(node_) + " reports " + std::string{order.event} + " of " + order.actor + ": " +
+               order.sentence);
+  if (order.sentence.starts_with(workload::overdue_error) && !has_stopped_own_host_)
+    throw finding("a turn of " + order.actor + " is blamed for the delay of another node");
 }
 
 void bot_seat::carry_out(const wake_bot_at& order) {

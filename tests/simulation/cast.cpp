@@ -29,14 +29,14 @@ cast::cast() {
   program.attempts_max = 100;  // nothing is set aside: each message has one answer at the end
   program.parallel = 4;
   const auto manifest = bots::to_text(program);
-  for (std::size_t i = 0; i < people + 5; ++i) {
+  for (std::size_t i = 0; i < people + 6; ++i) {
     auto update = signing_key::generate(random), sign = signing_key::generate(random),
          encrypt = signing_key::generate(random);
     identity_draft draft;
     draft.keys = {{key_purpose::update, &update}, {key_purpose::sign, &sign}, {key_purpose::encrypt, &encrypt}};
     auto version = must(make_first_identity(draft));
     auto entry = i == bot ? bot_deployed_entry(testing::deployment_of(version, "echo", manifest)) : identity_entry(version.serialised());
-    (i <= bot ? everybody_ : of_bank_).push_back({std::move(update), std::move(sign), std::move(encrypt), std::move(version), std::move(entry)});
+    (i <= bot ? everybody_ : of_workload_).push_back({std::move(update), std::move(sign), std::move(encrypt), std::move(version), std::move(entry)});
   }
 }
 

@@ -6,6 +6,7 @@
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/identity.hpp"
 
+#include <algorithm>
 #include <deque>
 #include <map>
 
@@ -35,8 +36,9 @@ public:
   static cast& get();
 
   const character& who(std::size_t i) const { return everybody_[i]; }
-  /// The bank, and its clerks from 1 on. Clients do not write to them.
-  const character& of_bank(std::size_t i) const { return of_bank_[i]; }
+  /// The bot of the workload, and its users from 1 on. Clients do not write to them.
+  const character& of_workload(std::size_t i) const { return of_workload_[i]; }
+  bool is_of_workload(const permalink& id) const { return std::ranges::count(of_workload_, id, &character::id) > 0; }
   std::size_t size() const { return everybody_.size(); }
   /// Messages [first, first + count) of the lane from one to another.
   const signed_batch& batch(std::size_t from, std::size_t to, std::uint64_t first, std::size_t count);
@@ -52,7 +54,7 @@ private:
   const built_message& message(std::size_t from, std::size_t to, std::uint64_t n);
   message_draft draft(std::size_t from, std::size_t to, std::string_view text) const;
 
-  std::deque<character> everybody_, of_bank_;
+  std::deque<character> everybody_, of_workload_;
   std::map<std::pair<std::size_t, std::size_t>, lane> lanes_;
   std::map<std::array<std::uint64_t, 4>, signed_batch> batches_;
   std::map<std::array<std::uint64_t, 3>, signed_batch> seconds_;

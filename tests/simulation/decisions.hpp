@@ -67,6 +67,31 @@ enum class happening : std::uint8_t {
   token_expired,          ///< the same of a token
   transfer_made,          ///< the bank has paid its fee and booked its debit
   letter_retried,
+  turn_on_leader,         ///< one run of a program, on the node of its runner
+  turn_on_other_node,
+  placement_changed,      ///< a node has come or gone while hosts were running
+  executor_lost,          ///< a host, with its node or link
+  executor_checked,       ///< for an overdue turn
+  executor_frame_lost,
+  stale_result,           ///< of a host that was lost or stopped
+  stale_result_in_later_turn, ///< it has arrived during a later run of its actor
+  memory_limit_reached,   ///< a runner with a tiny conversations_max has at least so many loaded
+  cancelled_by_operator,
+  query_answered,
+  order_confirmed,
+  order_failed,           ///< sold out or unpaid
+  order_cancelled,        ///< while it was waiting
+  cancelled_before_start, ///< an order
+  first_call_won,
+  first_sleep_won,
+  group_joined,
+  group_timed_out,
+  question_answered,
+  question_timed_out,
+  callee_cancelled,       ///< in its sleep
+  tell_arrived,           ///< a delayed one, or one behind a cancellation
+  timer_recurred,
+  requests_joined,
   trailer_bytes,              ///< a record of which contents have gone
   snapshot_advanced,        ///< on one node
   snapshot_installed,        ///< by a blank node

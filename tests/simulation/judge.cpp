@@ -182,7 +182,7 @@ void model::take(log_index index, const log_record& record) {
     }
   } else if (auto* deployed = std::get_if<bot_deployment>(&entry->what)) {
     take_identity(identity_version::open_stored(deployed->identity).value());
-    if (deployed->bot == cast::get().who(cast::bot).id())  // the bank has checks of its own
+    if (deployed->bot == cast::get().who(cast::bot).id())  // the workload has checks of its own
       bots_.try_emplace(deployed->bot);
   } else if (auto* started = std::get_if<started_content>(&entry->what)) {
     if (auto bot = bots_.find(started->bot); bot != bots_.end())
@@ -201,6 +201,8 @@ void model::compare(const read_txn& with) const {
                     to_string(stands.n) + ", but the log gives " + std::to_string(messages.size()));
   }
   for (const auto& who : known_) {
+    if (cast::get().is_of_workload(who))  // what its bot sends is not modelled
+      continue;
     auto found = inboxes_.find(who);
     static const std::vector<placed> nothing;
     const auto& expected = found == inboxes_.end() ? nothing : found->second;

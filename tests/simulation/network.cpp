@@ -129,6 +129,18 @@ void world::deliver(std::size_t from, std::size_t to, std::uint64_t connection, 
   wake(x, now_ + 30);
 }
 
+std::optional<micros> world::arrival_of_frame(std::size_t from, std::size_t to, chance& how) const {
+  const auto& way = between(from, to);
+  if (way.cut > 0 || way.muted > 0 || way.held_until > now_)
+    return std::nullopt;
+  return now_ + how.between(200, 1'000) + static_cast<micros>(-std::log(1 - how.unit()) * static_cast<double>(delay_));
+}
+
+bool world::is_heard(std::size_t from, std::size_t to) const {
+  const auto& way = between(from, to);
+  return way.up && way.cut == 0 && way.muted == 0 && way.held_until <= now_ && nodes_[from].paused_until <= now_;
+}
+
 void world::undo_after(micros lasts, std::function<void()> undo) {
   at(lasts == 0 ? frame_.faults_end : now_ + lasts, [this, undo = std::move(undo)] {
     if (!healed_)

@@ -70,7 +70,12 @@ void world::start_node(std::size_t number) {
       dial(number, to, 1 * ms);
   x.people = std::make_shared<front>(*this, number, x.life);
   x.bot = std::make_shared<bot_seat>(*this, number, x.life);
-  x.bank = bank_ ? std::make_shared<bot_seat>(*this, number, x.life, bank_.get()) : nullptr;
+  x.workload_bot = workload_ ? std::make_shared<bot_seat>(*this, number, x.life, workload_.get()) : nullptr;
+}
+
+bool world::may_execute(std::size_t number) const {
+  const auto& x = nodes_[number];
+  return x.software && !x.older && !x.software->joining() && x.wanted != station::out;
 }
 
 void world::crash_node(std::size_t number) {
@@ -85,7 +90,7 @@ void world::fell(node& x, micros down_for, const std::string& why) {
   ++x.life;
   x.people.reset();
   x.bot.reset();
-  x.bank.reset();
+  x.workload_bot.reset();
   x.software.reset();
   x.turn_at = 0;
   ++x.next_turn;
@@ -243,8 +248,8 @@ void world::release(node& x, std::uint64_t life, member::turned done) {
   const bool leads = x.software->leads_surely();
   x.people->turned(seen, leads);
   x.bot->turned(seen, leads);
-  if (x.bank)
-    x.bank->turned(seen, leads);
+  if (x.workload_bot)
+    x.workload_bot->turned(seen, leads);
 }
 
 // ---- disks ----------------------------------------------------------------------------------------------------------

@@ -3,11 +3,11 @@
 #include "messages/util/failpoints.hpp"
 #include "storage/views/pruned.hpp"
 #include "storage/verification/verify.hpp"
-#include "tests/simulation/bank.hpp"
 #include "tests/simulation/bots.hpp"
 #include "tests/simulation/client.hpp"
 #include "tests/simulation/front.hpp"
 #include "tests/simulation/phone.hpp"
+#include "tests/simulation/workload.hpp"
 
 #include <algorithm>
 #include <cmath>
@@ -241,8 +241,7 @@ void world::insist_again(std::shared_ptr<errand> what) {
 // ---- the run ---------------------------------------------------------------------------------------------------------
 
 void world::run() {
-  if (frame_.seed % 3 == 0)
-    bank_ = std::make_unique<bank>(*this);
+  workload_ = workload::for_seed(*this);
   for (const auto& d : decisions_)
     at(d.at, [this, &d] { do_deed(d); });
   for (std::size_t i = 0; i < frame_.nodes; ++i)
@@ -291,7 +290,7 @@ bool world::all_well(std::string* why_not) {
     return no("the beginning does not move");
   if (!read_users_waiting(nodes_[*leader].software->store().read(), cast::get().who(cast::bot).id(), {}, 1).empty())
     return no("the bot has not answered everybody");
-  if (auto unfinished = bank_ ? bank_->find_unfinished(store(*leader).read()) : std::nullopt)
+  if (auto unfinished = workload_ ? workload_->find_unfinished(store(*leader).read()) : std::nullopt)
     return no(std::move(*unfinished));
   if (!frame_.begins_older && !clock_of_log_is_right())
     return no("a clock has led the time of the log away");
@@ -371,8 +370,8 @@ void world::heal_and_settle() {
       judge_.check_acknowledged(x.software->store());
       for (const auto& each : phones_)
         each->check(x.software->store());
-      if (bank_)
-        bank_->check(x.software->store().read());
+      if (workload_)
+        workload_->check(x.software->store().read());
     } else {
       judge_.check_views(x.software->store());
     }
@@ -390,7 +389,7 @@ void world::verify_stores() {
       continue;
     x.people.reset();
     x.bot.reset();
-    x.bank.reset();
+    x.workload_bot.reset();
     x.software.reset();
     verify_options how;
     how.scratch = scratch_;

@@ -13,7 +13,7 @@
 //   operators take nodes in and out, let a cluster of one grow, recover lost disks, move all of it to new machines from a backup,
 //             upgrade. What stands in the log they never say again
 //   a bot     runs where somebody leads; others believe at times that they run it too, and what was said is said again
-//   a bank    of keyed actors runs in the same way (bank.hpp)
+//   workload  a bot of keyed actors runs in the same way (workload.hpp). The turns of both run on all nodes (executors.hpp)
 //
 // Two phases: faults until frame.faults_end; then everything heals at once, and within 10 seconds all nodes must be equal,
 // every client answered, the bot done, and a new entry committed through every node. A node that lost its disk may take a
@@ -51,7 +51,7 @@ class client;
 class phone;
 class front;
 class bot_seat;
-class bank;
+class workload;
 
 class world {
 public:
@@ -132,6 +132,15 @@ public:
   micros when(std::size_t node, steady_ms at) const { return world_time(nodes_[node], at); }
   /// As at(), but a node that pauses does it afterwards. It may be another life of it: `what` sees to that.
   void on_node(std::size_t node, micros when, std::function<void()> what);
+  std::uint64_t life(std::size_t node) const { return nodes_[node].life; }
+  /// Changes whenever the link is lost or dialed.
+  std::uint64_t connection(std::size_t from, std::size_t to) const { return between(from, to).connection; }
+  /// When a frame that is sent now arrives; nothing: the way is cut.
+  std::optional<micros> arrival_of_frame(std::size_t from, std::size_t to, chance& how) const;
+  /// Whether one node would now receive a sign of life from the other.
+  bool is_heard(std::size_t from, std::size_t to) const;
+  /// Whether it is a running member with this release, and is not about to leave.
+  bool may_execute(std::size_t node) const;
   std::vector<bool> published;  ///< of the cast: acknowledged somewhere
 
 private:
@@ -181,7 +190,7 @@ private:
     std::vector<std::function<void()>> held;  ///< by a pause
     std::map<storage::proposal_ticket, asked> waiting;
     std::shared_ptr<front> people;  ///< of this life
-    std::shared_ptr<bot_seat> bot, bank;
+    std::shared_ptr<bot_seat> bot, workload_bot;
   };
 
   // time
@@ -277,7 +286,7 @@ private:
   std::set<std::size_t> equivocators_;
   std::vector<std::unique_ptr<client>> clients_;
   std::vector<std::unique_ptr<phone>> phones_;
-  std::unique_ptr<bank> bank_;  ///< in every third seed
+  std::unique_ptr<workload> workload_;  ///< null in scenarios
   std::uint64_t connections_ = 0;
 };
 

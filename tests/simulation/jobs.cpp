@@ -1,0 +1,87 @@
+#include "tests/simulation/jobs.hpp"
+
+#include "tests/simulation/jobs_program.hpp"
+
+namespace signet::simulation {
+
+using namespace storage;
+
+namespace {
+
+constexpr std::size_t asked_user = 1;
+constexpr std::array job_verbs{"first", "first", "all", "all", "later", "cancel", "every", "http"};
+
+/// How notes begin, and what they show.
+constexpr std::pair<std::string_view, happening> counted_notes[] = {
+    {"call won", happening::first_call_won},       {"sleep won", happening::first_sleep_won},
+    {"joined", happening::group_joined},           {"timed out", happening::group_timed_out},
+    {"answered", happening::question_answered},    {"unanswered", happening::question_timed_out},
+    {"work stopped", happening::callee_cancelled}, {"told", happening::tell_arrived},
+    {"tick", happening::timer_recurred},           {"fetched", happening::requests_joined},
+};
+
+} // namespace
+
+const bots::program& jobs::program(std::string_view) const { return jobs_program(); }
+
+bots::turn_result jobs::run(std::string_view version, bots::turn_request request) {
+  const bool continues = !request.journal.empty() || std::holds_alternative<bots::timer_fired>(request.cause);
+  if (!version.ends_with("broken") || !continues || !request.actor.starts_with("job/") || request.actor.back() % 3 != 0)
+    return bots::run_turn(program(version), request);
+  bots::turn_result failed;
+  failed.error = "a bug";
+  return failed;
+}
+
+std::vector<std::string> jobs::next_messages(std::size_t user) {
+  std::vector<std::string> out(user == asked_user ? 1 : how_.between(1, 4));
+  std::ranges::generate(out, [&] { return start_job(user); });
+  return out;
+}
+
+std::string jobs::start_job(std::size_t user) {
+  const auto id = std::ssize(jobs_) + 1;
+  const auto& added = jobs_[id] = {user, user == asked_user ? "ask" : job_verbs[how_.below(job_verbs.size())]};
+  // An erasure ends a job before it can cancel its long work.
+  const auto long_ms = user == erasable_user ? 400 : job_hour_ms;
+  const auto short_ms = how_.between(2, 100), pause_ms = how_.between(10, 300);
+  return added.verb + " " + std::to_string(id) + " " + std::to_string(short_ms) + " " + std::to_string(pause_ms) + " " +
+         std::to_string(long_ms);
+}
+
+void jobs::check_outcome(const read_txn& txn) {
+  std::set<std::string> notes;
+  for (const auto& key : read_keys(txn, "notes")) {
+    const auto note = key.substr(0, key.rfind(" #"));
+    if (note.starts_with("wrong"))
+      throw finding(note);
+    if (!notes.insert(note).second)
+      throw finding("the note \"" + note + "\" was written twice");
+    for (const auto& [prefix, what] : counted_notes)
+      world_.count(what, note.starts_with(prefix));
+  }
+  for (const auto& [id, each] : jobs_)
+    if (!is_erased(each.user))
+      check_job(notes, id);
+}
+
+void jobs::check_job(const std::set<std::string>& notes, std::int64_t id) const {
+  const auto& [user, verb] = jobs_.at(id);
+  const auto has = [&](const std::string& what) { return notes.contains(what + " " + std::to_string(id)); };
+  const auto require = [&, &verb = verb](bool holds, const std::string& otherwise) {
+    if (!holds)
+      throw finding("job " + std::to_string(id) + " (" + verb + ") " + otherwise);
+  };
+  require(has("begin") || !is_handled_surely(user), "has not begun");
+  require(has("begin") == has("end"), "has not ended");
+  for (const std::string call : {"call 0", "call 1"})
+    require(has(call + " begins") == has(call + " ends"), "has left " + call + " unfinished");
+  require(has("told") == (has("begin") && (verb == "later" || verb == "cancel")), "has lost a tell");
+  require(!has("joined") || (has("call 0 ends") && has("call 1 ends")), "has resumed before its calls had ended");
+  require(!has("refused"), "was refused by a worker");
+  const auto actor =
+      verb == "ask" ? cast::get().of_workload(1 + user).id() : id_of_actor("job/" + bots::typed_key{id}.encoded());
+  require(!has("interrupted") || is_cancelled_by_operator(actor), "was cancelled although nobody asked for that");
+}
+
+} // namespace signet::simulation

@@ -1,0 +1,35 @@
+#pragma once
+// JOBS: users start the workflows of jobs_program.hpp. One user only answers questions. At the end:
+//
+//   no handler has seen an early timer, an answer to another call, or a tell that was cancelled
+//   no note was written twice
+//   every job has begun and ended, and so has every call that it has started, unless its user was erased
+//   every tell that was not cancelled has run, and only the operator has interrupted a job
+
+#include "tests/simulation/workload.hpp"
+
+namespace signet::simulation {
+
+class jobs final : public workload {
+public:
+  explicit jobs(world& in) : workload{in, "jobs"} {}
+  bots::turn_result run(std::string_view version, bots::turn_request request) override;
+
+private:
+  struct started {
+    std::size_t user = 0;
+    std::string verb;
+  };
+
+  const bots::program& program(std::string_view version) const override;
+  std::vector<std::string> next_messages(std::size_t user) override;
+  bool is_personal(const std::string&) const override { return true; }
+  void check_outcome(const storage::read_txn& txn) override;
+
+  std::string start_job(std::size_t user);
+  void check_job(const std::set<std::string>& notes, std::int64_t id) const;
+
+  std::map<std::int64_t, started> jobs_;
+};
+
+} // namespace signet::simulation

@@ -1,0 +1,226 @@
+#include "tests/simulation/workload.hpp"
+
+#include "actors/bots/query_rules.hpp"
+#include "invocation_rules.hpp"
+#include "signet/turn_json.hpp"
+#include "storage/views/actors.hpp"
+#include "storage/views/invocations.hpp"
+#include "storage/views/level.hpp"
+#include "tests/simulation/bank.hpp"
+#include "tests/simulation/jobs.hpp"
+#include "tests/simulation/shop.hpp"
+#include "tests/support/bot_turns.hpp"
+
+namespace signet::simulation {
+
+using namespace storage;
+
+namespace {
+
+constexpr std::uint64_t workload_operator = 900;
+constexpr std::uint32_t turn_timeout_ms = 1'000; ///< a lost frame is noticed only after this time
+
+} // namespace
+
+std::unique_ptr<workload> workload::for_seed(world& in) {
+  switch (in.seed() % 3) {
+    case 0: return std::make_unique<bank>(in);
+    case 1: return std::make_unique<shop>(in);
+    default: return std::make_unique<jobs>(in);
+  }
+}
+
+workload::workload(world& in, std::string name) : world_{in}, how_{in.seed(), 71}, name_{std::move(name)} {
+  world_.at(world_.now(), [this] { tick(); });
+}
+
+const character& workload::identity() { return cast::get().of_workload(0); }
+
+void workload::tick() {
+  world_.at(world_.now() + how_.between(20, 120) * ms, [this] { tick(); });
+  const auto leader = world_.find_leader();
+  if (!leader)
+    return;
+  if (const auto txn = world_.store(*leader).read(); find_level(txn) >= level_of_journals)
+    act(txn);
+}
+
+void workload::act(const read_txn& txn) {
+  const auto what = how_.below(100);
+  const auto user = how_.below(users);
+  if (is_deployed_ && !world_.quiet() && what < 55)
+    return send(user);
+  if (is_operating_)
+    return;
+  if (is_deployed_ && (world_.quiet() || what < 70))
+    return tend_letters(txn);
+  if (world_.quiet())
+    return;
+  if (!is_deployed_ || what < 82) {
+    // With retention, the journal of a dead letter is deleted after two seconds, as the operator has asked.
+    const bool is_broken = !world_.lets_go() && how_.percent(40);
+    deploy(std::string{how_.percent(50) ? "1" : "2"} + (is_broken ? " broken" : ""));
+  } else if (what < 92) {
+    cancel_invocation(txn);
+  } else if (const auto releases = read_releases(txn, identity().id()); what < 97 && !releases.empty()) {
+    operate(bot_ordered_entry(
+        {identity().id(), bot_order_given::kind::release, value(releases[how_.below(releases.size())].index), {}}));
+  } else if (auto& last = users_[erasable_user];
+             last.is_known && !last.is_sending && !std::exchange(last.is_erased, true)) {
+    operate(retention_entry(
+        {.what = retention_command::kind::person, .node = "n0", .who = cast::get().of_workload(users).id()}));
+  }
+}
+
+void workload::send(std::size_t user) {
+  auto& state = users_[user];
+  const auto& who = cast::get().of_workload(1 + user);
+  if (state.is_erased || std::exchange(state.is_sending, true))
+    return;
+  if (!state.is_known)
+    return world_.insist({who.identity_entry, false, true}, workload_operator + 1 + user,
+                         [&state](std::size_t, const entry_result&) {
+                           state.is_known = true;
+                           state.is_sending = false;
+                         });
+  message_draft draft;
+  draft.cluster = the_cluster;
+  draft.author = who.id();
+  draft.recipient = identity().id();
+  draft.time = wall_ms{1};
+  std::vector<built_message> messages;
+  for (const auto& text : next_messages(user)) {
+    if (world_.traced())
+      world_.say("user " + std::to_string(user) + " writes to " + name_ + ": " + text);
+    draft.body = to_bytes(as_bytes(text));
+    messages.push_back(make_message(draft, state.tail).value());
+  }
+  world_.insist({batch_entry(make_batch(who.sign, messages).value().serialised), false, true},
+                workload_operator + 1 + user, [&state](std::size_t, const entry_result& said) {
+                  for (const auto& each : said.outcomes)
+                    if (!each.good())
+                      throw finding("a message to a bot was refused: " + std::string{name(each.code)});
+                  state.is_sending = false;
+                });
+}
+
+/// Only the repaired release of its own version can resume a letter. While there are faults, the operator also tries
+/// others.
+void workload::tend_letters(const read_txn& txn) {
+  const auto letters = read_dead_letters(txn, identity().id(), 0, SIZE_MAX);
+  if (letters.empty())
+    return;
+  const auto& letter = letters[how_.below(letters.size())];
+  const auto& error = letter.row.error;
+  const auto actor = find_actor_name(txn, identity().id(), letter.row.user);
+  const bool is_expected = error == "a bug" || error == bots::late_answer_error || error.starts_with(overdue_error) ||
+                           error.starts_with("this version of the bot does not go on") ||
+                           (bots::is_rejection(error) && is_erased(erasable_user) && is_personal(actor));
+  if (!is_expected)
+    throw finding(name_ + " has a dead letter in " + (actor.empty() ? "a conversation" : actor) + ": " + error);
+  if (error.starts_with("this version") && letter.row.attempts <= 2)
+    throw finding("an invocation has not continued on its own release: " + error);
+  const auto order = [&](bot_order_given::kind what) {
+    return bot_ordered_entry({identity().id(), what, letter.number, {}});
+  };
+  if (bots::is_rejection(error))
+    return operate(order(bot_order_given::kind::drop));
+  if (txn.count(table::letter_retries::ref) > 0)
+    return;
+  const auto begun_on = find_invocation_of_letter(txn, identity().id(), letter.row.user, letter.number)
+                            .value_or(invocation_row{})
+                            .release;
+  const auto version_of = [&](log_index release) {
+    return bots::read_manifest(find_release(txn, identity().id(), release).value().manifest).version;
+  };
+  const auto fitting = version_of(begun_on).substr(0, 1);
+  if (version_of({}) != fitting && (world_.quiet() || ++repairs_ % 2 == 0))
+    return deploy(fitting);
+  world_.count(happening::letter_retried);
+  operate(order(bot_order_given::kind::retry));
+}
+
+void workload::cancel_invocation(const read_txn& txn) {
+  std::vector<permalink> suspended;
+  scan<table::invocations>(txn, {}, [&](const invocation_key& key, const invocation_row&) {
+    if (key.letter == 0)
+      suspended.push_back(key.user);
+    return true;
+  });
+  if (suspended.empty())
+    return;
+  const auto& actor = suspended[how_.below(suspended.size())];
+  cancelled_.insert(actor);
+  if (world_.traced())
+    world_.say("the operator cancels the invocation of " + find_actor_name(txn, identity().id(), actor));
+  operate(bot_ordered_entry({identity().id(), bot_order_given::kind::cancel, 0, actor}),
+          [this](const entry_result& said) { world_.count(happening::cancelled_by_operator, said.code == ec::ok); });
+}
+
+void workload::deploy(std::string_view version) {
+  auto manifest = program(version).manifest();
+  manifest.version = version;
+  manifest.turn_timeout_ms = turn_timeout_ms;
+  operate(bot_deployed_entry(testing::deployment_of(identity().version, name_, bots::to_text(manifest))),
+          [this](const entry_result&) { is_deployed_ = true; });
+}
+
+void workload::operate(bytes entry, std::function<void(const entry_result&)> then) {
+  is_operating_ = true;
+  world_.insist({std::move(entry), false, true}, workload_operator,
+                [this, then = std::move(then)](std::size_t, const entry_result& said) {
+                  is_operating_ = false;
+                  if (then)
+                    then(said);
+                });
+}
+
+std::optional<bots::http_response> workload::serve(const bots::http_wanted& wanted) {
+  if (!world_.quiet() && how_.percent(15))
+    return std::nullopt;
+  const auto& body = wanted.request.body;
+  if (served_.try_emplace(body, wanted.key).first->second != wanted.key)
+    throw finding("the request " + body + " was sent under two idempotency keys");
+  if (std::ranges::count_if(served_, [&](const auto& each) { return each.second == wanted.key; }) > 1)
+    throw finding("two requests were sent under one idempotency key");
+  return !world_.quiet() && how_.percent(15) ? std::nullopt : std::optional{bots::http_response{.body = body}};
+}
+
+query_outcome workload::query(const read_txn& txn, const bot_query& asked) const {
+  const auto request = make_query_request(txn, asked, {}).value();
+  auto outcome = outcome_of_query(bots::run_turn(program("1"), request), request.state).value();
+  if (outcome.how != query_outcome::kind::answered)
+    throw finding("the query " + asked.name + " of " + asked.actor + " has no answer: " + outcome.text);
+  return outcome;
+}
+
+std::vector<std::string> workload::read_keys(const read_txn& txn, const std::string& table) {
+  std::vector<std::string> out;
+  scan<table::actor_rows>(txn, {}, [&](const actor_row_key& row, const actor_row&) {
+    if (row.key.starts_with(table + "/"))
+      out.push_back(row.key.substr(table.size() + 1));
+    return true;
+  });
+  return out;
+}
+
+std::optional<std::string> workload::find_unfinished(const read_txn& txn) const {
+  if (!read_users_waiting(txn, identity().id(), {}, 1).empty())
+    return name_ + " has not read all messages";
+  for (const auto where : {table::mail::ref, table::dead_letters::ref, table::invocations::ref, table::begun_turns::ref,
+                           table::bot_timers::ref, table::bot_timer_names::ref})
+    if (txn.last_with_prefix(where, identity().id().view()))
+      return name_ + " has rows in the table " + std::string{where.name};
+  return std::nullopt;
+}
+
+void workload::check(const read_txn& txn) {
+  check_outcome(txn);
+  scan<table::actor_rows>(txn, {}, [&](const actor_row_key& row, const actor_row&) {
+    if (is_key_of_node(row.key))
+      throw finding("the node has left the row " + row.key + " in " + find_actor_name(txn, row.bot, row.actor));
+    return true;
+  });
+}
+
+} // namespace signet::simulation
