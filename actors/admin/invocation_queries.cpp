@@ -66,6 +66,24 @@ void show_progress_of_letter(const storage::read_txn& txn, const permalink& bot,
     letter.awaited.push_back(step.awaits);
 }
 
+status explain_cancellation(const storage::read_txn& txn, const permalink& bot, const permalink& user, ec code) {
+  const auto suspended = storage::read_open_work(txn, bot, user).suspended;
+  if (code == ec::not_found)
+    return fail(code, suspended && suspended->steps == 0
+                          ? "the suspended handler has no journal, so it cannot be cancelled; it ends at its deadline"
+                          : "no invocation is suspended there, so nothing was cancelled");
+  if (code != ec::already_exists)
+    return code == ec::ok ? status{} : fail(code, "nothing was cancelled");
+  const std::string name{cancel_timer};
+  const auto pending = storage::get<storage::table::bot_timer_names>(txn, {bot, user, name});
+  const auto timer =
+      pending ? storage::get<storage::table::bot_timers>(txn, {bot, pending->due, user, name}) : std::nullopt;
+  if (timer && suspended && number_in(timer->raw) != suspended->id)
+    return fail(code, "the cancellation of an earlier invocation is still pending; repeat the command once the actor "
+                      "has handled it");
+  return {};
+}
+
 admin::bots::stored_counts show_holdings(const storage::read_txn& txn, const permalink& bot) {
   const auto all = storage::count_holdings(txn, bot);
   return {.messages = all.messages,

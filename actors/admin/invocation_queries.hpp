@@ -17,6 +17,8 @@ void show_invocation(const storage::read_txn& txn, const permalink& bot, const p
 /// Adds "steps", "awaited" (what the last steps waited for) and "can_retry" to a dead letter.
 void show_progress_of_letter(const storage::read_txn& txn, const permalink& bot,
                              const storage::dead_letter_found& found, admin::bots::dead_letter& letter);
+/// What the result `code` of an order to cancel means. `txn` is from after that order.
+status explain_cancellation(const storage::read_txn& txn, const permalink& bot, const permalink& user, ec code);
 /// What a removal would delete.
 admin::bots::stored_counts show_holdings(const storage::read_txn& txn, const permalink& bot);
 

@@ -287,6 +287,7 @@ bytes bot_ordered_entry(const bot_order_given& what) {
       case kind::configure: write_settings(out, what.settings); break;
       case kind::move: out.setMove(what.number); break;
       case kind::remove: out.setRemove(); break;
+      case kind::cancel: out.setCancel(); break;
     }
     if (!what.user.is_zero())
       out.setUser(octets(what.user.view()));

@@ -175,11 +175,11 @@ struct bot_turn {
 std::size_t size_of(const bot_turn& turn);
 
 struct bot_order_given {
-  enum class kind : std::uint8_t { pause, resume, retry, drop, release, hand_over, configure, move, remove };
+  enum class kind : std::uint8_t { pause, resume, retry, drop, release, hand_over, configure, move, remove, cancel };
   permalink bot;
   kind what = kind::pause;
   std::uint64_t number = 0;  ///< retry, drop: of the dead letter; release, move: index of the deployment
-  permalink user;            ///< pause, resume, move; zero: the whole bot. hand_over; zero: those who run the cluster
+  permalink user;            ///< pause, resume, move, cancel; zero: the whole bot. hand_over; zero: those who run the cluster
   // release, as in bot_deployment. For move, `step` is the release to move from; 0: any.
   std::uint64_t step = 0;
   public_key signer{};

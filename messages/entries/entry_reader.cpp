@@ -34,7 +34,7 @@ bool is_part(const program_content& what) {
 bot_timer read_timer(field_reader& fields, schema::BotTimer::Reader in) {
   bot_timer out{fields.text(in.getName(), deadline_timer.size()), wall_ms{in.getDueMs()},
                 fields.data(in.getPayload(), bot_timer_payload_bytes_max)};
-  fields.good = fields.good && !out.name.empty() && (out.name.size() <= bot_timer_name_bytes_max || out.name == deadline_timer);
+  fields.good = fields.good && !out.name.empty() && (out.name.size() <= bot_timer_name_bytes_max || is_timer_of_node(out.name));
   return out;
 }
 
@@ -155,6 +155,7 @@ bot_order_given read_bot_ordered(field_reader& fields, schema::BotOrdered::Reade
     case schema::BotOrdered::HAND_OVER: out.what = kind::hand_over; break;
     case schema::BotOrdered::MOVE: out.what = kind::move; out.number = in.getMove(); break;
     case schema::BotOrdered::REMOVE: out.what = kind::remove; break;
+    case schema::BotOrdered::CANCEL: out.what = kind::cancel; break;
     default: fields.good = false;
   }
   return out;

@@ -101,8 +101,12 @@ bot_holdings count_holdings(const read_txn& txn, const permalink& bot) {
     out.messages +=
         value(key.last) - std::max(value(run.first) - 1, value(read_conversation(txn, bot, key.user).handled));
   });
-  each_row_of<table::bot_timer_names>(
-      txn, bot, [&](const bot_timer_name_key& key, const due_row&) { out.timers += key.name != deadline_timer; });
+  each_row_of<table::bot_timer_names>(txn, bot, [&](const bot_timer_name_key& key, const due_row&) {
+    if (!is_timer_of_node(key.name))
+      ++out.timers;
+    else if (key.name.starts_with(delayed_tell_timer))
+      ++out.mail;
+  });
   each_row_of<table::invocations>(
       txn, bot, [&](const invocation_key& key, const invocation_row&) { out.invocations += key.letter == 0; });
   each_row_of<table::actor_rows>(

@@ -401,7 +401,8 @@ turns_verdict judge_turns(const read_txn& txn, const permalink& bot, const bot_r
     }
     const bool paused = charter.rules == 0 && (row.paused || conversation.status == conversation_status::paused);
     // The retry of one dead letter may wait for a call while the conversation stands at another.
-    const bool ends_call = has_journals && (turn.cause.mail.answers || turn.cause.timer == deadline_timer || turn.cause.timer == legacy_deadline_timer);
+    const bool ends_call = has_journals && (turn.cause.mail.answers || turn.cause.timer == deadline_timer || turn.cause.timer == cancel_timer ||
+                                            turn.cause.timer == legacy_deadline_timer);
     const bool may_run = !paused && (conversation.letter == 0 || turn.cause.letter != 0 || ends_call);
     // A deployment may end the watch for presence while a pinned turn handles a change.
     const bool is_pinned_presence = has_journals && turn.cause.change != 0 && turn.cause.letter == 0 && turn.cause == conversation.cause;
@@ -550,6 +551,21 @@ ec judge_rollback(const read_txn& txn, const charter_row& charter, const std::st
   return judge_step(charter, find_speaker(txn, order.signer), order.step);
 }
 
+/// A handler that is suspended without a journal cannot be told, so it counts as not found.
+ec request_cancellation(write_txn& txn, wall_ms now, const permalink& bot, const permalink& user) {
+  const auto suspended = read_open_work(txn, bot, user).suspended;
+  if (!suspended || suspended->steps == 0)
+    return ec::not_found;
+  const std::string name{cancel_timer};
+  // Its turn may be running, and would be refused if the timer moved. Apply cannot read the payload, which may be redacted.
+  if (get<table::bot_timer_names>(txn, {bot, user, name}))
+    return ec::already_exists;
+  const auto id = std::to_string(suspended->id);
+  put<table::bot_timers>(txn, {bot, now, user, name}, {as_bytes(id)});
+  put<table::bot_timer_names>(txn, {bot, user, name}, {now});
+  return ec::ok;
+}
+
 } // namespace
 
 void judge_by(write_txn& txn, const permalink& bot, std::uint16_t rules) {
@@ -558,7 +574,7 @@ void judge_by(write_txn& txn, const permalink& bot, std::uint16_t rules) {
   write_charter(txn, bot, charter);
 }
 
-ec obey_order(write_txn& txn, const bot_order_given& order) {
+ec obey_order(write_txn& txn, wall_ms now, const bot_order_given& order) {
   using todo = bot_order_given::kind;
   auto bot = get<table::bots>(txn, {order.bot});
   if (!bot || (value(bot->release) == 0 && order.what != todo::remove && order.what != todo::hand_over))
@@ -635,6 +651,7 @@ ec obey_order(write_txn& txn, const bot_order_given& order) {
     }
     case todo::configure: write_settings(txn, order.bot, order.settings); return ec::ok;
     case todo::move: return move_invocations(txn, order);
+    case todo::cancel: return request_cancellation(txn, now, order.bot, order.user);
     case todo::remove:
       remove_bot(txn, order.bot, *bot);
       charter.resting_letters = charter.letters_dropped = 0;

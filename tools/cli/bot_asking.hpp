@@ -9,6 +9,9 @@
 
 namespace signet::cli::of_bots {
 
+/// What the SDKs record as awaited for a sleep or a group of calls.
+inline constexpr std::string_view awaits_group = "signet:wait";
+
 struct bot_flags {
   std::string data = "signet-data", bot, file, as, user, table, after;
   std::uint64_t letter = 0, release = 0;

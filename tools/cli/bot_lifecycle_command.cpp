@@ -1,4 +1,4 @@
-// signet bot move, signet bot remove.
+// signet bot move, signet bot cancel, signet bot remove.
 #include "messages/entries/actor_parts.hpp"
 #include "tools/cli/bot_asking.hpp"
 #include "tools/cli/bot_commands.hpp"
@@ -17,6 +17,24 @@ struct lifecycle_flags {
   bool yes = false;
 };
 
+/// The actor or conversation that --actor or --user names.
+result<permalink> find_selected(const lifecycle_flags& flags, const common_flags& common) {
+  return flags.actor.empty() ? home::find(common.home).resolve(flags.bot.user)
+                             : id_of_actor(of_bots::encoded_key(flags.actor));
+}
+
+int cancel_invocation(const lifecycle_flags& flags, const common_flags& common) {
+  if (flags.bot.user.empty() == flags.actor.empty())
+    return report({ec::configuration, "select the invocation to cancel with either --actor KIND/KEY or --user WHO"},
+                  common);
+  const auto who = find_selected(flags, common);
+  if (!who)
+    return report(who.error(), common);
+  return of_bots::control(flags.bot, common, admin::bots::cancel, {.user = who->hex()},
+                          "cancellation requested; the handler may catch it and compensate\n"
+                          "  If the bot or the actor is paused, the handler sees it after a resume.");
+}
+
 int move_invocations(const lifecycle_flags& flags, const common_flags& common) {
   if (flags.bot.all + !flags.bot.user.empty() + !flags.actor.empty() != 1)
     return report({ec::configuration,
@@ -24,8 +42,7 @@ int move_invocations(const lifecycle_flags& flags, const common_flags& common) {
                   common);
   admin::bots::move_request request{.index = flags.bot.release, .from = flags.from};
   if (!flags.bot.all) {
-    const auto who = flags.actor.empty() ? home::find(common.home).resolve(flags.bot.user)
-                                         : id_of_actor(of_bots::encoded_key(flags.actor));
+    const auto who = find_selected(flags, common);
     if (!who)
       return report(who.error(), common);
     request.user = who->hex();
@@ -109,6 +126,20 @@ void add_bot_lifecycle(CLI::App& bot, invocation& call) {
   move->add_option("--release", flags->bot.release, "Release to move them to (default: the current release)")
       ->option_text("N");
   add_home(*move, call);
+
+  auto* cancel = of_bots::add_subcommand(
+      bot, flags->bot, call, "cancel", "Cancel the suspended invocation of an actor or a conversation",
+      "signet bot cancel shop --actor order/17", [=, &call] { return cancel_invocation(*flags, call.flags); });
+  cancel->add_option("NAME", flags->bot.bot, "Name of the bot")->required();
+  cancel->add_option("--actor", flags->actor, "Cancel the invocation of this actor")
+      ->check(not_empty())
+      ->option_text("KIND/KEY");
+  cancel
+      ->add_option("--user", flags->bot.user,
+                   "Cancel the invocation of this user's conversation (identity name, alias or permalink)")
+      ->check(not_empty())
+      ->option_text("WHO");
+  add_home(*cancel, call);
 
   auto* remove = of_bots::add_subcommand(
       bot, flags->bot, call, "remove", "Permanently delete a bot with its state, pending work and releases",
