@@ -2,8 +2,12 @@
 
 #include "actors/bots/actor_turns.hpp"
 #include "actors/bots/bot_settings.hpp"
+#include "actors/requests/bot_query.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/read.hpp"
+
+#include <future>
+#include <sstream>
 
 namespace signet {
 namespace {
@@ -64,8 +68,13 @@ void show_actor(const storage::read_txn& txn, const permalink& bot, const permal
     into.actor = party.actor;
     into.waiting = storage::read_mailbox(txn, bot, actor, {}, mail_counted_max).size();
   }
-  if (party.calling)
-    into.calls = party.calling->substr(party.calling->starts_with('/') ? 1 : 0);
+  std::istringstream callees{party.calling.value_or("")};
+  for (std::string callee; std::getline(callees, callee);) {
+    callee.erase(0, callee.starts_with('/') ? 1 : 0);
+    into.calls = into.calls.value_or(callee);
+    if (into.invocation)
+      into.invocation->callees.push_back(callee);
+  }
   std::optional<std::string> next = "";
   for (std::size_t tables = 0; next && tables < tables_shown_max; ++tables)
     storage::scan_actor_rows(txn, {bot, actor, *std::exchange(next, std::nullopt)}, [&](const bot_row_change& row) {
@@ -87,6 +96,28 @@ void show_actor(const storage::read_txn& txn, const permalink& bot, const permal
       rows.back().about = row.about.hex();
     return rows.size() < rows_per_page;
   });
+}
+
+result<admin::bots::query_answer> run_operator_query(const query_service_handle* service, const permalink& bot,
+                                                     const admin::bots::query_request& asked) {
+  constexpr std::chrono::seconds timeout{25}; // less than the command line waits for an answer
+  if (service == nullptr)
+    return fail(ec::overloaded, "the query service is not running");
+  const auto promise = std::make_shared<std::promise<query_outcome>>();
+  auto future = promise->get_future();
+  service->ask({.bot = bot, .actor = asked.actor, .name = asked.name, .text = asked.text},
+               [promise](query_outcome outcome) { promise->set_value(std::move(outcome)); });
+  if (future.wait_for(timeout) != std::future_status::ready)
+    return admin::bots::query_answer{.failure = "it has not answered within " + std::to_string(timeout.count()) + " s"};
+  const auto outcome = future.get();
+  switch (outcome.how) {
+    case query_outcome::kind::answered: return admin::bots::query_answer{.type = outcome.type, .text = outcome.text};
+    case query_outcome::kind::refused: return admin::bots::query_answer{.refusal = outcome.text};
+    case query_outcome::kind::failed: return admin::bots::query_answer{.failure = outcome.text};
+    case query_outcome::kind::unknown: return fail(ec::not_found, outcome.text);
+    case query_outcome::kind::unavailable: break;
+  }
+  return fail(ec::overloaded, outcome.text);
 }
 
 admin::bots::configuration show_settings(const std::vector<bot_setting>& all) {

@@ -7,6 +7,8 @@
 
 namespace signet {
 
+class query_service_handle;
+
 /// Some of the actors behind `after`, in no order that means anything.
 admin::bots::actor_page list_actors(const storage::read_txn& txn, const permalink& bot, const std::string& kind,
                                     const permalink& after);
@@ -16,6 +18,9 @@ raw_json show_state(bytes_view data, bool is_json);
 void show_actor(const storage::read_txn& txn, const permalink& bot, const permalink& actor, const std::string& table,
                 const std::string& after, admin::bots::conversation_state& into);
 
+/// Blocks until the handler has answered.
+result<admin::bots::query_answer> run_operator_query(const query_service_handle* service, const permalink& bot,
+                                                     const admin::bots::query_request& asked);
 admin::bots::configuration show_settings(const std::vector<bot_setting>& all);
 /// No error quotes a value.
 result<std::vector<bot_setting>> read_setting_changes(const admin::bots::configure_request& asked,

@@ -1,6 +1,6 @@
 #pragma once
 // BOT DESK: what an operator asks of bots, as JSON, on any node. Answers come from this node's store; orders are entries of
-// the log, and answered when they are applied. What a program has said itself only the node knows that runs it.
+// the log, and answered when they are applied.
 // The requests are those of messages/admin/bots.hpp.
 
 #include "actors/bots/trusted_bots.hpp"
@@ -23,6 +23,7 @@ struct bots_route {
   key_folder keys;
   caf::actor supervisor;  ///< of the bots; null: it does not run
   const trusted_bots* trusted = nullptr;
+  const class query_service_handle* queries = nullptr;  ///< null: queries are refused
 
   /// configuration: a request that makes no sense; not_found; what apply or the replica say.
   result<std::string> answer(const std::string& request) const;

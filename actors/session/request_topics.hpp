@@ -34,6 +34,7 @@ request_handler handle_signal_request;
 request_handler handle_file_request;
 request_handler handle_object_request;
 request_handler handle_account_request;
+request_handler handle_query_request;
 
 inline constexpr request_topic request_topics[] = {
     {"signet/v1/readers", 2, flow_control::credit, handle_readers_request},
@@ -41,6 +42,7 @@ inline constexpr request_topic request_topics[] = {
     {"signet/v1/file", 2, flow_control::credit, handle_file_request},
     {"signet/v1/object", 2, flow_control::credit, handle_object_request},
     {"signet/v1/account", 3, flow_control::credit, handle_account_request},
+    {"signet/v1/query", 3, flow_control::credit, handle_query_request},
 };
 
 } // namespace signet

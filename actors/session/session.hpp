@@ -18,6 +18,7 @@
 namespace signet {
 
 class admission;
+class query_service_handle;
 class signing_key;
 namespace storage {
 class environment;
@@ -43,6 +44,7 @@ struct session_services {
   std::shared_ptr<unwritten> beside_log = std::make_shared<unwritten>();
   std::shared_ptr<signal_board> signals = std::make_shared<signal_board>();
   std::shared_ptr<file_service_handle> files = std::make_shared<file_service_handle>();
+  std::shared_ptr<query_service_handle> queries;  ///< null: this node answers none
   clock_source* clock = &system_clock();
   std::function<wall_ms()> doubted_time{};  ///< see session_reads; thread-safe
   random_source* random = &system_random();

@@ -5,6 +5,7 @@
 #include "clients/cpp/encryption_keys.hpp"
 #include "clients/cpp/inbox.hpp"
 #include "clients/cpp/outbox.hpp"
+#include "clients/cpp/queries.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -139,6 +140,22 @@ std::filesystem::path client::download(const attachment& file, const std::filesy
   if (std::error_code problem; !std::filesystem::create_directories(directory, problem) && problem)
     throw_error({ec::io, "cannot create the directory \"" + directory.string() + "\": " + problem.message()});
   return value_or_throw(state_->file_transfer().download(*metadata, directory));
+}
+
+std::string client::query(const std::string& bot, const std::string& name, const std::string& text,
+                          const std::string& actor) {
+  const auto who = value_or_throw(state_->where.resolve(bot));
+  value_or_throw(core::validate_query(name, text, actor));
+  result<core::query_reply> reply;
+  value_or_throw(state_->connection.run([&](core::client& node) {
+    reply = core::query_bot(node, who, name, text, actor);
+    // Any failure of this function closes the connection, which an unknown query must not do.
+    return reply || reply.error().code == ec::not_found ? status{} : tl::make_unexpected(reply.error());
+  }));
+  auto said = value_or_throw(std::move(reply));
+  if (said.how != core::query_reply::kind::answered)
+    throw error{said.how == core::query_reply::kind::refused ? "query_refused" : "query_failed", said.text};
+  return std::move(said.text);
 }
 
 std::vector<client*> client::wait(std::span<client* const> clients, std::chrono::milliseconds timeout) {

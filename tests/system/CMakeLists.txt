@@ -71,6 +71,9 @@ signet_python_test(private messenger 400)
 set_tests_properties(system_messenger PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(system_javascript_private system_private system_messenger PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
+signet_system_test(javascript_queries 120 COMMAND "${javascript_tests}" system queries)
+set_tests_properties(system_javascript_queries PROPERTIES FIXTURES_REQUIRED javascript_packages)
+
 # Devices over time. `tools/test lifecycle` is the long form of the simulation.
 foreach(name IN ITEMS devices lifetimes paged restore sharing)
   signet_system_test(javascript_${name} 400 COMMAND "${javascript_tests}" system ${name})

@@ -129,6 +129,12 @@ public:
   /// Downloads and verifies a file, under a safe name that replaces no other file. Returns its path.
   std::filesystem::path download(const attachment& file, const std::filesystem::path& directory);
 
+  /// Runs a read-only query of a bot at the connected node, and returns its reply. `bot` is named like a recipient.
+  /// `actor` is KIND/KEY; empty: this identity's conversation. If the handler refuses, the error has the code
+  /// "query_refused" and the handler's sentence as its text; if it fails, the code is "query_failed".
+  std::string query(const std::string& bot, const std::string& name, const std::string& text = {},
+                    const std::string& actor = {});
+
   /// Waits until some of the clients need a call of receive(), which may still return nothing. Returns those clients,
   /// or none after the timeout. It keeps all their connections alive.
   [[nodiscard]] static std::vector<client*> wait(std::span<client* const> clients, std::chrono::milliseconds timeout);

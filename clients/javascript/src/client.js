@@ -8,6 +8,7 @@ import { Tree, fileType } from './files/tree.js'
 import { readInvitation } from './login.js'
 import { checkPrivacy, draftOf } from './message.js'
 import { findVersion, nextVersion } from './objects.js'
+import { runQuery } from './queries.js'
 import { isHexId, permalinkOf, textOf, wrong } from './values.js'
 
 /** @param {import('signet-client').Place} message */
@@ -180,6 +181,8 @@ export class Signet {
   async * versions (permalink, { index = 0 } = {}) {
     for (let found, upTo; (found = await findVersion(this.#device, permalink, { upTo, index })); upTo = found.version.number - 1) yield found
   }
+
+  query (bot, name, options = {}) { return runQuery(this.#device.attachment, bot, name, options) }
 
   async signal (to, type, text = '') {
     const people = isGroup(to) ? this.#messenger.groups.closeCircle(to) : [permalinkOf(to)]

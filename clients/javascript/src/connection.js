@@ -9,7 +9,7 @@ import { readLine } from './values.js'
 import { Watch, silenceMsMax } from './watch.js'
 
 /** The topics that speak JSON. */
-const desks = ['readers', 'signal', 'file', 'object', 'account']
+const desks = ['readers', 'signal', 'file', 'object', 'account', 'query']
 /** All that an application in the background sends. */
 const keepAliveS = 240
 const busyMs = 200
@@ -241,7 +241,15 @@ export class Connection {
    * A request that speaks JSON (docs/protocol.md, 16.2). Resolves with the fields of the answer, and its `bytes`.
    * @param {string} name @param {object} fields @param {Uint8Array[]} data @returns {Promise<any>}
    */
-  async ask (name, fields, ...data) {
+  ask (name, fields, ...data) {
+    return this.askUntil(Infinity, name, fields, ...data)
+  }
+
+  /**
+   * The same, but a busy node is asked again only until this time of performance.now().
+   * @param {number} until @param {string} name @param {object} fields @param {Uint8Array[]} data @returns {Promise<any>}
+   */
+  async askUntil (until, name, fields, ...data) {
     if (!this.#topics.has(name)) throw new SignetError('wrong_format', `The node does not offer the topic ${name}`)
     for (;; await new Promise((resolve) => setTimeout(resolve, busyMs))) {
       const id = ++this.#lastQuestion
@@ -252,7 +260,8 @@ export class Connection {
       }).finally(() => this.#questions.delete(id))
       const { error } = /** @type {any} */ (answer)
       if (error === undefined) return answer
-      if (error !== 'rate_limited' && error !== 'overloaded') throw new SignetError(String(error), `The node answers ${error}`, { answer })
+      const isBusy = error === 'rate_limited' || error === 'overloaded'
+      if (!isBusy || performance.now() > until) throw new SignetError(String(error), `The node answers ${error}`, { answer })
     }
   }
 

@@ -296,6 +296,8 @@ export class Signet {
   version (permalink: string, number: number, options?: { index?: number }): Promise<Message | undefined>
   /** Newest first. */
   versions (permalink: string, options?: { index?: number }): AsyncIterable<Message>
+  /** Runs a read-only query of a bot, and resolves with its reply. `actor` is KIND/KEY; the default is your own conversation. */
+  query (bot: string, name: string, options?: { text?: string, actor?: string }): Promise<string>
   /** Encrypted, delivered only to connected devices, and never stored. `to` may be a group of up to 32. */
   signal (to: string, type: string, text?: string): Promise<void>
   /** erased: nobody had acknowledged it. asked: a messenger deletes it by itself, another app gets what askToErase() sends. */
@@ -347,12 +349,14 @@ export type ErrorCode =
   | 'disconnected' | 'delayed' | 'not_found' | 'handler_failed' | 'not_delivered' | 'withheld' | 'bad_delivery' | 'untrue'
   | 'unknown_identity' | 'version_conflict' | 'key_collision' | 'no_possession' | 'not_canonical' | 'rate_limited' | 'overloaded'
   | 'invalid_argument' | 'acknowledged' | 'not_private' | 'unreadable' | 'set_aside' | 'not_a_member' | 'no_rooms' | 'wrong_format'
-  | 'file_missing' | 'file_changed' | 'aborted' | 'unavailable' | 'wrong_hash' | 'object_fork' | 'behind'
+  | 'file_missing' | 'file_changed' | 'aborted' | 'unavailable' | 'wrong_hash' | 'object_fork' | 'behind' | 'query_refused' | 'query_failed'
 
 /** Every error of this library. The message says what happened and what to do. */
 export class SignetError extends Error {
   constructor (code: ErrorCode, what: string, facts?: object)
   readonly code: ErrorCode
+  /** With the code query_refused: the reason that the bot gave. */
+  readonly refusal?: string
   /** What happened, without what to do. */
   readonly what: string
   /** With the code `quota`: which one, and when it works again or is worth another try. */

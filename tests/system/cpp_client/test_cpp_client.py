@@ -87,6 +87,16 @@ class OneNode(ClientTest):
         self.assertGreater(len(stored), len(content))
         self.assertFalse(content[:32] in stored or b"photo.jpg" in stored)
 
+    def test_a_query_returns_its_reply_or_throws(self) -> None:
+        self.node.signet("bot", "deploy", SOURCE / "tests/system/bots/inquirer.py", "--data", self.node.data)
+        alice = self.start(self.node, "alice")
+        self.assertEqual(alice.ask("query", "inquirer", "asker"), [[alice.id]])
+        self.assertEqual(alice.ask("query", "inquirer", "echo", "hello", "cell/x"), [["cell/x", "hello"]])
+        self.assertEqual(alice.ask("query", "inquirer", "refuse", "No."), [["error", "query_refused", "No."]])
+        for name, code in ("crash", "query_failed"), ("absent", "not_found"):
+            self.assertEqual(alice.ask("query", "inquirer", name)[0][:2], ["error", code])
+        self.assertEqual(alice.ask("query", "inquirer", "echo", "x", "user/" + "0" * 64)[0][1], "configuration")
+
     def test_the_library_and_the_command_line_read_each_other(self) -> None:
         self.node.signet("id", "new", "carol")
         self.node.signet("id", "publish", "carol", "--node", self.node.url)

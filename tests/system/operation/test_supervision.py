@@ -20,6 +20,7 @@ BACKGROUND = [
     "reporter",
     "sealer",
     "reaper",
+    "queries",
     "config-watch",
     "refusal-log",
     "clock-correction",

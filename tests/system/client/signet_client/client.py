@@ -15,7 +15,8 @@ SEAL = "signet/v1/seal"
 STATUS, METRICS = "signet/v1/status", "signet/v1/metrics"
 READERS, SIGNAL = "signet/v1/readers", "signet/v1/signal"
 FILE, OBJECT, ACCOUNT = "signet/v1/file", "signet/v1/object", "signet/v1/account"
-DESKS = (READERS, SIGNAL, FILE, OBJECT, ACCOUNT)
+QUERY = "signet/v1/query"
+DESKS = (READERS, SIGNAL, FILE, OBJECT, ACCOUNT, QUERY)
 ROLES = (RECEIPTS, SESSION, IDENTITY, INBOX)
 
 

@@ -35,6 +35,10 @@ public:
       client_.acknowledge(received_.at(std::stoul(first)));
     } else if (command == "download" && words >> second) {
       std::cout << client_.download(received_.at(std::stoul(first)).file.value(), second).string() << "\n";
+    } else if (command == "query" && words >> second) {
+      std::string text, actor;
+      words >> text >> actor;
+      std::cout << client_.query(first, second, text, actor) << "\n";
     } else {
       throw std::invalid_argument{"unknown command: " + line};
     }

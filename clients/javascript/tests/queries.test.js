@@ -1,0 +1,48 @@
+// Read-only queries of a bot, on a real node.
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { Node, next, peopleAt } from './support.js'
+
+let node
+let bot
+before(async () => {
+  node = await Node.start()
+  const program = fileURLToPath(new URL('../../../tests/system/bots/inquirer.py', import.meta.url))
+  bot = JSON.parse(await node.run(['bot', 'deploy', program, '--data', node.path('data'), '--json'])).identity
+})
+after(() => node.end())
+
+test('a query sees the state behind a reply, and goes to the actor that it names', async (t) => {
+  const me = await peopleAt(t, node)()
+  const reply = next(me, 'message')
+  await me.send(bot, JSON.stringify({ state: 'kept', send: [{ text: 'done' }] }), { privacy: 'off' })
+  await reply
+  assert.equal(await me.query(bot, 'state'), '"kept"')
+  assert.equal(await me.query(bot, 'asker'), me.permalink)
+  assert.equal(await me.query(bot, 'echo', { text: 'grüß\n}\n', actor: 'cell/x' }), 'cell/x grüß\n}\n')
+})
+
+test('more queries than a node takes at once are all answered', async (t) => {
+  const me = await peopleAt(t, node)()
+  const texts = Array.from({ length: 50 }, (_, number) => String(number))
+  const replies = await Promise.all(texts.map((text) => me.query(bot, 'echo', { text })))
+  assert.deepEqual(replies, texts)
+})
+
+test('each way to fail has its code', async (t) => {
+  const me = await peopleAt(t, node)()
+  await assert.rejects(me.query(bot, 'refuse', { text: 'No.' }), { code: 'query_refused', refusal: 'No.' })
+  await assert.rejects(me.query(bot, 'crash'), { code: 'query_failed' })
+  await assert.rejects(me.query(bot, 'absent'), { code: 'not_found', message: /has no query "absent"/ })
+  for (const options of [{ actor: `user/${bot}` }, { text: 'x'.repeat(16000) }, { text: 1 }])
+    await assert.rejects(me.query(bot, 'echo', options), { code: 'invalid_argument' })
+})
+
+test('a query waits for the connection', async (t) => {
+  const me = await peopleAt(t, node)()
+  await node.kill()
+  const reply = me.query(bot, 'echo', { text: 'again' })
+  await node.start()
+  assert.equal(await reply, 'again')
+})
