@@ -29,3 +29,10 @@ install_sdk(include/signet/messages messages/bytes.hpp messages/ids.hpp)
 install(DIRECTORY bots/template/ DESTINATION share/signet/template USE_SOURCE_PERMISSIONS COMPONENT sdk)
 install(DIRECTORY bots/python/signet_bot bots/python/signet_testing DESTINATION lib/python3/dist-packages COMPONENT sdk
   PATTERN __pycache__ EXCLUDE)
+
+# A project in Python or TypeScript contains a copy of its SDK, because those are not published in a package registry.
+install(DIRECTORY bots/python/template/ bots/python/signet_bot bots/python/signet_testing
+  DESTINATION share/signet/template-python COMPONENT sdk PATTERN __pycache__ EXCLUDE)
+install(DIRECTORY bots/typescript/template/ DESTINATION share/signet/template-typescript COMPONENT sdk)
+install(DIRECTORY bots/typescript/src DESTINATION share/signet/template-typescript/signet-bot COMPONENT sdk)
+install_sdk(share/signet/template-typescript/signet-bot bots/typescript/package.json bots/typescript/tsconfig.json)

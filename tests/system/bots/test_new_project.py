@@ -1,0 +1,74 @@
+"""signet new bot --language: each project passes its test, is deployed, and answers."""
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import unittest
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE.parent / "support"))
+from cluster import wait_for  # noqa: E402
+from node import Node  # noqa: E402
+from visitors import ROLES, Client, codes, envelope  # noqa: E402
+
+GUIDE = HERE.parents[2] / "docs/typescript.md"
+
+
+class NewProject(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.work = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.shell(cls.work, 'cmake --install "$SIGNET_BUILD" --component sdk --prefix "$SIGNET_SDK"')
+        cls.node = cls.enterClassContext(Node())
+        wait_for("the feature level", lambda: cls.node.status()["replica"]["level"] >= 3)
+
+    @classmethod
+    def shell(cls, directory: pathlib.Path, command: str, status: int = 0) -> str:
+        environment = {
+            **os.environ,
+            "SIGNET_SDK": str(cls.work / "sdk"),
+            "npm_config_prefer_offline": "true",
+            "npm_config_audit": "false",
+        }
+        done = subprocess.run(command, shell=True, cwd=directory, env=environment, capture_output=True, text=True)
+        assert done.returncode == status, (done.returncode, done.stdout, done.stderr)
+        return done.stdout + done.stderr
+
+    def create(self, name: str, language: str, test_command: str) -> pathlib.Path:
+        next_steps = self.shell(self.work, f'"$SIGNET_BINARY" new bot {name} --language {language}')
+        self.assertIn(f"  {test_command}\n", next_steps)
+        self.assertTrue((self.work / re.search("its source is (.*)", next_steps)[1]).is_file())
+        return self.work / name
+
+    def check_deployment(self, project: pathlib.Path) -> None:
+        deployed = self.shell(project, f'"$SIGNET_BINARY" bot deploy . --data "{self.node.data}" --json')
+        self.assertIn(f'"{project.name}"', deployed)
+        client = Client(self.node.address, envelope.Identity())
+        self.addCleanup(client.close)
+        client.login()
+        client.subscribe(ROLES)
+        lane = client.lane(bytes.fromhex(re.search(r'"identity": ?"(\w+)"', deployed)[1]))
+        self.assertEqual(codes(client.send(envelope.Batch(client.key, [lane.next(b"hi")]))), ["accepted"])
+        self.assertEqual(client.messages(1)[0]["content"], b"Hello! This is greeting 1.")
+
+    def test_python(self) -> None:
+        project = self.create("waiter", "python", "python3 -m unittest")
+        self.assertIn("Ran 1 test ", self.shell(project, f"{sys.executable} -m unittest"))
+        self.check_deployment(project)
+
+    def test_typescript_with_the_example_of_the_guide(self) -> None:
+        project = self.create("porter", "typescript", "npm install && npm test")
+        for path, source in re.findall(r"^```ts (\S+)\n(.*?)^```$", GUIDE.read_text(), re.M | re.S):
+            (project / path).write_text(source)
+        self.assertRegex(self.shell(project, "npm install && npm test"), r"\bpass 2\b")
+        self.check_deployment(project)
+
+    def test_an_unknown_language_creates_nothing(self) -> None:
+        self.assertIn("typescript", self.shell(self.work, '"$SIGNET_BINARY" new bot cook --language cobol', status=73))
+        self.assertFalse((self.work / "cook").exists())
+
+
+if __name__ == "__main__":
+    unittest.main()
