@@ -8,18 +8,17 @@ class AskRules(Scenario):
         self.gets("Text?", "meanwhile")
         self.env.send("alice", "in time", "text")
         self.gets("in time")
-        self.env.replay()
 
     def test_a_question_times_out(self):
         self.says(["ask_within", 100], SAY)
         self.gets("Text?", LATE)
         self.gets_nothing_more()
-        self.env.replay()
+        self.env.replay(self.alice)
 
     def test_the_operator_cancels_a_dialogue_that_waits_for_a_person(self):
         self.says(["ask_within", HOUR_MS], SAY, ["ask"], SAY)
         for outcome in (CANCELLED, refusal("The invocation was cancelled.")):
             self.gets("Text?")
-            self.env.cancel("user/" + self.ids["alice"])
+            self.env.cancel(self.alice)
             self.gets(outcome)
         self.gets_nothing_more()

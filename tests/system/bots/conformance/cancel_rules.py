@@ -23,7 +23,7 @@ class CancelRules(Scenario):
         self.gets("waiting")
         self.says(["cancel_work", self.a])
         self.gets(CANCELLED, "undone")
-        self.env.replay()
+        self.env.replay("box/" + self.a)
 
     def test_a_cancellation_that_is_not_caught_refuses_the_input(self):
         self.says(["tell", self.a, [["note", "kept"], *SLEEPS]])
@@ -42,7 +42,7 @@ class CancelRules(Scenario):
         self.has_notes(self.c, CANCELLED)
         self.has_notes(self.b, "")
         self.assertEqual(self.env.letters(), [])
-        self.env.replay()
+        self.env.replay("box/" + self.b)
 
     def test_the_answer_of_a_cancelled_invocation_makes_no_dead_letter(self):
         self.says(["tell", self.a, [["try", self.b, [*UNTIL_CANCELLED, ["say", "done anyway"]]], SEND]])
@@ -128,11 +128,11 @@ class CancelRules(Scenario):
         self.says(*UNTIL_CANCELLED, SAY, *UNTIL_CANCELLED, SAY)
         for _ in range(2):
             self.gets("waiting")
-            self.env.cancel("user/" + self.ids["alice"])
+            self.env.cancel(self.alice)
             self.gets(CANCELLED)
         self.says(["one", [["sleep", 1]]], ["say", "unaffected"])
         self.gets("unaffected")
-        self.env.replay()
+        self.env.replay(self.alice)
 
     def test_the_operator_cancels_an_invocation_that_has_nobody_to_tell(self):
         announces = ["send_to", self.ids["alice"]]

@@ -10,7 +10,7 @@ class DeliveryRules(Scenario):
             ["tell", self.a, [["note", "soon"], NOTES, SAY], {"after_ms": 100}],
         )
         self.gets("now soon")
-        self.env.replay()
+        self.env.replay("box/" + self.a)
 
     def test_erasure_treats_a_delayed_tell_as_pending_mail(self):
         self.hold(self.a)
@@ -27,16 +27,15 @@ class DeliveryRules(Scenario):
         self.letter("was erased", self.a)
 
     def test_an_interval_continues_after_a_dead_letter_and_on_a_new_release(self):
-        self.says(["now"], SAY, ["every", "t", 1_000, [PAY, ["only", "1", ["fail", "bug"]], DUE, SAY]])
+        self.says(["now"], SAY, ["every", "t", 1_000, [PAY, ["only", "1", ["fail", "bug"]], DUE, SAY, ["cancel", "t"]]])
         start = int(self.next_message())
         self.gets_apology()
         self.env.deploy("2")
         self.env.drop(self.letter("bug"))
         due = int(self.next_message())
-        self.env.erase("alice")
         self.assertGreater(due, start + 1_000)
         self.assertEqual((due - start) % 1_000, 0)
-        self.assertEqual(len({key for _, _, key in self.requests("ok")[:2]}), 2, "each run has its own keys")
+        self.assertEqual(len({key for _, _, key in self.requests("ok")}), 2, "each run has its own keys")
 
     def test_an_invalid_schedule_fails_the_turn(self):
         self.fails("cron", ["cron", "t", "0 0 30 2 *", "UTC", []])

@@ -1,4 +1,5 @@
 """The places where the conformance suite runs. Each offers the same operations."""
+import contextlib
 import http.server
 import json
 import os
@@ -22,6 +23,7 @@ import signet_bot  # noqa: E402
 import signet_testing  # noqa: E402
 from cluster import wait_for  # noqa: E402
 from node import Node, make_certificate  # noqa: E402
+from signet_client.client import Timeout  # noqa: E402
 from signet_client.files import FILE, File  # noqa: E402
 from visitors import ROLES, Client, codes, envelope  # noqa: E402
 
@@ -73,7 +75,10 @@ class PythonWorld:
             self.world.moves,
             self.world.advance,
         )
-        self.configure, self.replay = self.world.config.__setitem__, self.world.check_replay
+        self.configure = self.world.config.__setitem__
+
+    def replay(self, _=None):
+        self.world.check_replay()
 
     def serve(self, asked):
         status, body, headers = self.service.answer(asked["method"], asked["url"], asked["key"], asked.get("text", ""))
@@ -258,7 +263,7 @@ class RealNode:
         return json.loads(self.node.signet(*words, "--data", self.node.data, "--json").stdout.splitlines()[-1])
 
     def person(self, name):
-        self.people[name] = types.SimpleNamespace(identity=envelope.Identity(), lane=None, is_erased=False)
+        self.people[name] = types.SimpleNamespace(identity=envelope.Identity(), lane=None, is_erased=False, position=0)
         self.connect(name, True)
         return self.people[name].identity.permalink.hex()
 
@@ -296,9 +301,13 @@ class RealNode:
         return [text for text, _ in self.take_replies(name)]
 
     def take_replies(self, name):
-        client = self.people[name].client
-        client.drain(0.05)
-        return [(each["content"].decode(), (each["reply_to"] or b"").hex()) for each in client.messages()]
+        """After a crash, the node delivers again what it had not recorded as received."""
+        who = self.people[name]
+        with contextlib.suppress(Timeout):
+            who.client.pump(lambda: who.client.deliveries, 0.2)
+        new = [each for each in who.client.messages() if each["position"] > who.position]
+        who.position = new[-1]["position"] if new else who.position
+        return [(each["content"].decode(), (each["reply_to"] or b"").hex()) for each in new]
 
     def query(self, name, actor, text):
         words = ("actor", "query", self.name, actor, name, text, "--data", self.node.data, "--json")
@@ -309,8 +318,7 @@ class RealNode:
         return answer["text"] if done.returncode == 0 else "error: " + done.stdout + done.stderr
 
     def cancel(self, actor):
-        kind, _, key = actor.partition("/")
-        self.order("bot", "cancel", self.name, *(("--user", key) if kind == "user" else ("--actor", actor)))
+        self.order("bot", "cancel", self.name, *self.options_for(actor))
 
     def letters(self):
         return [(each["letter"], each["actor"], each["error"]) for each in self.order("bot", "dead-letters", self.name)]
@@ -340,13 +348,19 @@ class RealNode:
     def wait(self, ms):
         time.sleep(ms / 1000)
 
-    def replay(self):
-        whose = [("--user", each.identity.permalink.hex()) for each in self.people.values() if not each.is_erased]
-        for how in whose + [("--actor", each) for each in self.actors]:
-            done = self.node.signet("replay", "--bot", self.name, *how, "--data", self.node.data, check=False)
-            assert "differs" not in done.stdout and (done.returncode == 0 or "no turn to replay" in done.stderr), (
-                done.stdout + done.stderr
-            )
+    def replay(self, only=None):
+        """Each replay starts processes, so a case may name the `only` actor that matters. Test environments replay everything."""
+        people = ["user/" + each.identity.permalink.hex() for each in self.people.values() if not each.is_erased]
+        for actor in [only] if only else people + self.actors:
+            words = ("replay", "--bot", self.name, *self.options_for(actor), "--data", self.node.data)
+            done = self.node.signet(*words, check=False)
+            has_passed = done.returncode == 0 or (not only and "no turn to replay" in done.stderr)
+            assert has_passed and "differs" not in done.stdout, done.stdout + done.stderr
+
+    @staticmethod
+    def options_for(actor):
+        kind, _, key = actor.partition("/")
+        return ("--user", key) if kind == "user" else ("--actor", actor)
 
     def disconnect_people(self):
         for each in self.people.values():

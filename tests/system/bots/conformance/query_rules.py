@@ -16,7 +16,7 @@ class QueryRules(Scenario):
         self.says(["query", self.a, [NOTES, SAY]], SAY, ["query", self.a, [LIST, SAY]], SAY, ["cancel_work", self.a])
         self.gets("before", "k=v ")
         self.has_notes(self.a, "before after")
-        self.env.replay()
+        self.env.replay(self.alice)
 
     def test_a_query_sees_only_committed_turns(self):
         self.says(["tell", self.a, [["note", "old"]]], ["tell", self.a, [["note", " new"], GATE]])
@@ -35,7 +35,7 @@ class QueryRules(Scenario):
         self.assertEqual(self.query(NOTES), "")
         self.says(["query", self.a, [["has_user"], SAY]], SAY, ["note", "mine"])
         self.gets("somebody")
-        self.assertRegex(self.query(NOTES, SAY, of="user/" + self.ids["alice"]), "mine$")
+        self.assertRegex(self.query(NOTES, SAY, of=self.alice), "mine$")
 
     def test_a_query_refuses(self):
         self.assertEqual(self.query(["refuse", "No."]), "refused: No.")

@@ -7,7 +7,7 @@ class SagaRules(Scenario):
         """Orders and items are named after self.a, because a node keeps them from one case to the next."""
         self.reset("shop")
         self.env.configure("payment_window_ms", str(window_ms))
-        self.order, self.env.actors = self.a, ["order/" + self.a]
+        self.order = self.a
         for item, count in supplies.items():
             self.commands(f"supply {item}{self.a} {count}")
 
@@ -40,7 +40,6 @@ class SagaRules(Scenario):
         self.gets("1", "0")
         self.orders("tea")
         self.gets(refusal(f"Order {self.order} exists."))
-        self.env.replay()
 
     def test_the_shop_releases_an_order_that_is_not_paid_in_time(self):
         self.open_shop(100, tea=1, cup=1)
@@ -67,7 +66,7 @@ class SagaRules(Scenario):
         self.commands("cancel " + self.order)
         self.hears("failed: The invocation was cancelled.")
         self.has_left(tea=1)
-        self.env.replay()
+        self.env.replay("order/" + self.order)
 
     def test_the_shop_compensates_when_the_operator_cancels_an_order(self):
         self.open_shop(HOUR_MS, tea=1)

@@ -34,6 +34,7 @@ class Scenario:
         self.a, self.b, self.c = (name + secrets.token_hex(4) for name in "abc")
         self.env.actors = [f"box/{key}" for key in (self.a, self.b)]
         self.ids = {name: self.env.person(name) for name in ("alice", "bob")}
+        self.alice = "user/" + self.ids["alice"]
         self.inboxes = {name: [] for name in self.ids}
 
     def until(self, what, holds):

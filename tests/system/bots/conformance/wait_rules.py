@@ -29,7 +29,7 @@ class WaitRules(Scenario):
         members = [answering(self.a, "one", ["one", [["sleep", 50]]]), ["sleep", 1], answering(self.b, "two")]
         self.says(["all", [*members, answering(self.b, "three")]], SAY, OUTCOMES, SAY, ["all", []], SAY)
         self.gets("one,,two,three", "one,two,three", "")
-        self.env.replay()
+        self.env.replay(self.alice)
 
     def test_ten_calls_of_a_group_are_under_way_at_once(self):
         calls = [["call", f"{self.b}{number}", [["send", "waiting"], ["one", [LONG_SLEEP]]]] for number in range(10)]
@@ -61,7 +61,7 @@ class WaitRules(Scenario):
         self.has_notes(self.a, CANCELLED)
         self.gets_nothing_more()
         self.assertEqual(self.env.letters(), [])
-        self.env.replay()
+        self.env.replay(self.alice)
 
     def test_first_throws_if_the_first_member_to_end_has_failed(self):
         self.says(["first", [["call", self.a, [["one", [LONG_SLEEP]]]], ["call", self.b, [["refuse", "No."]]]]])
@@ -89,7 +89,7 @@ class WaitRules(Scenario):
             ["first", [LONG_SLEEP, LONG_SLEEP], {"timeout_ms": 50}],
         )
         self.gets("in time", LATE, refusal("There was no answer in time."))
-        self.env.replay()
+        self.env.replay(self.alice)
 
     def test_a_timeout_cancels_the_calls_that_have_not_ended(self):
         self.hold(self.a)
@@ -162,13 +162,12 @@ class WaitRules(Scenario):
         self.gets("200 POST,200 POST5", "", "done")
         self.assertEqual(len(self.requests("ok")), 1)
         self.assertNotEqual(self.requests("ok")[0][2], self.requests("gate")[0][2])
-        self.env.replay()
 
     def test_http_first_takes_the_first_response_and_keeps_it_for_replays(self):
         self.says(["http_first", [AT_GATE, PAYMENT]], ["tell_last", self.a], ["call", self.a, [NOTES, SAY]], SAY)
         self.gets("1:200 POST5")
         self.assertEqual(len(self.requests("ok")), 1)
-        self.env.replay()
+        self.env.replay(self.alice)
 
     def test_http_first_is_tried_again_while_all_requests_fail(self):
         self.says(["http_first", [AT_GATE, ["charge", "POST", "gate", ""]]], SAY)

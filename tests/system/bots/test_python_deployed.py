@@ -1,0 +1,39 @@
+"""A Python bot in the sandbox of a node: all the threads that it may declare, and what it prints."""
+import unittest
+
+from sandboxed import Node, Sandboxed
+
+PROGRAM = """
+print("importing...", end="", flush=True)
+import ctypes, threading
+import signet_bot
+print("done")
+bot = signet_bot.Bot("plain", parallel=64, turn_timeout_ms=60_000)
+meeting = threading.Barrier(64, timeout=30)
+
+@bot.on("text")
+async def start(c):
+    ctypes.CDLL(None).printf(b"from C\\n")
+    arrivals = await c.all(c.call("guest", number, "") for number in range(64))
+    c.reply(f"{len(set(arrivals))} have met")
+
+@bot.actor_kind("guest").on("text")
+def meet(c):
+    c.reply(c.effect("meet", lambda key: str(meeting.wait())))
+
+bot.run()
+"""
+
+
+class PythonDeployed(Sandboxed):
+    def test_64_calls_block_in_their_effects_at_once_and_all_prints_are_logged(self):
+        self.start(Node())
+        (program := self.here / "plain.py").write_text(PROGRAM)
+        self.deploy(program)
+        self.assertEqual(self.answer("start"), "64 have met")
+        self.wait_for_log("importing...done")
+        self.wait_for_log("from C")
+
+
+if __name__ == "__main__":
+    unittest.main()
