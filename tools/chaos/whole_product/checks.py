@@ -1,6 +1,8 @@
 """What must hold after every round, once the cluster is quiet."""
 import concurrent.futures
 import functools
+import itertools
+import json
 import re
 import time
 
@@ -94,6 +96,27 @@ def check_quota(env: Environment) -> None:
         )
 
 
+def runs_by_node(env: Environment) -> dict[str, int]:
+    """How often each node has run the counting bot for the present leader."""
+    shown = [each for each in env.any_node().status().get("bots", []) if each["name"] == "tally"]
+    nodes = [node for each in shown for node in each.get("here", {}).get("cluster", {}).get("nodes", [])]
+    return {each["node"]: each["runs"] for each in nodes}
+
+
+def check_placement(env: Environment) -> None:
+    """Whatever has happened to a node, it executes turns again."""
+    before = env.until("the status shows where turns run", lambda: runs_by_node(env))
+    keys = (f"spread{number}" for number in itertools.count())
+
+    def has_spread() -> bool:
+        for key in itertools.islice(keys, 6):
+            env.jane.send(env.bots["tally"], json.dumps({"key": key, "token": "total"}), type="Keyed")
+        runs = runs_by_node(env)
+        return all(runs.get(node.name, 0) not in (0, before.get(node.name)) for node in env.cluster.nodes)
+
+    env.until("turns have run on every node", has_spread)
+
+
 def verify(env: Environment, node: Node) -> None:
     """Stops the node for `signet verify`. A file that was damaged gets some time to be fetched again."""
 
@@ -124,3 +147,5 @@ def check_all(env: Environment, includes_offline_reader: bool) -> None:
         audited = [person for name in readers if isinstance(person := env.people[name], CommandLine)]
         list(pool.map(functools.partial(check_inboxes, env), audited))
     env.eventually(lambda: check_stores(env))
+    if len(env.cluster.nodes) > 1:
+        check_placement(env)

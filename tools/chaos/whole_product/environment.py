@@ -32,6 +32,7 @@ class Environment:
         self.counts: collections.Counter[str] = collections.Counter()  # for the report of the seed
         self.cleanup = contextlib.ExitStack()
         self.cluster = Cluster(nodes, SETTINGS, disk_mib=400, echo=False)
+        self.operation = ""  # of the present round
         self.may_exit = False  # the present fault explains the exit codes 71 and 72
         self.bots: dict[str, str] = {}
         self.guests = 0

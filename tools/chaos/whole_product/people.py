@@ -32,6 +32,7 @@ class Person:
     def __init__(self, env: "Environment", name: str) -> None:
         self.env, self.name, self.permalink = env, name, ""
         self.replies: list[str] = []  # from bots, other than messages of the workload
+        self.texts: list[str] = []  # the same, but never cleared
         self.last_error = ""
 
     def attach(self) -> bool:
@@ -56,6 +57,7 @@ class Person:
             self.env.model.deliver(self.name, token[0])
         if not token or is_copy or text.startswith("counted"):
             self.replies.append(text)
+            self.texts.append(text)
 
 
 class CommandLine(Person):

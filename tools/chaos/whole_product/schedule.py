@@ -67,6 +67,7 @@ class Schedule:
     def run_round(self, operation: str) -> None:
         env = self.env
         self.executed.append(operation)
+        env.operation = operation
         env.note(f"--- round {len(self.executed)}: {operation}")
         stop = threading.Event()
         threads = [
@@ -85,6 +86,8 @@ class Schedule:
         getattr(OPERATIONS[operation], "afterwards", lambda *_: None)(env, self.rng_for("afterwards"))
         for person in env.people.values():
             env.until(f"{person.name} attaches", person.attach, 90)
+        for name in self.workloads:
+            getattr(WORKLOADS[name], "resume", lambda _: None)(env)
         self.step_every_workload()
         checks.check_all(env, includes_offline_reader=self.rng.random() < 0.25)
         for name in self.workloads:

@@ -1,4 +1,4 @@
-"""Deploys another release of the counting bot, and releases of the bank that make other calls. It may roll the bank back."""
+"""Deploys another release of the counting bot and of the shop, and releases of the bank that make other calls. It may roll the bank back."""
 import json
 import random
 
@@ -8,6 +8,8 @@ from ..environment import Environment
 
 def run(env: Environment, rng: random.Random) -> None:
     env.deploy_tally()
+    if "shop" in env.state:
+        env.state["shop"].deploy()
     bank = bank_of(env)
     for sequence in rng.sample((1, 2), 2):
         for _ in range(3):
