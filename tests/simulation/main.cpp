@@ -39,7 +39,7 @@ struct known_bug {
   const char* scenario = nullptr;  ///< that finds it, where chance would take too long
 };
 constexpr known_bug known_bugs[] = {
-  {"REFUSE_MAYBE", 5'000},  {"VOTE_LOST", 2'000},       {"ELECT_UNPERSISTED", 5'000}, {"TRUNC_COMMITTED", 2'000},
+  {"VOTE_LOST", 2'000},       {"ELECT_UNPERSISTED", 5'000}, {"TRUNC_COMMITTED", 2'000},
   {"DEDUP_FORGET", 2'000},  {"SHIP_OVER_NEWER", 2'000}, {"APPLY_NONDET", 500},        {"ANSWER_BY_INDEX", 2'000},
   {"BOT_EPOCH", 2'000},     {"RECOVER_OLD_ID", 2'000},  {"ORDERS_FORGOTTEN", 2'000},
   {"KEYS_STAY", 500},       {"REMAINS_DIFFER", 500},    {"RESENT_STAYS", 500},
@@ -49,11 +49,11 @@ constexpr known_bug known_bugs[] = {
   {"BEGIN_UNASKED", 0, "absent_member"}, {"ROWS_UNCHECKED", 0, "wrong_row"}, {"BEGINNING_OF_ONE", 0, "beginning_of_one"},
   {"PRUNED_UNPROVEN", 0, "resent_behind_the_beginning"},
   {"FIG8", 0, "figure_8"},  {"CHANGE_EARLY", 0, "two_changes"}, {"CHECKPOINT_OF_ONE", 0, "lying_member"},
-  {"PROMISES_FORGOTTEN", 0, "rolled_back_disk_after_restarts"},
+  {"PROMISES_FORGOTTEN", 0, "rolled_back_disk_after_restarts"}, {"REFUSE_MAYBE", 0, "repeated_proposal"},
 };
 /// Seeds that have caught a bug which a search reaches late. Each is tried first; if it no longer catches the bug, the search runs.
 const std::map<std::string_view, std::uint64_t> catching_seeds = {
-  {"REFUSE_MAYBE", 84},  {"RECOVER_OLD_ID", 227}, {"ORDERS_FORGOTTEN", 24}, {"RESENT_STAYS", 7},
+  {"RECOVER_OLD_ID", 227}, {"ORDERS_FORGOTTEN", 24}, {"RESENT_STAYS", 7},
   {"FOLD_UNREAD", 14},   {"FOLD_BY_SIGHT", 56},   {"EARLIER_LOST", 56},     {"DELETE_EARLY", 56},
   {"PIN_IGNORED", 15},   {"LETTER_FORGETS", 15},  {"DEADLINE_ABANDONS", 15},
 };

@@ -71,6 +71,28 @@ bytes some_entry(const std::string& text) {
   return security_events_entry({&what, 1});
 }
 
+/// A follower does not hear that its proposal is committed, and repeats it to a new leader that is short of disk space.
+void repeated_proposal(const std::filesystem::path& scratch, const trace_sink& trace) {
+  stage s{calm(3, 64), scratch, trace};
+  auto& on = s.on;
+  s.until("all nodes follow a leader", [&] {
+    const auto found = on.find_leader();
+    return found && s.of(0).applied == s.last(*found) && s.of(1).applied == s.last(*found) && s.of(2).applied == s.last(*found);
+  });
+  const auto leader = *on.find_leader(), proposer = (leader + 1) % 3;
+  const auto before = s.last(leader);
+  std::optional<result<entry_result>> answer;
+  s.passes(leader, proposer, false);
+  on.ask(proposer, {some_entry("repeated"), false, true}, [&](std::size_t, result<entry_result> said) { answer = std::move(said); });
+  s.until("the entry is committed", [&] { return s.of(leader).committed > before; });
+  on.crash_node(leader);
+  for (const auto survivor : {proposer, (leader + 2) % 3})
+    on.do_deed({on.now(), 0, deed::disk_full, survivor, 0, 1});
+  s.until("the proposer has an answer", [&] { return answer.has_value(); });
+  if (!*answer && answer->error().code != ec::unknown_outcome)
+    throw finding("an entry that is committed is reported as refused: " + render(answer->error()));
+}
+
 /// Raft, figure 8: an entry of an earlier term stands on a majority and is no more committed for it.
 void figure_8(const std::filesystem::path& scratch, const trace_sink& trace) {
   stage s{calm(5, 1), scratch, trace};
@@ -504,6 +526,7 @@ const std::vector<scenario>& all_scenarios() {
   static const std::vector<scenario> all{
     {"figure_8", "an entry of an earlier term on a majority is not committed by counting", figure_8},
     {"doubled_frames", "what is proposed once stands once, though every frame arrives twice", doubled_frames},
+    {"repeated_proposal", "what may be in the log is never reported as refused", repeated_proposal},
     {"sealed_log", "one root for each size of the log, on every node", sealed_log},
     {"rolled_back_disk", "a node whose disk was put back is fenced, and nothing is lost", rolled_back_disk},
     {"rolled_back_disk_after_restarts", "also if the others start anew meanwhile", rolled_back_disk_after_restarts},
