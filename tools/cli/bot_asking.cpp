@@ -165,7 +165,8 @@ void show_conversation(const decoded_conversation& decoded) {
   std::cout << "\n";
   for (const auto& timer : what.timers) {
     const auto meaning = meaning_of(timer, what);
-    std::cout << "  timer " << harmless(timer.name) << "  due " << utc_text(timer.due_ms)
+    const auto due = timer.name == "signet:cancel" ? "now" : utc_text(timer.due_ms); // its time is only an identifier
+    std::cout << "  timer " << harmless(timer.name) << "  due " << due
               << (meaning.empty() ? "" : "  (" + harmless(meaning) + ")") << "\n";
   }
   if (!what.tables.empty())
