@@ -68,6 +68,7 @@ public:
     if (newest_)
       (void)count(*newest_);
   }
+  std::uint64_t without_handler() const { return without_handler_; }
 
 private:
   using gone_items = std::map<std::uint16_t, log_index>;
@@ -123,6 +124,7 @@ private:
     if (const auto txn = store_.read(); found.turn.messages > 0 && !storage::is_pruned(txn, found.index))
       out.result.messages = messages_of(storage::load_batch(txn, found.index).batch, found.first_message, found.turn.messages);
     const bool whole = add_actor_parts(found, out) && add_journal(found.turn, out.request) && is_whole(found, out);
+    without_handler_ += found.turn.seed == seed_without_handler ? 1 : 0;
     remember(found);
     return !whole || visit_(out);
   }
@@ -291,7 +293,7 @@ private:
   permalink bot_, user_;
   const std::function<bool(const past_turn&)>& visit_;
   log_index front_;
-  std::uint64_t epoch_ = 0, counted_ = 0;
+  std::uint64_t epoch_ = 0, counted_ = 0, without_handler_ = 0;
   std::optional<found_turn> newest_;
   bot_memory memory_;  // never "what the views say": they are newer
   std::map<std::pair<std::string, wall_ms>, bytes> payloads_;
@@ -349,14 +351,15 @@ std::shared_ptr<const bytes> find_in_log(const storage::environment& store, cons
 
 } // namespace
 
-void visit_conversation(const storage::environment& store, const permalink& bot, const permalink& user,
-                        const std::function<bool(const past_turn&)>& visit) {
+std::uint64_t visit_conversation(const storage::environment& store, const permalink& bot, const permalink& user,
+                                 const std::function<bool(const past_turn&)>& visit) {
   if (storage::is_erased(store.read(), user))
-    return;
+    return 0;
   conversation_walk walk{store, bot, user, visit};
   const auto end = storage::read_applied(store.read()).index;
   if (visit_log(store, log_index{1}, end, [&](log_index at, const auto& entry) { return walk.take(at, entry); }))
     walk.end();
+  return walk.without_handler();
 }
 
 std::optional<past_release> find_past_release(const storage::environment& store, log_index release) {

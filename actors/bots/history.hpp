@@ -22,9 +22,9 @@ struct past_turn {
 
 /// Every turn that is done or set aside, oldest first, from the log alone; `visit` returns false to end. Failed attempts that
 /// were followed by others are left out. Reads the whole log once; holds a read transaction for some thousand entries at a
-/// time. Throws storage_failure.
-void visit_conversation(const storage::environment& store, const permalink& bot, const permalink& user,
-                        const std::function<bool(const past_turn&)>& visit);
+/// time. Throws storage_failure. Returns how many turns it has left out because they had no handler.
+std::uint64_t visit_conversation(const storage::environment& store, const permalink& bot, const permalink& user,
+                                 const std::function<bool(const past_turn&)>& visit);
 
 /// What a bot ran then. The views hold only the newest releases (storage/views/bots.hpp), the log holds all.
 struct past_release {

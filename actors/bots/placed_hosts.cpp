@@ -50,8 +50,8 @@ void bot_hosts::begin_placed_turns() {
   const auto is_open = [this](const ready_host& each) { return takes_more(*each.state); };
   const std::function<bool(const permalink&)> fits = [&](const permalink& user) { return is_open(home_of(user)); };
   auto& ready = queue_.ready();
-  for (auto left = is_draining_ ? 0 : ready.size();
-       left > 0 && queue_.takes_more() && std::ranges::any_of(ready_hosts_, is_open); --left) {
+  // A turn without a handler ends at once, and its actor may be ready again. takes_more() limits their number.
+  while (!is_draining_ && !ready.empty() && queue_.takes_more() && std::ranges::any_of(ready_hosts_, is_open)) {
     if (const auto user = ready.take(fits))
       begin_if_due(home_of(*user).id, *user, false);
     else if (const auto idle = host_with_free_slot(); idle != 0 && !ready.empty())

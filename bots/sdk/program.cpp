@@ -61,7 +61,8 @@ void program::on_offline(handler handle) {
   parts_->manifest.wants_presence = true;
 }
 
-void program::on_query(std::string_view name, handler handle) {
+void program::on(query_name query, handler handle) {
+  const auto name = query.text;
   if (name.find('/') != std::string_view::npos)
     throw std::invalid_argument{"the name of a query has 1 to 64 of a-z 0-9 - _"};
   add(parts_->queries, std::string{name}, std::move(handle), "on_query(\"" + std::string{name} + "\")");

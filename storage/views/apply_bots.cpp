@@ -80,7 +80,7 @@ void apply_bot_ordered(applying& at, const bot_order_given& what, entry_result& 
     return;
   if (at.level < level_of_journals && what.what >= bot_order_given::kind::move)
     return;
-  out.code = obey_order(at.txn, at.now, what);
+  out.code = obey_order(at.txn, what);
   watch_presence(at.txn, at.index, what.bot);
 }
 

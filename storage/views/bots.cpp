@@ -552,7 +552,7 @@ ec judge_rollback(const read_txn& txn, const charter_row& charter, const std::st
 }
 
 /// A handler that is suspended without a journal cannot be told, so it counts as not found.
-ec request_cancellation(write_txn& txn, wall_ms now, const permalink& bot, const permalink& user) {
+ec request_cancellation(write_txn& txn, const permalink& bot, const permalink& user) {
   const auto suspended = read_open_work(txn, bot, user).suspended;
   if (!suspended || suspended->steps == 0)
     return ec::not_found;
@@ -561,8 +561,9 @@ ec request_cancellation(write_txn& txn, wall_ms now, const permalink& bot, const
   if (get<table::bot_timer_names>(txn, {bot, user, name}))
     return ec::already_exists;
   const auto id = std::to_string(suspended->id);
-  put<table::bot_timers>(txn, {bot, now, user, name}, {as_bytes(id)});
-  put<table::bot_timer_names>(txn, {bot, user, name}, {now});
+  const wall_ms due{suspended->id};  // long past, because the time of the log may be ahead of the runner's clock
+  put<table::bot_timers>(txn, {bot, due, user, name}, {as_bytes(id)});
+  put<table::bot_timer_names>(txn, {bot, user, name}, {due});
   return ec::ok;
 }
 
@@ -574,7 +575,7 @@ void judge_by(write_txn& txn, const permalink& bot, std::uint16_t rules) {
   write_charter(txn, bot, charter);
 }
 
-ec obey_order(write_txn& txn, wall_ms now, const bot_order_given& order) {
+ec obey_order(write_txn& txn, const bot_order_given& order) {
   using todo = bot_order_given::kind;
   auto bot = get<table::bots>(txn, {order.bot});
   if (!bot || (value(bot->release) == 0 && order.what != todo::remove && order.what != todo::hand_over))
@@ -651,7 +652,7 @@ ec obey_order(write_txn& txn, wall_ms now, const bot_order_given& order) {
     }
     case todo::configure: write_settings(txn, order.bot, order.settings); return ec::ok;
     case todo::move: return move_invocations(txn, order);
-    case todo::cancel: return request_cancellation(txn, now, order.bot, order.user);
+    case todo::cancel: return request_cancellation(txn, order.bot, order.user);
     case todo::remove:
       remove_bot(txn, order.bot, *bot);
       charter.resting_letters = charter.letters_dropped = 0;

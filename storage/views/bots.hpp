@@ -77,6 +77,6 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
 /// By which rules the bot is judged from here on.
 void judge_by(write_txn& txn, const permalink& bot, std::uint16_t rules);
 /// ok, not_found; of a rollback also what judge_deployment says.
-ec obey_order(write_txn& txn, wall_ms now, const bot_order_given& order);
+ec obey_order(write_txn& txn, const bot_order_given& order);
 
 } // namespace signet::storage

@@ -261,10 +261,11 @@ void visit_turns(const auto& at, const replay_flags& flags, const std::function<
   std::uint64_t visited = 0;
   auto end = storage::read_conversation(at.store->read(), at.bot, at.user).turn;
   end = flags.until == 0 ? end : std::min(end, flags.until);
-  visit_conversation(*at.store, at.bot, at.user, [&](const past_turn& turn) {
+  const auto without_handler = visit_conversation(*at.store, at.bot, at.user, [&](const past_turn& turn) {
     ++visited;
     return visit(turn);
   });
+  visited += without_handler;
   if (visited < end)
     std::cerr << "signet: warning: " << end - visited << " of " << end << " turns are skipped, because their contents were deleted or a file caused them\n";
 }

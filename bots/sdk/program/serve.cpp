@@ -18,7 +18,7 @@
 namespace signet::bots {
 namespace {
 
-/// A node limits the address space of a bot. What each thread would reserve by itself, 8 MiB of stack and 64 MiB for its part
+/// A node limits the writable memory of a bot. What each thread would reserve by itself, 8 MiB of stack and 64 MiB for its part
 /// of the heap, is more than all turns need.
 constexpr std::size_t thread_stack_bytes = 1024 * 1024;
 void be_modest() {

@@ -37,6 +37,11 @@ private:
 /// Whether a conversation waits for the operator after a dead letter, or goes on with what comes next.
 enum class after_dead_letter : std::uint8_t { pause, skip };
 
+/// on(signet::bots::query_name{"status"}, handler) declares a query of conversations.
+struct query_name {
+  std::string_view text;
+};
+
 class kind_of_actors;
 
 /// What SIGNET_BOT(name) { … } declares; the block calls these. A second handler for the same thing throws std::logic_error.
@@ -82,7 +87,8 @@ protected:
   void on_offline(handler handle);
   /// A read-only handler, which writes no log entry and does not wait behind a suspended one. It may read state, tables and
   /// settings, and reply or refuse once; anything else is an error. `name` has 1 to 64 of a-z 0-9 - _.
-  void on_query(std::string_view name, handler handle);
+  /// It is not named on_query here, because that would hide a function of that name in existing SIGNET_BOT blocks.
+  void on(query_name name, handler handle);
 
   /// Each key of a kind is an actor, with a mailbox, state, tables, timers and dead letters of its own. 1 to 64 of a-z 0-9 - _.
   kind_of_actors& actor_kind(std::string_view name);
@@ -124,7 +130,8 @@ class kind_of_actors : public program {
 public:
   explicit kind_of_actors(std::string_view name) : program{name} {}
   using program::attempts, program::on, program::on_dead_letter, program::on_sealed, program::on_text, program::on_timer, program::retry_for;
-  using program::on_query;
+  /// See program::on(query_name, handler).
+  void on_query(std::string_view name, handler handle) { on(query_name{name}, std::move(handle)); }
   /// That bot may tell and call them too, and is believed for whom it does.
   void open_to(std::string_view bot);
 };

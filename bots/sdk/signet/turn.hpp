@@ -304,7 +304,7 @@ struct program_manifest {
   std::uint32_t attempts_max = 5;      ///< then the cause is set aside as a dead letter; 1 to 100
   bool pause_on_dead_letter = true;    ///< that conversation waits for the operator; false: it goes on with the next cause
   std::uint32_t turn_timeout_ms = 10'000;  ///< 10 to 600'000
-  std::uint32_t memory_mib = 256;      ///< address space of the process, 16 to 16'384
+  std::uint32_t memory_mib = 256;      ///< writable memory of the process, 16 to 16'384
   bool network = false;                ///< asks for sockets; the operator must grant it
   std::vector<std::string> actors{};   ///< its kinds
   bool last_word = false;              ///< it is asked once more when a cause is given up

@@ -120,6 +120,7 @@ BOOST_AUTO_TEST_CASE(groups_give_the_same_results_whatever_crashes_and_all_their
 BOOST_FIXTURE_TEST_CASE(a_cancellation_removes_any_number_of_delayed_tells_and_only_those_of_its_sender, flowing) {
   say(0, "later", 5);
   says(1, "later");
+  BOOST_TEST(entries < 100U, "many tells are parked in one commit");
   says(0, "cancel");
   says(0, "echo");
   advance(3'600'000);

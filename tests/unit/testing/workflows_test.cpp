@@ -72,10 +72,11 @@ bots::dialogue await_two_calls(context& c) {
 SIGNET_BOT(answers_queries) {
   on_text([](context& c) { c.state<saga::Order>().setStatus(std::string{c.text()}); });
   // The builder's getter copies the default of this field into the state.
-  on_query("read", [](context& c) { c.reply(c.state<saga::Order>().getStatus().cStr()); });
-  on_query("write", [](context& c) { c.state<saga::Order>().setStatus("other"); });
-  on_query("typed", [](context& c) { c.reply<things::Counter>([](auto counter) { counter.setCount(2); }); });
-  on_query("wait", [](context& c) -> dialogue { co_await c.sleep(1s); });
+  on(signet::bots::query_name{"read"}, [](context& c) { c.reply(c.state<saga::Order>().getStatus().cStr()); });
+  on(signet::bots::query_name{"write"}, [](context& c) { c.state<saga::Order>().setStatus("other"); });
+  on(signet::bots::query_name{"typed"},
+     [](context& c) { c.reply<things::Counter>([](auto counter) { counter.setCount(2); }); });
+  on(signet::bots::query_name{"wait"}, [](context& c) -> dialogue { co_await c.sleep(1s); });
 }
 
 BOOST_AUTO_TEST_SUITE(workflows)

@@ -229,7 +229,7 @@ public:
     attempts(2);
     retry_for(std::chrono::hours{1});
     on_text(run);
-    on_query("run", run_query);
+    on(signet::bots::query_name{"run"}, run_query);
     auto& box = actor_kind("box");
     box.on_text(run);
     box.on_timer(run);
