@@ -37,7 +37,7 @@ std::string act(context& c, const std::string& verb, const std::string& word, co
     notes.erase(word);
   for (int i = 0; (verb == "fill" || verb == "spawn") && i < std::stoi(rest); ++i)
     verb == "fill" ? notes.put(std::stoi(word) + i).setText(std::string(1'000, 'x'))
-                   : c.tell("box", std::stoi(word) + i, "count 1");
+                   : c.tell("box", std::stoi(word) + i, rest.ends_with("sleep") ? "sleep" : "count 1");
   for (const auto& [key, note] : notes.after(rest, verb == "list" ? std::stoul(word) : 0))
     out += key.text() + "=" + note.getText().cStr() + " ";
   if (verb == "append") {
@@ -71,6 +71,8 @@ dialogue obey(context& c) {
     c.reply(co_await c.call(kind, word, rest, verb == "call" ? 24h : 1s));
   else if (verb == "ask")
     c.reply(co_await c.ask(word));
+  else if (verb == "sleep")
+    co_await c.sleep(24h);
   else if (verb == "tell")
     c.tell(kind, word, rest);
   else if (const auto said = act(c, verb, word, rest); !said.empty())
