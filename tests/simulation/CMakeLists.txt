@@ -11,7 +11,7 @@ target_link_libraries(simulation PRIVATE signet_decisions simulation_bank_schema
 signet_compile_by_room(simulation)
 
 # The slice that every run of the tests takes; campaigns of more seeds: tests/simulation/run, tools/test sim.
-set(seeds 250)
+set(seeds 160)
 set(same 20)
 if(SIGNET_SANITIZE)
   set(seeds 40)
