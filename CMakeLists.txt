@@ -52,6 +52,7 @@ find_package(tl-expected REQUIRED)
 find_package(PrometheusCore REQUIRED)
 find_package(Seccomp REQUIRED)
 find_package(CURL 7.85 REQUIRED)
+find_package(EXPAT REQUIRED)
 find_package(Unistring REQUIRED)
 
 # The rooms, in the order in which they may include each other: messages <- storage <- actors <- tools/cli; bots and the

@@ -2,7 +2,8 @@ file(GLOB sources CONFIGURE_DEPENDS */*.cpp */*.c)
 file(GLOB setup CONFIGURE_DEPENDS setup/*.cpp)
 list(REMOVE_ITEM sources ${setup})
 add_library(signet_storage STATIC ${sources})
-target_link_libraries(signet_storage PUBLIC signet_messages nlohmann_json::nlohmann_json PRIVATE Lmdb::Lmdb OpenSSL::Crypto Raft::Raft signet_flags)
+target_link_libraries(signet_storage PUBLIC signet_messages nlohmann_json::nlohmann_json PRIVATE Lmdb::Lmdb OpenSSL::Crypto Raft::Raft
+  CURL::libcurl EXPAT::EXPAT signet_flags)
 
 # What happens before a node runs.
 add_library(signet_setup STATIC ${setup})

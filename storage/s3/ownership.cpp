@@ -1,0 +1,126 @@
+#include "storage/s3/ownership.hpp"
+
+#include "messages/util/json_fields.hpp"
+#include "messages/util/json_input.hpp"
+
+#include <charconv>
+
+namespace signet::storage::s3 {
+namespace {
+
+constexpr std::string_view owner_directory = "owner/";
+constexpr std::size_t epoch_digits = 10;
+
+std::string name_of_epoch(std::uint64_t epoch) {
+  const auto digits = std::to_string(epoch);
+  return std::string{owner_directory} + std::string(epoch_digits - std::min(digits.size(), epoch_digits), '0') + digits;
+}
+
+result<claim> read_claim(client& bucket, const std::string& name) try {
+  constexpr std::size_t record_bytes_max = 4'096;
+  const auto text = bucket.get(name, record_bytes_max);
+  if (!text)
+    return tl::make_unexpected(text.error());
+  const auto from = parse_json<json_fields::json>(as_text(*text));
+  if (json_fields::number(from, "format") != 1)
+    return fail(ec::wrong_format, bucket.where().url_of(name) + " was written by a newer version of signet");
+  claim out;
+  json_fields::read(from, "cluster", out.cluster);
+  json_fields::read(from, "lineage", out.lineage);
+  json_fields::read(from, "record", out.anchor.record);
+  out.anchor.index = log_index{json_fields::number(from, "index")};
+  return out;
+} catch (const json_fields::wrong_field&) {
+  return fail(ec::corrupt, "the owner record " + bucket.where().url_of(name) +
+                               " is damaged; delete it, and run signet bucket take-over on the live cluster");
+}
+
+/// Reading the record back decides a race, also on a server that ignores the condition of the write.
+result<owner_record> add_epoch(client& bucket, std::uint64_t epoch, const claimant& who) {
+  const json_fields::json record{{"format", 1},
+                                 {"cluster", who.self.cluster.hex()},
+                                 {"lineage", who.self.lineage.hex()},
+                                 {"index", value(who.self.anchor.index)},
+                                 {"record", who.self.anchor.record.hex()}};
+  if (auto put = bucket.put_new(name_of_epoch(epoch), as_bytes(record.dump()));
+      !put && put.error().code != ec::already_exists)
+    return tl::make_unexpected(put.error());
+  return read_claim(bucket, name_of_epoch(epoch)).and_then([&](const claim& winner) {
+    const owner_record found{epoch, winner};
+    return check_owner(bucket, found, who).map([&] { return found; });
+  });
+}
+
+tl::unexpected<error> of_another_cluster(const client& bucket) {
+  return fail(ec::configuration, bucket.where().url_of() + " belongs to another cluster; choose another prefix");
+}
+
+std::string takeover_advice(const client& bucket) {
+  return "If this cluster replaces the owner, run: signet bucket take-over " + bucket.where().url_of() +
+         " --data DATA. Otherwise choose another prefix";
+}
+
+} // namespace
+
+result<std::optional<owner_record>> read_owner(client& bucket) {
+  const auto records = bucket.list(std::string{owner_directory});
+  if (!records)
+    return tl::make_unexpected(records.error());
+  std::uint64_t newest = 0;
+  for (const auto& each : *records) {
+    std::uint64_t epoch = 0;
+    std::from_chars(each.name.data() + owner_directory.size(), each.name.data() + each.name.size(), epoch);
+    if (each.name == name_of_epoch(epoch))
+      newest = std::max(newest, epoch);
+  }
+  if (newest == 0)
+    return std::nullopt;
+  return read_claim(bucket, name_of_epoch(newest)).map([&](const claim& owner) {
+    return std::optional{owner_record{newest, owner}};
+  });
+}
+
+status check_anchor(const client& bucket, const log_anchor& anchor, const claimant& who) {
+  if (who.has_record(anchor))
+    return {};
+  return fail(ec::configuration, bucket.where().url_of() + " was written from a log whose record " +
+                                     to_string(anchor.index) +
+                                     " this node does not have: the node is behind, or belongs to a copy of the "
+                                     "cluster. " +
+                                     takeover_advice(bucket));
+}
+
+status check_owner(const client& bucket, const owner_record& found, const claimant& who) {
+  if (found.owner.cluster != who.self.cluster)
+    return of_another_cluster(bucket);
+  if (found.owner.lineage != who.self.lineage)
+    return fail(ec::configuration, bucket.where().url_of() +
+                                       " is owned by another copy of this cluster: one of them was restored from a "
+                                       "backup. " +
+                                       takeover_advice(bucket));
+  return check_anchor(bucket, found.owner.anchor, who);
+}
+
+result<owner_record> acquire(client& bucket, const claimant& who) {
+  return read_owner(bucket).and_then([&](const std::optional<owner_record>& found) {
+    return found ? check_owner(bucket, *found, who).map([&] { return *found; }) : add_epoch(bucket, 1, who);
+  });
+}
+
+result<owner_record> take_over(client& bucket, const claimant& who) {
+  return read_owner(bucket).and_then([&](const std::optional<owner_record>& found) -> result<owner_record> {
+    if (found && found->owner.cluster != who.self.cluster)
+      return of_another_cluster(bucket);
+    return add_epoch(bucket, found ? found->epoch + 1 : 1, who);
+  });
+}
+
+status check_unchanged(client& bucket, const owner_record& acquired) {
+  return read_owner(bucket).and_then([&](const std::optional<owner_record>& found) {
+    return found == acquired
+               ? status{}
+               : fail(ec::configuration, bucket.where().url_of() + " was taken over while this command ran");
+  });
+}
+
+} // namespace signet::storage::s3
