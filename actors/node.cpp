@@ -202,6 +202,7 @@ void node::stop() {
   caf::anon_send_exit(s.root, caf::exit_reason::user_shutdown);
   over.wait();
   s.root = nullptr;
+  s.backups.stop();
   s.door.close();
   if (s.peers)
     s.peers->stop();

@@ -2,6 +2,7 @@
 // What a running node owns. For node.cpp, which starts and stops it, and node_tree.cpp.
 
 #include "actors/admin/admin_server.hpp"
+#include "actors/admin/backup_schedule.hpp"
 #include "actors/admin/growth_watch.hpp"
 #include "actors/admin/live_settings.hpp"
 #include "actors/admin/reader_watch.hpp"
@@ -41,6 +42,7 @@ struct node::state {
   std::unique_ptr<store_watch> disk_watch; // null: nobody could heal what it finds
   reader_watch readers;
   growth_watch growth;
+  backup_schedule backups;
   std::shared_ptr<admission> gate;
   std::shared_ptr<session_counts> sessions = std::make_shared<session_counts>();
   std::shared_ptr<unwritten> beside_log = std::make_shared<unwritten>();
@@ -79,7 +81,7 @@ struct node::state {
   running_node running() {
     return {settings, cluster, *key,  store->store(), trusted, *clock, door,     peers.get(), disk_watch.get(),
             readers,  growth,  *live, stopping,       *system, root,   services, *files,      *restored,
-            *queries, bot_runners};
+            *queries, bot_runners, backups};
   }
   void look_at_clocks();
   /// Trusted programs that this node deploys by itself.

@@ -116,6 +116,8 @@ child_specs node::state::jobs() {
                [this] { growth.poll(store->store().read().live_bytes(storage::all_tables()), clock->steady()); });
   every_second("compaction", [this] { reclaimer.poll(running()); });
   every_second("reader-watch", [this] { readers.poll(store->store(), clock->steady()); });
+  if (!settings.backup.location.empty())
+    every_second("backups", [this] { backups.poll(running()); });
   if (disk_watch)
     out.push_back(supervision::periodic("store-scrub", {}, [this] { return disk_watch->step(); }));
   return out;

@@ -1,5 +1,6 @@
 #include "actors/admin/node_status.hpp"
 
+#include "actors/admin/backup_schedule.hpp"
 #include "actors/admin/bots_route.hpp"
 #include "actors/admin/growth_watch.hpp"
 #include "actors/admin/health.hpp"
@@ -200,6 +201,8 @@ admin::node_status gather_status(const running_node& at) {
   add_listeners(at, out);
   out.ready = readiness_of(out).ready;
   out.problems = problems_of(out);
+  if (auto failed = at.backups.problem())
+    out.problems.push_back(std::move(*failed));
   return out;
 }
 

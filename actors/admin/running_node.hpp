@@ -11,6 +11,7 @@
 
 namespace signet {
 
+class backup_schedule;
 class file_service_handle;
 class client_listeners;
 class growth_watch;
@@ -46,6 +47,7 @@ struct running_node {
   const restore_gate& restored;
   const query_service_handle& queries;
   const supervision::directory& bot_runners; ///< by the name of the bot
+  const backup_schedule& backups;
 
   caf::actor child(const char* id) const { return services.find(id); }
 };

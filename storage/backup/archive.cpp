@@ -153,9 +153,10 @@ result<archive_summary> write_archive(const backup_options& options, log_index a
   const auto head = find_tree_head((*store)->read()).value_or(tree_head{});
   if (head.size <= size)
     return archive_summary{};
-  auto out = backup_writer::create(options.file, options.locked_with);
-  if (!out)
-    return tl::make_unexpected(out.error());
+  const auto opened = open_sink(options);
+  if (!opened)
+    return tl::make_unexpected(opened.error());
+  const auto& out = *opened;
   archive_reading plain;
   archive_check check{manifest->cluster, plain};
   for (; size < head.size; part.clear()) {

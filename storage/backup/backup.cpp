@@ -78,9 +78,10 @@ public:
   result<backup_manifest> write() {
     if (auto begun = reach_the_end(); !begun)
       return tl::make_unexpected(begun.error());
-    auto out = backup_writer::create(options_.file, options_.locked_with);
-    if (!out)
-      return tl::make_unexpected(out.error());
+    const auto opened = open_sink(options_);
+    if (!opened)
+      return tl::make_unexpected(opened.error());
+    const auto& out = *opened;
     return write_snapshot(*out)
         .and_then([&] { return write_log(*out); })
         .and_then([&] { return options_.with_files ? write_files(*out) : status{}; })
@@ -116,7 +117,7 @@ private:
     return {};
   }
 
-  status add(backup_writer& out, backup_part_kind kind, bytes_view part, log_index done) {
+  status add(backup_sink& out, backup_part_kind kind, bytes_view part, log_index done) {
     auto added = out.add(kind, part);
     if (options_.progress)
       options_.progress(value(done), value(manifest_.index));
@@ -126,7 +127,7 @@ private:
     return added;
   }
 
-  status write_snapshot(backup_writer& out) {
+  status write_snapshot(backup_sink& out) {
     snapshot_mark found{manifest_.base_snapshot.index};
     if (value(found.index) == 0)
       return {};
@@ -151,17 +152,35 @@ private:
     return reach_the_end();
   }
 
+  /// Returns the files that could not be read.
+  result<std::vector<file_row>> pack(backup_sink& out, file_store& files) {
+    const auto add_part = [&](bytes_view part) { return add(out, backup_part_kind::files, part, manifest_.index); };
+    if (!out.stores_files_separately())
+      return pack_files(files_, files, add_part);
+    std::vector<file_row> missing;
+    for (const auto& row : files_) {
+      const auto added = out.add_file(row.name.id(), [&] {
+        return pack_files({&row, 1}, files, add_part).map([&](const std::vector<file_row>& unread) {
+          missing.insert(missing.end(), unread.begin(), unread.end());
+          return unread.empty();
+        });
+      });
+      if (!added)
+        return tl::make_unexpected(added.error());
+    }
+    return missing;
+  }
+
   /// A file that is missing may have been deleted since: then the backup goes on to the entry that says so. Else the
   /// node gets time to fetch it.
-  status write_files(backup_writer& out) {
+  status write_files(backup_sink& out) {
     constexpr int rounds_max = 20;
     constexpr std::chrono::milliseconds fetch_time{500};
     file_store files{options_.data, options_.encrypted_by};
     std::set<digest> packed;
     for (int round = 1;; ++round) {
       std::erase_if(files_, [&](const file_row& row) { return !packed.insert(row.name.id()).second; });
-      const auto missing = pack_files(
-          files_, files, [&](bytes_view part) { return add(out, backup_part_kind::files, part, manifest_.index); });
+      const auto missing = pack(out, files);
       if (!missing)
         return tl::make_unexpected(missing.error());
       manifest_.files_missing = missing->size();
@@ -178,7 +197,7 @@ private:
     }
   }
 
-  status write_log(backup_writer& out) {
+  status write_log(backup_sink& out) {
     auto& behind = written_;
     if (const auto first =
             value(behind.index) == 0 ? event_log::find_linked(read(), manifest_.base_snapshot.index) : std::nullopt)
@@ -206,6 +225,15 @@ private:
 };
 
 } // namespace
+
+result<std::unique_ptr<backup_sink>> open_sink(const backup_options& options) {
+  if (options.open_sink)
+    return options.open_sink();
+  auto file = backup_writer::create(options.file, options.locked_with);
+  if (!file)
+    return tl::make_unexpected(file.error());
+  return std::make_unique<backup_writer>(std::move(*file));
+}
 
 result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options& options) {
   const auto format = find_format(txn);

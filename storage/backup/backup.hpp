@@ -34,7 +34,11 @@ struct backup_options {
   bool with_files = true;
   /// After each round over the files, with those that could not be read. Returns whether the node may be able to fetch them.
   std::function<bool(std::span<const file_row> missing)> on_missing_files = {};
+  /// Replaces `file`. It is called again if the backup has to start again.
+  std::function<std::unique_ptr<backup_sink>()> open_sink = {};
 };
+/// That of the options, or their file.
+result<std::unique_ptr<backup_sink>> open_sink(const backup_options& options);
 /// Errors: not_found (no store, or one that has never run), corrupt (names the record; signet verify says more), and of backup_writer.
 /// Beside a running node it rests as long as it works, and the beginning of the log waits for it.
 result<backup_manifest> take_backup(const backup_options& options);

@@ -311,6 +311,13 @@ result<backup_reader> backup_reader::open(const fs::path& file) {
   return out;
 }
 
+backup_reader backup_reader::of_remote(backup_manifest manifest, std::function<result<bytes>(std::size_t)> read_part) {
+  backup_reader out;
+  out.manifest_ = std::move(manifest);
+  out.read_remote_ = std::move(read_part);
+  return out;
+}
+
 status backup_reader::unlock(const operator_key& with) {
   auto key = with.unlock(manifest_.lock);
   if (!key)
@@ -320,6 +327,8 @@ status backup_reader::unlock(const operator_key& with) {
 }
 
 result<bytes> backup_reader::read(std::size_t part) const {
+  if (is_remote())
+    return read_remote_(part);
   const auto& expected = manifest_.parts.at(part);
   auto out = read_at(in_, file_, offsets_.at(part), expected.size_bytes);
   if (out && hash(label::backup, *out) != expected.hash)

@@ -71,20 +71,32 @@ void append_to_log_part(bytes& part, const log_record& record);
 /// Calls visit(record) for each, until it says false; then, or when the part ends within a record or holds none: false.
 bool read_log_part(bytes_view part, const std::function<bool(const log_record&)>& visit);
 
+/// Where a backup or an archive is written. Nothing is visible there before finish().
+class backup_sink {
+public:
+  virtual ~backup_sink() = default;
+  virtual status add(backup_part_kind kind, bytes_view content) = 0;
+  /// If so, no part holds more than one file, and such parts are added only within add_file().
+  virtual bool stores_files_separately() const { return false; }
+  /// Calls `add_parts` unless the sink has this file already. That returns whether the whole file could be read.
+  virtual status add_file(const digest&, const std::function<result<bool>()>& add_parts) { return add_parts().map([](bool) {}); }
+  /// `manifest` gets its parts here.
+  virtual status finish(backup_manifest& manifest) = 0;
+};
+
 /// Writes FILE.partial, and gives it its name when it is whole and synced. Without finish() nothing is left behind, but by a kill.
-class backup_writer {
+class backup_writer final : public backup_sink {
 public:
   /// already_exists; locked (another backup writes there); io, disk_full: with the file's name and what to do. `locked_with`: null: in
   /// the clear; errors of operator_key::lock.
   static result<backup_writer> create(const std::filesystem::path& file, const operator_key* locked_with = nullptr);
   backup_writer(backup_writer&& other) noexcept;
   backup_writer& operator=(backup_writer&&) = delete;
-  ~backup_writer();
+  ~backup_writer() override;
 
   /// Synced when it returns: what waits to be written stays little, so that the node's own syncs do not wait for it.
-  status add(backup_part_kind kind, bytes_view content);
-  /// `manifest` gets its parts here.
-  status finish(backup_manifest& manifest);
+  status add(backup_part_kind kind, bytes_view content) override;
+  status finish(backup_manifest& manifest) override;
 
 private:
   backup_writer() = default;
@@ -101,6 +113,9 @@ class backup_reader {
 public:
   /// Reads the manifest. not_found, io; malformed (no archive, or cut short), corrupt, wrong_format.
   static result<backup_reader> open(const std::filesystem::path& file);
+  /// `read_part` verifies and decrypts a part, so this reader needs no unlock().
+  static backup_reader of_remote(backup_manifest manifest, std::function<result<bytes>(std::size_t)> read_part);
+  bool is_remote() const { return read_remote_ != nullptr; }
   const backup_manifest& manifest() const { return manifest_; }
   bool locked() const { return !manifest_.lock.empty(); }
   /// For locked ones, before read(). Errors of operator_key::unlock.
@@ -114,6 +129,7 @@ private:
   descriptor in_;
   backup_manifest manifest_;
   std::vector<std::uint64_t> offsets_;
+  std::function<result<bytes>(std::size_t)> read_remote_;
   std::optional<data_key> key_;
 };
 

@@ -92,8 +92,8 @@ restoration::~restoration() {
 }
 
 result<std::uint64_t> restoration::rebuild(std::shared_ptr<const data_key> encrypted_by) {
-  // Every part first: damage is found before anything is written.
-  for (std::size_t part = 0; part < from_->manifest().parts.size(); ++part)
+  // Every part first: damage is found before anything is written. That is not worth a second download.
+  for (std::size_t part = 0; !from_->is_remote() && part < from_->manifest().parts.size(); ++part)
     if (auto whole = from_->read(part); !whole)
       return tl::make_unexpected(whole.error());
   std::error_code failed;

@@ -5,6 +5,7 @@
 #include "messages/envelope/keys.hpp"
 #include "messages/envelope/saved_text.hpp"
 #include "messages/util/typed_values.hpp"
+#include "storage/setup/bucket_variables.hpp"
 #include "storage/setup/settings_advice.hpp"
 
 #include <algorithm>
@@ -105,6 +106,14 @@ std::vector<binding> bind(node_settings& s, std::string& data) {
     {"storage.heal_every_s", &s.storage.heal_every_s, 0, 365 * day_s},
     {"storage.look_through_every_s", &s.storage.look_through_every_s, 0, 365 * day_s},
     {"storage.key_file", &s.storage.key_file},
+    {"backup.location", &s.backup.location},
+    {"backup.interval_s", &s.backup.interval_s, 1, 365 * day_s},
+    {"backup.passphrase_file", &s.backup.passphrase_file},
+    {"backup.with_keys", &s.backup.with_keys},
+    {"s3.endpoint", &s.s3.endpoint},
+    {"s3.region", &s.s3.region},
+    {"s3.credentials_file", &s.s3.credentials_file},
+    {"s3.addressing", &s.s3.addressing},
     {"admin.listen", &s.admin_listen},
     {"log.level", &s.log_level},
     {"log.format", &s.log_format},
@@ -260,6 +269,7 @@ void check_listeners(const node_settings& s, std::vector<std::string>& problems)
 /// What no single key can tell.
 void check_whole(const node_settings& s, std::vector<std::string>& problems) {
   check_listeners(s, problems);
+  check_bucket_settings(s, problems);
   if ((!s.listen.mqtts.empty() || !s.listen.wss.empty()) && (s.listen.certificate.empty() || s.listen.key.empty()))
     problems.push_back("listen.mqtts and listen.wss need listen.certificate and listen.key (PEM files)");
   if (s.listen.mqtt.empty() && s.listen.mqtts.empty() && s.listen.ws.empty() && s.listen.wss.empty())

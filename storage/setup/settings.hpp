@@ -65,6 +65,19 @@ struct storage_settings {
   std::string key_file;                 ///< what opens the data key; empty: nothing is encrypted
 };
 
+/// Scheduled backups to a bucket.
+struct backup_settings {
+  std::string location;                 ///< s3://BUCKET/PREFIX; empty: none are taken
+  std::int64_t interval_s = 86'400;
+  std::string passphrase_file;          ///< empty: storage.key_file
+  bool with_keys = false;
+};
+
+/// How to reach the object store. An empty value leaves the AWS_ variable of the same meaning in effect.
+struct s3_settings {
+  std::string endpoint, region, credentials_file, addressing;
+};
+
 /// How fast a cluster notices that its leader is gone. The same on all nodes.
 struct cluster_settings {
   std::int64_t election_ms = 300;    ///< a follower that hears nothing for one to two times this asks for votes
@@ -93,6 +106,8 @@ struct node_settings {
   limit_settings limits;
   session_life_settings sessions;
   storage_settings storage;
+  backup_settings backup;
+  s3_settings s3;
   bool echo_bot = false;
   std::vector<std::string> trusted_bots;  ///< files of modules, see actors/bots/trusted_bots.hpp
   bool unconfined_bots = false;           ///< see actors/bots/sandbox.hpp

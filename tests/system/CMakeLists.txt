@@ -114,7 +114,7 @@ set_tests_properties(system_stale_restore PROPERTIES FIXTURES_REQUIRED javascrip
 # A slice of the whole-product test; `tools/test product` is the long form.
 if(NOT SIGNET_SANITIZE)
   signet_system_test(product 900 COMMAND "${SIGNET_TEST_PYTHON}" "${PROJECT_SOURCE_DIR}/tools/chaos/product" --seed 1 --nodes 3 --all-workloads
-    --rounds 7 --operations backup restore erase_person retention replace_node damage_files kill)
+    --rounds 7 --operations backup restore erase_person retention replace_node pause partition)
   set_tests_properties(system_product PROPERTIES FIXTURES_REQUIRED javascript_packages COST 120)
 endif()
 
@@ -165,6 +165,8 @@ signet_python_test(operation console_page 120)
 set_tests_properties(system_console_page PROPERTIES SKIP_RETURN_CODE 77)
 signet_python_test(operation members 300)
 signet_python_test(operation backup 300)
+signet_python_test(bucket bucket 400)
+signet_python_test(bucket bucket_faults 400)
 signet_python_test(operation doctor 120)
 signet_python_test(operation clock 120)
 if(NOT SIGNET_SANITIZE)

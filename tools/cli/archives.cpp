@@ -1,6 +1,7 @@
 #include "tools/cli/archives.hpp"
 
 #include "storage/lmdb/map_fault.hpp"
+#include "tools/cli/bucket_upload.hpp"
 #include "tools/cli/unlocking.hpp"
 
 #include <fmt/format.h>
@@ -17,22 +18,17 @@ class archive_opener {
 public:
   explicit archive_opener(const common_flags& common) : key_file_{key_file_of(common)} {}
 
-  result<storage::archive_summary> read(const fs::path& file, storage::archive_reading& how) {
+  result<storage::backup_reader> open(const fs::path& file) {
     auto from = storage::backup_reader::open(file);
     if (from && from->manifest().size_bytes(storage::backup_part_kind::tree) == 0)
       return fail(ec::configuration, "this is a backup, not an archive; check it with signet restore");
-    if (from && from->locked() && !key_)
+    if (!from || !from->locked())
+      return from;
+    if (!key_)
       key_ = read_operator_key(key_file_.empty() ? "-" : key_file_, "passphrase of this archive");
-    return from
-        .and_then([&](auto& opened) {
-          return opened.locked() ? key_.and_then([&](const operator_key& with) { return opened.unlock(with); })
-                                 : status{};
-        })
-        .and_then([&] {
-          return storage::read_archive(
-              from->manifest().cluster, from->manifest().parts.size(),
-              [&](std::size_t part) { return from->read(part); }, how);
-        });
+    return key_.and_then([&](const operator_key& with) { return from->unlock(with); }).map([&] {
+      return std::move(*from);
+    });
   }
 
 private:
@@ -40,12 +36,50 @@ private:
   result<operator_key> key_ = fail(ec::not_found);
 };
 
+result<storage::archive_summary> read_source(const archive_source& file, storage::archive_reading& how) {
+  return file.open().and_then([&](const storage::backup_reader& from) {
+    return storage::read_archive(
+        from.manifest().cluster, from.manifest().parts.size(), [&](std::size_t part) { return from.read(part); }, how);
+  });
+}
+
+/// The file itself, or those in a directory that is no data directory, oldest first.
+std::vector<fs::path> archive_files_in(const fs::path& place) {
+  std::error_code failed;
+  if (fs::is_regular_file(place, failed) && place.extension() != ".mdb")
+    return {place};
+  std::vector<fs::path> out;
+  if (!fs::exists(place / "data.mdb", failed))
+    for (const auto& each : fs::directory_iterator{place, failed})
+      if (each.path().extension() == ".archive" && each.path().filename().string().starts_with("signet-"))
+        out.push_back(each.path());
+  std::ranges::sort(out);
+  return out;
+}
+
+archive_source names_of(const fs::path& file) {
+  return {file.filename().string(), file.string(), fs::absolute(file).string(), {}};
+}
+
+result<archive_sources> find_archives_in_bucket(const std::string& url, const common_flags& common) {
+  const auto source = storage::bucket_source::open(url, storage::s3::process_variables());
+  const auto entries = source.and_then([](const auto& in) { return in.entries(storage::bucket_series::archives); });
+  if (!entries)
+    return tl::make_unexpected(entries.error());
+  if (entries->empty())
+    return fail(ec::not_found, "cannot find an archive in " + url);
+  const auto key_file = key_file_of(common);
+  return read_operator_key(key_file.empty() ? "-" : key_file, "passphrase of " + url).map([&](operator_key key) {
+    return archives_in(*source, *entries, std::make_shared<const operator_key>(std::move(key)));
+  });
+}
+
 /// `after`: where the file before ends.
-void show_archive(const fs::path& file, const storage::archive_summary& what, std::uint64_t after,
+void show_archive(const archive_source& file, const storage::archive_summary& what, std::uint64_t after,
                   const common_flags& common) {
   const auto missing = what.head.size - std::min(what.head.size, after + what.records);
   if (common.json)
-    return print({{"file", fs::absolute(file).string()},
+    return print({{"file", file.absolute},
                   {"first", value(what.first)},
                   {"last", what.head.size},
                   {"records", what.records},
@@ -53,7 +87,7 @@ void show_archive(const fs::path& file, const storage::archive_summary& what, st
                   {"cluster", what.head.cluster.hex()},
                   {"sealing_key", what.head.key.hex()},
                   {"time_ms", value(what.head.time)}});
-  std::cout << harmless(file.string()) << "\n  " << what.records << " log records from " << value(what.first) << " to "
+  std::cout << harmless(file.shown) << "\n  " << what.records << " log records from " << value(what.first) << " to "
             << what.head.size << ", " << what.signatures << " signatures\n  sealed at "
             << utc_text(value(what.head.time)) << " by " << what.head.key.hex() << "\n";
   if (missing > 0)
@@ -66,10 +100,46 @@ struct archive_flags {
   bool contents = false;
 };
 
+void show_written(const archive_source& file, const storage::archive_summary& written, log_index after,
+                  const common_flags& common) {
+  if (written.records > 0)
+    show_archive(file, written, value(after), common);
+  else
+    common.json ? print({{"records", 0}}) : void(std::cout << "nothing to archive: no new records are sealed\n");
+}
+
+status archive_to_bucket(const archive_flags& flags, storage::backup_options how, const common_flags& common) {
+  const auto upload = bucket_upload::open(flags.directory, storage::bucket_series::archives, how);
+  if (auto begun = upload.and_then([](const auto& opened) { return opened->begin(); }); !begun)
+    return begun;
+  const auto& run = (*upload)->run();
+  const auto& before = run.previous_archive();
+  return storage::write_archive(how, before.index, before.head, flags.contents)
+      .map([&](const storage::archive_summary& written) {
+        (*upload)->clean_up(wall_ms{});
+        show_written({run.name(), run.url(), run.url(), {}}, written, before.index, common);
+      });
+}
+
+status archive_to_directory(const archive_flags& flags, storage::backup_options how, const common_flags& common) {
+  const auto files = archive_files_in(flags.directory);
+  const auto before =
+      files.empty() ? storage::backup_manifest{}
+                    : storage::backup_reader::open(files.back()).map([](const auto& one) { return one.manifest(); });
+  if (!before)
+    return tl::make_unexpected(before.error());
+  how.file = fs::path{flags.directory} / fmt::format("signet-{:015}.archive", value(before->index) + 1);
+  return storage::write_archive(how, before->index, before->head, flags.contents).map([&](const auto& written) {
+    show_written(names_of(how.file), written, before->index, common);
+  });
+}
+
 status archive(const archive_flags& flags, const common_flags& common) {
   storage::exit_on_map_fault(flags.data);
   std::error_code failed;
-  if (!fs::is_directory(flags.directory, failed) || fs::exists(fs::path{flags.directory} / "data.mdb", failed))
+  const bool is_bucket = storage::s3::is_location(flags.directory);
+  if (!is_bucket &&
+      (!fs::is_directory(flags.directory, failed) || fs::exists(fs::path{flags.directory} / "data.mdb", failed)))
     return fail(
         ec::configuration,
         flags.directory +
@@ -83,51 +153,44 @@ status archive(const archive_flags& flags, const common_flags& common) {
       return tl::make_unexpected(with.error());
     unlocked->with = std::move(*with);
   }
-  const auto files = archives_in(flags.directory);
-  const auto before =
-      files.empty() ? storage::backup_manifest{}
-                    : storage::backup_reader::open(files.back()).map([](const auto& one) { return one.manifest(); });
-  if (!before)
-    return tl::make_unexpected(before.error());
   const storage::backup_options how{.data = flags.data,
-                                    .file = fs::path{flags.directory} /
-                                            fmt::format("signet-{:015}.archive", value(before->index) + 1),
+                                    .file = {},
                                     .locked_with = unlocked->with ? &*unlocked->with : nullptr,
                                     .encrypted_by = unlocked->key};
-  return storage::write_archive(how, before->index, before->head, flags.contents)
-      .map([&](const storage::archive_summary& written) {
-        if (written.records > 0)
-          show_archive(how.file, written, value(before->index), common);
-        else
-          common.json ? print({{"records", 0}}) : void(std::cout << "nothing to archive: no new records are sealed\n");
-      });
+  return is_bucket ? archive_to_bucket(flags, how, common) : archive_to_directory(flags, how, common);
 }
 
 } // namespace
 
-std::vector<fs::path> archives_in(const fs::path& place) {
-  std::error_code failed;
-  if (fs::is_regular_file(place, failed) && place.extension() != ".mdb")
-    return {place};
-  std::vector<fs::path> out;
-  if (!fs::exists(place / "data.mdb", failed))
-    for (const auto& each : fs::directory_iterator{place, failed})
-      if (each.path().extension() == ".archive" && each.path().filename().string().starts_with("signet-"))
-        out.push_back(each.path());
-  std::ranges::sort(out);
+archive_sources archives_in(const storage::bucket_source& source, const std::vector<storage::bucket_entry>& entries,
+                            const std::shared_ptr<const operator_key>& key) {
+  archive_sources out;
+  for (const auto& each : entries) {
+    const auto url = source.bucket->where().url_of(each.name);
+    out.push_back({each.name, url, url, [=] { return source.read(each, *key); }});
+  }
   return out;
 }
 
-int verify_archives(const std::vector<fs::path>& files, storage::archive_reading how, const common_flags& common) {
+result<archive_sources> find_archives(const std::string& place, const common_flags& common) {
+  if (storage::s3::is_location(place))
+    return find_archives_in_bucket(place, common);
+  const auto opener = std::make_shared<archive_opener>(common);
+  archive_sources out;
+  for (const auto& file : archive_files_in(place))
+    out.emplace_back(names_of(file)).open = [=] { return opener->open(file); };
+  return out;
+}
+
+int verify_archives(const archive_sources& files, storage::archive_reading how, const common_flags& common) {
   if (!std::ranges::all_of(how.checkpoints, [](const tree_head& each) { return signet::verify(each); }))
     return report({ec::bad_signature, "a checkpoint is not signed by the key that it names"}, common);
-  archive_opener opener{common};
   tree_head before;
   for (const auto& file : files) {
     how.checkpoints.push_back(before);
-    const auto read = opener.read(file, how);
+    const auto read = read_source(file, how);
     if (!read) {
-      const int code = report({read.error().code, file.filename().string() + ": " + read.error().context}, common);
+      const int code = report({read.error().code, file.name + ": " + read.error().context}, common);
       return read.error().code == ec::corrupt || read.error().code == ec::malformed
                  ? static_cast<int>(storage::verify_level::needs_resync)
                  : code;
@@ -144,14 +207,12 @@ int verify_archives(const std::vector<fs::path>& files, storage::archive_reading
   return exit_good;
 }
 
-status visit_archives(const std::vector<fs::path>& files, const decltype(storage::archive_reading::visit)& visit,
-                      const common_flags& common) {
-  archive_opener opener{common};
+status visit_archives(const archive_sources& files, const decltype(storage::archive_reading::visit)& visit) {
   bool more = true;
   storage::archive_reading how{
       .visit = [&](log_index index, const storage::log_record& record) { return more = visit(index, record); }};
   for (auto file = files.begin(); more && file != files.end(); ++file)
-    if (const auto read = opener.read(*file, how); !read)
+    if (const auto read = read_source(*file, how); !read)
       return tl::make_unexpected(read.error());
   return {};
 }
@@ -161,8 +222,9 @@ void add_archive_command(CLI::App& app, invocation& call) {
   auto* command = app.add_subcommand(
       "archive", "Archive log records before they are pruned, in files that signet verify and signet log can read");
   command
-      ->add_option("DIRECTORY", flags->directory,
-                   "Existing directory; each run adds one file with the sealed records not yet archived")
+      ->add_option(
+          "DIRECTORY", flags->directory,
+          "Existing directory, or s3://BUCKET/PREFIX; each run adds one file with the sealed records not yet archived")
       ->required();
   command->add_option("--data", flags->data, "Data directory of the node, which may be running")
       ->capture_default_str()

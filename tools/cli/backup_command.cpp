@@ -10,6 +10,7 @@
 #include "storage/backup/old_backups.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/backup_output.hpp"
+#include "tools/cli/bucket_upload.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/unlocking.hpp"
 
@@ -26,6 +27,7 @@ namespace fs = std::filesystem;
 struct backup_flags {
   std::string data = "signet-data", file, passphrase_file;
   bool with_keys = false, clear = false, without_files = false;
+  std::uint64_t unless_newer_than_s = 0;
 };
 
 /// In a directory every backup has the time as its name.
@@ -54,17 +56,36 @@ result<std::optional<operator_key>> choose_lock(const backup_flags& flags, std::
 }
 
 /// By the time that the node is sure of: with a wrong clock, or without a node, none goes.
+result<wall_ms> expiry_time(const backup_flags& flags, const storage::backup_manifest& newest, std::uint64_t life_ms) {
+  return ask_node(flags.data, admin::retention::show).map([&](const admin::retention::state& said) {
+    const auto now = std::min(said.sure_ms, value(newest.time));
+    return wall_ms{now - std::min(now, life_ms)};
+  });
+}
+
+void warn_of_kept_backups(const error& why) {
+  std::cerr << "signet: the backup succeeded, but older ones were not deleted: " << harmless(render(why)) << "\n";
+}
+
 std::vector<std::string> delete_old_backups(const backup_flags& flags, const storage::backup_manifest& newest, std::uint64_t life_ms) {
   std::error_code ignored;
   if (life_ms == 0 || !fs::is_directory(flags.file, ignored))
     return {};
-  const auto deleted = ask_node(flags.data, admin::retention::show).and_then([&](const admin::retention::state& said) {
-    const auto now = std::min(said.sure_ms, value(newest.time));
-    return storage::delete_backups_before(flags.file, newest.cluster, wall_ms{now - std::min(now, life_ms)});
+  const auto deleted = expiry_time(flags, newest, life_ms).and_then([&](wall_ms time) {
+    return storage::delete_backups_before(flags.file, newest.cluster, time);
   });
   if (!deleted)
-    std::cerr << "signet: the backup succeeded, but older ones were not deleted: " << harmless(render(deleted.error())) << "\n";
+    warn_of_kept_backups(deleted.error());
   return deleted.value_or(std::vector<std::string>{});
+}
+
+bucket_upload::cleanup clean_up_bucket(bucket_upload& upload, const backup_flags& flags, const storage::backup_manifest& newest,
+                                       std::uint64_t life_ms) {
+  const auto time = life_ms == 0 ? wall_ms{} : expiry_time(flags, newest, life_ms);
+  if (time)
+    return upload.clean_up(*time);
+  warn_of_kept_backups(time.error());
+  return {{}, render(time.error())};
 }
 
 /// Tells the node that these copies are bad. Returns whether it has other nodes to fetch them from.
@@ -74,26 +95,90 @@ bool ask_for_repair(const std::string& data, std::span<const storage::file_row> 
   return said && said->can_fetch;
 }
 
-/// It is kept, because it may be the best there is. It is not noted in the log, and no older backup is deleted for it.
-int report_incomplete(const backup_flags& flags, fs::path file, const storage::backup_manifest& manifest, std::span<const storage::file_row> missing,
-                      const common_flags& common) {
+/// Returns the file's new name.
+std::string mark_incomplete(const backup_flags& flags, fs::path file) {
   if (const auto marked = fs::path{file}.replace_extension().string() + "-incomplete.backup"; file != flags.file && ::rename(file.c_str(), marked.c_str()) == 0)
     file = marked;
+  return fs::absolute(file).string();
+}
+
+/// It is kept, because it may be the best there is. It is not noted in the log, and no older backup is deleted for it.
+int report_incomplete(const backup_flags& flags, const std::string& file, const storage::backup_manifest& manifest,
+                      std::span<const storage::file_row> missing, const common_flags& common) {
   if (common.json) {
     auto out = manifest_json(manifest);
-    out.update({{"file", fs::absolute(file).string()}, {"missing_files", ids_of(missing)}});
+    out.update({{"file", file}, {"missing_files", ids_of(missing)}});
     print(out);
   }
-  std::cerr << "signet: the backup " << fs::absolute(file).string() << " is incomplete: it holds the whole log, and lacks " << missing.size()
+  std::cerr << "signet: the backup " << file << " is incomplete: it holds the whole log, and lacks " << missing.size()
             << " files that are missing or damaged on this node. Take a backup on another node, or run: signet cluster files --data "
             << flags.data << "\n";
   list_missing_files(missing);
   return exit_refused;
 }
 
+/// `upload`: null for a local file.
+int take_and_report(const backup_flags& flags, storage::backup_options& how, bucket_upload* upload, const common_flags& common) {
+  std::vector<storage::file_row> missing;
+  how.on_missing_files = [&](std::span<const storage::file_row> files) {
+    missing.assign(files.begin(), files.end());
+    return !files.empty() && ask_for_repair(flags.data, files);
+  };
+  const auto done = storage::take_backup(how);
+  if (!done)
+    return report(done.error(), common);
+  if (done->files_missing > 0)
+    return report_incomplete(flags, upload ? upload->run().url() : mark_incomplete(flags, how.file), *done, missing, common);
+  // A node that runs writes it into its log, from which every node knows how old the newest backup is.
+  const auto noted = ask_node(flags.data, admin::backup::record, {.index = value(done->index)}, without_leader::fail);
+  if (!noted && noted.error().code != ec::not_found)
+    std::cerr << "signet: the backup succeeded, but the node could not record it: " << harmless(render(noted.error())) << "\n";
+  const auto life_ms = std::uint64_t{1'000} * storage::read_backup_ttl_s(how.data, how.encrypted_by).value_or(0);
+  const auto [deleted, cleanup_problem] =
+    upload ? clean_up_bucket(*upload, flags, *done, life_ms) : bucket_upload::cleanup{delete_old_backups(flags, *done, life_ms)};
+  const auto file = upload ? upload->run().url() : fs::absolute(how.file).string();
+  const auto keep_until_ms = value(upload ? storage::start_of(upload->run().name()) : done->time) + life_ms;
+  if (common.json) {
+    auto out = manifest_json(*done);
+    out["file"] = file;
+    if (life_ms != 0)
+      out.update({{"keep_until_ms", keep_until_ms}, {"deleted", deleted}});
+    if (upload)
+      out["uploaded_bytes"] = upload->run().uploaded_bytes();
+    if (!cleanup_problem.empty())
+      out["cleanup_error"] = cleanup_problem;
+    print(out);
+    return exit_good;
+  }
+  std::cout << paint(colour::green, "backup") << "  " << file << "\n  node " << harmless(done->node) << "  cluster " << done->cluster.hex()
+            << "\n  head " << head_text(*done) << "\n  contents as of " << utc_text(value(done->time))
+            << (life_ms == 0 ? "" : "; to be deleted at " + utc_text(keep_until_ms)) << "\n";
+  for (const auto& name : deleted)
+    std::cout << "  deleted by the retention rule for backups: " << harmless(name) << "\n";
+  std::cout << (done->lock.empty() ? "  not encrypted: protect it like the data directory, or encrypt backups with --passphrase-file\n"
+                                   : "  encrypted: keep its key or passphrase in a separate place for as long as you keep the backup\n");
+  if (!done->holds_keys())
+    std::cout << "  without keys: keep a copy of " << flags.data << "/keys, too, or take backups with --with-keys\n";
+  return exit_good;
+}
+
+int backup_to_bucket(const backup_flags& flags, storage::backup_options& how, const common_flags& common) {
+  const auto upload = bucket_upload::open(flags.file, storage::bucket_series::backups, how);
+  const auto due_in_s = upload.and_then([&](const auto& opened) {
+    return flags.unless_newer_than_s == 0 ? 0 : opened->seconds_until_due(flags.unless_newer_than_s);
+  });
+  if (due_in_s.value_or(0) > 0) {
+    print({{"due_in_s", *due_in_s}});
+    return exit_good;
+  }
+  const auto begun = due_in_s.and_then([&](std::uint64_t) { return (*upload)->begin(); });
+  return begun ? take_and_report(flags, how, upload->get(), common) : report(begun.error(), common);
+}
+
 int backup(const backup_flags& flags, const common_flags& common) {
   storage::exit_on_map_fault(flags.data);
-  if (std::error_code ignored; flags.file.ends_with('/') && !fs::exists(flags.file, ignored))
+  const bool is_bucket = storage::s3::is_location(flags.file);
+  if (std::error_code ignored; !is_bucket && flags.file.ends_with('/') && !fs::exists(flags.file, ignored))
     return report({ec::io, "cannot write a backup into " + flags.file + ": the directory does not exist; create it first"}, common);
   ::setpriority(PRIO_PROCESS, 0, 10);  // the node's threads go first
   storage::backup_options how;
@@ -113,41 +198,7 @@ int backup(const backup_flags& flags, const common_flags& common) {
   if (!keys)
     return report(keys.error(), common);
   how.keys = flags.with_keys ? &*keys : nullptr;
-  std::vector<storage::file_row> missing;
-  how.on_missing_files = [&](std::span<const storage::file_row> files) {
-    missing.assign(files.begin(), files.end());
-    return !files.empty() && ask_for_repair(flags.data, files);
-  };
-  const auto done = storage::take_backup(how);
-  if (!done)
-    return report(done.error(), common);
-  if (done->files_missing > 0)
-    return report_incomplete(flags, how.file, *done, missing, common);
-  // A node that runs writes it into its log, from which every node knows how old the newest backup is.
-  const auto noted = ask_node(flags.data, admin::backup::record, {.index = value(done->index)}, without_leader::fail);
-  if (!noted && noted.error().code != ec::not_found)
-    std::cerr << "signet: the backup succeeded, but the node could not record it: " << harmless(render(noted.error())) << "\n";
-  const auto life_ms = std::uint64_t{1'000} * storage::read_backup_ttl_s(how.data, how.encrypted_by).value_or(0);
-  const auto deleted = delete_old_backups(flags, *done, life_ms);
-  const auto file = fs::absolute(how.file).string();
-  if (common.json) {
-    auto out = manifest_json(*done);
-    out["file"] = file;
-    if (life_ms != 0)
-      out.update({{"keep_until_ms", value(done->time) + life_ms}, {"deleted", deleted}});
-    print(out);
-    return exit_good;
-  }
-  std::cout << paint(colour::green, "backup") << "  " << file << "\n  node " << harmless(done->node) << "  cluster " << done->cluster.hex()
-            << "\n  head " << head_text(*done) << "\n  contents as of " << utc_text(value(done->time))
-            << (life_ms == 0 ? "" : "; to be deleted at " + utc_text(value(done->time) + life_ms)) << "\n";
-  for (const auto& name : deleted)
-    std::cout << "  deleted by the retention rule for backups: " << harmless(name) << "\n";
-  std::cout << (done->lock.empty() ? "  not encrypted: protect it like the data directory, or encrypt backups with --passphrase-file\n"
-                                   : "  encrypted: keep its key or passphrase in a separate place for as long as you keep the backup\n");
-  if (!done->holds_keys())
-    std::cout << "  without keys: keep a copy of " << flags.data << "/keys, too, or take backups with --with-keys\n";
-  return exit_good;
+  return is_bucket ? backup_to_bucket(flags, how, common) : take_and_report(flags, how, nullptr, common);
 }
 
 } // namespace
@@ -155,8 +206,9 @@ int backup(const backup_flags& flags, const common_flags& common) {
 void add_backup_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<backup_flags>();
 
-  auto* taken = app.add_subcommand("backup", "Back up a running or stopped node to a single file");
-  taken->add_option("TO", flags->file, "New file to create, or an existing directory in which to create a timestamped file")->required();
+  auto* taken = app.add_subcommand("backup", "Back up a running or stopped node to a single file or to a bucket");
+  taken->add_option("TO", flags->file,
+                    "New file to create, an existing directory in which to create a timestamped file, or s3://BUCKET/PREFIX")->required();
   add_data(*taken, flags->data);
   taken->add_flag("--without-files", flags->without_files, "Omit file attachments and account snapshots");
   taken->add_flag("--with-keys", flags->with_keys, "Include the node's secret keys; the backup is then always encrypted");
@@ -165,6 +217,7 @@ void add_backup_commands(CLI::App& app, invocation& call) {
     ->option_text("FILE");
   taken->add_flag("--plaintext,--clear", flags->clear,
                   "Write an unencrypted backup of an encrypted node, instead of encrypting it with the node's key");
+  taken->add_option("--unless-newer-than", flags->unless_newer_than_s)->group("");  // for actors/admin/backup_schedule.hpp
   add_key_file(*taken, call);
   add_json(*taken, call);
   example(*taken, "signet backup node.backup --data signet-data");

@@ -11,6 +11,7 @@
 #include "storage/verification/verify.hpp"
 #include "tools/cli/archives.hpp"
 #include "tools/cli/ask_node.hpp"
+#include "tools/cli/bucket_command.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/heads.hpp"
 #include "tools/cli/client_library.hpp"
@@ -51,10 +52,13 @@ int log(const data_flags& flags, const common_flags& common) {
     common.json ? print(entry) : print_record(entry);
     return std::cout && ++shown != flags.limit;
   };
-  if (const auto files = archives_in(flags.data); !files.empty()) {
-    const auto done = visit_archives(files, [&](log_index index, const storage::log_record& record) {
+  const auto files = find_archives(flags.data, common);
+  if (!files)
+    return report(files.error(), common);
+  if (!files->empty()) {
+    const auto done = visit_archives(*files, [&](log_index index, const storage::log_record& record) {
       return value(index) < flags.from || show(storage::describe_record(index, record, how));
-    }, common);
+    });
     return done ? exit_good : report(done.error(), common);
   }
   storage::exit_on_map_fault(flags.data);
@@ -86,8 +90,10 @@ int verify(const data_flags& flags, const common_flags& common) {
       return report(kept.error(), common);
     how.checkpoints.push_back(*kept);
   }
-  if (const auto files = archives_in(flags.data); !files.empty())
-    return verify_archives(files, {how.heads, how.checkpoints}, common);
+  if (storage::s3::is_location(flags.data))
+    return verify_bucket(flags.data, {how.heads, how.checkpoints}, common);
+  if (const auto files = find_archives(flags.data, common); files && !files->empty())
+    return verify_archives(*files, {how.heads, how.checkpoints}, common);
   auto unlocked = unlock_data(flags.data, common);
   if (!unlocked)
     return report(unlocked.error(), common);
@@ -187,7 +193,7 @@ void add_data_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<data_flags>();
 
   auto* logged = app.add_subcommand("log", "Print the event log of a running or stopped node, or of an archive");
-  logged->add_option("DATA", flags->data, "Data directory, archive file, or directory of archives")->capture_default_str();
+  logged->add_option("DATA", flags->data, "Data directory, archive file, directory of archives, or s3://BUCKET/PREFIX")->capture_default_str();
   logged->add_option("--from", flags->from, "Log index of the first entry to print")->capture_default_str()->option_text("N");
   logged->add_option("--limit", flags->limit, "Maximum number of entries to print; 0 means no limit")
     ->capture_default_str()->option_text("N");
@@ -199,7 +205,7 @@ void add_data_commands(CLI::App& app, invocation& call) {
 
   auto* verified = app.add_subcommand("verify",
                                       "Check the hash chain, signatures and views of a stopped node's store, or check an archive");
-  verified->add_option("DATA", flags->data, "Data directory, archive file, or directory of archives")->capture_default_str();
+  verified->add_option("DATA", flags->data, "Data directory, archive file, directory of archives, or s3://BUCKET/PREFIX")->capture_default_str();
   verified->add_flag("--without-files", flags->without_files, "Do not check file attachments");
   verified->add_option("--head", flags->heads,
                        "Require the log to contain this INDEX:HASH, as printed by an earlier verify or backup; repeatable")

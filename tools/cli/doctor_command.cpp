@@ -2,9 +2,11 @@
 
 #include "actors/bots/sandbox.hpp"
 #include "storage/lmdb/map_fault.hpp"
+#include "storage/setup/bucket_variables.hpp"
 #include "storage/setup/encryption.hpp"
 #include "tools/cli/bot_program.hpp"
 #include "tools/cli/commands.hpp"
+#include "tools/cli/doctor/bucket_checks.hpp"
 #include "tools/cli/doctor/facts.hpp"
 #include "tools/cli/client_library.hpp"
 #include "tools/cli/unlocking.hpp"
@@ -18,7 +20,7 @@ namespace signet::cli {
 namespace {
 
 struct doctor_flags {
-  std::string config, name = "node-1";
+  std::string config, name = "node-1", bucket;
 };
 
 constexpr unsigned patience_s = 10;
@@ -53,6 +55,16 @@ status unlock_as_the_node(node_settings& settings) {
   return {};
 }
 
+void add_bucket_findings(const node_settings& settings, const doctor_flags& flags, std::vector<finding>& found) {
+  if (const auto& url = flags.bucket.empty() ? settings.backup.location : flags.bucket; !url.empty())
+    std::ranges::move(examine_bucket(url, bucket_variables(settings.s3)), std::back_inserter(found));
+  const auto& file = settings.backup.passphrase_file;
+  if (settings.backup.location.empty() || file.empty() || file.starts_with("/run/credentials/"))
+    return;
+  if (const auto key = read_operator_key(file, "passphrase of the backups"); !key)
+    found.push_back({severity::problem, "backup", "backup.passphrase_file: " + key.error().context});
+}
+
 int examine_machine(node_settings settings, const doctor_flags& flags, const common_flags& common) {
   settings.data = (std::filesystem::absolute(settings.data) / "").lexically_normal().parent_path();
   storage::exit_on_map_fault(settings.data);
@@ -62,7 +74,8 @@ int examine_machine(node_settings settings, const doctor_flags& flags, const com
     return report(facts.error(), common);
   facts->bot_sandbox = try_sandbox();
   facts->libraft = find_libraft();
-  const auto found = examine(settings, *facts);
+  auto found = examine(settings, *facts);
+  add_bucket_findings(settings, flags, found);
   const auto count = [&](severity how) { return std::count_if(found.begin(), found.end(), [&](const finding& each) { return each.how == how; }); };
   const auto problems = count(severity::problem), warnings = count(severity::warning);
   if (common.json) {
@@ -93,6 +106,8 @@ void add_doctor_command(CLI::App& app, invocation& call) {
   doctor->add_option("--config", flags->config, "Path to the cluster configuration file (default: check the settings of signet dev)")
     ->option_text("FILE");
   doctor->add_option("--name", flags->name, "Name of this node in the configuration file")->capture_default_str()->option_text("NODE");
+  doctor->add_option("--bucket", flags->bucket, "Check access to this s3://BUCKET/PREFIX (default: backup.location, if it is set)")
+    ->check(not_empty())->option_text("LOCATION");
   add_json(*doctor, call);
   doctor->footer("Exit codes: 0 no problems (warnings are possible), 1 problems found, 73 invalid configuration.\n"
                  "Example:\n"

@@ -1,5 +1,6 @@
 // signet restore
 
+#include "storage/backup/bucket_reader.hpp"
 #include "storage/backup/erasure_list.hpp"
 #include "storage/setup/encryption.hpp"
 #include "storage/setup/founding.hpp"
@@ -43,12 +44,25 @@ result<std::optional<secret_bytes>> find_keys(const restore_flags& flags, const 
                  : tl::make_unexpected(content.error());
 }
 
+result<operator_key> read_backup_key(const restore_flags& flags, const common_flags& common) {
+  const auto file = flags.passphrase_file.empty() ? key_file_of(common) : flags.passphrase_file;
+  return read_operator_key(file.empty() ? "-" : file, "passphrase of this backup");
+}
+
+result<storage::backup_reader> open_backup(const restore_flags& flags, const common_flags& common) {
+  if (!storage::s3::is_location(flags.file))
+    return storage::backup_reader::open(flags.file);
+  const auto source = storage::bucket_source::open(flags.file, storage::s3::process_variables());
+  const auto entry = source.and_then([](const storage::bucket_source& in) { return in.choose_backup(); });
+  return entry.and_then([&](const auto&) { return read_backup_key(flags, common); })
+      .and_then([&](const operator_key& key) { return source->read(*entry, key); });
+}
+
 /// A backup that is locked, with what opens it.
 status unlock(storage::backup_reader& backup, const restore_flags& flags, const common_flags& common) {
-  if (!backup.locked())
+  if (!backup.locked() || backup.is_remote())
     return {};
-  const auto file = flags.passphrase_file.empty() ? key_file_of(common) : flags.passphrase_file;
-  const auto with = read_operator_key(file.empty() ? "-" : file, "passphrase of this backup");
+  const auto with = read_backup_key(flags, common);
   return with ? backup.unlock(*with) : tl::make_unexpected(with.error());
 }
 
@@ -132,7 +146,7 @@ int restore(const restore_flags& flags, const common_flags& common) {
                                           ": it is a directory. Give one backup file, such as " +
                                           (fs::path{flags.file} / "signet-TIME.backup").string() + " (docs/backup.md)"},
                   common);
-  auto from = storage::backup_reader::open(flags.file);
+  auto from = open_backup(flags, common);
   if (!from)
     return report(from.error(), common);
   const auto& manifest = from->manifest();
@@ -216,7 +230,10 @@ int restore(const restore_flags& flags, const common_flags& common) {
 void add_restore_command(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<restore_flags>();
   auto* restored = app.add_subcommand("restore", "Verify a backup and restore it into a new data directory");
-  restored->add_option("BACKUP", flags->file, "Backup file created by signet backup")->required();
+  restored
+      ->add_option("BACKUP", flags->file,
+                   "Backup file created by signet backup, or s3://BUCKET/PREFIX for the newest complete backup there")
+      ->required();
   restored
       ->add_option("--data", flags->data,
                    "Directory to restore into; it must be new, empty, or contain only keys/ and files/")

@@ -1,3 +1,4 @@
+#include "tools/cli/bucket_command.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/node_list.hpp"
 #include "tools/cli/option_rules.hpp"
@@ -107,6 +108,7 @@ int run(int argc, char** argv) {
   add_backup_commands(app, call);
   add_restore_command(app, call);
   add_archive_command(app, call);
+  add_bucket_commands(app, call);
   add_compact_command(app, call);
   add_encryption_commands(app, call);
   add_seal_commands(app, call);

@@ -1,0 +1,66 @@
+#include "storage/backup/bucket_claim.hpp"
+
+#include "messages/envelope/labels.hpp"
+#include "storage/lmdb/data_file.hpp"
+#include "storage/log/event_log.hpp"
+#include "storage/metadata/rows.hpp"
+#include "storage/views/read.hpp"
+
+namespace signet::storage {
+namespace {
+
+/// Hashed again, so that the bucket cannot compare it with a head that was published elsewhere.
+std::optional<digest> anchor_hash(const read_txn& txn, log_index index) {
+  const auto found = event_log::find_linked(txn, index);
+  return found ? std::optional{hash(label::backup, {as_bytes("record"), found->hash.view()})} : std::nullopt;
+}
+
+/// The newest restore event names the lineage. It is replicated, and retention never deletes it.
+result<s3::claim> claim_of(const read_txn& txn, const std::filesystem::path& data) {
+  const auto identity = find_identity(txn);
+  const auto applied = read_applied(txn).index;
+  const auto record = applied == log_index{} ? std::nullopt : anchor_hash(txn, applied);
+  if (!identity || !record)
+    return fail(ec::not_found, data.string() + " contains no store that has ever been started");
+  const auto event = find_newest_event(txn, security_kind::restore);
+  const auto event_index = event ? event->key.index : log_index{};
+  if (const auto restored = find_restored(txn); restored && event_index <= *restored)
+    return fail(ec::configuration, data.string() + " was restored and has not run since; start the restored cluster, "
+                                                   "and wait until it is ready");
+  const auto event_time = event ? event->event.time : wall_ms{};
+  return s3::claim{hash(label::backup, {as_bytes("cluster"), identity->cluster.view()}),
+                   hash(label::backup, {as_bytes("lineage"), identity->cluster.view(), big_endian(value(event_index)),
+                                        big_endian(value(event_time))}),
+                   {applied, *record}};
+}
+
+template <class Read>
+auto read_store(const std::filesystem::path& data, const std::shared_ptr<const data_key>& encrypted_by, Read read)
+    -> std::invoke_result_t<Read, const read_txn&> try {
+  return check_length_at_rest(data)
+      .and_then([&] {
+        return environment::open({.directory = data, .read_only = true, .encrypted_by = encrypted_by}, all_tables());
+      })
+      .and_then([&](const auto& store) { return read(store->read()); });
+} catch (const storage_failure& failure) {
+  return tl::make_unexpected(failure.why());
+}
+
+} // namespace
+
+result<s3::claimant> claimant_of(const std::filesystem::path& data, std::shared_ptr<const data_key> encrypted_by) {
+  const auto has_record = [=](const s3::log_anchor& anchor) {
+    // A record that has been pruned cannot be compared, and then the lineage alone decides.
+    const auto compare = [&](const read_txn& txn) -> result<bool> {
+      return anchor.index <= event_log::find_head(txn).index &&
+             anchor_hash(txn, anchor.index).value_or(anchor.record) == anchor.record;
+    };
+    return read_store(data, encrypted_by, compare).value_or(false);
+  };
+  return read_store(data, encrypted_by, [&](const read_txn& txn) { return claim_of(txn, data); })
+      .map([&](const s3::claim& self) {
+        return s3::claimant{self, has_record};
+      });
+}
+
+} // namespace signet::storage
