@@ -118,11 +118,14 @@ private:
   }
 
   status add(backup_sink& out, backup_part_kind kind, bytes_view part, log_index done) {
+    const auto read_at = std::chrono::steady_clock::now();
     auto added = out.add(kind, part);
+    // Waiting for a remote sink does not load the node, and needs no rest.
+    const auto worked_until = options_.open_sink ? read_at : std::chrono::steady_clock::now();
     if (options_.progress)
       options_.progress(value(done), value(manifest_.index));
     if (runs(options_.data))
-      std::this_thread::sleep_for(std::chrono::steady_clock::now() - rested_);
+      std::this_thread::sleep_for(worked_until - rested_);
     rested_ = std::chrono::steady_clock::now();
     return added;
   }
@@ -167,6 +170,7 @@ private:
       });
       if (!added)
         return tl::make_unexpected(added.error());
+      rested_ = std::chrono::steady_clock::now();
     }
     return missing;
   }

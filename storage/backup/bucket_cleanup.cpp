@@ -45,7 +45,8 @@ result<object_list> list_manifests(s3::client& bucket, bucket_series series) {
 /// Delete markers go last, so that a failure does not make an older version visible again.
 status remove_versions(bucket_run& run, object_list doomed, const std::function<void(const std::string&)>& removed) {
   constexpr std::size_t deletions_per_check = 100;
-  std::ranges::stable_partition(doomed, [](const s3::listed_object& each) { return !each.is_delete_marker; });
+  std::stable_partition(doomed.begin(), doomed.end(),
+                        [](const s3::listed_object& each) { return !each.is_delete_marker; });
   for (std::size_t i = 0; i < doomed.size(); ++i) {
     const auto allowed = i % deletions_per_check == 0 ? run.check_not_fenced() : status{};
     if (auto done = allowed.and_then([&] { return run.bucket().remove(doomed[i].name, doomed[i].version); }); !done)
