@@ -131,7 +131,7 @@ status add_entry_point(const fs::path& root, archive_entries& entries) {
   const auto has_file = [&](const char* name) { return entries.contains(name) && fs::is_regular_file(root / name); };
   if (has_file("bot") && ::access((root / "bot").c_str(), X_OK) == 0) {
     set_bot_command(entries, {"./bot"});
-    return {};
+    return check_interpreter_line(root / "bot", entries.at("bot").content);
   }
   const auto main = find_package_main(root, entries);
   if (!main)
@@ -175,6 +175,14 @@ result<bytes> pack_canonical_directory(const fs::path& root) {
 }
 
 } // namespace
+
+status check_interpreter_line(const fs::path& file, std::string_view content) {
+  if (content.starts_with("\xEF\xBB\xBF#!") || content.starts_with("\xFF\xFE#"))
+    return fail(ec::configuration, file.string() + " begins with a byte order mark; save it as UTF-8 without one");
+  if (content.starts_with("#!") && content.substr(0, content.find('\n')).ends_with('\r'))
+    return fail(ec::configuration, file.string() + " has CRLF line endings; save it with LF line endings");
+  return {};
+}
 
 result<bytes> pack_bot_directory(const fs::path& directory) {
   try {

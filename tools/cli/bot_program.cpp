@@ -148,6 +148,8 @@ result<bytes> read_program_file(const std::filesystem::path& file) {
     return fail(ec::not_found, "cannot read " + file.string() + ": no such file, or no permission to read it");
   if (content && needs_file_name(file, *content))
     return pack_javascript_file(*content, file.filename());
+  if (const auto readable = content && file.extension() != ".py" ? check_interpreter_line(file, as_text(*content)) : status{}; !readable)
+    return tl::make_unexpected(readable.error());
   if (!content || file.extension() != ".py")
     return content;
   // Python itself reads what a coding line announces.
@@ -185,7 +187,9 @@ result<bots::program_manifest> describe_program(const std::filesystem::path& fil
   try {
     return find_manifest(done->output);
   } catch (const std::invalid_argument& why) {
-    const auto* hint = file.extension() == ".py" ? " (a Python bot must call bot.run())" : "";
+    const auto* hint = done->output.find('{') != std::string::npos ? " (docs/bots.md lists the manifest fields under \"Program options\")"
+                       : file.extension() == ".py"                 ? " (a Python bot must call bot.run())"
+                                                                   : "";
     return refuse(std::string{"printed an invalid manifest: "} + why.what() + hint);
   }
 }

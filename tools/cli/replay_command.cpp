@@ -130,7 +130,7 @@ std::string describe(const bots::turn_cause& cause) {
   if (const auto* timer = std::get_if<bots::timer_fired>(&cause))
     return "timer " + timer->name;
   if (const auto* mail = std::get_if<bots::actor_mail>(&cause))
-    return (mail->answers() ? "answer of " : mail->type + " from ") + of_bots::readable_key(mail->actor);
+    return mail->cancels ? "cancellation" : (mail->answers() ? "answer of " : mail->type + " from ") + of_bots::readable_key(mail->actor);
   if (const auto* sealed = std::get_if<bots::message_sealed>(&cause))
     return "seal of " + sealed->message.hex();
   return std::get<bots::presence_changed>(cause).online ? "came online" : "went offline";

@@ -95,6 +95,11 @@ class Packing(WithProject):
 
         self.assertIn("has no entry point", refusal(self.write({"main.py": ""}, "nameless")))
         self.assertIn("build the bot first", refusal(self.write({"package.json": '{"main": "a.js"}'}, "unbuilt")))
+        for start, cause in (("#!/bin/sh\r\n", "CRLF"), ("\ufeff#!/bin/sh\n", "byte order mark")):
+            script = self.write({"bot": start}, cause.split()[0]) / "bot"
+            script.chmod(0o755)
+            self.assertIn(cause, refusal(script).split("/bot ")[1])
+            self.assertIn(cause, refusal(script.parent).split("/bot ")[1])
         project = self.write({"bot.py": EVALUATOR})
         extra = project / "extra"
         extra.symlink_to("../unbuilt")

@@ -2,6 +2,8 @@
 
 The test environments have no processes, network, secrets, signatures or operator commands. The other tests in tests/system/bots check
 the rules for those on a node: timeouts, memory, the sandbox, granted hosts, hidden secrets, signed copies, pausing and ownership.
+
+The default test run checks all rules on a node with the Python SDK, and a sample with the others. `tools/test conformance` checks all.
 """
 import unittest
 
@@ -43,7 +45,7 @@ class InTypeScriptWorld(Rules, ClockRules, DialogueRules, AskRules, unittest.Tes
     open_environment = TypeScriptWorld
 
 
-class OnNode(Rules, NodeRules):
+class OnNode(SagaRules, NodeRules):
     node_class = RealNode
 
     @classmethod
@@ -55,21 +57,29 @@ class OnNode(Rules, NodeRules):
         return self.node.begin()
 
 
-class OnNodeInCpp(OnNode, CppRules, AskRules, unittest.TestCase):
+class SampleOnNodeInCpp(OnNode, unittest.TestCase):
     program = BUILD / "conformer"
     shop = BUILD.parents[3] / "bots/bot_saga"
 
 
-class OnNodeInPython(OnNode, unittest.TestCase):
+class OnNodeInCpp(Rules, CppRules, AskRules, SampleOnNodeInCpp):
+    pass
+
+
+class OnNodeInPython(Rules, OnNode, unittest.TestCase):
     node_class = PythonNode
     program = HERE / "conformer.py"
     shop = HERE.parents[3] / "bots/python/saga.py"
 
 
-class OnNodeInTypeScript(OnNode, DialogueRules, AskRules, unittest.TestCase):
+class SampleOnNodeInTypeScript(OnNode, unittest.TestCase):
     node_class = TypeScriptNode
     program = "tests/conformer"
     shop = "examples/saga"
+
+
+class OnNodeInTypeScript(Rules, DialogueRules, AskRules, SampleOnNodeInTypeScript):
+    pass
 
 
 if __name__ == "__main__":
