@@ -79,9 +79,9 @@ struct node::state {
   security_actor the_security() const { return services.find<security_actor>("security"); }
   fanout_actor the_fanout() const { return services.find<fanout_actor>("fan-out"); }
   running_node running() {
-    return {settings, cluster, *key,  store->store(), trusted, *clock, door,     peers.get(), disk_watch.get(),
-            readers,  growth,  *live, stopping,       *system, root,   services, *files,      *restored,
-            *queries, bot_runners, backups};
+    return {settings,    cluster,          *key,    store->store(), trusted,  *clock,      door,
+            peers.get(), disk_watch.get(), readers, growth,         *live,    stopping,    *system,
+            root,        services,         *files,  *restored,      *queries, bot_runners, backups};
   }
   void look_at_clocks();
   /// Trusted programs that this node deploys by itself.

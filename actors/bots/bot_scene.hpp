@@ -25,9 +25,9 @@ struct bot_rules {
   std::uint64_t ward_rest_ms =
       1'000;                       ///< the same in the ward: a process that ends there has filled its memory, perhaps
   std::uint64_t changes_told = 16; ///< more than that behind: only whether he is there now
-  std::uint64_t restless_turns = 1'000; ///< in a row that bring about the next one: then the operator is told
-  std::uint64_t check_ms = 2'000;       ///< for the answer to check_bot_host
-  std::uint64_t look_ahead_ms = 10;     ///< of expected work that a host may hold for each turn that it runs at once
+  std::uint64_t restless_turns = 1'000;  ///< in a row that bring about the next one: then the operator is told
+  std::uint64_t check_ms = 2'000;        ///< for the answer to check_bot_host
+  std::uint64_t look_ahead_ms = 10;      ///< of expected work that a host may hold for each turn that it runs at once
   std::uint64_t unmeasured_turn_ms = 10; ///< is expected of a kind until one of its turns has succeeded
 };
 /// Of one entry.

@@ -33,8 +33,8 @@ struct actor_address {
 bool names_callee(std::string_view payload);
 /// Of a payload that has such a name on each line.
 std::vector<actor_address> read_callees(std::string_view payload, const std::string& own_bot);
-/// The sentence that lists the cycle, if this call of `result` would deadlock. `waits_for`: whose answers have yet to be
-/// sent.
+/// The sentence that lists the cycle, if this call of `result` would deadlock. `waits_for`: whose answers have yet to
+/// be sent.
 std::optional<std::string> find_cycle(const actor_address& self, const actor_mail& call, const turn_result& result,
                                       const std::function<std::vector<actor_address>(const actor_address&)>& waits_for);
 

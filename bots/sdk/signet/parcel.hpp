@@ -35,7 +35,7 @@ class call_failed : public std::runtime_error {
 public:
   call_failed(const std::string& sentence, bool too_late, bool was_cancelled = false)
       : runtime_error{sentence}, late{too_late}, cancelled{was_cancelled} {}
-  bool late; ///< the deadline has passed: a call that had begun may still count
+  bool late;      ///< the deadline has passed: a call that had begun may still count
   bool cancelled; ///< the invocation that waited was cancelled
 };
 
