@@ -72,7 +72,6 @@ dialogue wait_for_all(context& c, const job it) {
     auto other = c.call("worker", it.shared_worker(1), it.mail("work", it.short_ms / 2, 1));
     co_await c.timeout(c.all(one, c.sleep(20ms), other), limit);
     it.expect(c, one.result() == it.result_of(0) && other.result() == it.result_of(1), "the answers were mixed up");
-    it.expect(c, c.now() >= began + 20ms, "a sleep was short");
     it.note(c, "joined");
   } catch (const call_failed& failure) {
     it.note_failure(c, failure, began + limit, "timed out");

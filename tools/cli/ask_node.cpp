@@ -10,8 +10,10 @@ namespace signet::cli {
 
 result<nlohmann::json> ask_node_for_json(const std::string& data, std::string_view path, const std::string& body, without_leader then) {
   const auto socket = std::filesystem::path(data) / "admin.sock";
+  // The limit is a time, because the node may itself wait for a leader before each refusal.
+  const auto give_up_at = std::chrono::steady_clock::now() + std::chrono::seconds{15};
   auto answer = ask_admin(socket, std::string{path}, body);
-  for (int tries = 0; then == without_leader::retry && !answer && answer.error().code == ec::not_leader && tries < 50; ++tries) {
+  while (then == without_leader::retry && !answer && answer.error().code == ec::not_leader && std::chrono::steady_clock::now() < give_up_at) {
     std::this_thread::sleep_for(std::chrono::milliseconds{200});
     answer = ask_admin(socket, std::string{path}, body);
   }

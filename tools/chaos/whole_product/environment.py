@@ -81,6 +81,7 @@ class Environment:
             person.close()
         if failed:  # their disks are about to be unmounted
             for node in self.cluster.nodes:
+                node.shut_down()  # a copy of a store that is being written cannot be read
                 shutil.copytree(
                     node.data, node.directory / "kept", ignore=shutil.ignore_patterns("*.sock"), dirs_exist_ok=True
                 )
