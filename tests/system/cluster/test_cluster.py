@@ -158,6 +158,7 @@ class ThreeNodes(unittest.TestCase):
         lane = sender.lane(self.bob.permalink)
         self.send(sender, lane, ["before"])
         os.kill(frozen.process.pid, signal.SIGSTOP)
+        os.waitpid(frozen.process.pid, os.WUNTRACED)  # until all its threads have stopped, it could still replicate the next batch
         try:
             # Its sockets are open and its kernel answers: only silence tells.
             self.send(sender, lane, ["while it is frozen"])

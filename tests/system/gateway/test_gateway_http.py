@@ -322,10 +322,16 @@ class Replies(HttpTest):
         client = self.client(allow="poll")
         replies = [client.post("poll", vote, wait=30).json["reply"] for vote in (b"tea", b"coffee", b"tea")]
         self.assertEqual(texts(replies), ["Votes for tea: 1", "Votes for coffee: 1", "Votes for tea: 2"])
+        client.post("poll", b"juice")
+        self.assertEqual(client.post("poll", b"tea", wait=30).json["reply"]["text"], "Votes for tea: 3")
+        # The reply to impersonal mail does not name the message.
+        (self.node.directory / "poll.py").write_text(program.replace('"vote")', '"vote", personal=False)'))
+        self.node.signet("bot", "deploy", "poll.py", "--data", self.node.data)
         client.post("poll", b"milk")
         unsure = client.post("poll", b"water", wait=1, status=202).json
         self.assertNotIn("reply", unsure)
-        self.assertEqual(sorted(texts(client.wait_for_inbox(2))), ["Votes for milk: 1", "Votes for water: 1"])
+        unawaited = [f"Votes for {option}: 1" for option in ("juice", "milk", "water")]
+        self.assertEqual(sorted(texts(client.wait_for_inbox(3))), unawaited)
 
     def test_without_a_reply_the_message_is_accepted_and_a_repeat_finds_a_later_reply(self) -> None:
         client = self.client(allow="bob")
