@@ -4,7 +4,6 @@
 #include "storage/views/actors.hpp"
 #include "storage/views/read.hpp"
 
-#include <ranges>
 #include <sstream>
 
 namespace signet {
@@ -188,7 +187,8 @@ void query_runner::stop_host() {
   host_.reset();
   is_ready_ = false;
   ++host_number_;
-  for (auto& [id, each] : running_ | std::views::reverse) {
+  for (auto newest = running_.rbegin(); newest != running_.rend(); ++newest) {
+    auto& [id, each] = *newest;
     each.reads.clear();
     each.deadline = {};
     waiting_.push_front(std::move(each));
