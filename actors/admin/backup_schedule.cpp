@@ -1,6 +1,7 @@
 #include "actors/admin/backup_schedule.hpp"
 
 #include "actors/admin/node_status.hpp"
+#include "actors/bots/sandbox.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "messages/util/json_input.hpp"
 #include "storage/setup/bucket_variables.hpp"
@@ -31,14 +32,6 @@ std::vector<std::string> backup_command_of(const node_settings& settings) {
     out.push_back("--key-file=" + settings.storage.key_file);
   if (backup.with_keys)
     out.emplace_back("--with-keys");
-  return out;
-}
-
-std::vector<char*> null_terminated(std::vector<std::string>& words) {
-  std::vector<char*> out;
-  for (auto& word : words)
-    out.push_back(word.data());
-  out.push_back(nullptr);
   return out;
 }
 
@@ -90,8 +83,8 @@ status backup_schedule::start(const node_settings& settings) {
   ::posix_spawnattr_setsigmask(&how, &none);
   ::posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK);
   pid_t child = 0;
-  const int failure = ::posix_spawn(&child, "/proc/self/exe", &files, &how, null_terminated(words).data(),
-                                    null_terminated(variables).data());
+  const int failure = ::posix_spawn(&child, "/proc/self/exe", &files, &how, exec_pointers(words).data(),
+                                    exec_pointers(variables).data());
   ::posix_spawn_file_actions_destroy(&files);
   ::posix_spawnattr_destroy(&how);
   if (failure != 0)

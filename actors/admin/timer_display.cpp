@@ -9,10 +9,6 @@ namespace {
 
 constexpr std::size_t timers_shown_max = 100;
 
-bool holds_delayed_tell(std::string_view name) {
-  return is_timer_of_node(name) && name.starts_with(delayed_tell_timer);
-}
-
 std::string rule_text(const bots::recurrence& rule) {
   if (!rule.cron.empty())
     return "cron " + rule.cron + " in " + (rule.zone.empty() ? "UTC" : rule.zone);
@@ -23,7 +19,7 @@ std::string rule_text(const bots::recurrence& rule) {
 
 admin::bots::timer describe_timer(const std::string& name, wall_ms due, const row_scan& rows) {
   admin::bots::timer out{.name = shown_timer_name(name), .due_ms = value(due)};
-  if (holds_delayed_tell(name)) {
+  if (is_delayed_tell(name)) {
     if (const auto mail = find_parked_tell(name, rows).mail; !mail.actor.empty()) // otherwise it was erased
       out.from = (mail.bot.empty() ? "" : mail.bot + "/") + mail.actor;
   } else if (const auto origin = find_timer_origin(name, due, rows); origin && origin->repeat) {
@@ -35,11 +31,11 @@ admin::bots::timer describe_timer(const std::string& name, wall_ms due, const ro
 } // namespace
 
 std::string shown_timer_name(std::string_view name) {
-  return std::string{name == deadline_timer     ? bots::call_timer
-                     : name == ask_timer        ? "signet:ask"
-                     : name == cancel_timer     ? "signet:cancel"
-                     : holds_delayed_tell(name) ? "signet:tell"
-                                                : name};
+  return std::string{name == deadline_timer  ? bots::call_timer
+                     : name == ask_timer     ? "signet:ask"
+                     : name == cancel_timer  ? "signet:cancel"
+                     : is_delayed_tell(name) ? "signet:tell"
+                                             : name};
 }
 
 std::vector<admin::bots::timer> show_timers(const storage::read_txn& txn, const permalink& bot, const permalink& user) {
@@ -52,7 +48,7 @@ std::vector<admin::bots::timer> show_timers(const storage::read_txn& txn, const 
       txn, storage::encode_key(storage::bot_user_key{bot, user}), [&](const auto& key, const storage::due_row& timer) {
         if (key.bot != bot || key.user != user)
           return false;
-        if (++(holds_delayed_tell(key.name) ? tells : others) <= timers_shown_max)
+        if (++(is_delayed_tell(key.name) ? tells : others) <= timers_shown_max)
           out.push_back(describe_timer(key.name, timer.due, rows));
         return others < timers_shown_max;
       });

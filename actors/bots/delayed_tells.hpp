@@ -13,8 +13,8 @@ struct parked_tell {
   mail_place place{}; ///< where the log held it
 };
 
-inline bool is_delayed_tell(const bot_cause& cause) {
-  return is_timer_of_node(cause.timer) && cause.timer.starts_with(delayed_tell_timer);
+inline bool is_delayed_tell(std::string_view timer) {
+  return is_timer_of_node(timer) && timer.starts_with(delayed_tell_timer);
 }
 /// Names the sender of this mail in 24 hexadecimal digits.
 std::string sender_id(const bots::actor_mail& mail);

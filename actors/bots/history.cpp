@@ -184,7 +184,7 @@ private:
         if (const auto& row = next->second; !storage::is_erased(txn, row.about) && !visit({row.key, row.about, {row.value.json, row.value.data}}))
           return;
     };
-    if (is_delayed_tell(turn.cause)) {
+    if (is_delayed_tell(turn.cause.timer)) {
       const auto& mail = to.cause.emplace<bots::actor_mail>(find_parked_tell(turn.cause.timer, rows).mail);
       return !mail.type.empty() && !storage::is_erased(txn, mail.about);
     }

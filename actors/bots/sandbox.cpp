@@ -253,6 +253,8 @@ std::vector<std::string> enter_own_directory(const std::string& path) {
   return words;
 }
 
+} // namespace
+
 std::vector<char*> exec_pointers(std::vector<std::string>& words) {
   std::vector<char*> out;
   for (auto& word : words)
@@ -260,8 +262,6 @@ std::vector<char*> exec_pointers(std::vector<std::string>& words) {
   out.push_back(nullptr);
   return out;
 }
-
-} // namespace
 
 /// From the range that systemd gives to dynamic users, which no package and no person has.
 std::uint32_t sandbox_user(std::string_view bot) {

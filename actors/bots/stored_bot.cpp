@@ -261,7 +261,7 @@ cause_content stored_bot::content_of(const permalink& user, const bot_cause& cau
         timer.payload = to_bytes(payload->raw);
       }
       const auto stored_rows = [&](const std::string& from, const auto& visit) { storage::scan_actor_rows(txn, {who_, user, from}, visit); };
-      if (is_delayed_tell(cause)) {
+      if (is_delayed_tell(cause.timer)) {
         out.what = without_erased_person(txn, find_parked_tell(cause.timer, stored_rows).mail);
         break;
       }

@@ -77,7 +77,8 @@ bots::turn_start load_inputs(bot_scene& scene, const conversation_queue& queue,
   inputs.invocation = is_erased ? std::nullopt : find_resumable(where.party, cause, inputs.retried);
   if (inputs.invocation)
     inputs.journal = load_journal(*inputs.invocation, queue.rows_of(turn.user));
-  inputs.sent_at = is_delayed_tell(cause) ? find_parked_tell(cause.timer, queue.rows_of(turn.user)).place : cause.mail;
+  inputs.sent_at =
+      is_delayed_tell(cause.timer) ? find_parked_tell(cause.timer, queue.rows_of(turn.user)).place : cause.mail;
   const auto& steps = inputs.journal.steps;
   const bool times_out = is_timeout_of_question(inputs, cause);
   auto start = bots::judge_start(inputs.content.what, {.has_journals = scene.has_journals,

@@ -1,5 +1,6 @@
 // signet bot run: for those who write a bot.
 
+#include "actors/bots/sandbox.hpp"
 #include "actors/admin/admin_server.hpp"
 #include "tools/cli/bot_commands.hpp"
 #include "tools/cli/bot_directory.hpp"
@@ -64,10 +65,7 @@ result<pid_t> start_node(const run_flags& flags) {
     return 0;
   const auto self = fs::read_symlink("/proc/self/exe").string(), port = std::to_string(flags.mqtt);
   std::vector<std::string> words{self, "dev", "--no-echo", "--data", flags.data, "--mqtt", port, "--ws", "0"};
-  std::vector<char*> arguments;
-  for (auto& word : words)
-    arguments.push_back(word.data());
-  arguments.push_back(nullptr);
+  const auto arguments = exec_pointers(words);
   posix_spawnattr_t how;
   ::posix_spawnattr_init(&how);
   sigset_t none;
