@@ -18,6 +18,7 @@ if(SIGNET_SANITIZE)
   set(same 5)
 endif()
 add_test(NAME simulation_seeds COMMAND simulation --seeds 1..${seeds})
+set_tests_properties(simulation_seeds PROPERTIES COST 100)
 # Each of these has once found something: a proposal appended twice, a member fenced for a term that it had never shown, a
 # position or an assignment lost for ever, an alarm about a leadership that was over, one by a leadership that was over, a
 # leader that fell silent while a change of the members waited for a hand-over, a batch that overtook another, a level that never
@@ -31,5 +32,5 @@ set_tests_properties(simulation_seeds simulation_kept_seeds simulation_a_run_is_
 # A harness that cannot catch a known bug is broken.
 if(NOT SIGNET_SANITIZE)
   add_test(NAME simulation_catches_known_bugs COMMAND simulation --known-bugs)
-  set_tests_properties(simulation_catches_known_bugs PROPERTIES TIMEOUT 900)
+  set_tests_properties(simulation_catches_known_bugs PROPERTIES TIMEOUT 900 COST 50)
 endif()

@@ -21,7 +21,8 @@ if(NOT SIGNET_SANITIZE)
   signet_system_test(chaos 600 COMMAND "${SIGNET_TEST_PYTHON}" "${PROJECT_SOURCE_DIR}/tools/chaos/run" --cycles 16 --seed 1 --retention 3s --records 10s
     --people 2 --quiet --faults kills isolate_leader split_leader_in_minority pause full_disk clock_step lost_disk
     rolled_back_disk diverge)
-  set_tests_properties(system_chaos PROPERTIES PROCESSORS 2)
+  # It starts first. Later, two slots are seldom free at once, and it would run alone at the end.
+  set_tests_properties(system_chaos PROPERTIES PROCESSORS 2 COST 2000)
   set_property(TEST system_chaos APPEND PROPERTY ENVIRONMENT "SIGNET_SPOIL=$<TARGET_FILE:chaos_spoil>")
 endif()
 # Bits flip in the stores of running nodes, which heal by themselves. The long form: --cycles 70.
@@ -191,8 +192,9 @@ signet_system_test(cluster_demo 300 COMMAND "${PROJECT_SOURCE_DIR}/tools/cluster
 set_tests_properties(system_cluster_demo PROPERTIES RESOURCE_LOCK ports_of_tools_cluster)
 
 # The longest ones begin first, so that none of them is left alone at the end.
-set_tests_properties(javascript_packages system_limits system_javascript_thin PROPERTIES COST 120)
-set_tests_properties(system_retention system_file_inventory system_room system_tutorials PROPERTIES COST 50)
+set_tests_properties(javascript_packages system_limits system_javascript_thin system_messenger system_private PROPERTIES COST 120)
+set_tests_properties(system_retention system_file_inventory system_room system_tutorials system_watching system_bucket system_roster
+  PROPERTIES COST 50)
 if(NOT SIGNET_SANITIZE)
   set_tests_properties(system_installing system_cpp_client system_debian_packages PROPERTIES COST 80)
 endif()

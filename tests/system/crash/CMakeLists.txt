@@ -34,7 +34,7 @@ if(NOT SIGNET_SANITIZE)
   if(SIGNET_TEST_HOOKS)
     add_test(NAME crash_states_encrypted
       COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" --build "${CMAKE_BINARY_DIR}" --states 600 --store replica)
-    set_tests_properties(crash_states_encrypted PROPERTIES TIMEOUT 600 LABELS system ENVIRONMENT SIGNET_ENCRYPTED_STORES=1)
+    set_tests_properties(crash_states_encrypted PROPERTIES TIMEOUT 600 LABELS system COST 30 ENVIRONMENT SIGNET_ENCRYPTED_STORES=1)
   endif()
   set_tests_properties(crash_states_forgetting crash_states_replica crash_states_follower crash_states_folding PROPERTIES COST 60)
 endif()
