@@ -1,0 +1,6 @@
+"""The sections of tools/bench/compare. Importing the package makes the test support modules importable."""
+import pathlib
+import sys
+
+SOURCE = pathlib.Path(__file__).resolve().parents[3]
+sys.path.insert(0, str(SOURCE / "tests/system/support"))

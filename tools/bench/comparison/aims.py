@@ -1,0 +1,58 @@
+"""The project's performance aims, and the table that says which of them are met."""
+import dataclasses
+import statistics
+
+from .figures import median, print_table, spread
+
+
+@dataclasses.dataclass(frozen=True)
+class Aim:
+    measure: str
+    bound: float
+    lower_is_better: bool = False
+
+    def is_met_by(self, ratio: float) -> bool:
+        return ratio <= self.bound if self.lower_is_better else ratio >= self.bound
+
+
+Results = dict[Aim, list[float]]  # The ratio of each round.
+
+LATENCY_AT_LEADER = Aim(
+    "Three nodes, one message at a time at the leader: ack p50 against synced JetStream", 1.25, True
+)
+LATENCY_AT_FOLLOWER = Aim(
+    "Three nodes, one message at a time at a follower: ack p50 against synced JetStream", 1.25, True
+)
+MANY_SENDERS = Aim("Three nodes, single messages from 50 senders: rate against synced JetStream", 3)
+CPU_SINGLE = Aim("Node CPU for a single message, 50 senders, against the baseline, 0.2.0", 0.8, True)
+CPU_ALONE = Aim("Node CPU for a single message, one at a time, against the baseline, 0.2.0", 0.8, True)
+CPU_BATCHED = Aim("Node CPU for a message in a batch of 64, against the baseline, 0.2.0", 0.88, True)
+REQUESTS = Aim("Request and reply, 50 users of the JavaScript client: rate against Restate", 2)
+TABLE_ROW = Aim("Changing a row of a 1 GiB table: rate against changing 1 KiB of state", 0.9)
+UPLOAD = Aim("Synced plaintext file upload: rate against nginx", 0.5)
+DOWNLOAD = Aim("Synced plaintext file download: rate against nginx", 0.5)
+ALL = (
+    LATENCY_AT_LEADER,
+    LATENCY_AT_FOLLOWER,
+    MANY_SENDERS,
+    CPU_SINGLE,
+    CPU_ALONE,
+    CPU_BATCHED,
+    REQUESTS,
+    TABLE_ROW,
+    UPLOAD,
+    DOWNLOAD,
+)
+
+
+def row(aim: Aim, rounds: list[float] | None) -> dict[str, str]:
+    cells = {"Measure": aim.measure, "Aim": f"at {'most' if aim.lower_is_better else 'least'} {aim.bound:.2f}"}
+    if not rounds:
+        return {**cells, "Ratio": "", "Min–max": "", "Result": "not measured"}
+    result = "met" if aim.is_met_by(statistics.median(rounds)) else "missed"
+    return {**cells, "Ratio": median(rounds, 2), "Min–max": spread(rounds, 2), "Result": result}
+
+
+def report(results: Results) -> None:
+    print("\n## aims")
+    print_table([row(aim, results.get(aim)) for aim in ALL])

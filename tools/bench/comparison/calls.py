@@ -1,0 +1,10 @@
+"""The section `calls`: like `requests`, but each request also makes four parallel calls between actors."""
+from . import aims, requests
+from .plan import Plan
+
+prepare = requests.prepare
+
+
+def run(plan: Plan) -> aims.Results:
+    requests.compare("caller", plan)
+    return {}

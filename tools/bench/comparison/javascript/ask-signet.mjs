@@ -1,0 +1,26 @@
+// Users of the JavaScript client ask a counter bot: node ask-signet.mjs URL BOT_PERMALINK USERS WARMUP_SECONDS SECONDS
+import { Signet, memoryStore } from '../../../../clients/javascript/src/node.js'
+import { measure } from './users.mjs'
+
+const [url, bot, ...numbers] = process.argv.slice(2)
+const [count, warmupSeconds, seconds] = numbers.map(Number)
+
+function asker(client) {
+  let deliver
+  client.on('message', (message) => deliver(message.text))
+  client.on('clear', () => {}) // Messages to a bot are plaintext, and the client would warn of that.
+  client.on('error', (error) => {
+    console.error(error)
+    process.exit(1)
+  })
+  return async () => {
+    const reply = new Promise((resolve) => (deliver = resolve))
+    await client.send(bot, '1')
+    return reply
+  }
+}
+
+const clients = []
+while (clients.length < count) clients.push(await Signet.open({ url, store: memoryStore() }))
+await measure(clients.map(asker), warmupSeconds, seconds)
+await Promise.all(clients.map((client) => client.close()))

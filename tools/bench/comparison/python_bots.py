@@ -1,0 +1,32 @@
+"""The Signet side of the sections `requests` and `calls`: one node with a bot in Python."""
+import pathlib
+import shutil
+import zipapp
+
+from processes import wait_for
+
+from . import SOURCE
+from .asking import SCRIPTS, ask
+from .programs import NODEJS
+from .servers import Signet
+
+BOTS = {"counter": SOURCE / "bots/python/counter.py", "caller": pathlib.Path(__file__).with_name("caller_bot.py")}
+
+
+def pack(name: str, directory: pathlib.Path) -> pathlib.Path:
+    """Packs the bot from source, so that the section needs no program besides `signet`."""
+    shutil.copytree(SOURCE / "bots/python/signet_bot", directory / "packed/signet_bot")
+    shutil.copy(BOTS[name], directory / "packed/bot.py")
+    zipapp.create_archive(directory / "packed", directory / name, "/usr/bin/env python3", "bot:bot.run")
+    return directory / name
+
+
+def deploy(node: Signet, name: str) -> str:
+    """Returns the permalink of the bot."""
+    node.signet("bot", "deploy", pack(name, node.directory), "--data", node.data)
+    return wait_for("the bot", lambda: node.status().get("bots"))[0]["bot"]
+
+
+def measure(name: str, seconds: float) -> dict[str, float]:
+    with Signet() as node:
+        return ask([NODEJS, SCRIPTS / "ask-signet.mjs", node.ws, deploy(node, name)], seconds, node.process.pid)
