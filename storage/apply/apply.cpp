@@ -5,6 +5,7 @@
 #include "storage/retention/copies.hpp"
 #include "storage/retention/earlier_deletions.hpp"
 #include "storage/retention/erasure.hpp"
+#include "storage/retention/mentions.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
 #include "storage/views/batch_plan.hpp"
@@ -173,6 +174,8 @@ void apply_level_raised(applying& at, const level_content& what, entry_result& o
     pin_waiting_calls(at.txn);
   if (at.level < level_of_copies && what.level >= level_of_copies)
     release_earlier_deletions(at);
+  if (at.level < level_of_mentions && what.level >= level_of_mentions)
+    begin_mentions(at);
 }
 
 void applying::write_event(event_row event) {

@@ -1,6 +1,7 @@
 #include "storage/retention/copies.hpp"
 
 #include "storage/retention/erasure.hpp"
+#include "storage/retention/mentions.hpp"
 #include "storage/retention/redaction_plan.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/level.hpp"
@@ -93,6 +94,7 @@ void delete_copies_in(redaction_plan& work, const past_record& record, wall_ms u
   auto& txn = work.at.txn;
   if (record.entry.kind != entry_kind::bot_committed)
     return;
+  std::set<permalink> authors; // of the copies that are forgotten here
   for (const auto& [key, row] : copies_in(txn, record.index)) {
     work.spend(1);
     const bool is_deleted =
@@ -109,7 +111,13 @@ void delete_copies_in(redaction_plan& work, const past_record& record, wall_ms u
     if (deletion == copy_deletion::done)
       (key.is_item ? work.parts_of(record).items : work.parts_of(record).leaves).insert(key.place);
     forget_copy(txn, key, row);
+    authors.insert(row.author);
   }
+  if (!authors.empty())
+    for (const auto& [key, row] : copies_in(txn, record.index))
+      authors.erase(row.author);
+  for (const auto& author : authors)
+    erase<table::mentions>(txn, mention_of_copy(author, record.index));
 }
 
 void delete_copies_of(redaction_plan& work, log_index original, const link& message) {
@@ -124,8 +132,10 @@ void delete_copies_of(redaction_plan& work, log_index original, const link& mess
 }
 
 void forget_copies_in(write_txn& txn, log_index index) {
-  for (const auto& [key, row] : copies_in(txn, index))
+  for (const auto& [key, row] : copies_in(txn, index)) {
     forget_copy(txn, key, row);
+    erase<table::mentions>(txn, mention_of_copy(row.author, index));
+  }
 }
 
 std::set<link> find_posts(const read_txn& txn, log_index original, const permalink& author) {
@@ -147,6 +157,7 @@ void apply_copies_found(applying& at, const found_copies& what, entry_result& ou
     const copy_key key{each.index, each.is_item, each.place, each.link};
     put<table::copies>(at.txn, key, {each.original, each.author, each.expires, each.is_post});
     put<table::originals>(at.txn, {each.original, key}, {});
+    put<table::mentions>(at.txn, mention_of_copy(each.author, each.index), {});
     if (value(each.expires) != 0)
       look_at_copies(at.txn, each.index, each.expires);
     if (each.index <= passed_by_rule || is_erased(at.txn, each.author) || has_tombstone(at.txn, each.link))

@@ -2,6 +2,7 @@
 
 #include "messages/util/hooks.hpp"
 #include "storage/retention/copies.hpp"
+#include "storage/retention/mentions.hpp"
 #include "storage/retention/redaction_plan.hpp"
 #include "storage/retention/steps.hpp"
 #include "storage/retention/sweep.hpp"
@@ -96,13 +97,16 @@ void erase_person(applying& at, const permalink& who) {
   put<table::erased>(at.txn, {who}, {at.index});
   erase_sessions(at, who);
   at.moved.clear(); // no bot is told of him any more
-  for (const auto& each : read_bots(at.txn))
+  if (at.level >= level_of_mentions)
+    queue_purge(at, who);
+  for (const auto& each : read_bots(at.txn)) { // a removed bot keeps its row
     forget_user(at.txn, each.bot, who);
+    at.earlier.let_go(table::conversations::ref, encode_key(bot_user_key{each.bot, who}),
+                      [](const row&) { return true; });
+  }
   forget_about(at.txn, who);
   forget_readers(at.txn, at.index, who);
   erase_account(at.txn, who);
-  at.earlier.let_go(table::conversations::ref, {},
-                    [who](const row& found) { return decode_key<table::conversations>(found).user == who; });
   at.earlier.let_go(table::bot_timers::ref, {},
                     [who](const row& found) { return decode_key<table::bot_timers>(found).user == who; });
   at.earlier.let_go(table::dead_letters::ref, {},
@@ -268,6 +272,8 @@ void keep_only_what_counts(applying& at, const entry_result& out) {
     for (std::uint16_t leaf = 0; leaf < batch->size(); ++leaf)
       if (has_tombstone(at.txn, batch->link(leaf)))
         work.parts_of(at.index).leaves.insert(leaf);
+  if (at.level >= level_of_mentions)
+    add_mentions(at, out);
   // Of a person's batch, all that is from or to the erased was refused.
   if (out.kind != entry_kind::batch_accepted && at.txn.count(table::erased::ref) > 0) {
     purge_record(work, work.read(at.index));

@@ -19,7 +19,7 @@ tl::expected<std::optional<retention_command>, ec> resolve_erasure(const read_tx
 /// evidence of forks.
 void keep_only_what_counts(applying& at, const entry_result& out);
 
-// -- for steps.cpp
+/// Deletes what the record holds of erased people. mentions.cpp must list every person for whom this has an effect.
 void purge_record(redaction_plan& work, const past_record& record);
 
 } // namespace signet::storage

@@ -2,6 +2,7 @@
 
 #include "storage/retention/copies.hpp"
 #include "storage/retention/erasure.hpp"
+#include "storage/retention/mentions.hpp"
 #include "storage/retention/redaction_plan.hpp"
 #include "storage/retention/sweep.hpp"
 #include "storage/seals/stored_tree.hpp"
@@ -9,6 +10,7 @@
 #include "storage/views/actors.hpp"
 #include "storage/views/audiences.hpp"
 #include "storage/views/invocations.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/pruned.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/runs.hpp"
@@ -178,6 +180,9 @@ public:
   }
 
   void purge_people() {
+    if (work_.at.level >= level_of_mentions)
+      return purge_mentioned(work_, standing_.people);
+    // Release 0.2.0 reads the whole log, and every node must take the same steps.
     for (auto& people = standing_.people; work_.may_go_on() && people.done < people.wanted;) {
       if (people.end == people.done)
         people.at = people.end = people.wanted;

@@ -2,11 +2,13 @@
 
 #include "messages/util/failpoints.hpp"
 #include "storage/retention/copies.hpp"
+#include "storage/retention/mentions.hpp"
 #include "storage/retention/need.hpp"
 #include "storage/retention/pruned_runs.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
 #include "storage/tables/precondition.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/pruned.hpp"
 #include "storage/views/quota.hpp"
 
@@ -94,6 +96,8 @@ private:
     work_.spend(3 + (batch ? 8 * prune_runs(txn_, record.index, *batch, accepted, audiences_of(record.entry)) : 0));
     erase<table::partly_accepted>(txn_, {record.index});
     forget_copies_in(txn_, record.index);
+    if (work_.at.level >= level_of_mentions)
+      forget_mentions(txn_, record);
     if (pruned_.empty() || next(pruned_.back().second) != record.index)
       pruned_.emplace_back(record.index, record.index);
     pruned_.back().second = record.index;

@@ -88,6 +88,7 @@ bool came_after(table_ref where, const row& found, log_index cut) {
     case table::inbox::ref.slot: return decode_value<table::inbox>(found).index > cut;
     case table::tree_heads::ref.slot: return decode_value<table::tree_heads>(found).index > cut;
     case table::security_events::ref.slot: return decode_key<table::security_events>(found).index > cut;
+    case table::mentions::ref.slot: return decode_key<table::mentions>(found).index > cut;
     default: return false;
   }
 }

@@ -42,6 +42,27 @@ struct released_row {
   void encode(bytes& out) const;
   static std::optional<released_row> decode(bytes_view raw);
 };
+struct mention_key {
+  digest id{}; ///< a permalink, or a signing key
+  log_index index{};
+  bool is_copy = false; ///< the record holds a copy of a message that this person has written
+  void encode(key_bytes& out) const;
+  static std::optional<mention_key> decode(bytes_view raw);
+};
+struct purge_key {
+  log_index erasure{};
+  digest id{}; ///< the permalink of the erased person, or one of their keys
+  void encode(key_bytes& out) const;
+  static std::optional<purge_key> decode(bytes_view raw);
+};
+/// How far the lanes and the inbox of the id have been added to `mentions`.
+struct purge_row {
+  permalink recipient{};
+  lane_number n{};
+  inbox_position position{};
+  void encode(bytes& out) const;
+  static std::optional<purge_row> decode(bytes_view raw);
+};
 
 namespace table {
 
@@ -69,6 +90,19 @@ struct released {
   static constexpr stored_table ref{72, "released", table_scope::replicated, table_data::metadata};
   using key = released_key;
   using value = released_row;
+};
+/// The records that hold something of a person and that neither their lanes nor their inbox lead to
+/// (storage/retention/mentions.hpp). Written with the record; erased when it is pruned, or purged of that person.
+struct mentions {
+  static constexpr stored_table ref{76, "mentions", table_scope::replicated, table_data::metadata};
+  using key = mention_key;
+  using value = empty_value;
+};
+/// Erased people whose records are not all redacted yet, oldest erasure first.
+struct purges {
+  static constexpr stored_table ref{77, "purges", table_scope::replicated, table_data::metadata};
+  using key = purge_key;
+  using value = purge_row;
 };
 
 } // namespace table

@@ -55,7 +55,48 @@ struct object_row {
   static std::optional<object_row> decode(bytes_view raw);
 };
 
+/// The row "file-bucket" of table `state`:
+/// changed u64 ‖ claimed u64 ‖ epoch u64 ‖ is in use u8 ‖ location
+struct file_bucket_row {
+  log_index changed{}; ///< the entry that last changed this row; 0: the cluster has never chosen a location
+  log_index claimed{}; ///< the entry that recorded `epoch`; 0: the prefix has not been claimed yet
+  std::uint64_t epoch = 0;
+  bool is_in_use = false; ///< false: files belong on the nodes' disks, and objects may be left in `location`
+  std::string location{};
+  bool operator==(const file_bucket_row&) const = default;
+  void encode(bytes& out) const;
+  static std::optional<file_bucket_row> decode(bytes_view raw);
+};
+
+/// id of the file 32 ‖ index of the entry that began the upload u64
+struct file_object_key {
+  digest file;
+  log_index begun{};
+  bool operator==(const file_object_key&) const = default;
+  void encode(key_bytes& out) const;
+  static std::optional<file_object_key> decode(bytes_view raw);
+};
+
+/// size of the file u64 ‖ epoch u64 ‖ secret 32 ‖ state u8
+struct file_object_row {
+  enum class state : std::uint8_t { uploading, stored, damaged, obsolete };
+  std::uint64_t size_bytes = 0, epoch = 0;
+  digest secret;
+  state is{};
+  bool operator==(const file_object_row&) const = default;
+  void encode(bytes& out) const;
+  static std::optional<file_object_row> decode(bytes_view raw);
+};
+
 namespace table {
+
+/// Every object that may exist in the bucket for files, from level 3 on. Written by fileBucketChanged. A row outlives
+/// its file until the object has been deleted.
+struct file_objects {
+  static constexpr stored_table ref{78, "file_objects", table_scope::replicated, table_data::metadata};
+  using key = file_object_key;
+  using value = file_object_row;
+};
 
 /// By id. Written by fileChanged; erased with the last message that names it.
 struct files {

@@ -91,9 +91,11 @@ struct retention_run {
     const auto index = erased->index.value_or(0);
     auto said = read_answer<admin::retention::state>(erased->raw);
     for (int polls = 1; said && said->erased_up_to < index; ++polls) {
+      const auto progress = said->records_to_search == 0
+                                ? "they are being deleted. "
+                                : std::to_string(said->records_to_search) + " records are left to search. ";
       if (polls % 25 == 0)
-        std::cerr << "signet: the erased contents are no longer served; " << said->records_to_search
-                  << " records are left to search. "
+        std::cerr << "signet: the erased contents are no longer served; " << progress
                   << "The erasure continues if you interrupt this command; if it stalls, see signet status\n";
       std::this_thread::sleep_for(std::chrono::milliseconds{200});
       said = ask_node(flags.data, admin::retention::show);
