@@ -220,7 +220,7 @@ std::optional<event_found> find_newest_event(const read_txn& txn, security_kind 
     scan<table::security_events>(txn, encode_key(event_key{counter->last, 0}), [&](const event_key& key, event_row event) {
       if (event.kind == name(kind))
         out = event_found{key, std::move(event)};
-      return !out;
+      return !out && key.index == counter->last;
     });
   return out;
 }
