@@ -1,11 +1,12 @@
 #include "clients/cpp/file_transfer.hpp"
 
+#include "clients/cpp/partial_download.hpp"
+#include "clients/cpp/upload_source.hpp"
 #include "messages/envelope/pace.hpp"
 #include "messages/util/sync_directory.hpp"
 
 #include <fcntl.h>
 #include <fstream>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <thread>
 
@@ -15,24 +16,17 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::chrono::hours upload_keys_kept{24};
-/// What is read again of a download: a power cut may have left holes in what was not synced.
-constexpr std::uint32_t unsynced_chunks_max = 2 * page_chunks;
+/// Blocks in flight. A node refuses a download request while 512 KiB of answers wait to be sent to the client.
+constexpr std::uint32_t upload_window_blocks = 4 * piece_blocks_max, download_window_blocks = 2 * piece_blocks_max;
 
 std::uint32_t block_number(const client::json_answer& answer, const char* name) {
   const auto found = answer.fields.find(name);
   return found != answer.fields.end() && found->is_number_unsigned() ? found->get<std::uint32_t>() : 0;
 }
 
-result<file_tree> tree_of(const descriptor& file, const attachment_metadata& metadata) {
-  return file_tree::make(metadata.owner, metadata.stored().size_bytes, [&file, metadata](std::uint32_t chunk) {
-    const auto at = std::uint64_t{chunk} * metadata.plain_chunk_bytes();
-    return read_exactly(file, at, std::min<std::uint64_t>(metadata.plain_chunk_bytes(), metadata.size_bytes - at))
-        .map([&](bytes plain) { return metadata.lock(chunk, std::move(plain)); });
-  });
-}
-
 /// With the key of the last time if not a byte has changed, else with a new one.
-result<file_tree> private_tree_of(const descriptor& file, attachment_metadata& metadata, const fs::path& kept_in) {
+result<upload_source> private_source_of(const descriptor& file, attachment_metadata& metadata,
+                                        const fs::path& kept_in) {
   std::error_code ignored;
   fs::create_directory(kept_in.parent_path(), ignored);
   for (const auto& each : fs::directory_iterator{kept_in.parent_path(), ignored})
@@ -41,24 +35,14 @@ result<file_tree> private_tree_of(const descriptor& file, attachment_metadata& m
   if (const auto before = parse_attachment_metadata(read_file(kept_in, body_bytes_max).value_or(bytes{}));
       before && before->size_bytes == metadata.size_bytes) {
     metadata.key = before->key;
-    if (auto same = tree_of(file, metadata); !same || same->name().root == before->root)
+    if (auto same = upload_source::make(file, metadata); !same || same->name().root == before->root)
       return same;
   }
   metadata.key = random_id<digest>(system_random());
-  return tree_of(file, metadata).and_then([&](file_tree tree) {
-    metadata.root = tree.name().root;
-    return write_file(kept_in, as_bytes(to_json_text(metadata)), true).map([&] { return std::move(tree); });
+  return upload_source::make(file, metadata).and_then([&](upload_source source) {
+    metadata.root = source.name().root;
+    return write_file(kept_in, as_bytes(to_json_text(metadata)), true).map([&] { return std::move(source); });
   });
-}
-
-/// All of a download that was written since the machine started; else what was surely synced.
-off_t trusted_bytes(const descriptor& part, const attachment_metadata& metadata) {
-  struct stat about {};
-  timespec up{};
-  if (::fstat(part.get(), &about) != 0 || ::clock_gettime(CLOCK_BOOTTIME, &up) != 0)
-    return 0;
-  const off_t unsynced = off_t{unsynced_chunks_max} * metadata.plain_chunk_bytes();
-  return about.st_mtime > std::time(nullptr) - up.tv_sec ? about.st_size : std::max<off_t>(0, about.st_size - unsynced);
 }
 
 bool have_same_contents(const fs::path& one, const fs::path& other) {
@@ -106,7 +90,7 @@ status file_transfer::with_retries(const std::function<status()>& work) {
 }
 
 status
-file_transfer::stream(const file_name& of, std::uint32_t first,
+file_transfer::stream(const file_name& of, std::uint32_t first, std::uint32_t window_blocks,
                       const std::function<result<std::uint64_t>(std::uint32_t, std::uint32_t)>& ask,
                       const std::function<result<std::uint32_t>(std::uint32_t, const client::json_answer&)>& take) {
   struct request {
@@ -115,7 +99,7 @@ file_transfer::stream(const file_name& of, std::uint32_t first,
     steady_ms at;
   };
   std::deque<request> asked;
-  pace link{2 * piece_blocks_max, 50};
+  pace link{window_blocks, 50};
   auto request_blocks_max =
       static_cast<std::uint32_t>(std::max<std::size_t>(1, (node_->packet_bytes_max() - 256) / chunk_bytes));
   for (auto next = first, in_flight = 0U; first < of.blocks() || !asked.empty();) {
@@ -149,10 +133,10 @@ file_transfer::stream(const file_name& of, std::uint32_t first,
   return {};
 }
 
-status file_transfer::put(const file_tree& tree) {
-  const auto& name = tree.name();
+status file_transfer::put(const upload_source& source) {
+  const auto& name = source.name();
   const auto ask = [&, id = name.id().hex()](std::uint32_t first, std::uint32_t count) {
-    return tree.read(first, count).and_then([&](const bytes& blocks) {
+    return source.read(first, count).and_then([&](const bytes& blocks) {
       return node_->post("file", {{"put", id}, {"first", first}}, blocks);
     });
   };
@@ -165,10 +149,10 @@ status file_transfer::put(const file_tree& tree) {
     if (held == name.blocks() && upload_state->fields["stored"] == true)
       return {};
     if (auto sent =
-            stream(name, held, ask,
+            stream(name, held, upload_window_blocks, ask,
                    [](std::uint32_t, const client::json_answer& answer) { return block_number(answer, "have"); });
         !sent)
-      return sent;
+      return sent.error().code == ec::wrong_hash ? file_has_changed() : sent;
   }
   return fail(ec::not_leader, "the file is not stored on a majority of the nodes yet");
 }
@@ -196,39 +180,40 @@ result<attachment_metadata> file_transfer::upload(const fs::path& file, bool is_
   return with_retries([&] {
            return node_->ask_json("file", {{"limit", true}}).and_then(fits);
          })
-      .and_then([&] { return is_private ? private_tree_of(in, metadata, kept_in) : tree_of(in, metadata); })
-      .and_then([&](const file_tree& tree) {
-        metadata.root = tree.name().root;
-        return with_retries([&] { return put(tree); });
+      .and_then(
+          [&] { return is_private ? private_source_of(in, metadata, kept_in) : upload_source::make(in, metadata); })
+      .and_then([&](const upload_source& source) {
+        metadata.root = source.name().root;
+        return with_retries([&] { return put(source); });
       })
       .map([&] { return metadata; });
 }
 
-status file_transfer::get(const attachment_metadata& metadata, const descriptor& into) {
+status file_transfer::get(const attachment_metadata& metadata, partial_download& into) {
   const auto name = metadata.stored();
   block_checker checker{name};
   const auto ask = [&, id = name.id().hex()](std::uint32_t first, std::uint32_t count) {
     return node_->post("file", {{"get", id}, {"first", first}, {"count", count}});
   };
+  bytes plain; // of one answer
   const auto take = [&](std::uint32_t next, const client::json_answer& answer) {
-    status written;
-    return checker
-        .check(next, answer.data,
-               [&](std::uint32_t block, bytes_view content) {
-                 ++next;
-                 if (!written || !is_chunk(block))
-                   return;
-                 const std::uint64_t chunk = chunk_of(block);
-                 written = metadata.unlock(chunk_of(block), content).and_then([&](const bytes& plain) {
-                   return write_exactly(into, chunk * metadata.plain_chunk_bytes(), plain);
-                 });
-                 if (chunk % unsynced_chunks_max == unsynced_chunks_max - 1 && ::fdatasync(into.get()) != 0)
-                   written = io_failure("saving a file");
-               })
-        .and_then([&] { return written; })
+    plain.clear();
+    std::uint64_t at = 0;
+    status decrypted;
+    const auto gather = [&](std::uint32_t block, bytes_view content) {
+      ++next;
+      if (!decrypted || !is_chunk(block))
+        return;
+      if (plain.empty())
+        at = std::uint64_t{chunk_of(block)} * metadata.plain_chunk_bytes();
+      decrypted = metadata.unlock(chunk_of(block), content).map([&](const bytes& chunk) { append(plain, chunk); });
+    };
+    return checker.check(next, answer.data, gather)
+        .and_then([&] { return decrypted; })
+        .and_then([&] { return into.write(at, plain); })
         .map([&] { return next; });
   };
-  const auto here = static_cast<std::uint64_t>(::lseek(into.get(), 0, SEEK_END)) / metadata.plain_chunk_bytes();
+  const auto here = into.size_bytes() / metadata.plain_chunk_bytes();
   const auto first = block_of(static_cast<std::uint32_t>(std::min<std::uint64_t>(here, name.chunks() - 1)));
   while (const auto above = checker.lacks(first)) {
     const auto seen = ask(*above, 1)
@@ -238,21 +223,17 @@ status file_transfer::get(const attachment_metadata& metadata, const descriptor&
       return seen ? fail(ec::unknown_outcome, "the file transfer makes no progress")
                   : tl::make_unexpected(seen.error());
   }
-  return stream(name, first, ask, take);
+  return stream(name, first, download_window_blocks, ask, take);
 }
 
 result<fs::path> file_transfer::download(const attachment_metadata& metadata, const fs::path& directory) {
   const auto part =
       directory / ("." + hash(label::file, {metadata.stored().id().view(), metadata.key.view()}).hex() + ".part");
-  const descriptor into{::open(part.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600)};
-  if (!into || ::flock(into.get(), LOCK_EX | LOCK_NB) != 0)
-    return io_failure(part.string());
-  if (const auto kept = trusted_bytes(into, metadata); ::ftruncate(into.get(), kept) != 0)
-    return io_failure(part.string());
-  const auto got = with_retries([&] { return get(metadata, into); }).and_then([&] {
-    return ::fsync(into.get()) == 0 ? status{} : io_failure(part.string());
-  });
-  if (!got && (got.error().code == ec::not_found || ::lseek(into.get(), 0, SEEK_END) == 0))
+  auto into = partial_download::open(part, metadata.plain_chunk_bytes());
+  if (!into)
+    return tl::make_unexpected(into.error());
+  const auto got = with_retries([&] { return get(metadata, *into); }).and_then([&] { return into->sync(); });
+  if (!got && (got.error().code == ec::not_found || into->size_bytes() == 0))
     ::unlink(part.c_str());
   return got.and_then([&] { return move_to_free_name(part, safe_file_name(metadata.name)); });
 }

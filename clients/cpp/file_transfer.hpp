@@ -11,6 +11,9 @@
 
 namespace signet::client_core {
 
+class partial_download;
+class upload_source;
+
 class file_transfer {
 public:
   /// Must draw a new client id, so that it does not take over another connection of the identity.
@@ -31,11 +34,11 @@ private:
   /// Again on a new connection, until nothing has moved for too long.
   status with_retries(const std::function<status()>& work);
   /// Requests for the blocks from `first` on, several at a time. `take` gives the block with which to go on.
-  status stream(const file_name& of, std::uint32_t first,
+  status stream(const file_name& of, std::uint32_t first, std::uint32_t window_blocks,
                 const std::function<result<std::uint64_t>(std::uint32_t first, std::uint32_t count)>& ask,
                 const std::function<result<std::uint32_t>(std::uint32_t first, const client::json_answer&)>& take);
-  status put(const file_tree& tree);
-  status get(const attachment_metadata& metadata, const descriptor& into);
+  status put(const upload_source& source);
+  status get(const attachment_metadata& metadata, partial_download& into);
 
   const own_identity& who_;
   connector connect_;

@@ -3,6 +3,7 @@
 #include "tools/cli/node_list.hpp"
 
 #include <iostream>
+#include <malloc.h>
 
 namespace signet::cli {
 
@@ -36,6 +37,9 @@ void print_warning(const std::string& text) { std::cerr << "signet: " << harmles
 
 file_transfer make_file_transfer(const home& where, const own_identity& who, client_options options,
                                  const common_flags& common, client* idle) {
+  // By default, malloc returns the buffers of each request to the kernel, and the page faults cost as much as hashing.
+  ::mallopt(M_MMAP_THRESHOLD, 8 << 20);
+  ::mallopt(M_TRIM_THRESHOLD, 16 << 20);
   options.client_id.clear();
   const auto connect = [&where, &who, options, common] {
     return connect_to_any(where, who, options, common, [](const std::string&) {});

@@ -1,0 +1,71 @@
+"""signet send --file when the file changes between its hashing and its upload."""
+import pathlib
+import random
+import select
+import socket
+import socketserver
+import sys
+import threading
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from node import Node  # noqa: E402
+from talking import Talking  # noqa: E402
+
+CHUNK_BYTES = 16_384
+
+
+class ChangingForwarder(socketserver.BaseRequestHandler):
+    """Relays a connection. It changes the last byte of the file before the node gets the first block."""
+
+    def handle(self) -> None:
+        with socket.create_connection(self.server.node) as node:
+            while True:
+                source = select.select([self.request, node], [], [])[0][0]
+                if not (data := source.recv(65536)):
+                    return
+                if source is self.request:
+                    self.server.uploaded += data
+                    if b'"put":' in self.server.uploaded and not self.server.has_changed:
+                        with open(self.server.file, "r+b") as file:
+                            file.seek(-1, 2)
+                            file.write(b"B")
+                        self.server.has_changed = True
+                (node if source is self.request else self.request).sendall(data)
+
+
+class ChangingFile(Talking):
+    def setUp(self) -> None:
+        self.node = self.enterContext(Node())
+        self.signet = self.node.signet
+        self.signet("id", "new", "alice")
+        self.talk("inbox", "--as", "alice", "--wait", 0)  # announces her encryption key
+        self.file = self.node.directory / "report"
+        self.file.write_bytes(random.Random(1).randbytes(3 * CHUNK_BYTES - 100) + b"A")
+
+    def send_while_it_changes(self, privacy: str) -> int:
+        """Returns how many bytes the client has sent. The changed chunk is the last of three."""
+        relay = self.enterContext(socketserver.ThreadingTCPServer(("127.0.0.1", 0), ChangingForwarder))
+        relay.node, relay.file, relay.uploaded, relay.has_changed = self.node.address, self.file, b"", False
+        threading.Thread(target=relay.serve_forever, daemon=True).start()
+        self.addCleanup(relay.shutdown)
+        words = ("send", "--as", "alice", "--to", "alice", "--file", self.file, "--privacy", privacy)
+        failed = self.signet(*words, "--node", f"mqtt://127.0.0.1:{relay.server_address[1]}", check=False)
+        self.assertNotEqual(failed.returncode, 0)
+        self.assertIn("the file has changed while it was sent; send it again", failed.stderr)
+        self.assertEqual(self.inbox("alice"), [])
+
+        self.talk(*words)
+        self.talk("inbox", "--as", "alice", "--save", "saved", "--limit", 1)
+        self.assertEqual((self.node.directory / "saved/report").read_bytes(), self.file.read_bytes())
+        return len(relay.uploaded)
+
+    def test_the_node_refuses_a_changed_plaintext_chunk(self) -> None:
+        self.assertGreater(self.send_while_it_changes("off"), 2.5 * CHUNK_BYTES)
+
+    def test_a_changed_private_chunk_is_not_sent(self) -> None:
+        self.assertLess(self.send_while_it_changes("required"), 2.5 * CHUNK_BYTES)
+
+
+if __name__ == "__main__":
+    unittest.main()
