@@ -74,6 +74,8 @@ set_tests_properties(system_javascript_private system_private system_messenger P
 
 signet_system_test(javascript_queries 120 COMMAND "${javascript_tests}" system queries)
 set_tests_properties(system_javascript_queries PROPERTIES FIXTURES_REQUIRED javascript_packages)
+signet_system_test(javascript_request_cost 120 COMMAND "${javascript_tests}" system request-cost)
+set_tests_properties(system_javascript_request_cost PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
 # Devices over time. `tools/test lifecycle` is the long form of the simulation.
 foreach(name IN ITEMS devices lifetimes paged restore sharing)
@@ -88,6 +90,7 @@ set_tests_properties(system_javascript_lifecycle PROPERTIES FIXTURES_REQUIRED ja
 # Files, objects and thin links.
 signet_python_test(files files 300)
 signet_python_test(files transfers 400)
+signet_python_test(files changing_file 120)
 signet_python_test(files file_inventory 400)
 if(SIGNET_TEST_HOOKS)
   signet_python_test(files file_faults 300)
@@ -115,7 +118,7 @@ set_tests_properties(system_stale_restore PROPERTIES FIXTURES_REQUIRED javascrip
 # A slice of the whole-product test; `tools/test product` is the long form.
 if(NOT SIGNET_SANITIZE)
   signet_system_test(product 900 COMMAND "${SIGNET_TEST_PYTHON}" "${PROJECT_SOURCE_DIR}/tools/chaos/product" --seed 1 --nodes 3 --all-workloads
-    --rounds 7 --operations backup restore erase_person retention replace_node pause partition)
+    --storage disk --rounds 7 --operations backup restore erase_person retention replace_node pause partition)
   set_tests_properties(system_product PROPERTIES FIXTURES_REQUIRED javascript_packages COST 120)
 endif()
 
@@ -142,6 +145,7 @@ if(SIGNET_TEST_HOOKS)
   signet_python_test(cluster large_stores 400)
 endif()
 signet_python_test(cluster damage 200)
+signet_python_test(cluster read_your_writes 200)
 signet_python_test(cluster sessions 400)
 signet_python_test(cluster cluster_watching 200)
 
@@ -168,8 +172,11 @@ signet_python_test(operation members 300)
 signet_python_test(operation backup 300)
 signet_python_test(bucket bucket 400)
 signet_python_test(bucket bucket_faults 400)
+signet_python_test(bucket file_bucket 400)
+signet_python_test(bucket file_bucket_faults 400)
 signet_python_test(operation doctor 120)
 signet_python_test(operation clock 120)
+signet_python_test(operation workers 120)
 if(NOT SIGNET_SANITIZE)
   signet_python_test(operation debian_packages 300)
   signet_python_test(operation installing 600)

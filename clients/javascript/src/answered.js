@@ -1,3 +1,5 @@
+import { merged } from './values.js'
+
 /** So many messages, and characters of theirs, are kept beyond their outcome; above it the oldest go. */
 const countMax = 1000
 const charactersMax = 8 * 1024 * 1024
@@ -12,6 +14,9 @@ const patienceMsMax = 600000
 export class Answered {
   #messages = new Map() // id → message, in order of the ids
   #characters = 0
+  #refused = new Set()
+  /** Recipient → the last accepted message. Undefined: it has to be found again. @type {Map<string, any> | undefined} */
+  #newest
 
   constructor(saved) {
     for (const [id, message] of saved) this.#put({ ...message, id, askAt: 0 })
@@ -25,12 +30,17 @@ export class Answered {
     this.#remove(message.id)
     this.#messages.set(message.id, message)
     this.#characters += message.body.length
+    if (message.outcome === 'refused') this.#refused.add(message)
+    else this.#newest?.set(message.to, message)
   }
 
   #remove(id) {
     const message = this.#messages.get(id)
-    if (message) this.#characters -= message.body.length
+    if (!message) return
+    this.#characters -= message.body.length
     this.#messages.delete(id)
+    this.#refused.delete(message)
+    if (this.#newest?.get(message.to) === message) this.#newest = undefined
   }
 
   #find(condition) {
@@ -48,13 +58,10 @@ export class Answered {
     // What a node refuses twice is refused.
     const changes = error && message.outcome ? this.#drop([message]) : {}
     if (!error)
-      Object.assign(
-        changes,
-        this.#drop(this.#find((each) => each.to === message.to && each.outcome === 'refused' && each.n <= message.n))
-      )
+      Object.assign(changes, this.#drop([...this.#refused].filter(({ to, n }) => to === message.to && n <= message.n)))
     if (!error || !message.outcome) {
-      const kept = { ...rest, outcome: error ? 'refused' : 'accepted', index: index ?? 0 }
-      this.#put({ ...kept, id, askAt: 0 })
+      const kept = merged(rest, { outcome: error ? 'refused' : 'accepted', index: index ?? 0 })
+      this.#put(merged(kept, { id, askAt: 0 }))
       changes[`answered/${id}`] = kept
     }
     while (this.#messages.size > countMax || this.#characters > charactersMax) {
@@ -75,11 +82,13 @@ export class Answered {
 
   /** The newest accepted message of a lane that it is time to ask about. */
   unproven(now) {
-    const newest = new Map(this.#find(({ outcome }) => outcome === 'accepted').map((each) => [each.to, each]))
-    for (const message of newest.values()) {
+    this.#newest ??= new Map(this.#find(({ outcome }) => outcome === 'accepted').map((each) => [each.to, each]))
+    let first
+    for (const message of this.#newest.values()) {
       if (message.askAt === 0) message.askAt = now + proofMsMin
+      if (!first || message.askAt < first.askAt) first = message
     }
-    return [...newest.values()].sort((a, b) => a.askAt - b.askAt)[0]
+    return first
   }
 
   /** There is no proof yet: longer and longer pauses. */

@@ -6,10 +6,11 @@
 //   union: {at: byte offset of the tag, of: [names in the order of tags]}. `which` names the member that is set.
 // What is not there reads as 0, false, '', no bytes, [] or {}. Numbers above 2^53 lose their last digits.
 import { SignetError } from './errors.js'
+import { bytesOf } from './values.js'
 
-const utf8 = new TextEncoder()
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 const malformed = (what) => new SignetError('malformed', what)
+const writerBytesMin = 2048
 const elementBits = [0, 1, 8, 16, 32, 64, 64]
 
 /** A layout. Makes the sizes from the fields, so that nobody has to count. */
@@ -21,16 +22,15 @@ export function layout (fields, union) {
     if (typeof kind === 'string' && kind in sizes) bytes = Math.max(bytes, place + sizes[kind])
     else pointers = Math.max(pointers, place + 1)
   }
-  return { words: Math.ceil(bytes / 8), pointers, fields, union }
+  const list = Object.entries(fields).map(([name, [kind, place]]) => ({ name, kind, place, isMember: union?.of.includes(name) ?? false }))
+  return { words: Math.ceil(bytes / 8), pointers, fields, union, list }
 }
-
-const isAbsent = (name, union, which) => union !== undefined && union.of.includes(name) && name !== which
 
 // ---- writing ------------------------------------------------------------------------------------------------------
 
 class Writer {
   constructor () {
-    this.bytes = new Uint8Array(1024)
+    this.bytes = new Uint8Array(writerBytesMin)
     this.view = new DataView(this.bytes.buffer)
     this.words = 0
   }
@@ -56,26 +56,29 @@ class Writer {
     this.pointer(at, ((target - at - 1) << 2 | 1) >>> 0, (count * 8 + size) >>> 0)
   }
 
-  /** The struct's data bytes and its pointers [kind, value], both without zeros at the end. */
+  /** The struct's data, as halves of words, and its pointers [kind, value], both without zeros at the end. */
   parts (layout, value) {
-    const data = new DataView(new ArrayBuffer(layout.words * 8))
+    const data = new Uint32Array(layout.words * 2)
     const pointers = new Array(layout.pointers).fill(undefined)
-    const { union, fields } = layout
-    if (union) data.setUint16(union.at, union.of.indexOf(value.which), true)
-    for (const [name, [kind, place]] of Object.entries(fields)) {
+    const { union } = layout
+    if (union) data[union.at >> 2] = (union.of.indexOf(value.which) & 0xFFFF) << union.at % 4 * 8
+    for (const { name, kind, place, isMember } of layout.list) {
       const field = value[name]
-      if (field === undefined || isAbsent(name, union, value.which)) continue
-      if (kind === 'u64') data.setBigUint64(place, BigInt(field), true)
-      else if (kind === 'u32') data.setUint32(place, field, true)
-      else if (kind === 'u16') data.setUint16(place, field, true)
-      else if (kind === 'bool') data.setUint8(place, field ? 1 : 0)
+      if (field === undefined || (isMember && name !== value.which)) continue
+      if (kind === 'u64') {
+        const wide = BigInt(field)
+        data[place >> 2] = Number(wide & 0xFFFFFFFFn)
+        data[(place >> 2) + 1] = Number(wide >> 32n & 0xFFFFFFFFn)
+      } else if (kind === 'u32') data[place >> 2] = field
+      else if (kind === 'u16') data[place >> 2] |= (field & 0xFFFF) << place % 4 * 8
+      else if (kind === 'bool') data[place >> 2] |= (field ? 1 : 0) << place % 4 * 8
       else if (field.length !== 0) pointers[place] = [kind, field]
     }
     let words = layout.words
-    while (words > 0 && data.getBigUint64(words * 8 - 8, true) === 0n) --words
+    while (words > 0 && data[words * 2 - 2] === 0 && data[words * 2 - 1] === 0) --words
     let count = layout.pointers
     while (count > 0 && pointers[count - 1] === undefined) --count
-    return { data: new Uint8Array(data.buffer), pointers, words, count }
+    return { data, pointers, words, count }
   }
 
   struct (at, layout, value) {
@@ -88,7 +91,7 @@ class Writer {
   }
 
   fill (target, { data }, words) {
-    this.bytes.set(data.subarray(0, words * 8), target * 8)
+    for (let i = 0; i < words * 2; ++i) this.view.setUint32(target * 8 + i * 4, data[i], true)
   }
 
   follow (first, { pointers, count }) {
@@ -103,7 +106,7 @@ class Writer {
 
   value (at, kind, value) {
     if (kind === 'data') return this.blob(at, value)
-    if (kind === 'text') return this.blob(at, utf8.encode(value + '\0'))
+    if (kind === 'text') return this.blob(at, bytesOf(value + '\0'))
     if (!Array.isArray(kind) && kind !== 'datas') return this.struct(at, kind, value)
     if (kind === 'datas') {
       const target = this.room(value.length)
@@ -123,19 +126,31 @@ class Writer {
   }
 }
 
-/** The canonical words of a struct, without segment table: what is hashed and signed. */
-export function encodeBody (layout, value) {
-  const writer = new Writer()
+/** Allocating its buffer costs more than writing a small message, so one that has not grown is used again. */
+let spareWriter
+
+/** The words of a struct, behind so many empty ones. */
+function write (layout, value, wordsBefore) {
+  const writer = spareWriter ?? new Writer()
+  spareWriter = undefined
+  writer.room(wordsBefore)
   writer.struct(writer.room(1), layout, value)
-  return writer.bytes.slice(0, writer.words * 8)
+  const out = writer.bytes.slice(0, writer.words * 8)
+  if (writer.bytes.length === writerBytesMin) {
+    writer.bytes.fill(0, 0, out.length)
+    writer.words = 0
+    spareWriter = writer
+  }
+  return out
 }
+
+/** The canonical words of a struct, without segment table: what is hashed and signed. */
+export const encodeBody = (layout, value) => write(layout, value, 0)
 
 /** An outer message: segment table and words. */
 export function encode (layout, value) {
-  const body = encodeBody(layout, value)
-  const out = new Uint8Array(8 + body.length)
-  new DataView(out.buffer).setUint32(4, body.length / 8, true)
-  out.set(body, 8)
+  const out = write(layout, value, 1)
+  for (let i = 0, words = out.length / 8 - 1; i < 4; ++i) out[4 + i] = words >>> i * 8
   return out
 }
 
@@ -188,18 +203,17 @@ class Reader {
 
   content (layout, target, words, count, depth) {
     if (depth > 16) throw malformed('nested too deeply')
-    const bytes = new Uint8Array(layout.words * 8)
-    bytes.set(this.bytes.subarray(target * 8, (target + Math.min(words, layout.words)) * 8))
-    const data = new DataView(bytes.buffer)
-    const { union, fields } = layout
-    const which = union && (union.of[data.getUint16(union.at, true)] ?? 'unknown')
+    const { view } = this
+    const { union } = layout
+    const [start, size] = [target * 8, words * 8]
+    const which = union && (union.of[union.at < size ? view.getUint16(start + union.at, true) : 0] ?? 'unknown')
     const value = union ? { which } : {}
-    for (const [name, [kind, place]] of Object.entries(fields)) {
-      if (isAbsent(name, union, which)) continue
-      if (kind === 'u64') value[name] = Number(data.getBigUint64(place, true))
-      else if (kind === 'u32') value[name] = data.getUint32(place, true)
-      else if (kind === 'u16') value[name] = data.getUint16(place, true)
-      else if (kind === 'bool') value[name] = (data.getUint8(place) & 1) === 1
+    for (const { name, kind, place, isMember } of layout.list) {
+      if (isMember && name !== which) continue
+      if (kind === 'u64') value[name] = place < size ? view.getUint32(start + place + 4, true) * 2 ** 32 + view.getUint32(start + place, true) : 0
+      else if (kind === 'u32') value[name] = place < size ? view.getUint32(start + place, true) : 0
+      else if (kind === 'u16') value[name] = place < size ? view.getUint16(start + place, true) : 0
+      else if (kind === 'bool') value[name] = place < size && (view.getUint8(start + place) & 1) === 1
       else value[name] = this.value(place < count ? target + words + place : undefined, kind, depth + 1)
     }
     return value
@@ -230,9 +244,13 @@ class Reader {
     const found = at === undefined ? { kind: 'null' } : this.pointer(at)
     if (found.kind === 'null') return []
     if (found.kind !== 'list' || found.size !== (kind === 'datas' ? 6 : 7)) throw malformed('not the list that the schema says')
-    return Array.from({ length: found.count }, (_, i) => kind === 'datas'
-      ? this.blob(found.target + i)
-      : this.content(kind[0], found.target + i * (found.data + found.pointers), found.data, found.pointers, depth))
+    const elements = []
+    for (let i = 0; i < found.count; ++i) {
+      elements.push(kind === 'datas'
+        ? this.blob(found.target + i)
+        : this.content(kind[0], found.target + i * (found.data + found.pointers), found.data, found.pointers, depth))
+    }
+    return elements
   }
 
   // ---- canonical form: walked by its own rules, so that fields of later schemas pass, too

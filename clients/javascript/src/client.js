@@ -9,7 +9,7 @@ import { readInvitation } from './login.js'
 import { checkPrivacy, draftOf } from './message.js'
 import { findVersion, nextVersion } from './objects.js'
 import { runQuery } from './queries.js'
-import { isHexId, permalinkOf, textOf, wrong } from './values.js'
+import { isHexId, merged, permalinkOf, textOf, wrong } from './values.js'
 
 /** @param {import('signet-client').Place} message */
 function placeOf (message) {
@@ -161,7 +161,7 @@ export class Signet {
     const device = this.#open
     const group = isGroup(to) ? to : undefined
     if (group && options.version) throw wrong('Versions can be sent to people and bots, but not to groups')
-    const draft = (body, more) => ({ ...draftOf(group ? this.#messenger.groups.rosters.joined(to).bot : to, body, { ...options, ...more }), group })
+    const draft = (body, more) => merged(draftOf(group ? this.#messenger.groups.rosters.joined(to).bot : to, body, { ...options, ...more }), { group })
     const ofFile = { type: fileType, contentType: options.contentType ?? content?.type }
     if (content instanceof ReceivedFile) {
       const card = { ...ReceivedFile.cardOf(content), name: options.name ?? content.name, text: options.text }

@@ -5,6 +5,7 @@ import { SignetError } from './errors.js'
 import { Pace } from './files/pace.js'
 import { answerChallenge, channels, makeHello, method, vouchedBy } from './login.js'
 import * as schema from './schema.js'
+import { GatheredWrites, joinFields } from './socket-writes.js'
 import { readLine } from './values.js'
 import { Watch, silenceMsMax } from './watch.js'
 
@@ -48,6 +49,7 @@ export class Connection {
   /** @type {Watch} */
   watch
   #client
+  #writes
   #login
   #on
   #topics = new Set()
@@ -82,6 +84,9 @@ export class Connection {
     })
     this.#client = client
     client.stream['setNoDelay']?.(true)
+    joinFields(client.stream)
+    this.#writes = new GatheredWrites(client.stream)
+    client.on('packetsend', (packet) => this.#writes.notePacket(packet))
     client.handleAuth = (packet, answer) => {
       try {
         if (packet.reasonCode === 0) return answer(null)  // a renewal has come to its end
@@ -113,8 +118,9 @@ export class Connection {
       this.#over(this.#explain(reasonCode, properties?.reasonString ?? `reason code 0x${reasonCode.toString(16)}`))
     })
     client.on('close', () => this.#over(new SignetError('disconnected', 'The connection was closed')))
-    client.on('message', (name, payload) => {
+    client.on('message', (name, payload, { qos }) => {
       try {
+        if (qos > 0) this.#writes.noteDelivery(payload.length)
         this.#take(name.slice(topic('').length), payload)
       } catch (problem) {
         this.#over(problem)
@@ -157,6 +163,7 @@ export class Connection {
       : new SignetError('untrue', `The node sent data that cannot be read (${error.message})`, { cause: error })
     this.#end(this.#error)
     this.watch?.end()
+    this.#writes?.flush()
     this.#client?.end(true)
     for (const fail of this.#unanswered) fail(this.#error)
     this.#unanswered.clear()

@@ -1,22 +1,25 @@
 // docs/protocol.md, section 1: hashes and signatures under a label, with libsodium as the node has it.
 import sodium from 'libsodium-wrappers'
-import { attempt } from './values.js'
+import { attempt, bytesOf } from './values.js'
 
 /** Must have resolved before anything else of this file is called. */
 export const ready = () => sodium.ready
 
-const utf8 = new TextEncoder()
-
 export const hex = (bytes) => sodium.to_hex(bytes)
-export const unhex = (text) => sodium.from_hex(text)
+export const unhex = (text) => text === '' ? new Uint8Array(0) : sodium.from_hex(text)
 export const base64 = (bytes) => sodium.to_base64(bytes, sodium.base64_variants.URLSAFE_NO_PADDING)
 export const unbase64 = (text) => sodium.from_base64(text, sodium.base64_variants.URLSAFE_NO_PADDING)
 export const random = (count) => sodium.randombytes_buf(count)
-export const equal = (a, b) => a.length === b.length && a.every((byte, i) => byte === b[i])
+
+export function equal (a, b) {
+  if (a.length !== b.length) return false
+  for (let i = 0; i < a.length; ++i) if (a[i] !== b[i]) return false
+  return true
+}
 
 /** Bytes and texts one after the other. */
 export function join (...parts) {
-  const all = parts.map((part) => typeof part === 'string' ? utf8.encode(part) : part)
+  const all = parts.map((part) => typeof part === 'string' ? bytesOf(part) : part)
   const out = new Uint8Array(all.reduce((sum, part) => sum + part.length, 0))
   let at = 0
   for (const part of all) {
@@ -29,8 +32,8 @@ export function join (...parts) {
 /** A number in big-endian bytes. */
 export function number (value, bytes) {
   const out = new Uint8Array(8)
-  new DataView(out.buffer).setBigUint64(0, BigInt(value))
-  return out.subarray(8 - bytes)
+  for (let i = 7, rest = BigInt(value); rest !== 0n && i >= 0; --i, rest >>= 8n) out[i] = Number(rest & 0xFFn)
+  return out.slice(8 - bytes)
 }
 
 const labelled = (label, parts) => join(`signet/v1/${label}\0`, ...parts)

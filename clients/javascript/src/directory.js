@@ -77,7 +77,7 @@ export class Directory {
 
   /** The newest that was ever seen of an identity. @returns {{ versions: number, devices: string[], paper?: string, equals?: boolean, retired: string[], lineages: Record<string, string> }} */
   known (/** @type {string} */ who) {
-    return { versions: 0, devices: [], retired: [], lineages: {}, ...this.#state.get(`chain/${who}`) }
+    return { versions: 0, devices: [], retired: [], lineages: {}, ...this.#state.peek(`chain/${who}`) }
   }
 
   learn (permalink, chain) {

@@ -1,6 +1,6 @@
 // docs/protocol.md, sections 3, 8 and 9.1: messages, batches, receipts, deliveries.
 import { decode, decodeBody, encode, encodeBody, isCanonical } from './capnp.js'
-import { equal, hash, number, verifies } from './crypto.js'
+import { equal, hash, join, number, verifies } from './crypto.js'
 import { SignetError } from './errors.js'
 import * as schema from './schema.js'
 import { attempt } from './values.js'
@@ -15,7 +15,7 @@ const utf8 = new TextEncoder()
 export const isId = (bytes, length = 32) => bytes.length === length && bytes.some((byte) => byte !== 0)
 const isIdOrEmpty = (bytes) => bytes.length === 0 || isId(bytes)
 
-export const isTooLong = (type) => utf8.encode(type).length > 128
+export const isTooLong = (type) => type?.length > 128 / 3 && utf8.encode(type).length > 128
 
 /** A MessageBody: {body, link}. */
 export function makeBody (fields) {
@@ -86,8 +86,22 @@ export function isAbout (receipt, { root, messages }) {
     receipt.outcomes.every(({ link }, i) => link.length === 0 || equal(link, messages[i].link))
 }
 
+/** The latest signatures that have verified, of batches with further messages. Other inboxes in this process may get those. */
+const verified = []
+const verifiedMax = 16
+
+function isSigned ({ signingKey, signature, leafCount, messages }, root) {
+  const isSame = (each) => each.leafCount === leafCount && equal(each.root, root) && equal(each.signature, signature) && equal(each.signingKey, signingKey)
+  if (verified.some(isSame)) return true
+  if (!verifies(signingKey, 'batch', signature, root, number(leafCount, 8))) return false
+  if (leafCount > messages.length) verified.unshift({ leafCount, root: join(root), signature: join(signature), signingKey: join(signingKey) })
+  verified.length = Math.min(verified.length, verifiedMax)
+  return true
+}
+
 /** Checks a bundle but for whose key it is. */
-function readBundle ({ index, signingKey, signature, leafCount, messages, proof }) {
+function readBundle (bundle) {
+  const { index, signingKey, leafCount, messages, proof } = bundle
   const links = new Map()
   const entries = messages.map(({ position, leaf, body }) => {
     if (links.size > 0 && leaf <= [...links.keys()].at(-1)) refuse('malformed', 'Leaves are not in ascending order')
@@ -96,7 +110,7 @@ function readBundle ({ index, signingKey, signature, leafCount, messages, proof 
     return { position, index, signingKey, link, ...readBody(body) }
   })
   const root = rebuildRoot(leafCount, links, proof)
-  if (!verifies(signingKey, 'batch', signature, root, number(leafCount, 8))) {
+  if (!isSigned(bundle, root)) {
     refuse('bad_signature', 'The signature of a batch does not verify')
   }
   return entries

@@ -2,12 +2,15 @@
 // it was never promised, and is passed over. Now and then the file is written anew, without what was replaced.
 import * as fs from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { setImmediate as afterInput, setTimeout as sleep } from 'node:timers/promises'
 import { SignetError } from './errors.js'
 import { openFileIndex } from './file-index.js'
 import { findFile } from './files/on-disk.js'
 
 const growthBytesMin = 2 * 1024 * 1024
+/** On Linux this flag syncs as fdatasync does, and saves a second trip to the thread pool. On macOS it would not flush the drive's cache. */
+const syncFlag = process.platform === 'linux' ? fs.constants.O_DSYNC : 0
+const newFileFlags = fs.constants.O_WRONLY | fs.constants.O_CREAT | fs.constants.O_TRUNC | syncFlag
 
 /** Tells a process from a later one with the same number. Empty where the system does not say. */
 const birth = async (pid) => (await fs.readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '')).split(') ').at(-1).split(' ')[19] ?? ''
@@ -72,7 +75,7 @@ export function fileStore (path) {
 
   async function rewrite () {
     const line = JSON.stringify(values) + '\n'
-    const next = await fs.open(`${path}.new`, 'w', 0o600)
+    const next = await fs.open(`${path}.new`, newFileFlags, 0o600)
     await next.writeFile(line)
     await next.sync()
     await fs.rename(`${path}.new`, path)
@@ -101,13 +104,15 @@ export function fileStore (path) {
         throw problem
       }
     },
+    /** A write waits for this, so that a handled message and its reply share one sync. */
+    gather: () => afterInput(),
     async write (changes, { shred = false } = {}) {
       merge(values, changes)
       const line = JSON.stringify(changes) + '\n'
       bytes += line.length
       if (shred || bytes > bytesMax) return rewrite()
       await file.appendFile(line)
-      await file.datasync()
+      if (!syncFlag) await file.datasync()
     },
     openIndex: () => openFileIndex(`${path}.history`),
     keepFile: async (_, file) => file.place,

@@ -4,11 +4,14 @@ import { isAddressed, readDelivery } from './envelope.js'
 import { SignetError } from './errors.js'
 import { Lanes } from './lanes.js'
 import * as schema from './schema.js'
+import { Throttle } from './throttle.js'
 
 /** Above this the node is asked to stop delivering until all of it has been handled. */
 const waitingBytesMax = 4 * 1024 * 1024
 /** A node may be behind the one that we read at before. So often we wait for it; then the positions were never true. */
 const behindMax = 3
+/** An author can unsend a message until it is acknowledged, so only a steady stream of messages has to wait for that. */
+const [acknowledgeBurst, acknowledgeEveryMs] = [16, 250]
 const worthTelling = ['bad_delivery', 'withheld']
 
 /** What stands at a position. Of a pruned message a node may know neither link nor index. */
@@ -57,6 +60,7 @@ export class Inbox {
   #reading = 0
   #isAcknowledging = false
   #acknowledged = 0
+  #throttle = new Throttle(acknowledgeBurst, acknowledgeEveryMs)
   #timesBehind = 0
 
   /**
@@ -102,6 +106,7 @@ export class Inbox {
 
   detach () {
     this.#connection = null
+    this.#throttle.reset()
     this.#payloads = []
     this.#waitingBytes = 0
   }
@@ -130,6 +135,7 @@ export class Inbox {
 
   halt () {
     this.#isStopped = true
+    this.#throttle.reset()
   }
 
   /** Begins no other message. Resolves when the one at work is handled and acknowledged, or after this time. */
@@ -256,7 +262,7 @@ export class Inbox {
     }
     this.#given = position
     const handled = this.#lanes.noteHandled(entry)
-    if (reading === this.#reading) this.#finish(entry, { ...handled, ...this.#lanes.follow(entry) })
+    if (reading === this.#reading) this.#finish(entry, Object.assign(handled, this.#lanes.follow(entry)))
     else this.#state.set({ ...handled, given: position })
   }
 
@@ -295,6 +301,7 @@ export class Inbox {
     if (this.#isAcknowledging || this.#isUnconfirmed || !connection) return
     const position = Math.min(this.#handled, this.#acknowledgeMax())
     if (!(position > this.#acknowledged)) return
+    if (!this.#isStopped && !this.#throttle.admits(() => this.#acknowledge())) return
     this.#isAcknowledging = true
     // Without an answer the connection is over. The next one begins with an acknowledgement.
     const isTaken = await connection.publish('ack', encode(schema.position, { position })).then(() => true, () => false)

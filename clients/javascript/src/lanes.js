@@ -54,7 +54,7 @@ export class Lanes {
 
   /** Why a node that tells the truth would not show this message here, or undefined. */
   judge(entry) {
-    const last = this.#state.get(laneOf(entry))
+    const last = this.#state.peek(laneOf(entry))
     const lastN = last?.n ?? last ?? 0
     const follows = last
       ? entry.n === lastN + 1 && !isToMany(entry) && equal(entry.previous, unhex(last.link))
@@ -99,7 +99,7 @@ export class Lanes {
   follow(entry) {
     const lane = laneOf(entry)
     if (isToMany(entry)) return { [lane]: entry.n }
-    const last = this.#state.get(lane)
+    const last = this.#state.peek(lane)
     if (last || this.#isWhole) this.gone -= Math.min(this.gone, Math.max(0, entry.n - 1 - (last?.n ?? 0)))
     return { [lane]: { n: entry.n, link: hex(entry.link) } }
   }

@@ -4,6 +4,7 @@ import { base64, hash, hex, join, unbase64, unhex } from './crypto.js'
 import { batchMessagesMax, bodyBytesMax, isTooLong, makeBatch, makeBody } from './envelope.js'
 import { SignetError } from './errors.js'
 import { restrictedType } from './lineage.js'
+import { merged } from './values.js'
 
 /** To a node of an older version a recipient may be unknown once, if it was published at another node a moment ago. */
 const secondTryMs = 500
@@ -13,7 +14,7 @@ const temporary = ['rate_limited', 'overloaded', 'disk_full', 'no_quorum', 'not_
 const delayMsMax = 30000
 
 /** After this time the keys of a waiting message are compared with the recipients' devices again. */
-const keysMsMax = 5000
+export const keysMsMax = 5000
 
 export const hasOldKeys = ({ sealed, outcome }, now) => Boolean(sealed) && !outcome && !(Math.abs(now - sealed.at) < keysMsMax)
 
@@ -145,7 +146,7 @@ export class Outbox {
   /** message: {to, type, contentType, body, thread, replyTo, time, expires, tag}, bytes in base64. Returns its id and what to store. */
   add (message) {
     const id = String(++this.#lastId).padStart(15, '0')
-    this.#messages.set(id, { ...message, id, notBefore: 0, isSecondTry: false })
+    this.#messages.set(id, merged(message, { id, notBefore: 0, isSecondTry: false }))
     return { id, changes: { [`out/${id}`]: message } }
   }
 
@@ -211,13 +212,13 @@ export class Outbox {
     const cargo = { file: unhex(file), ...version && { permalink: unhex(version.permalink), version: version.number, link: unhex(version.link), previous: unhex(version.previous) } }
     const place = { n: lane.n + 1, previous: lane.link, timeMs: message.time, expiresMs: message.expires, clusterId, author: this.#author, recipient: unhex(message.to) }
     const bytes = unbase64(message.body)
-    if (!sealed) return makeBody({ ...place, object: { ...cargo, type, contentType, body: bytes }, thread: unhex(thread), replyTo: unhex(replyTo) })
+    if (!sealed) return makeBody({ object: { type, contentType, body: bytes, ...cargo }, thread: unhex(thread), replyTo: unhex(replyTo), ...place })
     const key = { secret: unbase64(sealed.secret), head: unbase64(sealed.head) }
-    const box = makeBox(key, { ...place, signingKey: this.#device.publicKey }, { type, contentType, thread, replyTo, bytes })
+    const box = makeBox(key, { signingKey: this.#device.publicKey, ...place }, { type, contentType, thread, replyTo, bytes })
     const object = group
       ? { type: 'Say', body: join(JSON.stringify({ room: group, text: base64(box), membership })) }
       : { type: privateType, contentType: forDevice ? restrictedType : membership, body: box }
-    return makeBody({ ...place, object: { ...cargo, ...object } })
+    return makeBody({ object: merged(cargo, object), ...place })
   }
 
   /** The next batch: {root, bytes, messages: [{message, n, link}]}, or null if nothing may leave now. */
@@ -246,7 +247,7 @@ export class Outbox {
       tails.set(message.to, { n: lane.n + 1, link })
       made.push({ message, n: lane.n + 1, previous: lane.link, body, link })
     }
-    return made.length === 0 ? null : { ...makeBatch(this.#device, made), messages: made }
+    return made.length === 0 ? null : { messages: made, ...makeBatch(this.#device, made) }
   }
 
   /** When something that waits may leave, or undefined. */
@@ -277,7 +278,7 @@ export class Outbox {
     const end = ({ message, n, previous, link }, how) => {
       this.#messages.delete(message.id)
       changes[`out/${message.id}`] = null
-      Object.assign(changes, this.#answered.add({ ...message, earlier: undefined, n, previous: hex(previous), link: hex(link) }, how))
+      Object.assign(changes, this.#answered.add(merged(message, { earlier: undefined, n, previous: hex(previous), link: hex(link) }), how))
       if (message.outcome === 'refused' && !how.error) {
         untrue.push(new SignetError('untrue', `The message to ${message.to} was reported as refused, but the cluster has it as n = ${n}`,
           { to: message.to, tag: message.tag, link: hex(link) }))

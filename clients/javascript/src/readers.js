@@ -36,7 +36,7 @@ export class Readers {
       shown = {},
       at = 0,
       version = 0
-    } = this.#device.state.get(`readers/${who}`) ?? {}
+    } = this.#device.state.peek(`readers/${who}`) ?? {}
     const all = devices.filter((device) => device !== paper || records[device])
     const able = all.filter((device) => records[device]?.reads & readsBoxes && !retired.includes(records[device].key))
     const wantsClear = all.length > 0 && all.every((device) => records[device]?.reads === 0)

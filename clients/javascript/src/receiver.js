@@ -54,7 +54,7 @@ export class Receiver {
     const contents = openBox(box, entry, { pairs: keys.pairs, ofGroup, ofObject: object && objectKeys.of(object) })
     const secret = object && attempt(() => unseal(box, keys.pairs))
     if (secret) objectKeys.keep(object, secret, { from: facts.from, index: facts.index })
-    return { ...facts, ...contents, private: true }
+    return Object.assign(facts, contents, { private: true })
   }
 
   /**

@@ -28,7 +28,7 @@ export class Seen {
 
   /** Older releases stored only the last number of a lane, as `from/KEY` or `many/KEY`. Its time is that of the next new message. */
   #summary(lane) {
-    const stored = this.#state.get(`seen/${lane}`)
+    const stored = this.#state.peek(`seen/${lane}`)
     if (stored) return stored
     const last = this.#state.get(lane)
     const n = last?.n ?? last ?? 0
@@ -62,9 +62,11 @@ export class Seen {
     const summary = this.#summary(lane)
     const rowAt = (count, back = 0) => `links/${lane}/${Math.floor(count / rowLinks) - back}`
     // Where numbers begin again, so does a row: the mark of a row must not cover messages that were never handled.
-    const beginsAgain = n <= this.#state.get(rowAt(summary.count))?.n
+    const newest = this.#state.get(rowAt(summary.count))
+    const beginsAgain = n <= newest?.n
     const count = beginsAgain ? Math.ceil(summary.count / rowLinks) * rowLinks : summary.count
-    const { links, time } = this.#state.get(rowAt(count)) ?? { links: [], time: 0 }
+    const { links, time } = (count === summary.count ? newest : this.#state.get(rowAt(count))) ?? { links: [], time: 0 }
+    /** @type {Record<string, object | null>} */
     const changes = { [rowAt(count)]: { links: [...links, fingerprintOf(hex(link))], n, time: Math.max(time, timeMs) } }
     let dropped = summary.dropped.map((mark) => ({ time: timeMs, ...mark }))
     const leaving = this.#state.get(rowAt(count, rowsKept + 1))
@@ -72,6 +74,7 @@ export class Seen {
       dropped = withMark(dropped, leaving)
       changes[rowAt(count, rowsKept + 1)] = null
     }
-    return { ...changes, [`seen/${lane}`]: { count: count + 1, highest: Math.max(summary.highest, n), dropped } }
+    changes[`seen/${lane}`] = { count: count + 1, highest: Math.max(summary.highest, n), dropped }
+    return changes
   }
 }

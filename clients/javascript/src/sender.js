@@ -3,8 +3,9 @@ import { join, unhex } from './crypto.js'
 import { isAbout, readReceipt } from './envelope.js'
 import { SignetError } from './errors.js'
 import { draftOf } from './message.js'
-import { Outbox, hasOldKeys } from './outbox.js'
+import { Outbox, hasOldKeys, keysMsMax } from './outbox.js'
 import { Prover } from './prover.js'
+import { merged } from './values.js'
 
 const publishHeaderBytes = 32
 /** A batch is as large as the link carries in this time, going by the last one: so little is sent in vain when it breaks. */
@@ -26,6 +27,7 @@ export class Sender {
   #wake = null
   #waiters = new Map() // id of a message → {resolve, reject} of its send()
   #met = new Set() // lanes that were compared with the node's, on this connection
+  #askedAt = -Infinity // when the node was last asked who can read
   prover
 
   /** @param {import('./device.js').Device} device */
@@ -69,11 +71,9 @@ export class Sender {
   send(draft) {
     if (this.#device.closed) throw this.#device.closed
     this.#outbox.check(draft)
-    const { id, changes } = this.#outbox.add({
-      ...draft,
-      privacy: draft.privacy ?? this.#device.options.privacy,
-      isOpen: true
-    })
+    const { id, changes } = this.#outbox.add(
+      merged(draft, { privacy: draft.privacy ?? this.#device.options.privacy, isOpen: true })
+    )
     const outcome = new Promise((resolve, reject) => this.#waiters.set(id, { resolve, reject }))
     outcome.catch(() => {})
     this.#device.state.set(changes)
@@ -164,7 +164,11 @@ export class Sender {
     const unmet = messages.filter(({ to }) => !this.#met.has(to))
     const lanes = unique([...unmet, ...mayHaveLeft], 'to')
     const strangers = new Set(people.filter((who) => readers.of(who).versions === 0))
-    const mustAsk = people.length + lanes.length > 0 || (!readers.isOffered && messages.some(({ version }) => version))
+    const mustAsk =
+      lanes.length > 0 ||
+      people.some((who) => !this.#isKnownBot(who)) ||
+      (!readers.isOffered && messages.some(({ version }) => version))
+    if (mustAsk) this.#askedAt = performance.now()
     const tails = mustAsk ? await readers.refresh(connection, [self.permalink, ...people], lanes) : new Map()
     for (const to of unique(unmet, 'to')) this.#meet(to, tails.get(to))
     for (const to of unique(mayHaveLeft, 'to')) {
@@ -179,6 +183,12 @@ export class Sender {
     }
   }
 
+  /** A bot has no encryption keys that could change. The claim that it is one is still checked now and then. */
+  #isKnownBot(/** @type {string} */ who) {
+    const { isBot, isFresh, keys } = this.#device.readers.of(who)
+    return isBot && isFresh && keys.length === 0 && performance.now() - this.#askedAt < keysMsMax
+  }
+
   /** For a message that has never left. A post has its key already. */
   #chooseKey(message, needsKey) {
     const { encryption, readers, state } = this.#device
@@ -186,7 +196,7 @@ export class Sender {
       if (message.version && !readers.isOffered)
         throw new SignetError('wrong_format', 'This cluster does not support objects with versions yet')
       const how = needsKey ? encryption.choose(message) : {}
-      this.#outbox.check({ ...message, ...how })
+      this.#outbox.check(merged(message, how))
       this.#waitForGroupKey(message, how)
       state.set(this.#outbox.decide(message, how))
       if (message.sealed) message.sealed.at = Date.now()

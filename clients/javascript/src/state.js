@@ -16,6 +16,8 @@ export class State {
   #store
   /** Section → key → text, so that `under` does not scan the rest of the store. */
   #sections = new Map()
+  /** Key → value, of those that `peek` has parsed. */
+  #parsed = new Map()
   /** The earliest expiry of a disappearing message whose row was replaced or deleted, but may still be in the store's file. */
   #shredAt = Infinity
   #shredTimer
@@ -41,6 +43,13 @@ export class State {
     return text === undefined ? undefined : JSON.parse(text)
   }
 
+  /** The same for rows that are read often. Its callers share the value, so nobody may change it. */
+  peek (key) {
+    let value = this.#parsed.get(key)
+    if (value === undefined && (value = this.get(key)) !== undefined) this.#parsed.set(key, value)
+    return value
+  }
+
   /** [rest of the key, value] of all keys that begin so, in order of the keys. */
   under (prefix) {
     return this.keysUnder(prefix).sort().map((key) => [key.slice(prefix.length), this.get(key)])
@@ -56,6 +65,7 @@ export class State {
     const name = sectionOf(key)
     if (!this.#sections.has(name)) this.#sections.set(name, new Map())
     const section = this.#sections.get(name)
+    this.#parsed.delete(key)
     this.#shredLater(expiryOfText(section.get(key)))
     text === null ? section.delete(key) : section.set(key, text)
   }
@@ -76,10 +86,10 @@ export class State {
     if (!this.#waiting) {
       const group = { changes: {}, done: null, shred: false }
       this.#waiting = group
-      group.done = this.#writing.then(() => this.#write(group))
+      group.done = (this.#store.gather ? this.#writing.then(() => this.#store.gather()) : this.#writing).then(() => this.#write(group))
       this.#writing = group.done.catch(() => {})
     }
-    Object.assign(this.#waiting.changes, Object.fromEntries(texts))
+    for (const [key, text] of texts) this.#waiting.changes[key] = text
     for (const [key, text] of texts) if (text === null && this.#toShred.delete(key)) this.#waiting.shred = true
     await this.#waiting.done
   }

@@ -3,6 +3,27 @@ import { SignetError } from './errors.js'
 
 export const dayMs = 86400000
 const decoder = new TextDecoder()
+const encoder = new TextEncoder()
+/** Up to this length a loop is faster than a call of TextEncoder. */
+const shortTextMax = 64
+
+/** In UTF-8. @param {string} text */
+export function bytesOf(text) {
+  if (text.length > shortTextMax) return encoder.encode(text)
+  const out = new Uint8Array(text.length)
+  for (let i = 0; i < text.length; ++i) {
+    if (text.charCodeAt(i) > 0x7f) return encoder.encode(text)
+    out[i] = text.charCodeAt(i)
+  }
+  return out
+}
+
+/**
+ * The same as `{ ...base, ...more }`, for code that runs for every message. In Node.js 20, a spread that is followed by new properties
+ * creates new hidden classes each time, which is about twenty times slower.
+ * @type {<A extends object, B extends object>(base: A, more: B) => Omit<A, keyof B> & B}
+ */
+export const merged = (base, more) => Object.assign({}, base, more)
 
 export const textOf = (/** @type {Uint8Array} */ bytes) => decoder.decode(bytes)
 export const numberOf = (/** @type {Uint8Array} */ bigEndian) => bigEndian.reduce((sum, byte) => sum * 256 + byte, 0)

@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
 import { setImmediate as settled } from 'node:timers/promises'
+import sodium from 'libsodium-wrappers'
 import { decode, encode } from '../src/capnp.js'
-import { hex, join, keyPair, ready } from '../src/crypto.js'
-import { makeBatch, makeBody } from '../src/envelope.js'
+import { hash, hex, join, keyPair, ready } from '../src/crypto.js'
+import { makeBatch, makeBody, readDelivery } from '../src/envelope.js'
 import { Inbox } from '../src/inbox.js'
 import * as schema from '../src/schema.js'
 import { State, memoryStore } from '../src/state.js'
@@ -62,7 +63,7 @@ async function open (store = memoryStore(), second = device, { end = Infinity } 
     for (const payload of payloads) inbox.take(payload)
     for (let i = 0; i < 20; ++i) await settled()
   }
-  return { did, connect, take, detach: () => inbox.detach() }
+  return { did, connect, take, detach: () => inbox.detach(), stop: () => inbox.stop(0) }
 }
 
 test('messages are handled in order, then acknowledged; what comes again is passed over', async () => {
@@ -89,6 +90,45 @@ test('a new connection, also of a later run, goes on behind the last message tha
   await second.take(deliver(made, 1))
   assert.deepEqual(second.did.asked.slice(0, 5), ['explicitAcks true', 'deliverFrom 3', 'deliverFrom 2', 'subscribe', 'ack 2'])
   assert.deepEqual(second.did.handled, [3])
+})
+
+test('a steady stream is acknowledged four times a second, and completely when the client closes', async (t) => {
+  let now = 1000
+  let timer
+  t.mock.method(performance, 'now', () => now)
+  t.mock.method(globalThis, 'setTimeout', (work, ms) => { timer = { work, ms } })
+  const { did, take, stop } = await open()
+  const acks = () => did.asked.filter((each) => each.startsWith('ack'))
+  const made = lane(21)
+  for (let i = 0; i < 20; ++i) await take(deliver([made[i]], i + 1))
+  assert.deepEqual([did.handled.length, acks().length, acks().at(-1), timer.ms], [20, 16, 'ack 16', 250])
+  now += timer.ms
+  timer.work()
+  await take(deliver([made[20]], 21))
+  assert.deepEqual(acks().slice(16), ['ack 20'])
+  await stop()
+  assert.deepEqual(acks().slice(16), ['ack 20', 'ack 21'])
+})
+
+test('the signature of a batch for several inboxes is verified once, and vouches for nothing else', (t) => {
+  const made = [...lane(1), ...lane(1, stranger)]
+  const { signingKey, signature } = decode(schema.batch, makeBatch(device, made).bytes)
+  const part = (leaf, changed = {}) => {
+    const messages = [{ position: 1, leaf, body: made[leaf].body }]
+    const bundle = { signingKey, signature, leafCount: 2, messages, proof: [hash('leaf', made[1 - leaf].link)], ...changed }
+    return encode(schema.delivery, { items: [{ which: 'bundle', bundle }] })
+  }
+  const verifications = t.mock.method(sodium, 'crypto_sign_verify_detached')
+  assert.deepEqual([0, 1].map((leaf) => hex(readDelivery(part(leaf))[0].recipient)), [hex(self), hex(stranger)])
+  assert.equal(verifications.mock.callCount(), 1)
+  for (const changed of [
+    { signingKey: keyPair().publicKey },
+    { signature: signature.map((byte) => byte ^ 1) },
+    { messages: [{ position: 1, leaf: 0, body: lane(2)[1].body }] },
+    { leafCount: 3, messages: [{ position: 1, leaf: 2, body: made[1].body }], proof: [hash('leaf', made[0].link)] }
+  ]) {
+    for (const attempt of [1, 2]) assert.throws(() => readDelivery(part(0, changed)), { code: 'bad_signature' }, `attempt ${attempt}`)
+  }
 })
 
 test('nothing of a delivery that does not hold is handled or acknowledged, and the connection ends', async () => {
