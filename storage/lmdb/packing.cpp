@@ -16,8 +16,9 @@ std::size_t in_words(std::size_t size) { return (size + 7) / 8 * 8; }
 
 void append_packed(bytes& out, bytes_view value) {
   if (!value.empty() && value.size() <= packed_bytes_max) {
-    alignas(8) std::array<std::uint8_t, packed_bytes_max> words;
-    std::array<std::uint8_t, 2 * packed_bytes_max> room;
+    // Only written bytes are read. Without the attribute, the hardening flags clear 24 KiB for each row.
+    alignas(8) __attribute__((uninitialized)) std::array<std::uint8_t, packed_bytes_max> words;
+    __attribute__((uninitialized)) std::array<std::uint8_t, 2 * packed_bytes_max> room;
     std::ranges::copy(value, std::fill_n(words.begin(), in_words(value.size()) - value.size(), 0));
     kj::ArrayOutputStream sink{kj::arrayPtr(room.data(), room.size())};
     capnp::_::PackedOutputStream{sink}.write(words.data(), in_words(value.size()));

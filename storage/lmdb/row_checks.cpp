@@ -1,6 +1,9 @@
 #include "storage/lmdb/row_checks.hpp"
 
 #define XXH_INLINE_ALL // the header alone; nothing is linked
+// By default each word is read through a wrapper of memcpy. In a unity build GCC reaches its inlining limit before that
+// wrapper, which makes the check of a short row six times slower.
+#define XXH_FORCE_MEMORY_ACCESS 1
 #include <xxhash.h>
 
 namespace signet::storage::lmdb {
@@ -19,7 +22,7 @@ row_check hash_of(const void* data, std::size_t size) {
 } // namespace
 
 row_check check_of(std::string_view table, bytes_view key, bytes_view value) {
-  row_name text{table, key};
+  __attribute__((uninitialized)) row_name text{table, key}; // only the bytes that were added are read
   const auto inner = hash_of(value.data(), value.size());
   text.add(inner.data(), inner.size());
   return hash_of(text.view().data(), text.view().size());
