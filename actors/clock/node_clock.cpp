@@ -4,22 +4,32 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <dlfcn.h>
 #include <fstream>
+#include <gnu/lib-names.h>
 #include <spdlog/spdlog.h>
-#include <sys/syscall.h>
 #include <sys/timex.h>
 #include <time.h>
-#include <unistd.h>
 
 namespace signet {
 namespace {
 
 constexpr std::int64_t keep_again_ms = 500;
 
-/// Of the kernel itself: a library that plays another wall clock to this process plays this one along.
+using clock_reader = int (*)(clockid_t, timespec*);
+
+/// The C library's own clock_gettime. A preloaded library that fakes the wall clock of this process would fake the
+/// running clock too. A direct system call would avoid that as well, but the C library needs none.
+clock_reader find_clock_reader() {
+  auto* library = ::dlopen(LIBC_SO, RTLD_LAZY | RTLD_NOLOAD);
+  auto* found = library != nullptr ? ::dlsym(library, "clock_gettime") : nullptr;
+  return found != nullptr ? reinterpret_cast<clock_reader>(found) : ::clock_gettime;
+}
+
 running_ms running_now() {
+  static const auto read_clock = find_clock_reader();
   timespec now{};
-  ::syscall(SYS_clock_gettime, CLOCK_BOOTTIME, &now);
+  read_clock(CLOCK_BOOTTIME, &now);
   return running_ms{static_cast<std::uint64_t>(now.tv_sec) * 1'000 +
                     static_cast<std::uint64_t>(now.tv_nsec) / 1'000'000};
 }
