@@ -113,7 +113,8 @@ bool read_history::was_processed(const delivered_message& message) const {
     return false;
   const auto& [ranges, newest, recent, dropped] = lane->second;
   const auto n = value(message.header.n);
-  if (std::ranges::any_of(recent, [&](const auto& each) { return each.first == fingerprint_of(message.link); }))
+  const auto fingerprint = fingerprint_of(message.link);
+  if (std::ranges::any_of(recent, [&](const auto& each) { return each.first == fingerprint; }))
     return true;
   if (std::ranges::none_of(dropped, [&](const mark& each) { return covers(each, {n, message.header.time}); }))
     return false;

@@ -52,7 +52,8 @@ std::function<void(std::uint64_t, std::uint64_t)> rewriting_progress(const commo
 }
 
 std::string paint(colour how, const std::string& text, int descriptor) {
-  if (!is_terminal(descriptor) || std::getenv("NO_COLOR"))
+  static const bool is_output_terminal = is_terminal(1); // a system call for each printed message otherwise
+  if (!(descriptor == 1 ? is_output_terminal : is_terminal(descriptor)) || std::getenv("NO_COLOR"))
     return text;
   static constexpr const char* codes[] = {"32", "31", "33", "2"};
   return std::string("\033[") + codes[static_cast<int>(how)] + "m" + text + "\033[0m";
