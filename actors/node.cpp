@@ -19,6 +19,7 @@
 #include "storage/views/read.hpp"
 
 #include <future>
+#include <malloc.h>
 #include <pthread.h>
 #include <signal.h>
 #include <spdlog/spdlog.h>
@@ -28,12 +29,24 @@ namespace signet {
 
 using namespace std::chrono_literals;
 
+namespace {
+
+/// Batches and deliveries take buffers of up to a few MiB. With the allocator's defaults, their pages go back to the
+/// kernel after each burst, and the next burst faults them in again.
+void keep_freed_buffers() {
+  ::mallopt(M_MMAP_THRESHOLD, 4 << 20);
+  ::mallopt(M_TRIM_THRESHOLD, 8 << 20);
+}
+
+} // namespace
+
 node::node(std::unique_ptr<state> s) : state_{std::move(s)} {}
 node::~node() { stop(); }
 
 result<std::unique_ptr<node>> node::start(const node_settings& settings, const node_options& options) {
   if (settings.unconfined_bots)  // their processes read no file
     ::setenv(unconfined_bots_variable, "true", 1);
+  keep_freed_buffers();
   auto s = std::make_unique<state>(settings);
   if (auto made = make_private_directory(settings.data); !made)
     return tl::make_unexpected(made.error());
@@ -62,6 +75,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
       return tl::make_unexpected(founded.error());
   storage::replicator_options replicating;
   replicating.store = how;
+  replicating.store.early_answers = true; // sessions and admin routes wait at s->barrier
   replicating.node = settings.name;
   replicating.process = random_id<peer::process_id>(system_random());
   std::array<std::uint8_t, 8> drawn;
