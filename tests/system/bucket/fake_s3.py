@@ -1,4 +1,4 @@
-"""An S3 server in memory, on loopback. It verifies every signature, and a test can replace any of its answers."""
+"""An S3 server in memory, by default on loopback. It verifies every signature, and a test can replace any of its answers."""
 import dataclasses
 import hashlib
 import http.server
@@ -161,6 +161,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         hosted, is_virtual, _ = headers["host"].partition(".localhost:")
         bucket, _, key = (hosted + path if is_virtual else path[1:]).partition("/")
         body = self.rfile.read(int(headers.get("content-length", 0)))
+        if len(body) < int(headers.get("content-length", 0)):
+            raise ConnectionError
         request = Request(self.command, bucket, key, dict(urllib.parse.parse_qsl(query, True)), headers, body)
         answer = self.server.refusal(request, path) or self.server.intercept(request) or self.server.answer(request)
         self.send_response(answer.status)
@@ -188,8 +190,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
 class FakeS3(http.server.ThreadingHTTPServer):
     """`intercept` sees each authentic request first, and may return the answer to it."""
 
-    def __init__(self) -> None:
-        super().__init__(("127.0.0.1", 0), Handler)
+    request_queue_size = 128
+
+    def __init__(self, address: str = "127.0.0.1") -> None:
+        super().__init__((address, 0), Handler)
         self.buckets: dict[str, FakeBucket] = {}
         self.secrets = {KEY_ID: SECRET}
         self.clock_ahead_s = 0

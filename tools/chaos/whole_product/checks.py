@@ -8,9 +8,10 @@ import time
 
 from chaos_cluster import Node
 
+from .bucket_checks import check_bucket
 from .model import TOKEN, Finding
 from .people import CommandLine, json_lines
-from .environment import Environment
+from .environment import TIMEOUT_S, Environment
 
 
 def check_delivery(env: Environment, readers: list[str]) -> None:
@@ -53,7 +54,8 @@ def stored_tokens(node: Node) -> set[str]:
 
 
 def check_stores(env: Environment) -> None:
-    """Deleted texts and files are on no node, and the other files are on every node."""
+    """Deleted texts and files are on no node, and the other files are on every node unless they are in the bucket."""
+    is_on_disks = not env.keeps_files_in_bucket()
     deleted = [each for each in env.model.all() if each.is_deleted_everywhere() and each.channel in ("direct", "room")]
     for node in env.cluster.nodes:
         stored = stored_tokens(node)
@@ -73,12 +75,13 @@ def check_stores(env: Environment) -> None:
             ):
                 raise Finding("not-stored", f"the log of node {node.name} lacks {message}")
             if (
-                message.file_id
+                is_on_disks
+                and message.file_id
                 and any(map(message.is_required, message.readers))
                 and not (node.data / "files" / message.file_id).exists()
             ):
                 raise Finding("file-not-copied", f"node {node.name} lacks the file of {message}")
-        if missing := node.status().get("files", {}).get("missing"):
+        if missing := env.file_status(node).get("missing"):
             raise Finding("files-missing", f"node {node.name} reports {missing} missing files")
 
 
@@ -147,5 +150,7 @@ def check_all(env: Environment, includes_offline_reader: bool) -> None:
         audited = [person for name in readers if isinstance(person := env.people[name], CommandLine)]
         list(pool.map(functools.partial(check_inboxes, env), audited))
     env.eventually(lambda: check_stores(env))
+    if env.uses_bucket:
+        env.eventually(lambda: check_bucket(env), TIMEOUT_S)
     if len(env.cluster.nodes) > 1:
         check_placement(env)

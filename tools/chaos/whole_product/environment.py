@@ -12,6 +12,7 @@ import typing
 
 from chaos_cluster import CODES, Cluster, Node, binary
 
+from .bucket import Bucket
 from .model import ROOM, TOKEN, Finding, Message, Model
 from .people import App, CommandLine, Json, Person, json_lines
 
@@ -22,7 +23,7 @@ SETTINGS = {"storage": {"free_bytes_min": 16 << 20, "map_bytes": 4 << 30, "heal_
 
 
 class Environment:
-    def __init__(self, seed: int, nodes: int, newer: str | None) -> None:
+    def __init__(self, seed: int, nodes: int, newer: str | None, has_bucket: bool) -> None:
         """`newer`: the program to upgrade to; until then SIGNET_BINARY is an older release."""
         self.rng = random.Random(seed)
         self.newer = newer
@@ -31,7 +32,15 @@ class Environment:
         self.state: dict[str, typing.Any] = {}  # of workloads and operations, by their names
         self.counts: collections.Counter[str] = collections.Counter()  # for the report of the seed
         self.cleanup = contextlib.ExitStack()
-        self.cluster = Cluster(nodes, SETTINGS, disk_mib=400, echo=False)
+        self.has_bucket = has_bucket
+        if has_bucket:
+            self.bucket = Bucket(random.Random(f"bucket {seed}"), self.findings)
+            self.cleanup.enter_context(self.bucket.server)
+        self.cluster = Cluster(
+            nodes, SETTINGS | (self.bucket.settings() if self.uses_bucket else {}), disk_mib=400, echo=False
+        )
+        self.backup_key = self.cluster.directory / "backup.key"
+        self.cluster.nodes[0].signet("encryption", "new-key", self.backup_key)
         self.operation = ""  # of the present round
         self.may_exit = False  # the present fault explains the exit codes 71 and 72
         self.bots: dict[str, str] = {}
@@ -54,6 +63,8 @@ class Environment:
 
     def open(self) -> None:
         self.settle()
+        if self.uses_bucket:
+            self.until("the cluster keeps its files in the bucket", self.keeps_files_in_bucket)
         room = next(pathlib.Path(binary()).parent.rglob("bot_room"))
         self.bots[ROOM] = self.command("bot", "deploy", room)["identity"]
         self.deploy_tally()
@@ -197,6 +208,23 @@ class Environment:
     def set_retention(self, **ttls: str) -> None:
         self.command("retention", "set", "--yes", *(word for name, ttl in ttls.items() for word in (f"--{name}", ttl)))
 
+    # --- the bucket
+
+    @property
+    def uses_bucket(self) -> bool:
+        """The older release cannot, so a seed that starts with it moves its files after the upgrade."""
+        return self.has_bucket and not self.newer
+
+    @staticmethod
+    def file_status(node: Node) -> Json:
+        return node.status().get("services", {}).get("files") or {}
+
+    def bucket_status(self, node: Node) -> Json:
+        return self.file_status(node).get("bucket") or {}
+
+    def keeps_files_in_bucket(self) -> bool:
+        return self.uses_bucket and all(self.bucket_status(node).get("mode") == "bucket" for node in self.cluster.nodes)
+
     # --- people
 
     def any_author(self, rng: random.Random) -> Person:
@@ -215,12 +243,26 @@ class Environment:
             message.location, message.acknowledged = location, self.now()
         return message.acknowledged < math.inf
 
-    def send_direct(self, workload: str, rng: random.Random, **options: typing.Any) -> bool:
-        reader = self.any_reader(rng)
-        message = self.model.begin(workload, self.any_author(rng).name, [reader.name])
+    def attach(self, message: Message, content: bytes) -> str:
+        """Returns the path of the message's file. Its name and its content both start with the token."""
+        message.file = message.token.encode() + content
+        path = self.cluster.directory / f"{message.token}.bin"
+        path.write_bytes(message.file)
+        return str(path)
+
+    def send_direct(
+        self,
+        workload: str,
+        rng: random.Random,
+        *,
+        author: Person | None = None,
+        reader: Person | None = None,
+        **options: typing.Any,
+    ) -> bool:
+        reader = reader or self.any_reader(rng)
+        message = self.model.begin(workload, (author or self.any_author(rng)).name, [reader.name])
         if "file" in options:
-            message.file, options["file"] = options["file"], str(self.cluster.directory / f"{message.token}.bin")
-            pathlib.Path(options["file"]).write_bytes(message.file or b"")
+            options["file"] = self.attach(message, options["file"])
         return self.send(message, reader.permalink, message.token, **options)
 
     def ask_bot(self, person: Person, bot: str, text: str, answer: str, **options: typing.Any) -> list[str]:

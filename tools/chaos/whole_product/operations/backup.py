@@ -1,24 +1,48 @@
-"""Takes a backup of a running node. One that exits with 0 must restore and verify."""
+"""Takes a backup of a running node, to a file or to the bucket. One that exits with 0 must restore and verify."""
 import random
 import shutil
+
+from chaos_cluster import Node
 
 from ..model import Finding
 from ..environment import Environment
 
 
-def run(env: Environment, rng: random.Random) -> None:
-    node, began = rng.choice(env.cluster.nodes), env.now()
-    file, trial = env.cluster.directory / f"{began}.backup", env.cluster.directory / "trial"
+def take(env: Environment, node: Node, to_bucket: bool) -> str:
+    """Returns the path or the URL of the backup."""
+    if to_bucket:
+        return str(
+            env.command("backup", env.bucket.backup_location, "--passphrase-file", env.backup_key, node=node)["file"]
+        )
+    file = env.cluster.directory / f"{env.now()}.backup"
     env.until(
         "a backup succeeds",
         lambda: file.unlink(missing_ok=True) or env.try_command("backup", file, node=node).returncode == 0,
     )
+    return str(file)
+
+
+def restore_words(env: Environment, backup: str) -> list[object]:
+    return [backup, "--passphrase-file", env.backup_key] if backup.startswith("s3://") else [backup]
+
+
+def check_age(env: Environment, began: float) -> None:
+    for node in env.cluster.nodes:
+        if (node.status().get("backup") or {}).get("time_ms", 0) < (began - 1) * 1000:
+            raise Finding("backup-not-recorded", f"node {node.name} does not know the age of the newest backup")
+
+
+def run(env: Environment, rng: random.Random) -> None:
+    node, began = rng.choice(env.cluster.nodes), env.now()
+    file, trial = take(env, node, env.uses_bucket and rng.random() < 0.7), env.cluster.directory / "trial"
     shutil.rmtree(trial, ignore_errors=True)
-    for words in ("restore", file, "--data", trial, "--name", node.name, "--new-keys"), ("verify", trial):
+    restore = ("restore", *restore_words(env, file), "--data", trial, "--name", node.name, "--new-keys")
+    for words in restore, ("verify", trial):
         done = node.signet(*words, check=False)
         if done.returncode != 0:
             raise Finding(
                 "backup-incomplete", f"a backup exited with 0, and its {words[0]} fails: {done.stdout}{done.stderr}"
             )
     shutil.rmtree(trial)
+    env.eventually(lambda: check_age(env, began))
     env.state.setdefault("backup", []).append((file, began, [each.name for each in env.cluster.nodes]))

@@ -25,13 +25,14 @@ def run(env: Environment, rng: random.Random) -> None:
         faults.fill_disk(new, 34 << 20)
     env.command("cluster", "add", new.name, node=staying[0])
     if is_low_on_space:
+        is_in_bucket = env.uses_bucket and env.bucket_status(staying[0]).get("mode") == "bucket"
         # Without the old node, one more copy is all that a file may depend on.
         files = sorted(path.name for path in staying[0].data.glob("files/*") if not path.suffix)
         faults.fill_disk(staying[0], 30 << 20)
         for name in files:
             (staying[0].data / "files" / name).unlink(missing_ok=True)
         if env.try_command("cluster", "remove", old.name, "--wait", 4, node=staying[1]).returncode == 0:
-            for name in files:
+            for name in [] if is_in_bucket else files:
                 if sum((node.data / "files" / name).exists() for node in (new, *staying)) == 1 and is_still_referenced(
                     env, name
                 ):

@@ -1,14 +1,13 @@
 """Loses every store, and restores all nodes from a backup that is some rounds old."""
-import pathlib
 import random
 import shutil
 
 from ..model import Finding
 from ..environment import Environment
-from . import backup, retention
+from . import backup, retention, take_over
 
 
-def usable_backups(env: Environment) -> list[tuple[pathlib.Path, float, list[str]]]:
+def usable_backups(env: Environment) -> list[tuple[str, float, list[str]]]:
     return [each for each in env.state.get("backup", []) if each[2] == [node.name for node in env.cluster.nodes]]
 
 
@@ -32,7 +31,7 @@ def run(env: Environment, rng: random.Random) -> None:
                 shutil.rmtree(path) if path.is_dir() else path.unlink()
         done = env.try_command(
             "restore",
-            file,
+            *backup.restore_words(env, file),
             "--name",
             node.name,
             *(("--erasures", listed) if erasures.returncode == 0 else ()),
@@ -50,6 +49,8 @@ def run(env: Environment, rng: random.Random) -> None:
 
 def afterwards(env: Environment, rng: random.Random) -> None:
     env.model.deletes_unread = False
+    if env.uses_bucket:
+        take_over.take_over(env)
     retention.set_read_rule(env, env.model.deletes_read)
     env.set_retention(records="90d")
     env.enroll(env.guest)  # who may have joined after the backup

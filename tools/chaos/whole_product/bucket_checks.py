@@ -1,0 +1,62 @@
+"""What must hold of the bucket and the caches after every round, once the cluster is quiet."""
+from .environment import Environment
+from .model import Finding
+
+
+def files_by_object(env: Environment, objects: set[str]) -> dict[str, str]:
+    """The name of an object ends with the index of the log entry that names its file, unless that has been pruned."""
+    known: dict[str, str] = env.state.setdefault("files by object", {})
+    if indexes := {int(name.rpartition("-")[2]): name for name in objects - set(known)}:
+        for record in env.any_node().log(min(indexes)):
+            entry = record.get("entry") or {}
+            if record["index"] in indexes and entry.get("what") == "begun":
+                known[indexes[record["index"]]] = entry["file"]
+                env.counts["file objects"] += 1
+    return {name: known[name] for name in objects if name in known}
+
+
+def check_objects(env: Environment) -> None:
+    """There is one object for each file, and none while the files are on the disks."""
+    objects = env.bucket.file_objects()
+    for node in env.cluster.nodes:
+        bucket = env.bucket_status(node)
+        if any(bucket.get(field) for field in ("to_move", "pending_deletions", "problem", "deletion_problem")):
+            raise Finding("bucket-unsettled", f"node {node.name} reports {bucket}")
+        if bucket.get("stored", 0) != len(objects):
+            raise Finding(
+                "objects-differ", f"the bucket has {len(objects)} files, and node {node.name} reports {bucket}"
+            )
+    stored = set(files_by_object(env, objects).values())
+    for message in env.model.all():
+        if message.file_id in stored and message.is_deleted_everywhere():
+            reason = min(message.deleted.values())
+            raise Finding(f"outlives-{reason}/bucket", f"the bucket still has the file of {message} after {reason}")
+
+
+def check_names(env: Environment) -> None:
+    names = " ".join(list(env.bucket.written))
+    private = [each.file_id for each in env.model.all() if each.file_id] + [
+        each.permalink for each in env.people.values()
+    ]
+    if revealed := [each for each in private if each[:16] in names]:
+        raise Finding("plaintext-in-bucket", f"the name of an object reveals {revealed[0]}")
+
+
+def check_caches(env: Environment) -> None:
+    header_bytes = 40
+    for node in env.cluster.nodes:
+        try:
+            used = sum(path.stat().st_size - header_bytes for path in node.data.glob("files/*") if not path.suffix)
+        except FileNotFoundError as evicted:
+            raise Finding("cache-exceeded", f"node {node.name} is still evicting files") from evicted
+        if used > env.bucket.cache_bytes:
+            raise Finding(
+                "cache-exceeded", f"node {node.name} keeps {used} bytes; its limit is {env.bucket.cache_bytes}"
+            )
+
+
+def check_bucket(env: Environment) -> None:
+    check_objects(env)
+    check_names(env)
+    if env.keeps_files_in_bucket():
+        check_caches(env)
