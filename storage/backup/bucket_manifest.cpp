@@ -142,16 +142,19 @@ bytes encode_manifest(const std::string& name, bucket_header header, const bucke
 result<stored_manifest> stored_manifest::fetch(s3::client& bucket, const std::string& name,
                                                const std::string& version) {
   constexpr std::size_t stored_bytes_max = std::size_t{2} << 30;
-  const auto whole = bucket.get(name, stored_bytes_max, version);
-  if (!whole)
-    return tl::make_unexpected(whole.error());
+  return bucket.get(name, stored_bytes_max, version).and_then([&](const bytes& whole) {
+    return decode(whole, name, bucket.where().url_of(name));
+  });
+}
+
+result<stored_manifest> stored_manifest::decode(bytes_view whole, const std::string& name, std::string url) {
   stored_manifest out;
-  out.url_ = bucket.where().url_of(name);
+  out.url_ = std::move(url);
   const auto damaged = fail(ec::corrupt, "the manifest " + out.url_ + " is truncated or modified");
-  if (whole->size() < bucket_magic.size() + digest::size)
+  if (whole.size() < bucket_magic.size() + digest::size)
     return damaged;
-  auto rest = bytes_view{*whole}.first(whole->size() - digest::size);
-  if (hash(label::backup, rest) != digest::from(bytes_view{*whole}.last(digest::size)))
+  auto rest = whole.first(whole.size() - digest::size);
+  if (hash(label::backup, rest) != digest::from(whole.last(digest::size)))
     return damaged;
   if (!as_text(rest).starts_with(bucket_magic))
     return fail(ec::wrong_format, out.url_ + " was written by a newer version of signet");

@@ -8,9 +8,8 @@
 //
 //   manifest = "signet-bucket-1\n" ‖ size u32 ‖ header ‖ box ‖ hash of all that 32
 //   header   = JSON: lock, epoch, index, record, objects. Cleanup reads it without a key
-//   box      = of size u32 ‖ backup_manifest ‖ for each object { key 32 ‖ file id 32 ‖ parts u32 }, under the key in
-//   the
-//              lock, about the manifest's name ‖ header
+//   box      = of size u32 ‖ backup_manifest ‖ for each object { key 32 ‖ file id 32 ‖ parts u32 }, under the key
+//              in the lock, about the manifest's name ‖ header
 //   object   = its parts, each a box under the object's key, about its name ‖ " " ‖ the part's number in it
 
 #include "storage/backup/backup_archive.hpp"
@@ -69,6 +68,8 @@ class stored_manifest {
 public:
   /// corrupt, wrong_format, and the errors of the client.
   static result<stored_manifest> fetch(s3::client& bucket, const std::string& name, const std::string& version = {});
+  /// `url` names the manifest in errors: corrupt, wrong_format.
+  static result<stored_manifest> decode(bytes_view whole, const std::string& name, std::string url);
   /// It is free of accidental damage, but only decrypt() authenticates it.
   const bucket_header& header() const { return header_; }
   /// configuration: it has another key. corrupt: it was modified or renamed. wrong_format.

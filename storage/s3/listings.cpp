@@ -1,5 +1,5 @@
-// The client's listings. Callers delete what a listing lacks, so any doubt about a page fails the whole listing.
-#include "storage/s3/client.hpp"
+// The client's listings.
+#include "storage/s3/listing_page.hpp"
 
 #include <charconv>
 #include <set>
@@ -8,8 +8,8 @@ namespace signet::storage::s3 {
 namespace {
 
 /// A key as a page gives it. Keys are requested URL-encoded, because XML cannot carry every character.
-std::string key_in(const xml_element& page, std::string_view text) {
-  if (page.text_of("EncodingType") != "url")
+std::string decoded_key(std::string_view text, std::string_view encoding) {
+  if (encoding != "url")
     return std::string{text};
   std::string out;
   for (std::size_t at = 0; at < text.size(); ++at) {
@@ -23,26 +23,40 @@ std::string key_in(const xml_element& page, std::string_view text) {
 std::optional<listed_object> object_in(const xml_element& entry, std::string name, bool versions) {
   listed_object out{std::move(name), 0, versions ? entry.text_of("VersionId") : "", entry.name == "DeleteMarker"};
   const auto size = entry.text_of("Size");
-  const bool has_size = std::from_chars(size.data(), size.data() + size.size(), out.size_bytes).ec == std::errc{};
+  const auto read = std::from_chars(size.data(), size.data() + size.size(), out.size_bytes);
+  const bool has_size = read.ec == std::errc{} && read.ptr == size.data() + size.size();
   if ((!has_size && !out.is_delete_marker) || (versions && out.version.empty()))
     return std::nullopt;
   return out;
 }
 
-/// The parameters that ask for the page after this one; empty if the page does not give them.
 fields next_page(const xml_element& page, bool versions) {
   const auto position = page.text_of(versions ? "NextKeyMarker" : "NextContinuationToken");
   if (position.empty())
     return {};
   if (!versions)
     return {{"continuation-token", position}};
-  fields out{{"key-marker", key_in(page, position)}};
+  fields out{{"key-marker", decoded_key(position, page.text_of("EncodingType"))}};
   if (const auto version = page.text_of("NextVersionIdMarker"); !version.empty())
     out["version-id-marker"] = version;
   return out;
 }
 
 } // namespace
+
+std::optional<listing_page> read_listing_page(const xml_element& page, const std::string& prefix, bool versions) {
+  const auto is_truncated = page.text_of("IsTruncated"), encoding = page.text_of("EncodingType");
+  listing_page out{{}, is_truncated == "false", is_truncated == "true" ? next_page(page, versions) : fields{}};
+  for (const auto& entry : page.children) {
+    if (entry.name != "Contents" && entry.name != "Version" && entry.name != "DeleteMarker")
+      continue;
+    auto object = object_in(entry, decoded_key(entry.text_of("Key"), encoding), versions);
+    if (!object || !object->name.starts_with(prefix))
+      return std::nullopt;
+    out.objects.push_back(std::move(*object));
+  }
+  return out;
+}
 
 tl::unexpected<error> client::bad_listing(const std::string& prefix, const char* why) const {
   return fail(ec::io, "cannot list " + where_.url_of(prefix) + ": " + why);
@@ -61,23 +75,16 @@ result<std::vector<listed_object>> client::list_pages(const std::string& prefix,
                            .xml_root = versions ? "ListVersionsResult" : "ListBucketResult"});
     if (!got)
       return tl::make_unexpected(got.error());
-    for (const auto& entry : got->xml.children) {
-      if (entry.name != "Contents" && entry.name != "Version" && entry.name != "DeleteMarker")
-        continue;
-      const auto key = key_in(got->xml, entry.text_of("Key"));
-      auto object = key.starts_with(where_.prefix + prefix)
-                        ? object_in(entry, key.substr(where_.prefix.size()), versions)
-                        : std::nullopt;
-      if (!object)
-        return bad_listing(prefix, "the server sent an invalid entry");
-      out.push_back(std::move(*object));
-    }
-    const auto is_truncated = got->xml.text_of("IsTruncated");
-    if (is_truncated == "false") {
+    auto page = read_listing_page(got->xml, where_.prefix + prefix, versions);
+    if (!page)
+      return bad_listing(prefix, "the server sent an invalid entry");
+    for (auto& each : page->objects)
+      out.emplace_back(std::move(each)).name.erase(0, where_.prefix.size());
+    if (page->is_last) {
       std::ranges::stable_sort(out, {}, &listed_object::name);
       return out;
     }
-    position = is_truncated == "true" ? next_page(got->xml, versions) : fields{};
+    position = std::move(page->next);
   }
   return bad_listing(prefix, "the listing is incomplete, and the server does not say where it continues");
 }
@@ -93,9 +100,10 @@ result<std::vector<unfinished_upload>> client::list_uploads(const std::string& p
   const auto got = send({.method = "GET", .name = {}, .query = query, .xml_root = "ListMultipartUploadsResult"});
   if (!got)
     return tl::make_unexpected(got.error());
+  const auto encoding = got->xml.text_of("EncodingType");
   std::vector<unfinished_upload> out;
   for (const auto& entry : got->xml.children)
-    if (const auto key = key_in(got->xml, entry.text_of("Key"));
+    if (const auto key = decoded_key(entry.text_of("Key"), encoding);
         key.starts_with(where_.prefix + prefix) && !entry.text_of("UploadId").empty())
       out.push_back({key.substr(where_.prefix.size()), entry.text_of("UploadId")});
   return out;

@@ -42,6 +42,7 @@ status object_writer::send_part() {
   return ready.map([&] {
     sending_.swap(filling_);
     filling_.clear();
+    filling_.reserve(sending_.size());
     sent_ =
         std::async(std::launch::async, [this] { return bucket_.upload_part(upload_, etags_.size() + 1, sending_); });
   });

@@ -16,33 +16,16 @@ std::string name_of_epoch(std::uint64_t epoch) {
   return std::string{owner_directory} + std::string(epoch_digits - std::min(digits.size(), epoch_digits), '0') + digits;
 }
 
-result<claim> read_claim(client& bucket, const std::string& name) try {
+result<claim> read_claim(client& bucket, const std::string& name) {
   constexpr std::size_t record_bytes_max = 4'096;
-  const auto text = bucket.get(name, record_bytes_max);
-  if (!text)
-    return tl::make_unexpected(text.error());
-  const auto from = parse_json<json_fields::json>(as_text(*text));
-  if (json_fields::number(from, "format") != 1)
-    return fail(ec::wrong_format, bucket.where().url_of(name) + " was written by a newer version of signet");
-  claim out;
-  json_fields::read(from, "cluster", out.cluster);
-  json_fields::read(from, "lineage", out.lineage);
-  json_fields::read(from, "record", out.anchor.record);
-  out.anchor.index = log_index{json_fields::number(from, "index")};
-  return out;
-} catch (const json_fields::wrong_field&) {
-  return fail(ec::corrupt, "the owner record " + bucket.where().url_of(name) +
-                               " is damaged; delete it, and run signet bucket take-over on the live cluster");
+  return bucket.get(name, record_bytes_max).and_then([&](const bytes& text) {
+    return decode_claim(as_text(text), bucket.where().url_of(name));
+  });
 }
 
 /// Reading the record back decides a race, also on a server that ignores the condition of the write.
 result<owner_record> add_epoch(client& bucket, std::uint64_t epoch, const claimant& who) {
-  const json_fields::json record{{"format", 1},
-                                 {"cluster", who.self.cluster.hex()},
-                                 {"lineage", who.self.lineage.hex()},
-                                 {"index", value(who.self.anchor.index)},
-                                 {"record", who.self.anchor.record.hex()}};
-  if (auto put = bucket.put_new(name_of_epoch(epoch), as_bytes(record.dump()));
+  if (auto put = bucket.put_new(name_of_epoch(epoch), as_bytes(encode_claim(who.self)));
       !put && put.error().code != ec::already_exists)
     return tl::make_unexpected(put.error());
   return read_claim(bucket, name_of_epoch(epoch)).and_then([&](const claim& winner) {
@@ -61,6 +44,30 @@ std::string takeover_advice(const client& bucket) {
 }
 
 } // namespace
+
+std::string encode_claim(const claim& what) {
+  const json_fields::json record{{"format", 1},
+                                 {"cluster", what.cluster.hex()},
+                                 {"lineage", what.lineage.hex()},
+                                 {"index", value(what.anchor.index)},
+                                 {"record", what.anchor.record.hex()}};
+  return record.dump();
+}
+
+result<claim> decode_claim(std::string_view text, const std::string& url) try {
+  const auto from = parse_json<json_fields::json>(text);
+  if (json_fields::number(from, "format") != 1)
+    return fail(ec::wrong_format, url + " was written by a newer version of signet");
+  claim out;
+  json_fields::read(from, "cluster", out.cluster);
+  json_fields::read(from, "lineage", out.lineage);
+  json_fields::read(from, "record", out.anchor.record);
+  out.anchor.index = log_index{json_fields::number(from, "index")};
+  return out;
+} catch (const json_fields::wrong_field&) {
+  return fail(ec::corrupt, "the owner record " + url +
+                               " is damaged; delete it, and run signet bucket take-over on the live cluster");
+}
 
 result<std::optional<owner_record>> read_owner(client& bucket) {
   const auto records = bucket.list(std::string{owner_directory});

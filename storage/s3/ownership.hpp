@@ -37,6 +37,10 @@ struct claimant {
   std::function<bool(const log_anchor&)> has_record;
 };
 
+std::string encode_claim(const claim& what);
+/// `url` names the record in errors: corrupt, wrong_format.
+result<claim> decode_claim(std::string_view text, const std::string& url);
+
 /// Nothing: the prefix has no owner.
 result<std::optional<owner_record>> read_owner(client& bucket);
 /// configuration: says who else owns the prefix, and what to do.

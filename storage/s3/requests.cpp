@@ -62,7 +62,7 @@ client::refusal client::refusal_of(const answer& got, const credentials& used) c
     return {{ec::already_exists, said}};
   if (got.status == 416)
     return {{ec::corrupt, "the object is truncated"}};
-  if (got.status == 501)
+  if (got.status == 501 || code == "NotImplemented")
     return {{ec::wrong_format, said}};
   const bool is_transient = got.status >= 500 || got.status / 100 == 2 || got.status == 408 || got.status == 409 ||
                             got.status == 429 || code == "RequestTimeout" || code == "IncompleteBody" ||

@@ -101,8 +101,10 @@ result<http_response> transport::exchange(const http_request& request) {
   set(CURLOPT_NOPROGRESS, 0L);
   set(CURLOPT_XFERINFOFUNCTION, transfer::watch);
   set(CURLOPT_XFERINFODATA, &state);
-  if (!ca_file_.empty())
+  if (!ca_file_.empty()) {
     set(CURLOPT_CAINFO, ca_file_.c_str());
+    set(CURLOPT_CAPATH, static_cast<const char*>(nullptr)); // or the system's directory would still be trusted
+  }
   if (request.method == "PUT" || request.method == "POST") {
     set(CURLOPT_UPLOAD, 1L);
     set(CURLOPT_INFILESIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
