@@ -64,9 +64,9 @@ bool is_keyed_actor(const read_txn& txn, const permalink& bot, const permalink& 
 }
 
 /// Returns the number of ids that it has looked at.
-std::size_t list_mentions(write_txn& txn, log_index index, const entry_content& entry, bool keeps_refused) {
+std::size_t list_mentions(write_txn& txn, log_index index, const entry_content& entry, bool with_batch) {
   const auto* turns = std::get_if<committed_content>(&entry.what);
-  const auto ids = ids_in(entry, keeps_refused);
+  const auto ids = ids_in(entry, with_batch);
   for (const auto& id : ids)
     if (!is_in_inbox(txn, id, index) && !(turns && is_keyed_actor(txn, turns->bot, id)) && !is_erased(txn, id))
       put<table::mentions>(txn, {digest{id.raw}, index}, {});
@@ -81,48 +81,64 @@ void purge_and_list(redaction_plan& work, const past_record& record) {
   work.spend(list_mentions(work.at.txn, record.index, record.entry, has_refused));
 }
 
-/// A record may be in many lanes of one key. It is listed first, so that it is read only once.
-void list_runs(redaction_plan& work, const digest& id, const auto& newest) {
-  const auto list = [&](log_index index) {
-    work.spend(1);
-    if (!is_pruned(work.at.txn, index))
-      put<table::mentions>(work.at.txn, {id, index}, {});
-  };
-  for (const auto& each : newest.before)
-    list(each.index);
-  list(newest.index);
-}
-
-/// The first row from `from` on whose key begins with `id`.
-template <class Table>
-std::optional<std::pair<typename Table::key, typename Table::value>> next_row_of(const read_txn& txn, const digest& id,
-                                                                                 const typename Table::key& from) {
-  const auto found = txn.at_or_after(Table::ref, encode_key(from));
-  if (!found || !as_text(found->key).starts_with(as_text(id.view())))
-    return std::nullopt;
-  return std::pair{decode_key<Table>(*found), decode_value<Table>(*found)};
-}
-
-/// Takes one row of a lane, one row of the inbox or one record, in this order.
-void advance_purge(redaction_plan& work, const purge_key& key, purge_row listed) {
-  auto& txn = work.at.txn;
-  const auto& id = key.id;
-  if (const auto lane = next_row_of<table::lanes>(txn, id, {{public_key{id.raw}, listed.recipient}, next(listed.n)})) {
-    list_runs(work, id, lane->second);
-    listed.recipient = lane->first.lane.recipient;
-    listed.n = lane->first.last;
-    put<table::purges>(txn, key, listed);
-  } else if (const auto inbox = next_row_of<table::inbox>(txn, id, {permalink{id.raw}, next(listed.position)})) {
-    list_runs(work, id, inbox->second);
-    listed.position = inbox->first.last;
-    put<table::purges>(txn, key, listed);
-  } else if (const auto mention = next_row_of<table::mentions>(txn, id, {id})) {
-    erase<table::mentions>(txn, mention->first);
-    purge_record(work, work.read(mention->first.index));
-  } else {
-    work.spend(1);
-    erase<table::purges>(txn, key);
+/// Passes one run of the lanes of a signing key. False: none is left.
+bool purge_sent(redaction_plan& work, const public_key& signer, purge_row& passed) {
+  const auto found =
+      work.at.txn.at_or_after(table::lanes::ref, encode_key(lane_run_key{{signer, passed.recipient}, next(passed.n)}));
+  const auto key = found ? decode_key<table::lanes>(*found) : lane_run_key{};
+  if (!found || key.lane.signer != signer)
+    return false;
+  const auto newest = decode_value<table::lanes>(*found);
+  const auto passed_n = key.lane.recipient == passed.recipient ? value(passed.n) : 0;
+  auto index = newest.index;
+  auto first_leaf = newest.leaves.at(0);
+  passed.recipient = key.lane.recipient;
+  passed.n = key.last;
+  auto last_n = value(newest.first) - 1;
+  for (auto each = newest.before.rbegin(); each != newest.before.rend() && last_n > passed_n; ++each) {
+    index = each->index;
+    first_leaf = each->leaf;
+    passed.n = lane_number{last_n};
+    last_n -= each->count;
   }
+  // A batch may be in many lanes. It is read only for that of its first message.
+  if (first_leaf == 0)
+    purge_record(work, work.read(index));
+  else
+    work.spend(1);
+  return true;
+}
+
+bool purge_received(redaction_plan& work, const permalink& who, purge_row& passed) {
+  std::optional<inbox_run> run;
+  scan_inbox(work.at.txn, who, next(passed.position), [&](const inbox_run& first) { return !(run = first); });
+  if (!run)
+    return false;
+  passed.position = last_of(*run);
+  purge_record(work, work.read(run->index));
+  return true;
+}
+
+bool purge_listed(redaction_plan& work, const digest& id) {
+  const auto found = work.at.txn.last_with_prefix(table::mentions::ref, id.view());
+  if (!found)
+    return false;
+  const auto key = decode_key<table::mentions>(*found);
+  erase<table::mentions>(work.at.txn, key);
+  purge_record(work, work.read(key.index));
+  return true;
+}
+
+/// Continues until the purge is complete or the budget is spent. It adds no rows, so it also works on a full disk.
+void advance_purge(redaction_plan& work, const purge_key& key, purge_row passed) {
+  while (work.may_go_on())
+    if (!purge_sent(work, public_key{key.id.raw}, passed) && !purge_received(work, permalink{key.id.raw}, passed) &&
+        !purge_listed(work, key.id)) {
+      work.spend(1);
+      erase<table::purges>(work.at.txn, key);
+      return;
+    }
+  put<table::purges>(work.at.txn, key, passed);
 }
 
 } // namespace
@@ -130,9 +146,11 @@ void advance_purge(redaction_plan& work, const purge_key& key, purge_row listed)
 void begin_mentions(applying& at) { put_named<table::state>(at.txn, unlisted_name, index_row{at.index}); }
 
 void add_mentions(applying& at, const entry_result& out) {
-  // All other refused messages are deleted by the entry that carries them.
-  const bool has_fork = std::ranges::count(out.outcomes, outcome_code::fork, &outcome::code) > 0;
-  list_mentions(at.txn, at.index, at.entry, has_fork);
+  const auto has = [&](outcome_code code) { return std::ranges::count(out.outcomes, code, &outcome::code) > 0; };
+  // Forks are the only refused messages that are kept. purge_sent misses a batch whose first message was refused.
+  const bool lanes_miss_messages =
+      has(outcome_code::fork) || (has(outcome_code::accepted) && out.outcomes.front().code != outcome_code::accepted);
+  list_mentions(at.txn, at.index, at.entry, lanes_miss_messages);
 }
 
 void forget_mentions(write_txn& txn, const past_record& record) {

@@ -55,7 +55,7 @@ struct purge_key {
   void encode(key_bytes& out) const;
   static std::optional<purge_key> decode(bytes_view raw);
 };
-/// How far the lanes and the inbox of the id have been added to `mentions`.
+/// How far the purge has come in the lanes and the inbox of the id.
 struct purge_row {
   permalink recipient{};
   lane_number n{};

@@ -42,14 +42,15 @@ public:
   void act_at_random(int count) {
     while (count-- > 0) {
       auto& who = anybody();
-      switch (random.below(10)) {
+      switch (random.below(11)) {
         case 0: publish(who); break;
         case 1: replace_device(who); break;
         case 2: report_event(who); break;
         case 3: send_fork(who); break;
-        case 4:
+        case 4: send_overlapping(who); break;
         case 5:
-        case 6: talk_to_bot(who); break;
+        case 6:
+        case 7: talk_to_bot(who); break;
         default: send(who, {anybody().id(), anybody().id()});
       }
     }
@@ -183,6 +184,18 @@ private:
     who.tails = tails;
     apply(fork);
     apply(fork);
+  }
+
+  /// A batch whose first message is a duplicate.
+  void send_overlapping(person& who) {
+    const auto to = anybody().id();
+    const auto before = who.tails;
+    if (!send(who, {to}))
+      return;
+    who.tails = before;
+    const auto sent = apply(batch_entry(sign_batch(who, {to, to}, "hello")));
+    BOOST_TEST((sent.outcomes.at(0).code == outcome_code::duplicate));
+    BOOST_TEST((sent.outcomes.at(1).code == outcome_code::accepted));
   }
 
   bot_turn next_turn(const person& who) {
