@@ -2,6 +2,8 @@
 
 #include "storage/s3/object_writer.hpp"
 
+#include <deque>
+
 namespace signet::storage {
 namespace {
 
@@ -33,11 +35,15 @@ status purge_or_hide(s3::client& bucket, const std::string& name) {
 
 } // namespace
 
+/// The last requests of a file, and the only request of a small one, are sent while the next files are read.
 class bucket_run::sink final : public backup_sink {
 public:
-  explicit sink(bucket_run& run)
-      : run_{run}, log_connection_{run.bucket_.another(run.bucket_.options())}, log_{log_connection_,
-                                                                                     run.new_object({})} {}
+  explicit sink(bucket_run& run) : run_{run}, log_connection_{connect()}, log_{log_connection_, run.new_object({})} {
+    constexpr std::size_t files_in_flight = 4;
+    while (slots_.size() < files_in_flight)
+      slots_.push_back({connect()});
+  }
+  ~sink() override { (void)wait_for_files(); }
 
   status add(backup_part_kind kind, bytes_view content) override {
     if (run_.bucket_.options().interrupted())
@@ -59,7 +65,7 @@ public:
   }
 
   status finish(backup_manifest& manifest) override {
-    if (auto finished = log_.finish(); !finished)
+    if (auto finished = wait_for_files().and_then([&] { return log_.finish(); }); !finished)
       return finished;
     run_.uploaded_bytes_ += log_.object.size_bytes();
     bucket_contents contents{manifest, {log_.object}};
@@ -74,22 +80,50 @@ public:
   }
 
 private:
+  struct upload_slot {
+    s3::client connection;
+    std::future<result<bucket_object>> finished{};
+  };
+
+  s3::client connect() const { return run_.bucket_.another(run_.bucket_.options()); }
+
   result<bool> upload_file(const digest& id, const std::function<result<bool>()>& add_parts) {
-    file_.emplace(run_.bucket_, run_.new_object(id));
-    const auto is_whole = add_parts();
-    if (!is_whole || !*is_whole)
-      return is_whole;
-    return file_->finish().map([&] {
-      run_.uploaded_bytes_ += file_->object.size_bytes();
-      run_.stored_files_.emplace(id, file_->object);
-      return true;
+    auto& slot = slots_[files_begun_++ % slots_.size()];
+    const auto is_whole = wait_for(slot).and_then([&] {
+      file_ = std::make_unique<encrypted_upload>(slot.connection, run_.new_object(id));
+      return add_parts();
     });
+    if (is_whole.value_or(false))
+      slot.finished = std::async(std::launch::async, finish_file, std::move(file_));
+    return is_whole;
+  }
+
+  static result<bucket_object> finish_file(std::unique_ptr<encrypted_upload> file) {
+    return file->finish().map([&] { return std::move(file->object); });
+  }
+
+  status wait_for(upload_slot& slot) {
+    if (!slot.finished.valid())
+      return {};
+    return slot.finished.get().map([&](const bucket_object& stored) {
+      run_.uploaded_bytes_ += stored.size_bytes();
+      run_.stored_files_.emplace(stored.file, stored);
+    });
+  }
+
+  status wait_for_files() {
+    for (auto& slot : slots_)
+      if (auto stored = wait_for(slot); !stored)
+        return stored;
+    return {};
   }
 
   bucket_run& run_;
   s3::client log_connection_;
   encrypted_upload log_;
-  std::optional<encrypted_upload> file_;
+  std::deque<upload_slot> slots_;
+  std::size_t files_begun_ = 0;
+  std::unique_ptr<encrypted_upload> file_;
   std::set<digest> files_;
 };
 
@@ -109,6 +143,10 @@ status bucket_run::begin(const s3::claimant& who) {
       })
       .and_then([&](const std::vector<bucket_entry>& entries) {
         name_ = new_run_name(entries.empty() ? 1 : sequence_of(entries.back().run) + 1, system_clock().wall());
+        if (!is_run_name(name_)) // no command would find its manifest
+          return status{fail(ec::configuration,
+                             bucket_.where().url_of(entries.back().name) +
+                                 " has the highest possible sequence number; delete it, or choose another prefix")};
         deletes_marker_ = true;
         return bucket_.put(marker_of(name_), {}).and_then([&] { return read_previous(entries, who); });
       });

@@ -125,6 +125,32 @@ class Faults(BucketCase):
         self.backup()
         self.assertEqual((len(self.stored("data/")), self.stored("pending/")), (1, {}))
 
+    def test_files_are_uploaded_together_and_the_failure_of_any_fails_the_backup(self) -> None:
+        sizes = [1000 * number for number in (3, 6, 1, 5, 2, 4)]
+        for size in sizes:
+            self.attach(os.urandom(size))
+        together, first_files = threading.Barrier(4, timeout=60), ("/1", "/2", "/3", "/4")
+
+        def intercept(request: Request) -> Answer | None:
+            if is_data_write(request) and request.key.endswith(first_files):
+                together.wait()
+            return error(403, "AccessDenied") if is_data_write(request) and request.key.endswith(refused) else None
+
+        self.server.intercept = intercept
+        for refused in ("/1", "/6"):
+            self.assert_refused(self.try_backup(), 73, "AccessDenied")
+            self.assertEqual(self.listed(), [])
+        refused = "nothing"
+        self.backup()
+        self.assert_intact()
+        # They are numbered in the order in which they were sent, which reveals nothing about their ids.
+        stored = [len(content) for _, content in sorted(self.stored("data/").items())][1:]
+        self.assertEqual([size - stored[0] for size in stored], [size - sizes[0] for size in sizes])
+
+    def test_a_backup_that_could_not_be_found_is_refused(self) -> None:
+        self.fake.store(f"{self.prefix}backups/99999999{ABANDONED_RUN[8:]}.backup", b"")
+        self.assert_refused(self.try_backup(), 73, "highest possible sequence number")
+
     def test_an_interrupted_backup_is_invisible(self) -> None:
         self.attach(os.urandom(9 << 20))
         command = [binary(), "backup", self.location, "--data", self.node.data, "--passphrase-file", self.key]
