@@ -217,7 +217,7 @@ class Environment:
 
     @staticmethod
     def file_status(node: Node) -> Json:
-        return node.status().get("services", {}).get("files") or {}
+        return node.status().get("files") or {}
 
     def bucket_status(self, node: Node) -> Json:
         return self.file_status(node).get("bucket") or {}
