@@ -202,6 +202,20 @@ class Schedule(BucketCase):
         self.assertEqual([levels[check] for check in ("bucket", "bucket-clock", "versioning")], ["ok"] * 3, checks)
         self.assertEqual(self.stored("probe/"), {})
 
+    def test_a_backup_that_the_log_lacks_does_not_delay_the_next_one(self) -> None:
+        self.open_bucket()
+        self.start_node()
+        self.node.stop()
+        self.backup()
+        self.node.settings |= {"backup.location": self.location, "backup.passphrase_file": self.key}
+        self.node.start()
+        recorded = wait_for("a backup with an age", lambda: self.node.status().get("backup"))
+        self.assertEqual(len(self.listed()), 2)
+        self.node.stop()
+        self.node.start()
+        self.assertEqual(self.node.status()["backup"]["time_ms"], recorded["time_ms"])
+        self.assertGreater(self.backup("--unless-newer-than", 3600)["due_in_s"], 0)
+
 
 if __name__ == "__main__":
     unittest.main()
