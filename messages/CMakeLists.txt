@@ -9,7 +9,7 @@ file(GLOB sources CONFIGURE_DEPENDS *.cpp entries/*.cpp envelope/*.cpp util/*.cp
 list(REMOVE_ITEM sources "${CMAKE_CURRENT_SOURCE_DIR}/bytes.cpp")  # the SDK builds it
 add_library(signet_messages STATIC ${sources})
 target_link_libraries(signet_messages PUBLIC signet_bytes signet_schema tl::expected nlohmann_json::nlohmann_json Sodium::Sodium
-  PRIVATE Unistring::Unistring signet_flags)
+  PRIVATE OpenSSL::Crypto Unistring::Unistring signet_flags)
 
 file(GLOB mqtt_sources CONFIGURE_DEPENDS mqtt/*.cpp)
 if(mqtt_sources)

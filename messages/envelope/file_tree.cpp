@@ -1,6 +1,7 @@
 #include "messages/envelope/file_tree.hpp"
 
 #include <future>
+#include <openssl/evp.h>
 #include <sodium.h>
 
 namespace signet {
@@ -50,9 +51,20 @@ status block_checker::check(std::uint32_t first, bytes_view blocks,
 }
 
 void crypt_blocks(const file_name& of, const digest& key, std::uint32_t first, std::span<std::uint8_t> blocks) {
-  for (auto at = first; !blocks.empty(); blocks = blocks.subspan(of.size_of(at++)))
-    crypto_stream_chacha20_xor(blocks.data(), blocks.data(), of.size_of(at), big_endian(std::uint64_t{at}).data(),
-                               key.raw.data());
+  // Both libraries produce the same stream. OpenSSL is twice as fast, but may be configured without ChaCha20.
+  const std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)> cipher{EVP_CIPHER_CTX_new(),
+                                                                               EVP_CIPHER_CTX_free};
+  const bool has_cipher =
+      cipher && EVP_EncryptInit_ex(cipher.get(), EVP_chacha20(), nullptr, key.raw.data(), nullptr) == 1;
+  for (auto at = first; !blocks.empty(); blocks = blocks.subspan(of.size_of(at++))) {
+    const auto nonce = big_endian(std::uint64_t{at});
+    std::array<std::uint8_t, 16> counter_and_nonce{};
+    std::ranges::copy(nonce, counter_and_nonce.end() - nonce.size());
+    int written = 0;
+    if (!has_cipher || EVP_EncryptInit_ex(cipher.get(), nullptr, nullptr, nullptr, counter_and_nonce.data()) != 1 ||
+        EVP_EncryptUpdate(cipher.get(), blocks.data(), &written, blocks.data(), static_cast<int>(of.size_of(at))) != 1)
+      crypto_stream_chacha20_xor(blocks.data(), blocks.data(), of.size_of(at), nonce.data(), key.raw.data());
+  }
 }
 
 result<file_tree> file_tree::make(const permalink& owner, std::uint64_t size_bytes, chunk_source chunks) {
