@@ -7,7 +7,12 @@
 #include "actors/replica/propose_and_wait.hpp"
 #include "messages/admin/dispatcher.hpp"
 #include "messages/admin/files.hpp"
+#include "messages/envelope/canonical.hpp"
+#include "storage/backup/bucket_claim.hpp"
+#include "storage/file_bucket/prefix_owner.hpp"
 #include "storage/metadata/rows.hpp"
+#include "storage/setup/bucket_variables.hpp"
+#include "storage/views/file_bucket.hpp"
 #include "storage/views/files.hpp"
 #include "storage/views/level.hpp"
 
@@ -24,9 +29,11 @@ admin::files::file_set describe_files(const storage::file_set& files) {
 storage::file_set without_copy(const storage::file_census& census) { return census.where(&storage::node_set::empty); }
 
 admin::files::census_answer describe_census(const storage::file_census& census, const raft::configuration& members) {
-  admin::files::census_result out{.files = census.where([](const auto&) { return true; }).count,
+  admin::files::census_result out{.files = census.where([](const auto&) { return true; }).count + census.in_bucket,
                                   .without_majority = describe_files(census.without_majority(members)),
-                                  .without_copy = describe_files(without_copy(census))};
+                                  .without_copy = describe_files(without_copy(census)),
+                                  .in_bucket = census.in_bucket,
+                                  .bucket_problem = census.in_bucket == 0 ? "" : census.bucket_problem};
   for (const auto& node : census.asked)
     out.nodes.push_back(
         {.node = node,
@@ -64,7 +71,44 @@ admin::files::repair_answer repair_files(const running_node& at, const admin::fi
       if (const auto row = storage::find_file(service.ports().disk.read(), id))
         service.repair(*row, "a backup could not read it");
     });
-  return {.can_fetch = at.peers != nullptr};
+  return {.can_fetch = at.peers != nullptr || at.store.read().count(storage::table::file_objects::ref) > 0};
+}
+
+/// Uploads would be refused from the moment of the move on, so the prefix is tried first. Returns its URL.
+result<std::string> acquire_for_files(const running_node& at, const std::string& location) {
+  auto bucket = storage::s3::client::open(location, bucket_variables(at.settings.s3),
+                                          {.attempts = 1, .stall_timeout = std::chrono::seconds{2}});
+  if (!bucket)
+    return tl::make_unexpected(bucket.error());
+  const auto url = bucket->where().url_of();
+  const auto known = storage::read_file_bucket(at.store.read());
+  if (url.size() > file_bucket_change::location_bytes_max || !is_clean_text(as_bytes(url), url.size()))
+    return fail(ec::configuration, "cannot keep files at this location: it is too long, or is not plain text");
+  if (url != known.location && at.store.read().count(storage::table::file_objects::ref) > 0)
+    return fail(ec::configuration, known.location + " still holds files. Use --move-to local first, and wait until "
+                                                    "signet status no longer mentions the bucket");
+  const storage::ownership_question asked{url == known.location ? known.epoch : 0, true, storage::head_marking::always};
+  return storage::claimant_of(at.store, at.settings.data)
+      .and_then([&](const storage::s3::claimant& who) { return storage::confirm_ownership(*bucket, who, asked); })
+      .map([&](std::uint64_t) { return std::string{url}; })
+      .map_error([](const error& why) {
+        return error{why.code == ec::io ? ec::unavailable : ec::configuration, why.context};
+      });
+}
+
+result<admin::files::file_location> move_files(const running_node& at, const admin::files::file_location& request) {
+  const auto replica = caf::actor_cast<replica_actor>(at.child("replica"));
+  if (!replica || storage::find_level(at.store.read()) < level_of(entry_kind::file_bucket_changed))
+    return fail(ec::wrong_format,
+                "moving files needs a higher cluster feature level; finish the rolling upgrade first");
+  const auto url = request.location == "local" ? std::string{} : acquire_for_files(at, request.location);
+  const auto applied = url.and_then([&](const std::string& to) {
+    return propose_and_wait(at.system, replica,
+                            file_bucket_entry({.what = file_bucket_change::kind::moved, .location = to}), true);
+  });
+  if (!applied || applied->code != ec::ok)
+    return applied ? fail(applied->code, "another bucket still holds files") : tl::make_unexpected(applied.error());
+  return admin::files::file_location{url->empty() ? "local" : *url};
 }
 
 result<admin::files::census_answer> take_census(const running_node& at, bool accepts_loss,
@@ -89,6 +133,7 @@ result<std::string> handle_files(const running_node& at, const std::string& body
       .on(admin::files::census, take_census, at, false)
       .on(admin::files::accept_loss, take_census, at, true)
       .on(admin::files::repair, repair_files, at)
+      .on(admin::files::move, move_files, at)
       .answer();
 }
 

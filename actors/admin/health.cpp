@@ -145,7 +145,31 @@ void judge_readers(const admin::node_status& status, problems& out) {
   }
 }
 
+void judge_file_bucket(const admin::file_bucket_status& bucket, problems& out) {
+  const bool is_in_use = bucket.mode == "bucket";
+  if (!bucket.problem.empty())
+    out.notice((is_in_use ? "file uploads are refused: " : "the bucket for files cannot be used: ") + bucket.problem,
+               bucket.cause == "not_owner" ? "see Ownership and takeover in docs/object-storage.md"
+                                           : "signet doctor --config FILE --name NODE --bucket " + bucket.location);
+  if (bucket.to_move > 0)
+    out.notice(std::to_string(bucket.to_move) + " files are still to be moved " + (is_in_use ? "into " : "out of ") + bucket.location,
+               "wait. If the number does not fall, run: signet cluster files");
+  if (!bucket.deletion_problem.empty())
+    out.notice("deleted files may remain in the bucket: " + bucket.deletion_problem,
+               "signet doctor --config FILE --name NODE --bucket " + bucket.location);
+  else if (!is_in_use && bucket.pending_deletions > 0)
+    out.notice(std::to_string(bucket.pending_deletions) + " objects are still to be deleted from " + bucket.location, "wait");
+  if (bucket.object_lock)
+    out.notice("the bucket for files has Object Lock, so retention and erasure cannot delete locked files",
+               "move the files to a bucket without it: signet cluster files --move-to");
+}
+
 void judge_files(const admin::files_status& files, problems& out) {
+  if (files.bucket)
+    judge_file_bucket(*files.bucket, out);
+  if (files.ignored_location)
+    out.notice("files.location is ignored, because the cluster has chosen another location for files",
+               "change it in cluster.conf, or run: signet cluster files --move-to " + *files.ignored_location);
   if (const auto missing = files.missing; missing > 0)
     out.notice(std::to_string(missing) + " files are missing on this node", "the node fetches them from the other nodes. If the number "
         "does not fall, run: signet cluster files");

@@ -198,6 +198,16 @@ void add_clients(page& out, const admin::node_status& status) {
     out.add("signet_fanout_wakes_total", "Notifications to inbox readers that new messages are available", counter, fan_out.wakes);
 }
 
+void add_file_bucket(page& out, const admin::file_bucket_status& bucket) {
+  for (const auto* cause : {"unreachable", "refused", "not_owner"})
+    out.add("signet_file_bucket_problem", "1 while this node cannot use the bucket for files for this cause", gauge,
+            std::uint64_t{bucket.cause == cause}, "cause", cause);
+  out.add("signet_file_bucket_files", "Files that are durable in the bucket", gauge, bucket.stored);
+  out.add("signet_file_bucket_to_move", "Files that are still to be moved into or out of the bucket", gauge, bucket.to_move);
+  out.add("signet_file_bucket_pending_deletions", "Objects that are still to be deleted from the bucket", gauge, bucket.pending_deletions);
+  out.add("signet_file_cache_bytes", "Size of this node's cache of the files in the bucket", gauge, bucket.cache_bytes);
+}
+
 void add_storage(page& out, const admin::node_status& status) {
   if (const auto& store = status.store) {
     out.add("signet_store_live_bytes", "Bytes of the store that hold live rows, excluding reusable pages", gauge, store->live_bytes);
@@ -208,6 +218,8 @@ void add_storage(page& out, const admin::node_status& status) {
     out.add("signet_files", "File attachments recorded in the log", gauge, files.count);
     out.add("signet_files_bytes", "Total size of the file attachments recorded in the log", gauge, files.size_bytes);
     out.add("signet_files_missing", "File attachments that this node has no copy of", gauge, files.missing);
+    if (files.bucket)
+      add_file_bucket(out, *files.bucket);
   }
   if (const auto& seals = status.seals) {
     out.add("signet_sealed_size", "Log records covered by the latest tree head", gauge, seals->size);

@@ -1,5 +1,6 @@
 #include "actors/files/census_taker.hpp"
 
+#include "storage/file_bucket/placement.hpp"
 #include "storage/metadata/rows.hpp"
 #include "storage/views/files.hpp"
 #include "storage/views/level.hpp"
@@ -41,10 +42,10 @@ void census_taker::take(const std::string& node, const digest& id, file_scrub::f
     census_->partial_blocks += found.blocks;
 }
 
-void census_taker::begin(steady_ms since) {
+void census_taker::begin(steady_ms since, std::string bucket_problem) {
   const auto txn = service_.ports().disk.read();
   const auto members = storage::find_members(txn).value_or(storage::placed_configuration{}).members;
-  census_.emplace();
+  census_.emplace().bucket_problem = std::move(bucket_problem);
   for (const auto& each : members)
     census_->asked.insert(each.address);
   self_ = members.size() == 1 ? members.front().address : service_.rules().node;
@@ -56,15 +57,23 @@ void census_taker::begin(steady_ms since) {
 
 bool census_taker::turn_page() {
   const auto txn = service_.ports().disk.read();
-  for (const auto& [id, file] : std::exchange(page_, {}))
-    if (storage::find_file(txn, id)) // else it was deleted meanwhile
+  for (const auto& [id, file] : std::exchange(page_, {})) {
+    const auto row = storage::find_file(txn, id); // it may have been deleted or moved meanwhile
+    const auto object = row && file.holders.empty() ? storage::find_file_object(txn, *row) : std::nullopt;
+    if ((object && object->row.is == storage::file_object_row::state::stored) ||
+        (row && storage::is_safe_in_bucket(txn, *row)))
+      ++census_->in_bucket;
+    else if (row)
       census_->by_holders[file.holders].add(file.name);
+  }
   storage::node_set answering;
   std::ranges::set_difference(census_->asked, census_->silent, std::inserter(answering, answering.end()));
   const auto rows = storage::read_files(txn, after_, census_page_files);
   for (const auto& row : rows) {
     after_ = row.name.id();
-    if (row.stored)
+    if (storage::is_safe_in_bucket(txn, row))
+      ++census_->in_bucket;
+    else if (row.stored)
       page_.emplace(*after_, asked_file{row.name, answering});
   }
   files_done_ += rows.size();
@@ -93,8 +102,10 @@ void census_taker::ask_open() {
 }
 
 void census_taker::step() {
-  if (const auto since = census_ ? std::nullopt : board_.wanted())
-    begin(*since);
+  if (const auto since = census_ ? std::nullopt : board_.wanted()) {
+    auto audited = bucket_.audit_since(*since);
+    audited ? begin(*since, std::move(*audited)) : board_.show_progress(0, ++blocks_done_);
+  }
   if (!census_)
     return;
   if (std::ranges::all_of(page_, [](const auto& each) { return each.second.open.empty(); }) && !turn_page())

@@ -1,8 +1,10 @@
 #pragma once
 // CENSUS TAKER: asks every member to verify its copy of each stored file, some files at a time, and answers such
 // questions of other nodes. Below feature level 3 a member may run a release that cannot verify on request; then its
-// word that it has the file counts. On the file service's thread.
+// word that it has the file counts. Files in a bucket are checked by an audit before that. On the file service's
+// thread.
 
+#include "actors/files/bucket_cleaner.hpp"
 #include "actors/files/census_board.hpp"
 #include "actors/files/scrub.hpp"
 
@@ -10,8 +12,8 @@ namespace signet {
 
 class census_taker {
 public:
-  census_taker(file_service& service, file_scrub& scrub, census_board& board)
-      : service_{service}, scrub_{scrub}, board_{board} {}
+  census_taker(file_service& service, file_scrub& scrub, bucket_cleaner& bucket, census_board& board)
+      : service_{service}, scrub_{scrub}, bucket_{bucket}, board_{board} {}
 
   void hear(const std::string& node, const file_frame& frame);
   void step();
@@ -23,7 +25,7 @@ private:
     storage::node_set open{}, holders{};
     std::map<std::string, std::uint32_t> blocks{};
   };
-  void begin(steady_ms since);
+  void begin(steady_ms since, std::string bucket_problem);
   /// False: there are no more files.
   bool turn_page();
   void ask_open();
@@ -32,6 +34,7 @@ private:
 
   file_service& service_;
   file_scrub& scrub_;
+  bucket_cleaner& bucket_;
   census_board& board_;
   std::optional<storage::file_census> census_;
   std::map<digest, asked_file> page_;

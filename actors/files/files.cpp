@@ -2,6 +2,7 @@
 
 #include "actors/files/bot_access.hpp"
 #include "actors/files/census_taker.hpp"
+#include "actors/files/file_bucket.hpp"
 #include "actors/files/sweep.hpp"
 #include "actors/links/peering.hpp"
 #include "actors/supervision/guard.hpp"
@@ -39,6 +40,7 @@ file_rules file_rules_from(const node_settings& settings) {
 using files_actor = caf::typed_actor<caf::reacts_to<file_job>,                          // file_service_handle
                                      caf::reacts_to<tick_atom>,                         // INTERNAL: every second
                                      caf::reacts_to<turn_atom>,                         // INTERNAL: while there is work
+                                     caf::reacts_to<leadership>,                        // REPLICA
                                      caf::replies_to<status_asked>::with<std::string>>; // ADMIN
 
 class files_state {
@@ -62,13 +64,18 @@ public:
     if (const auto synced = files_->sync_names(); !synced)
       fail_stop_(render(synced.error()));
     service_.emplace(*files_, file_rules_from(services.settings), std::move(ports));
-    sweep_.emplace(*files_, *service_);
     if (std::error_code none; services.settings.encrypted_by) // what a crash has left before it was encrypted
       std::filesystem::remove_all(lending_place(services.settings.data, false), none);
     bot_access_.emplace(*service_, *services.handle);
     scrub_.emplace(*files_, *service_,
                    static_cast<std::uint64_t>(services.settings.storage.look_through_every_s) * 1'000);
-    census_.emplace(*service_, *scrub_, services.handle->census);
+    bucket_.emplace(services.settings, *files_, *service_, *scrub_, [to = self_->address()](auto work) {
+      caf::anon_send(caf::actor_cast<files_actor>(to), file_job{[work](file_service&, bot_file_access&) { work(); }});
+    });
+    service_->attach(*bucket_);
+    sweep_.emplace(*files_, *service_, bucket_->cache);
+    census_.emplace(*service_, *scrub_, bucket_->cleaner, services.handle->census);
+    self_->send(services.replica, watch_atom_v, caf::actor_cast<caf::actor>(self_));
     self_->send(self_, tick_atom_v);
     return {[this](const file_job& job) {
               guarded([&] { job.work ? job.work(*service_, *bot_access_) : hear(job.from, job.frame); });
@@ -76,6 +83,7 @@ public:
             [this](tick_atom) {
               self_->delayed_send(self_, idle_tick, tick_atom_v);
               guarded([&] {
+                bucket_->step();
                 sweep_->step();
                 scrub_->step(sweep_->stored_bytes());
                 bot_access_->take_back();
@@ -84,19 +92,27 @@ public:
             [this](turn_atom) {
               is_armed_ = false;
               guarded([&] {
+                bucket_->step();
                 service_->tick();
                 sweep_->step();
                 scrub_->step(sweep_->stored_bytes());
               });
             },
+            [this](const leadership& now) { bucket_->link.set_leading(now.surely); },
             [this](status_asked) {
               file_sweep::counts found;
-              guarded([&] { found = sweep_->count(); });
+              std::optional<admin::file_bucket_status> bucket;
+              guarded([&] {
+                found = sweep_->count();
+                bucket = bucket_->describe();
+              });
               return to_json_text(admin::files_status{.count = found.files,
                                                       .size_bytes = found.size_bytes,
                                                       .missing = found.missing,
                                                       .full = !service_->has_room(0),
-                                                      .scrubs = scrub_->passes()});
+                                                      .scrubs = scrub_->passes(),
+                                                      .bucket = bucket,
+                                                      .ignored_location = bucket_->link.ignored_location()});
             }};
   }
 
@@ -105,6 +121,7 @@ private:
     if (const auto frame = file_frame::decode(raw)) {
       service_->hear(node, *frame);
       census_->hear(node, *frame);
+      bucket_->release.hear(node, *frame);
     }
   }
   void guarded(const std::function<void()>& work) {
@@ -116,7 +133,7 @@ private:
       fail_stop_(why.what());
     }
     const bool is_busy = !service_->is_idle() || sweep_->is_under_way() || scrub_->is_under_way() ||
-                         scrub_->has_requests() || census_->is_under_way();
+                         scrub_->has_requests() || census_->is_under_way() || bucket_->is_under_way();
     if (is_busy && !std::exchange(is_armed_, true))
       self_->delayed_send(self_, scrub_->has_requests() ? hurried_tick : busy_tick, turn_atom_v);
   }
@@ -128,6 +145,7 @@ private:
   std::optional<file_sweep> sweep_;
   std::optional<bot_file_access> bot_access_;
   std::optional<file_scrub> scrub_;
+  std::optional<file_bucket> bucket_;
   std::optional<census_taker> census_;
   bool is_armed_ = false;
 };

@@ -8,13 +8,15 @@
 //     blocks        rest: those blocks
 //     check         verify your copy, unless you have done so within this many milliseconds. From feature level 3 on
 //     checked       so many blocks are good; rest: a copy_state, u8
+//     keep          verify your copy, if the log's file bucket setting is the one in rest, an index u64
+//     kept          the number is a copy_state; rest: as in the question
 
 #include "messages/bytes.hpp"
 #include "messages/ids.hpp"
 
 namespace signet {
 
-enum class file_word : std::uint8_t { who, have, full, get, blocks, check, checked };
+enum class file_word : std::uint8_t { who, have, full, get, blocks, check, checked, keep, kept };
 enum class copy_state : std::uint8_t { lacking, verified, verifying };
 
 struct file_frame {

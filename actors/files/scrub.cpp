@@ -32,7 +32,8 @@ std::size_t file_scrub::read_on(reading& what) {
   if (what.check.is_done())
     return 0;
   const auto piece = what.check.read_next();
-  if (!piece && storage::find_file(service_.ports().disk.read(), what.row.name.id()))
+  if (const auto id = what.row.name.id(); // it may have been deleted or evicted meanwhile
+      !piece && files_.has(id) && storage::find_file(service_.ports().disk.read(), id))
     service_.repair(what.row, render(piece.error()));
   return piece ? piece->blocks.size() : 0;
 }

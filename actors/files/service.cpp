@@ -1,5 +1,7 @@
 #include "actors/files/service.hpp"
 
+#include "actors/files/file_bucket.hpp"
+#include "storage/file_bucket/placement.hpp"
 #include "storage/metadata/rows.hpp"
 #include "storage/replica/disk_reserve.hpp"
 #include "storage/views/files.hpp"
@@ -72,13 +74,16 @@ bool file_service::is_majority(const std::function<bool(const std::string&)>& co
 }
 
 status file_service::add(transfer& to, std::uint32_t first, bytes_view blocks) {
-  if (!has_room(blocks.size()))
-    return fail(ec::disk_full);
+  if (bucket_)
+    bucket_->cache.trim(blocks.size());
+  if (!has_room(blocks.size()) || first > to.file.held())
+    return first > to.file.held() ? status{} : fail(ec::disk_full); // the cache may have evicted this very copy
   auto added = to.file.add(first, blocks);
   if (!added && !is_wrong_block(added) && added.error().code != ec::disk_full) {
     spdlog::warn("file_not_written file={} reason=\"{}\"", to.id.hex(), render(added.error()));
     to.file.distrust();
   }
+  touch(to);
   return added;
 }
 
@@ -87,6 +92,28 @@ result<bytes> file_service::read(transfer& from, std::uint32_t first, std::uint3
   if (!out)
     distrust(from, render(out.error()));
   return out;
+}
+
+result<bytes> file_service::read_for_peer(transfer& from, const storage::file_row& row, std::uint32_t first,
+                                          std::uint32_t count) {
+  if (first + count > from.file.held())
+    return fail(ec::unavailable);
+  // Later requests read the disk, so that they notice damage.
+  auto recent = row.stored ? std::nullopt : uploaded_.find(row.name, first, count);
+  return recent ? std::move(*recent) : read(from, first, count);
+}
+
+result<bytes> file_service::read_for_client(transfer& from, const storage::file_row& row, std::uint32_t first,
+                                            std::uint32_t count) {
+  if (auto recent = bucket_ ? bucket_->reads.find(row, first, count) : std::nullopt)
+    return std::move(*recent);
+  if (auto blocks = first + count <= from.file.held() ? read(from, first, count) : fail(ec::unavailable)) {
+    touch(from);
+    return blocks;
+  }
+  const auto fetched = bucket_ ? bucket_->reads.fetch(row, first, count) : ec::not_found;
+  from.is_wanted = fetched != ec::overloaded;
+  return fail(fetched);
 }
 
 void file_service::distrust(transfer& what, const std::string& reason) {
@@ -102,33 +129,90 @@ void file_service::repair(const storage::file_row& row, const std::string& reaso
   fetch(row);
 }
 
+// ---- the bucket -----------------------------------------------------------------------------------------------------
+
+bool file_service::uses_bucket() const { return bucket_ && storage::read_file_bucket(ports_.disk.read()).is_in_use; }
+
+bool file_service::is_in_bucket(const storage::file_row& row) const {
+  return row.stored && storage::is_safe_in_bucket(ports_.disk.read(), row);
+}
+
+void file_service::touch(const transfer& used) {
+  if (bucket_ && bucket_->link.setting().is_in_use)
+    bucket_->cache.touch(used.id, used.file.name().offset_of(used.file.held()));
+}
+
+void file_service::wake(const digest& id) {
+  if (const auto found = transfers_.find(id); found != transfers_.end())
+    settle(found->second);
+}
+
+result<std::uint32_t> file_service::extend(const storage::file_row& row, const recent_blocks& from) {
+  auto& copy = open(row);
+  for (auto first = copy.file.held(); first < row.name.blocks(); first = copy.file.held()) {
+    const auto blocks = from.piece_from(row.name, first);
+    if (const auto added = blocks.empty() ? status{} : add(copy, first, blocks); !added)
+      return tl::make_unexpected(added.error());
+    if (copy.file.held() <= first)
+      break;
+  }
+  return copy.file.held();
+}
+
+void file_service::evict(const digest& id) {
+  storage::file_store::shred(files_.path_of(id, files_.has(id)), log_index{UINT64_MAX});
+  if (const auto found = transfers_.find(id); found != transfers_.end()) {
+    found->second.file.distrust();
+    found->second.is_wanted = false;
+  }
+}
+
+bool file_service::is_pulled_for_reader(const digest& id) const {
+  const auto found = transfers_.find(id);
+  return found != transfers_.end() && found->second.is_wanted && now() < found->second.used + answer_within_ms;
+}
+
 // ---- clients --------------------------------------------------------------------------------------------------------
+
+status file_service::admit(const file_name& name) {
+  if (name.size_bytes > size_when_private(rules_.file_bytes_max))
+    return fail(ec::too_large, "a file has at most " + std::to_string(rules_.file_bytes_max) +
+                                   " bytes here; the operator can raise storage.file_bytes_max");
+  if (const auto may =
+          storage::judge_file_change(ports_.disk.read(), ports_.clock.wall(), {file_change::kind::announced, name});
+      may != ec::ok)
+    return fail(may);
+  if (auto usable = bucket_ ? bucket_->link.admit_upload() : status{}; !usable)
+    return usable;
+  if (bucket_)
+    bucket_->cache.trim(name.size_bytes);
+  if (bucket_ && bucket_->cache.is_trimming() && !has_room(name.size_bytes))
+    return fail(ec::overloaded, "the node is making room for the file");
+  return has_room(name.size_bytes) ? status{} : fail(ec::disk_full);
+}
 
 void file_service::begin(const file_name& name, const answer<upload_standing>& then) {
   const auto row = storage::find_file(ports_.disk.read(), name.id());
   if (!row) {
-    const file_change request{file_change::kind::announced, name, rules_.unnamed_s};
-    if (name.size_bytes > size_when_private(rules_.file_bytes_max))
-      return then(fail(ec::too_large, "a file has at most " + std::to_string(rules_.file_bytes_max) +
-                                          " bytes here; the operator can raise storage.file_bytes_max"));
-    if (const auto may = has_room(name.size_bytes)
-                             ? storage::judge_file_change(ports_.disk.read(), ports_.clock.wall(), request)
-                             : ec::disk_full;
-        may != ec::ok)
-      return then(fail(may));
-    return ports_.propose(file_changed_entry(request), false,
+    if (const auto may = admit(name); !may)
+      return then(tl::make_unexpected(may.error()));
+    return ports_.propose(file_changed_entry({file_change::kind::announced, name, rules_.unnamed_s}), false,
                           [this, name, then](ec code) { code == ec::ok ? begin(name, then) : then(fail(code)); });
   }
   auto& upload = open(*row);
   upload.is_uploaded_here = true;
   wait(upload, [this, then](transfer& it, bool is_late) {
-    const bool stored = storage::find_file(ports_.disk.read(), it.id).value_or(storage::file_row{}).stored;
-    if (it.file.is_whole() && !stored && !is_late)
+    const auto file = storage::find_file(ports_.disk.read(), it.id).value_or(storage::file_row{});
+    const auto usable = bucket_ && !file.stored ? bucket_->link.admit_upload() : status{};
+    if (usable && it.file.is_whole() && !file.stored && !is_late)
       return false;
-    if (is_late && !stored && !is_majority([&](const std::string& node) { return !it.full.contains(node); }))
+    if (!usable)
+      then(tl::make_unexpected(usable.error()));
+    else if (is_late && !file.stored && !uses_bucket() &&
+             !is_majority([&](const std::string& node) { return !it.full.contains(node); }))
       then(fail(ec::disk_full, "on too many nodes"));
     else
-      then(upload_standing{it.file.held(), stored});
+      then(upload_standing{is_in_bucket(file) ? file.name.blocks() : it.file.held(), file.stored});
     return true;
   });
 }
@@ -138,13 +222,20 @@ result<std::uint32_t> file_service::put(const permalink& owner, const digest& id
   const auto row = storage::find_file(ports_.disk.read(), id);
   if (!row || row->name.owner != owner)
     return fail(ec::not_found);
+  if (is_in_bucket(*row))
+    return row->name.blocks();
   auto& upload = open(*row);
   upload.is_uploaded_here = true;
   if (value(row->until) != 0 &&
       value(row->until) < value(ports_.clock.wall()) + std::uint64_t{rules_.unnamed_s} * 500 && !upload.file.is_whole())
     propose(upload, file_change::kind::announced); // half of its time is over, and it still moves
+  const bool is_next = first == upload.file.held() && !upload.file.is_whole();
   const auto added = first <= upload.file.held() ? add(upload, first, blocks) : status{};
-  tell(upload, word::have);
+  if (ports_.say && !uses_bucket()) {
+    if (is_next && added && !row->stored)
+      uploaded_.add(id, first, to_bytes(blocks), now());
+    tell(upload, word::have);
+  }
   settle(upload);
   return added.map([&] { return upload.file.held(); });
 }
@@ -152,11 +243,12 @@ result<std::uint32_t> file_service::put(const permalink& owner, const digest& id
 void file_service::get(const storage::file_row& row, std::uint32_t first, std::uint32_t count,
                        const answer<bytes>& then) {
   auto& download = open(row);
-  wait(download, [this, first, count, then, had = download.file.held()](transfer& it, bool is_late) {
-    auto blocks = first + count <= it.file.held() ? read(it, first, count) : fail(ec::unavailable);
-    if (!blocks && !is_late && ports_.say)
+  wait(download, [this, row, first, count, then, had = download.file.held()](transfer& it, bool is_late) {
+    auto blocks = read_for_client(it, row, first, count);
+    if (!blocks && !is_late && (ports_.say || blocks.error().code != ec::not_found))
       return false;
-    then(blocks ? std::move(blocks) : fail(it.file.held() > had ? ec::overloaded : ec::unavailable));
+    const bool is_coming = !blocks && (blocks.error().code == ec::overloaded || it.file.held() > had);
+    then(blocks ? std::move(blocks) : fail(is_coming ? ec::overloaded : ec::unavailable));
     return true;
   });
 }
@@ -189,8 +281,12 @@ void file_service::settle(transfer& what) {
   const auto has_all = [&](const std::string& node) {
     return node == rules_.node || what.theirs[node] == what.file.name().blocks();
   };
-  if (row && !row->stored && row->since == what.since && is_majority(has_all))
-    propose(what, file_change::kind::stored);
+  if (row && !row->stored && row->since == what.since) {
+    if (uses_bucket())
+      bucket_->uploads.request(*row, true);
+    else if (is_majority(has_all))
+      propose(what, file_change::kind::stored);
+  }
   for (auto& each : std::exchange(what.waiting, {}))
     if (!each.second(what, each.first <= now()))
       what.waiting.push_back(std::move(each));
@@ -226,7 +322,7 @@ void file_service::hear(const std::string& node, const file_frame& frame) {
     it.full.insert(node);
   } else if (what == word::get && rest.size() == 4) {
     const auto count = std::min(read_u32(rest.data()), piece_blocks_max);
-    const auto blocks = block + count <= it.file.held() ? read(it, block, count) : fail(ec::unavailable);
+    const auto blocks = read_for_peer(it, *row, block, count);
     blocks ? say(word::blocks, it.id, block, *blocks, node) : tell(it, word::have, node);
   } else if (what == word::blocks && node == it.source && !it.asked.empty() && it.asked.front().first == block) {
     paces_.at(node).answered(rest.size(), value(now()) - value(it.asked.front().at));
@@ -244,7 +340,7 @@ void file_service::hear(const std::string& node, const file_frame& frame) {
 
 void file_service::pull(transfer& what) {
   const auto best = std::ranges::max_element(what.theirs, {}, [](const auto& each) { return each.second; });
-  if (best == what.theirs.end() || best->second <= what.file.held())
+  if (best == what.theirs.end() || best->second <= what.file.held() || (!what.is_wanted && uses_bucket()))
     return;
   const auto& name = what.file.name();
   if (!has_room(name.offset_of(name.blocks()) - name.offset_of(what.file.held()))) {
@@ -278,12 +374,16 @@ void file_service::pull_all() {
 }
 
 bool file_service::fetch(const storage::file_row& row) {
+  const auto downloading = bucket_ ? bucket_->reads.download(row) : ec::not_found;
+  if (downloading == ec::ok || downloading == ec::overloaded)
+    return downloading == ec::ok;
   const auto is_busy = [&](const auto& each) {
     return !each.second.file.is_whole() && now() < each.second.said + lost_after_ms;
   };
   if (ports_.say && static_cast<std::size_t>(std::ranges::count_if(transfers_, is_busy)) >= fetched_at_once)
     return false;
   auto& copy = open(row);
+  copy.is_wanted = true;
   copy.file.recheck();
   tell(copy, word::who);
   return true;
@@ -311,6 +411,7 @@ void file_service::tick() {
       settle(each);
   }
   pull_all();
+  uploaded_.expire(now());
   std::erase_if(transfers_, [&](const auto& each) {
     return each.second.waiting.empty() && each.second.used + close_after_ms <= now();
   });

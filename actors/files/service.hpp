@@ -1,11 +1,14 @@
 #pragma once
-// FILE FILE SERVICE: takes blocks from clients and from other nodes, and gives them out. One thread; plain C++.
+// FILE SERVICE: takes blocks from clients and from other nodes, and gives them out. One thread; plain C++.
 //
 // Nobody pushes. A node says how much it has of a file, and whoever has less asks for more. So an upload is copied
 // while it runs, and the same exchange mends a node that was away or has lost its files. Whoever knows that a majority
 // of the voters has synced all of it proposes `stored`. The frames are described in frames.hpp.
+//
+// While files belong in a bucket, a whole upload goes there instead, and a node pulls only what the bucket cannot give.
 
 #include "actors/files/frames.hpp"
+#include "actors/files/recent_blocks.hpp"
 #include "messages/envelope/pace.hpp"
 #include "messages/events.hpp"
 #include "storage/files/file_store.hpp"
@@ -16,6 +19,8 @@
 #include <set>
 
 namespace signet {
+
+class file_bucket;
 
 struct file_rules {
   std::string node;
@@ -48,7 +53,7 @@ public:
       : files_{files}, rules_{std::move(rules)}, ports_{std::move(ports)} {}
 
   /// Announces it if need be. Once all blocks are here, it waits some seconds for `stored`. too_large, quota,
-  /// disk_full, and of proposals.
+  /// disk_full, overloaded (the bucket cannot be used), and of proposals.
   void begin(const file_name& name, const answer<upload_standing>& then);
   /// Gives the blocks that are held now. not_found, and as stored_file::add.
   result<std::uint32_t> put(const permalink& owner, const digest& id, std::uint32_t first, bytes_view blocks);
@@ -57,7 +62,7 @@ public:
   void hear(const std::string& node, const file_frame& frame);
   void tick();
 
-  /// From other nodes, when there is time. False: enough are being fetched.
+  /// From the bucket or other nodes, when there is time. False: enough are being fetched.
   bool fetch(const storage::file_row& row);
   /// This node's copy did not read as it was written: it counts as unfinished from the damage on, and is fetched again.
   void repair(const storage::file_row& row, const std::string& reason);
@@ -68,9 +73,19 @@ public:
   void forget(const digest& id);
   /// Files stop before the reserve of the disk does, so that messages still have room.
   bool has_room(std::uint64_t size_bytes) const;
+  bool is_majority(const std::function<bool(const std::string&)>& counts) const;
   bool is_idle() const { return transfers_.empty(); }
   const file_rules& rules() const { return rules_; }
   const file_service_ports& ports() const { return ports_; }
+
+  // -- for the bucket
+  void attach(file_bucket& bucket) { bucket_ = &bucket; }
+  /// Something has happened for which a client of this file may be waiting.
+  void wake(const digest& id);
+  /// Appends to the local copy whatever of `from` continues it, and returns the blocks that it then holds.
+  result<std::uint32_t> extend(const storage::file_row& row, const recent_blocks& from);
+  void evict(const digest& id);
+  bool is_pulled_for_reader(const digest& id) const;
 
 private:
   using word = file_word;
@@ -88,6 +103,7 @@ private:
     std::string source{};
     std::deque<request> asked{}; ///< of `source`
     bool is_uploaded_here = false, is_proposed = false;
+    bool is_wanted = false; ///< from other nodes, although files belong in a bucket
     /// Each is called with whether its time is up, and says whether it has answered.
     std::vector<std::pair<steady_ms, std::function<bool(transfer&, bool)>>> waiting{};
   };
@@ -95,6 +111,11 @@ private:
   transfer& open(const storage::file_row& row);
   status add(transfer& to, std::uint32_t first, bytes_view blocks);
   result<bytes> read(transfer& from, std::uint32_t first, std::uint32_t count);
+  result<bytes> read_for_peer(transfer& from, const storage::file_row& row, std::uint32_t first, std::uint32_t count);
+  /// not_found: it is not here, and has no object.
+  result<bytes> read_for_client(transfer& from, const storage::file_row& row, std::uint32_t first, std::uint32_t count);
+  void touch(const transfer& used);
+  status admit(const file_name& name);
   void say(word what, const digest& id, std::uint32_t block, bytes_view rest, const std::string& node) const;
   void tell(transfer& of, word what, const std::string& node = {});
   void pull(transfer& what);
@@ -104,7 +125,8 @@ private:
   void propose(transfer& of, file_change::kind what);
   void wait(transfer& at, std::function<bool(transfer&, bool)> look);
   void distrust(transfer& what, const std::string& reason);
-  bool is_majority(const std::function<bool(const std::string&)>& counts) const;
+  bool uses_bucket() const;
+  bool is_in_bucket(const storage::file_row& row) const;
   steady_ms now() const { return ports_.clock.steady(); }
 
   storage::file_store& files_;
@@ -113,6 +135,8 @@ private:
   std::map<digest, transfer> transfers_;
   std::map<std::string, pace> paces_;
   digest pulled_last_;
+  recent_blocks uploaded_{16 << 20}; // for the other nodes, which copy an upload while it runs
+  file_bucket* bucket_ = nullptr;
 };
 
 } // namespace signet

@@ -1,5 +1,6 @@
 #include "actors/files/sweep.hpp"
 
+#include "storage/file_bucket/placement.hpp"
 #include "storage/files/inventory.hpp"
 #include "storage/lmdb/store_files.hpp"
 #include "storage/views/files.hpp"
@@ -56,7 +57,7 @@ void file_sweep::look_at_rows() {
   for (const auto& row : rows) {
     ++so_far_.files;
     so_far_.size_bytes += row.name.size_bytes;
-    if (row.stored && !is_here(row)) {
+    if (row.stored && storage::needs_local_copy(ports.disk.read(), row) && !is_here(row)) {
       ++so_far_.missing;
       if (wanted_.size() < wanted_max && row.name.id() > fetched_last_)
         wanted_.insert(row.name.id());
@@ -76,7 +77,8 @@ void file_sweep::look_at_rows() {
 void file_sweep::fetch_wanted() {
   for (; !wanted_.empty(); wanted_.erase(wanted_.begin())) {
     const auto row = storage::find_file(service_.ports().disk.read(), *wanted_.begin());
-    if (row && !files_.has(*wanted_.begin()) && !service_.fetch(*row))
+    if (row && !files_.has(*wanted_.begin()) && storage::needs_local_copy(service_.ports().disk.read(), *row) &&
+        !service_.fetch(*row))
       return;
     fetched_last_ = *wanted_.begin();
   }
@@ -94,12 +96,16 @@ void file_sweep::look_at_directory() {
   for (auto left = swept_at_once; left > 0 && name_ != end && ports.clock.steady() < until;
        --left, name_.increment(none)) {
     const auto id = digest::parse(name_->path().stem().string());
-    const auto txn = ports.disk.read();
-    if (!id || storage::find_file(txn, *id))
+    const auto applied = storage::read_applied(ports.disk.read()).index;
+    const auto row = id ? storage::find_file(ports.disk.read(), *id) : std::nullopt;
+    if (row)
+      cache_.discover(*row, name_->path());
+    if (!id || row)
       continue;
-    const auto known_up_to = has_caught_up_ ? log_index{UINT64_MAX} : storage::read_applied(txn).index;
+    const auto known_up_to = has_caught_up_ ? log_index{UINT64_MAX} : applied;
     if (storage::file_store::shred(name_->path(), known_up_to)) {
       service_.forget(*id);
+      cache_.forget(*id);
       opened_.erase(*id);
     } else if (!has_caught_up_) {
       catch_up(*id);

@@ -3,13 +3,14 @@
 // has gone, and proposes to drop what nobody has named. It also overwrites stores that compaction has replaced. It
 // needs no events, so it is right after any crash, restore or absence.
 
-#include "actors/files/service.hpp"
+#include "actors/files/file_cache.hpp"
 
 namespace signet {
 
 class file_sweep {
 public:
-  file_sweep(storage::file_store& files, file_service& service) : files_{files}, service_{service} {}
+  file_sweep(storage::file_store& files, file_service& service, file_cache& cache)
+      : files_{files}, service_{service}, cache_{cache} {}
 
   void step();
   bool is_under_way() const {
@@ -32,6 +33,7 @@ private:
 
   storage::file_store& files_;
   file_service& service_;
+  file_cache& cache_;
   std::optional<digest> row_;
   std::filesystem::directory_iterator name_;
   steady_ms rows_at_{}, directory_at_{};

@@ -34,7 +34,9 @@ struct census_result {
   std::uint64_t files{};
   std::vector<node_copies> nodes{};
   file_set without_majority{}, without_copy{};
-  SIGNET_JSON_FIELDS(files, nodes, without_majority, without_copy)
+  std::uint64_t in_bucket{};
+  std::string bucket_problem{}; ///< why those could not be checked
+  SIGNET_JSON_FIELDS(files, nodes, without_majority, without_copy, in_bucket, bucket_problem)
 };
 
 struct recorded_loss {
@@ -68,11 +70,18 @@ struct repair_answer {
   SIGNET_JSON_FIELDS(can_fetch)
 };
 
+struct file_location {
+  std::string location{}; ///< s3://BUCKET/PREFIX, or "local"
+  SIGNET_JSON_FIELDS(location)
+};
+
 inline constexpr std::string_view path = "/files";
 inline constexpr endpoint<census_request, census_answer> census{path, "census"};
 /// Records that the files of which no node has a copy are lost.
 inline constexpr endpoint<census_request, census_answer> accept_loss{path, "accept-loss"};
 /// Reports copies on this node that another process found missing or damaged.
 inline constexpr endpoint<repair_request, repair_answer> repair{path, "repair"};
+/// Records where files belong from now on. The nodes move them in the background.
+inline constexpr endpoint<file_location, file_location> move{path, "move"};
 
 } // namespace signet::admin::files

@@ -91,11 +91,23 @@ struct sessions_status {
                      verifications_waiting, verifications_refused)
 };
 
+struct file_bucket_status {
+  std::string location{}, mode{}; ///< the mode is "bucket", or "local" while files move back
+  std::uint64_t stored{}, to_move{}, pending_deletions{}, cache_bytes{};
+  bool object_lock{};
+  std::string cause{}, problem{}; ///< why uploads are refused; the cause is "unreachable", "refused" or "not_owner"
+  std::string deletion_problem{};
+  SIGNET_JSON_FIELDS(location, mode, stored, to_move, pending_deletions, cache_bytes, object_lock, cause, problem,
+                     deletion_problem)
+};
+
 struct files_status {
   std::uint64_t count{}, size_bytes{}, missing{};
   bool full{};
   std::uint64_t scrubs{};
-  SIGNET_JSON_FIELDS(count, size_bytes, missing, full, scrubs)
+  std::optional<file_bucket_status> bucket{};
+  std::optional<std::string> ignored_location{}; ///< files.location, if the log says otherwise
+  SIGNET_JSON_FIELDS(count, size_bytes, missing, full, scrubs, bucket, ignored_location)
 };
 
 struct link_status {

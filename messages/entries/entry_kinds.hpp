@@ -4,6 +4,7 @@
 
 #include "messages/entries/deletions.hpp"
 #include "messages/entries/entries.hpp"
+#include "messages/entries/file_bucket_change.hpp"
 
 namespace signet {
 
@@ -134,6 +135,8 @@ struct committed_content {
     read_erasures_restored, apply_erasures_restored, describe_erasures_restored)                                       \
   X(account_saved, AccountSaved, account_content, 3, normal, none, always_prune,                                       \
     read_account_saved, apply_account_saved, describe_account_saved)                                                   \
+  X(file_bucket_changed, FileBucketChanged, file_bucket_change, 3, normal, none, always_prune,                         \
+    read_file_bucket_changed, apply_file_bucket_changed, describe_file_bucket_changed)                                 \
   /* Add new kinds above this line. */
 // clang-format on
 

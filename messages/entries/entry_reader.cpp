@@ -313,6 +313,18 @@ account_content read_account_saved(field_reader& fields, schema::AccountSaved::R
           in.getRevision(), in.getReplaces(), in.getIdentityVersion()};
 }
 
+file_bucket_change read_file_bucket_changed(field_reader& fields, schema::FileBucketChanged::Reader in) {
+  fields.good = in.getWhat() <= schema::FileBucketChanged::What::DELETED;
+  return {static_cast<file_bucket_change::kind>(in.getWhat()),
+          fields.text(in.getLocation(), file_bucket_change::location_bytes_max),
+          log_index{in.getSetting()},
+          in.getEpoch(),
+          fields.as_or_none<digest>(in.getFile()),
+          log_index{in.getObject()},
+          fields.as_or_none<digest>(in.getSecret()),
+          in.getLifeS()};
+}
+
 result<entry_content> read_content(schema::LogEntry::Reader in) {
   const auto number = static_cast<unsigned>(in.which());
   if (!is_known_kind(number))

@@ -37,6 +37,7 @@ struct LogEntry {
     copiesFound @26 :CopiesFound;      # This and the following kinds need feature level 3.
     erasuresRestored @27 :List(Erasure);
     accountSaved @28 :AccountSaved;
+    fileBucketChanged @29 :FileBucketChanged;
   }
 }
 
@@ -398,6 +399,19 @@ struct Erasure {
   place @3 :UInt64;          # message: its log index. inbox: the last position.
   timeMs @4 :UInt64;         # Of the original erasure.
   enum What { person @0; inbox @1; message @2; }
+}
+
+struct FileBucketChanged {
+  # Where the contents of files are kept. See messages/entries/file_bucket_change.hpp.
+  what @0 :What;
+  location @1 :Text;
+  setting @2 :UInt64;      # Log index.
+  epoch @3 :UInt64;
+  file @4 :Data;           # Its id.
+  object @5 :UInt64;       # Log index.
+  secret @6 :Data;
+  lifeS @7 :UInt32;
+  enum What { configured @0; moved @1; claimed @2; begun @3; stored @4; abandoned @5; damaged @6; released @7; deleted @8; }
 }
 
 struct AccountSaved {

@@ -4,6 +4,7 @@
 #include "storage/lmdb/data_file.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/metadata/rows.hpp"
+#include "storage/metadata/running_writer.hpp"
 #include "storage/retention/redaction_plan.hpp"
 #include "storage/snapshot/digest.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
@@ -16,7 +17,6 @@
 #include <chrono>
 #include <cstring>
 #include <fcntl.h>
-#include <sys/file.h>
 #include <thread>
 
 namespace signet::storage {
@@ -26,11 +26,6 @@ namespace fs = std::filesystem;
 
 /// Payloads of one part, which is read in one transaction and written with one sync.
 constexpr std::size_t part_payload_bytes = 4U << 20;
-
-bool runs(const fs::path& data) {
-  const descriptor lock{::open((data / "writer.lock").c_str(), O_RDONLY | O_CLOEXEC)};
-  return lock && ::flock(lock.get(), LOCK_SH | LOCK_NB) != 0;
-}
 
 /// A stopped node may hold the entry that names the next beginning without having applied it. Replaying it needs that
 /// beginning as it was surveyed.
@@ -124,7 +119,7 @@ private:
     const auto worked_until = options_.open_sink ? read_at : std::chrono::steady_clock::now();
     if (options_.progress)
       options_.progress(value(done), value(manifest_.index));
-    if (runs(options_.data))
+    if (is_node_running(options_.data))
       std::this_thread::sleep_for(worked_until - rested_);
     rested_ = std::chrono::steady_clock::now();
     return added;
@@ -156,10 +151,12 @@ private:
   }
 
   /// Returns the files that could not be read.
-  result<std::vector<file_row>> pack(backup_sink& out, file_store& files) {
+  result<std::vector<file_row>> pack(backup_sink& out, file_source& files) {
     const auto add_part = [&](bytes_view part) { return add(out, backup_part_kind::files, part, manifest_.index); };
     if (!out.stores_files_separately())
       return pack_files(files_, files, add_part);
+    // The sink numbers its objects, and the rank of a file's id would reveal the first bits of that id.
+    std::ranges::sort(files_, {}, &file_row::since);
     std::vector<file_row> missing;
     for (const auto& row : files_) {
       const auto added = out.add_file(row.name.id(), [&] {
@@ -180,7 +177,7 @@ private:
   status write_files(backup_sink& out) {
     constexpr int rounds_max = 20;
     constexpr std::chrono::milliseconds fetch_time{500};
-    file_store files{options_.data, options_.encrypted_by};
+    file_source files{store_, options_.data, options_.encrypted_by};
     std::set<digest> packed;
     for (int round = 1;; ++round) {
       std::erase_if(files_, [&](const file_row& row) { return !packed.insert(row.name.id()).second; });
@@ -188,8 +185,8 @@ private:
       if (!missing)
         return tl::make_unexpected(missing.error());
       manifest_.files_missing = missing->size();
-      const bool is_last = missing->empty() || round == rounds_max || !runs(options_.data);
-      const bool may_come = options_.on_missing_files && options_.on_missing_files(*missing);
+      const bool is_last = missing->empty() || round == rounds_max || !is_node_running(options_.data);
+      const bool may_come = options_.on_missing_files && options_.on_missing_files(*missing, files.bucket_problem());
       const auto is_deleted = [&](const file_row& row) { return !find_file(read(), row.name.id()); };
       if (is_last || (!may_come && std::ranges::none_of(*missing, is_deleted)))
         return {};
@@ -246,7 +243,7 @@ result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options
   const auto whose = find_identity(txn);
   const auto members = find_members(txn);
   const auto applied = read_applied(txn);
-  const auto end = runs(options.data) ? applied.index : event_log::find_head(txn).index;
+  const auto end = is_node_running(options.data) ? applied.index : event_log::find_head(txn).index;
   const auto last = applied.index == log_index{} ? std::nullopt : event_log::find_linked(txn, end);
   if (!format || !whose || !members || !last)
     return fail(ec::not_found, options.data.string() + " contains no store that has ever been started");
@@ -279,6 +276,7 @@ result<backup_manifest> take_backup(const backup_options& options) {
   if (!store)
     return tl::make_unexpected(store.error());
   (*store)->hold_snapshot();
+  await_acknowledged(**store, options.data);
   for (;;) {
     try {
       return backup_run{**store, options}.write();

@@ -33,7 +33,7 @@ struct backup_options {
   std::shared_ptr<const data_key> encrypted_by = nullptr;  ///< of the store
   bool with_files = true;
   /// After each round over the files, with those that could not be read. Returns whether the node may be able to fetch them.
-  std::function<bool(std::span<const file_row> missing)> on_missing_files = {};
+  std::function<bool(std::span<const file_row> missing, const std::optional<error>& bucket_problem)> on_missing_files = {};
   /// Replaces `file`. It is called again if the backup has to start again.
   std::function<std::unique_ptr<backup_sink>()> open_sink = {};
 };
@@ -53,6 +53,7 @@ struct restore_options {
   std::uint64_t map_bytes = 0;  ///< beside what the backup needs; 0: ample
   random_source* random = &system_random();
   backup_progress progress;
+  bool with_files = true;
 };
 
 /// begin() refuses what cannot be right, rebuild() makes the store under DATA/restoring and checks it, publish() gives it its name. A

@@ -6,6 +6,8 @@
 #include "storage/metadata/rows.hpp"
 #include "storage/views/read.hpp"
 
+#include <thread>
+
 namespace signet::storage {
 namespace {
 
@@ -13,6 +15,12 @@ namespace {
 std::optional<digest> anchor_hash(const read_txn& txn, log_index index) {
   const auto found = event_log::find_linked(txn, index);
   return found ? std::optional{hash(label::backup, {as_bytes("record"), found->hash.view()})} : std::nullopt;
+}
+
+/// A record that has been pruned cannot be compared, and then the lineage alone decides.
+bool holds_anchor(const read_txn& txn, const s3::log_anchor& anchor) {
+  return anchor.index <= event_log::find_head(txn).index &&
+         anchor_hash(txn, anchor.index).value_or(anchor.record) == anchor.record;
 }
 
 /// The newest restore event names the lineage. It is replicated, and retention never deletes it.
@@ -50,17 +58,22 @@ auto read_store(const std::filesystem::path& data, const std::shared_ptr<const d
 
 result<s3::claimant> claimant_of(const std::filesystem::path& data, std::shared_ptr<const data_key> encrypted_by) {
   const auto has_record = [=](const s3::log_anchor& anchor) {
-    // A record that has been pruned cannot be compared, and then the lineage alone decides.
-    const auto compare = [&](const read_txn& txn) -> result<bool> {
-      return anchor.index <= event_log::find_head(txn).index &&
-             anchor_hash(txn, anchor.index).value_or(anchor.record) == anchor.record;
-    };
+    const auto compare = [&](const read_txn& txn) -> result<bool> { return holds_anchor(txn, anchor); };
     return read_store(data, encrypted_by, compare).value_or(false);
   };
   return read_store(data, encrypted_by, [&](const read_txn& txn) { return claim_of(txn, data); })
       .map([&](const s3::claim& self) {
         return s3::claimant{self, has_record};
       });
+}
+
+result<s3::claimant> claimant_of(const environment& store, const std::filesystem::path& data) {
+  const auto has_record = [&store](const s3::log_anchor& anchor) {
+    for (int waits = 0; waits < 50 && event_log::find_head(store.read()).index < anchor.index; ++waits)
+      std::this_thread::sleep_for(std::chrono::milliseconds{20});
+    return holds_anchor(store.read(), anchor);
+  };
+  return claim_of(store.read(), data).map([&](const s3::claim& self) { return s3::claimant{self, has_record}; });
 }
 
 } // namespace signet::storage

@@ -2,6 +2,7 @@
 // How a store identifies its cluster's history to a bucket (storage/s3/ownership.hpp).
 
 #include "messages/envelope/data_key.hpp"
+#include "storage/lmdb/environment.hpp"
 #include "storage/s3/ownership.hpp"
 
 #include <filesystem>
@@ -11,5 +12,7 @@ namespace signet::storage {
 /// This call and the claimant's has_record open the store, so the process must not have it open at those times.
 /// not_found: the store has never run. configuration: it was restored and has not run since.
 result<s3::claimant> claimant_of(const std::filesystem::path& data, std::shared_ptr<const data_key> encrypted_by);
+/// For a running node. `store` outlives the claimant, whose has_record waits up to a second for the log to catch up.
+result<s3::claimant> claimant_of(const environment& store, const std::filesystem::path& data);
 
 } // namespace signet::storage

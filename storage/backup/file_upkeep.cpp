@@ -40,15 +40,23 @@ status each_packed_chunk(const backup_reader& from, const std::function<status(c
 
 std::vector<file_row> files_of_backup(const read_txn& txn, log_index end) {
   std::map<digest, file_row> rows;
+  std::map<digest, file_name> known; // announced, and not stored in the applied state
   for (const auto& row : read_files(txn, std::nullopt, SIZE_MAX))
     if (row.stored)
       rows.emplace(row.name.id(), row);
+    else
+      known.emplace(row.name.id(), row.name);
   // A stopped node may hold acknowledged entries that it has not applied.
   for (auto index = next(read_applied(txn).index); index <= end; index = next(index)) {
     const auto record = read_past(txn, index);
-    if (const auto* change = std::get_if<file_change>(&record.entry.what);
-        change && change->what == file_change::kind::stored)
-      rows.emplace(change->file.id(), file_row{change->file, index, true});
+    if (const auto* change = std::get_if<file_change>(&record.entry.what)) {
+      known.emplace(change->file.id(), change->file);
+      if (change->what == file_change::kind::stored)
+        rows.emplace(change->file.id(), file_row{change->file, index, true});
+    } else if (const auto* object = std::get_if<file_bucket_change>(&record.entry.what);
+               object && object->what == file_bucket_change::kind::stored && known.contains(object->file)) {
+      rows.emplace(object->file, file_row{known.at(object->file), index, true});
+    }
   }
   std::vector<file_row> out;
   for (const auto& [id, row] : rows)
@@ -56,7 +64,7 @@ std::vector<file_row> files_of_backup(const read_txn& txn, log_index end) {
   return out;
 }
 
-result<std::vector<file_row>> pack_files(std::span<const file_row> rows, file_store& files,
+result<std::vector<file_row>> pack_files(std::span<const file_row> rows, file_source& files,
                                          const std::function<status(bytes_view part)>& add) {
   std::vector<file_row> missing;
   bytes part;
@@ -66,7 +74,7 @@ result<std::vector<file_row>> pack_files(std::span<const file_row> rows, file_st
     part.clear();
   };
   for (auto row = rows.begin(); good && row != rows.end(); ++row) {
-    const auto whole = check_copy(files, *row, [&](const copy_check::piece& piece) {
+    const auto whole = files.read(*row, [&](const copy_check::piece& piece) {
       append_u32(part, static_cast<std::uint32_t>(piece.blocks.size()));
       row->encode(part);
       append_u32(part, piece.first);
@@ -99,13 +107,17 @@ result<std::vector<file_row>> restore_files(const backup_reader& from, const env
       return fail(ec::corrupt, "the backup lacks a part of file " + piece.name.id().hex());
     return file->add(piece.first, piece.blocks);
   });
+  return written.map([&] { return find_missing_files(restored, into); });
+}
+
+std::vector<file_row> find_missing_files(const environment& store, file_store& files) {
   std::vector<file_row> missing;
-  each_stored_file(restored, [&](const file_row& row) {
-    if (written && !check_copy(into, row))
+  each_stored_file(store, [&](const file_row& row) {
+    if (!check_copy(files, row))
       missing.push_back(row);
     return true;
   });
-  return written.map([&] { return std::move(missing); });
+  return missing;
 }
 
 status verify_files(const std::filesystem::path& data, const verify_options& options, verify_report& report) {
@@ -113,17 +125,20 @@ status verify_files(const std::filesystem::path& data, const verify_options& opt
       environment::open({.directory = data, .read_only = true, .encrypted_by = options.encrypted_by}, all_tables());
   if (!store)
     return tl::make_unexpected(store.error());
-  file_store files{data, options.encrypted_by};
+  file_source files{**store, data, options.encrypted_by};
   each_stored_file(**store, [&](const file_row& row) {
     ++report.files;
-    if (const auto whole = check_copy(files, row); !whole) {
+    if (const auto whole = files.check(row); !whole && !files.bucket_problem()) {
       const auto problem = whole.error().code == ec::not_found ? whole.error().context : render(whole.error());
       report.level = verify_level::repairable;
       if (++report.findings_total <= options.findings_max)
         report.findings.push_back({verify_level::repairable, "file", "files", row.name.id().hex(), problem});
     }
-    return true;
+    return !files.bucket_problem();
   });
+  if (const auto& why = files.bucket_problem())
+    return fail(why->code, "cannot verify the files in the bucket: " + why->context +
+                               ". To verify only the store, use --without-files");
   return {};
 }
 

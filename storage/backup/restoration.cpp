@@ -223,7 +223,7 @@ result<restoration::loose_ends> restoration::complete(const std::shared_ptr<cons
   if (!store)
     return tl::make_unexpected(store.error());
   file_store files{options_.data, encrypted_by};
-  auto missing = restore_files(*from_, **store, files);
+  auto missing = options_.with_files ? restore_files(*from_, **store, files) : find_missing_files(**store, files);
   if (!missing)
     return tl::make_unexpected(missing.error());
   const erasure_list note{from_->manifest().cluster, {}, now, find_unapplied(**store, std::move(erasures))};

@@ -34,6 +34,8 @@ struct file_census {
   node_set asked{}, silent{};
   std::map<node_set, file_set> by_holders{};
   std::uint64_t partial_blocks = 0; ///< of copies that are not whole; it grows while nodes fetch
+  std::uint64_t in_bucket = 0;      ///< files that depend on no node; they are not in `by_holders`
+  std::string bucket_problem{};     ///< why their objects could not be checked
 
   file_set where(const std::function<bool(const node_set& holders)>& fits) const;
   file_set without_majority(const raft::configuration& members) const;

@@ -20,6 +20,8 @@ public:
   file_store(const std::filesystem::path& data, std::shared_ptr<const data_key> encrypted_by)
       : directory_{data / "files"}, keys_{data / "keys", std::move(encrypted_by)} {}
 
+  file_store for_another_thread() const { return {directory_.parent_path(), keys_.encrypted_by}; }
+
   const std::filesystem::path& directory() const { return directory_; }
   std::filesystem::path path_of(const digest& id, bool whole) const {
     return directory_ / (id.hex() + (whole ? "" : ".part"));

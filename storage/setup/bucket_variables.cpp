@@ -22,6 +22,9 @@ storage::s3::variables bucket_variables(const s3_settings& settings) {
 void check_bucket_settings(const node_settings& settings, std::vector<std::string>& problems) {
   if (const auto& style = settings.s3.addressing; !style.empty() && style != "path" && style != "virtual")
     problems.push_back("s3.addressing must be path, virtual or empty, not \"" + style + "\"");
+  if (const auto& url = settings.files.location; !url.empty())
+    if (const auto where = storage::s3::parse_location(url); !where)
+      problems.push_back("files.location: " + where.error().context);
   const auto& backup = settings.backup;
   if (backup.location.empty())
     return;

@@ -110,6 +110,8 @@ std::vector<binding> bind(node_settings& s, std::string& data) {
     {"backup.interval_s", &s.backup.interval_s, 1, 365 * day_s},
     {"backup.passphrase_file", &s.backup.passphrase_file},
     {"backup.with_keys", &s.backup.with_keys},
+    {"files.location", &s.files.location},
+    {"files.cache_bytes", &s.files.cache_bytes, 0, 1LL << 50},
     {"s3.endpoint", &s.s3.endpoint},
     {"s3.region", &s.s3.region},
     {"s3.credentials_file", &s.s3.credentials_file},

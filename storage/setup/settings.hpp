@@ -73,6 +73,12 @@ struct backup_settings {
   bool with_keys = false;
 };
 
+/// Contents of files in a bucket.
+struct files_settings {
+  std::string location;                 ///< s3://BUCKET/PREFIX; it counts only until the log names a location
+  std::int64_t cache_bytes = 1LL << 30;
+};
+
 /// How to reach the object store. An empty value leaves the AWS_ variable of the same meaning in effect.
 struct s3_settings {
   std::string endpoint, region, credentials_file, addressing;
@@ -107,6 +113,7 @@ struct node_settings {
   session_life_settings sessions;
   storage_settings storage;
   backup_settings backup;
+  files_settings files;
   s3_settings s3;
   bool echo_bot = false;
   std::vector<std::string> trusted_bots;  ///< files of modules, see actors/bots/trusted_bots.hpp

@@ -2,10 +2,18 @@
 
 #include "storage/views/attachments.hpp"
 #include "storage/views/erased.hpp"
+#include "storage/views/file_bucket.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/quota.hpp"
 
 namespace signet::storage {
+namespace {
+
+wall_ms end_of_wait(wall_ms now, std::uint32_t life_s) {
+  return wall_ms{value(now) + 1 + std::uint64_t{life_s} * 1'000};
+}
+
+} // namespace
 
 std::optional<file_row> find_file(const read_txn& txn, const digest& id) { return get<table::files>(txn, {id}); }
 
@@ -22,6 +30,8 @@ ec judge_file_change(const read_txn& txn, wall_ms now, const file_change& what) 
                                                                                             : ec::already_exists;
   if (what.what == file_change::kind::lost && find_level(txn) < level_of_copies)
     return ec::malformed;
+  if (what.what == file_change::kind::stored && row && !row->stored && read_file_bucket(txn).is_in_use)
+    return ec::version_conflict;
   if (row || what.what != file_change::kind::announced)
     return row ? ec::ok : ec::not_found;
   allowance may{txn, owner, now};
@@ -44,9 +54,16 @@ ec change_file(write_txn& txn, log_index index, wall_ms now, const file_change& 
   auto row = before.value_or(file_row{what.file, index});
   row.stored = what.what == file_change::kind::stored || (row.stored && what.what != file_change::kind::lost);
   if (!before || value(row.until) != 0)
-    row.until = wall_ms{value(now) + 1 + std::uint64_t{what.life_s} * 1'000};
+    row.until = end_of_wait(now, what.life_s);
   put<table::files>(txn, {id}, row);
   return ec::ok;
+}
+
+void mark_stored(write_txn& txn, wall_ms now, file_row file, std::uint32_t life_s) {
+  file.stored = true;
+  if (value(file.until) != 0)
+    file.until = end_of_wait(now, life_s);
+  put<table::files>(txn, {file.name.id()}, file);
 }
 
 } // namespace signet::storage

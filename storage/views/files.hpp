@@ -10,7 +10,10 @@ std::optional<file_row> find_file(const read_txn& txn, const digest& id);
 std::optional<file_row> find_file_for(const read_txn& txn, const digest& id, const permalink& who);
 
 /// announced: banned, quota. stored, lost: not_found. dropped: already_exists, while it is named or may still be.
+/// stored: version_conflict, while files belong in a bucket (file_bucket.hpp).
 ec judge_file_change(const read_txn& txn, wall_ms now, const file_change& what);
 ec change_file(write_txn& txn, log_index index, wall_ms now, const file_change& what);
+/// `life_s`: how long it waits for a message, unless one names it already.
+void mark_stored(write_txn& txn, wall_ms now, file_row file, std::uint32_t life_s);
 
 } // namespace signet::storage

@@ -86,6 +86,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} lacks files and has not been able to fetch them"
           next: "signet cluster files"
+      - alert: SignetFileBucketUnusable
+        expr: signet_file_bucket_problem > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the bucket for files ({{ $labels.cause }})"
+          next: "signet status"
+      - alert: SignetFilesNotDeleted
+        expr: min_over_time(signet_file_bucket_pending_deletions[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "deleted files have remained in the bucket for an hour"
+          next: "signet status"
       # Also when there never was one, and so no age.
       - alert: SignetNoBackup
         expr: signet_ready unless signet_backup_age_seconds < 2 * 86400

@@ -120,13 +120,17 @@ int report_incomplete(const backup_flags& flags, const std::string& file, const 
 /// `upload`: null for a local file.
 int take_and_report(const backup_flags& flags, storage::backup_options& how, bucket_upload* upload, const common_flags& common) {
   std::vector<storage::file_row> missing;
-  how.on_missing_files = [&](std::span<const storage::file_row> files) {
+  std::optional<error> bucket_problem;
+  how.on_missing_files = [&](std::span<const storage::file_row> files, const std::optional<error>& problem) {
     missing.assign(files.begin(), files.end());
-    return !files.empty() && ask_for_repair(flags.data, files);
+    bucket_problem = problem;
+    return !files.empty() && !problem && ask_for_repair(flags.data, files);
   };
   const auto done = storage::take_backup(how);
   if (!done)
     return report(done.error(), common);
+  if (done->files_missing > 0 && bucket_problem)
+    std::cerr << "signet: cannot read the files that the cluster keeps in a bucket: " << harmless(bucket_problem->context) << "\n";
   if (done->files_missing > 0)
     return report_incomplete(flags, upload ? upload->run().url() : mark_incomplete(flags, how.file), *done, missing, common);
   // A node that runs writes it into its log, from which every node knows how old the newest backup is.
@@ -162,10 +166,21 @@ int take_and_report(const backup_flags& flags, storage::backup_options& how, buc
   return exit_good;
 }
 
+/// The age that status and metrics report comes from the log, which lacks a backup if the node was stopped or had no leader when it ended.
+std::uint64_t seconds_until_due_by_log(const backup_flags& flags) {
+  const auto said = ask_status(flags.data);
+  const auto age_s = said && said->backup ? static_cast<std::uint64_t>(said->backup->age_s) : flags.unless_newer_than_s;
+  return flags.unless_newer_than_s - std::min(flags.unless_newer_than_s, age_s);
+}
+
 int backup_to_bucket(const backup_flags& flags, storage::backup_options& how, const common_flags& common) {
   const auto upload = bucket_upload::open(flags.file, storage::bucket_series::backups, how);
   const auto due_in_s = upload.and_then([&](const auto& opened) {
-    return flags.unless_newer_than_s == 0 ? 0 : opened->seconds_until_due(flags.unless_newer_than_s);
+    if (flags.unless_newer_than_s == 0)
+      return result<std::uint64_t>{0};
+    return opened->seconds_until_due(flags.unless_newer_than_s).map([&](std::uint64_t by_bucket) {
+      return std::min(by_bucket, seconds_until_due_by_log(flags));
+    });
   });
   if (due_in_s.value_or(0) > 0) {
     print({{"due_in_s", *due_in_s}});

@@ -15,6 +15,7 @@
 #include <csignal>
 #include <iostream>
 #include <nlohmann/json.hpp>
+#include <set>
 
 namespace signet::cli {
 namespace {
@@ -56,8 +57,10 @@ status unlock_as_the_node(node_settings& settings) {
 }
 
 void add_bucket_findings(const node_settings& settings, const doctor_flags& flags, std::vector<finding>& found) {
-  if (const auto& url = flags.bucket.empty() ? settings.backup.location : flags.bucket; !url.empty())
-    std::ranges::move(examine_bucket(url, bucket_variables(settings.s3)), std::back_inserter(found));
+  const auto urls = flags.bucket.empty() ? std::set{settings.backup.location, settings.files.location} : std::set{flags.bucket};
+  for (const auto& url : urls)
+    if (!url.empty())
+      std::ranges::move(examine_bucket(url, bucket_variables(settings.s3)), std::back_inserter(found));
   const auto& file = settings.backup.passphrase_file;
   if (settings.backup.location.empty() || file.empty() || file.starts_with("/run/credentials/"))
     return;
@@ -106,7 +109,7 @@ void add_doctor_command(CLI::App& app, invocation& call) {
   doctor->add_option("--config", flags->config, "Path to the cluster configuration file (default: check the settings of signet dev)")
     ->option_text("FILE");
   doctor->add_option("--name", flags->name, "Name of this node in the configuration file")->capture_default_str()->option_text("NODE");
-  doctor->add_option("--bucket", flags->bucket, "Check access to this s3://BUCKET/PREFIX (default: backup.location, if it is set)")
+  doctor->add_option("--bucket", flags->bucket, "Check access to this s3://BUCKET/PREFIX (default: backup.location and files.location, if they are set)")
     ->check(not_empty())->option_text("LOCATION");
   add_json(*doctor, call);
   doctor->footer("Exit codes: 0 no problems (warnings are possible), 1 problems found, 73 invalid configuration.\n"

@@ -1,4 +1,5 @@
-// signet cluster files: has every node verify its copies, and says which files lack a majority or any copy.
+// signet cluster files: has every node verify its copies, and says which files lack a majority or any copy. It also
+// moves files into a bucket and back.
 
 #include "messages/admin/files.hpp"
 #include "tools/cli/ask_node.hpp"
@@ -11,7 +12,7 @@ namespace signet::cli {
 namespace {
 
 struct files_flags {
-  std::string data = "signet-data", token;
+  std::string data = "signet-data", token, location;
 };
 
 std::string files_text(std::uint64_t count) { return std::to_string(count) + (count == 1 ? " file" : " files"); }
@@ -44,6 +45,10 @@ void print_file_set(const admin::files::file_set& files, const char* what) {
 
 void print_census(const admin::files::census_result& said) {
   std::cout << files_text(said.files) << "\n";
+  if (said.in_bucket > 0)
+    std::cout << "  in the bucket  " << said.in_bucket << "\n";
+  if (!said.bucket_problem.empty())
+    std::cout << paint(colour::red, "the bucket could not be checked: " + harmless(said.bucket_problem)) << "\n";
   bool all_answered = true;
   for (const auto& each : said.nodes) {
     all_answered = all_answered && each.answered;
@@ -55,8 +60,12 @@ void print_census(const admin::files::census_result& said) {
   if (said.without_majority.count != lost.count)
     print_file_set(said.without_majority, "without verified copies on a majority of the voters");
   print_file_set(lost, "without a good copy on any node that answers");
-  if (said.without_majority.count == 0)
-    std::cout << paint(colour::green, "every file has verified copies on a majority of the voters") << "\n";
+  if (!said.bucket_problem.empty())
+    std::cout << "next:  signet status\n";
+  else if (said.without_majority.count == 0)
+    std::cout << paint(colour::green, std::string{"every file "} + (said.in_bucket > 0 ? "is in the bucket or " : "") +
+                                          "has verified copies on a majority of the voters")
+              << "\n";
   else if (lost.count == 0 || !all_answered)
     std::cout << "next:  start the nodes that do not answer and free space on full disks; nodes fetch missing files "
                  "automatically\n";
@@ -77,8 +86,23 @@ int check_files(const files_flags& flags, const common_flags& common) {
   else
     std::cout << files_text(said->loss.recorded) << " recorded as lost; " << said->loss.remaining
               << " more without a copy\n";
-  return (flags.token.empty() ? said->found.without_majority.count : said->loss.remaining) == 0 ? exit_good
-                                                                                                : exit_refused;
+  const auto& found = said->found;
+  const bool is_good = flags.token.empty() ? found.without_majority.count == 0 && found.bucket_problem.empty()
+                                           : said->loss.remaining == 0;
+  return is_good ? exit_good : exit_refused;
+}
+
+int move_files(const files_flags& flags, const common_flags& common) {
+  const auto said = ask_node(flags.data, admin::files::move, {.location = flags.location});
+  if (!said)
+    return report(said.error(), common);
+  if (common.json)
+    print(said->raw);
+  else
+    std::cout << "new files are now stored "
+              << (said->location == "local" ? "on the nodes' disks" : "in " + harmless(said->location))
+              << "; existing files move there in the background, and signet status shows how many are left\n";
+  return exit_good;
 }
 
 } // namespace
@@ -88,13 +112,21 @@ void add_files_command(CLI::App& cluster, invocation& call) {
   auto* command = cluster.add_subcommand(
       "files", "Verify the file attachments on every node; exit with 1 unless each is on a majority of the voters");
   add_data_of_running_node(*command, flags->data);
-  command
-      ->add_option("--accept-file-loss", flags->token,
-                   "Record the files that have no good copy as lost; a run without this option prints TOKEN")
-      ->option_text("TOKEN");
+  auto* accept =
+      command
+          ->add_option("--accept-file-loss", flags->token,
+                       "Record the files that have no good copy as lost; a run without this option prints TOKEN")
+          ->option_text("TOKEN");
+  auto* move =
+      command
+          ->add_option("--move-to", flags->location,
+                       "Keep the files in s3://BUCKET/PREFIX from now on, or with \"local\" on the disk of every node")
+          ->option_text("LOCATION")
+          ->excludes(accept);
   add_json(*command, call);
   example(*command, "signet cluster files --data signet-data");
-  command->callback([flags, &call] { call.code = check_files(*flags, call.flags); });
+  command->callback(
+      [flags, move, &call] { call.code = (move->count() > 0 ? move_files : check_files)(*flags, call.flags); });
 }
 
 } // namespace signet::cli

@@ -22,7 +22,7 @@ namespace fs = std::filesystem;
 
 struct restore_flags {
   std::string data, file, node, passphrase_file;
-  bool new_keys = false, clear = false;
+  bool new_keys = false, clear = false, without_files = false;
   std::vector<std::string> heads, erasures;
 };
 
@@ -127,9 +127,15 @@ void warn_of_erasures(const restore_flags& flags, const storage::erasure_list& l
 }
 
 /// Files that a backup leaves out on request are expected to be copied by other means.
-int report_missing(const storage::backup_manifest& manifest, std::span<const storage::file_row> missing) {
+int report_missing(const restore_flags& flags, const storage::backup_manifest& manifest,
+                   std::span<const storage::file_row> missing) {
   if (missing.empty())
     return exit_good;
+  if (flags.without_files) {
+    std::cerr << "signet: warning: " << missing.size() << " files were not restored. The node reads them from the "
+              << "bucket for files or from other nodes. Check that with: signet cluster files --data DATA\n";
+    return exit_good;
+  }
   const bool left_out = manifest.files_missing == 0 && manifest.size_bytes(storage::backup_part_kind::files) == 0;
   std::cerr << "signet: " << (left_out ? "warning: this backup was taken without files" : "the restore is incomplete")
             << ": the store is in place, and " << missing.size()
@@ -153,6 +159,7 @@ int restore(const restore_flags& flags, const common_flags& common) {
   storage::restore_options how;
   how.data = flags.data;
   how.node = flags.node;
+  how.with_files = !flags.without_files;
   how.progress = progress_on_terminal("restored", common);
   auto heads = read_heads(flags.heads);
   if (!heads)
@@ -200,7 +207,7 @@ int restore(const restore_flags& flags, const common_flags& common) {
                 {"missing_files", ids_of(left->missing_files)},
                 {"erasures", left->erasures}});
     print(out);
-    return report_missing(manifest, left->missing_files);
+    return report_missing(flags, manifest, left->missing_files);
   }
   std::cout << paint(colour::green, "restored") << "  node " << harmless(work->node()) << " in " << data
             << "\n  as it was at " << utc_text(value(manifest.time)) << "; " << *signatures
@@ -222,7 +229,7 @@ int restore(const restore_flags& flags, const common_flags& common) {
   else
     std::cout << "next:  signet node --config FILE --name " << harmless(work->node())
               << "   where FILE sets this directory as the node's data directory\n";
-  return report_missing(manifest, left->missing_files);
+  return report_missing(flags, manifest, left->missing_files);
 }
 
 } // namespace
@@ -241,6 +248,8 @@ void add_restore_command(CLI::App& app, invocation& call) {
       ->option_text("DIR");
   restored->add_option("--name", flags->node, "Name of the node to restore; required if the cluster has several nodes")
       ->option_text("NODE");
+  restored->add_flag("--without-files", flags->without_files,
+                     "Do not write the file attachments to this disk, because a bucket or another node has them");
   restored
       ->add_option("--head", flags->heads,
                    "Require the log to contain this INDEX:HASH, as printed by an earlier verify or backup; repeatable")

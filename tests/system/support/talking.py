@@ -41,12 +41,15 @@ class Talking(Visited):
         ]
 
     def deploy_diary(self, here):
+        self.deploy_python(here, "diary", DIARY)
+
+    def deploy_python(self, here, name, source):
         shutil.copytree(SOURCE / "bots/python", here / "bot")
-        (here / "bot/__main__.py").write_text(DIARY)
+        (here / "bot/__main__.py").write_text(source)
         subprocess.run(
-            [sys.executable, "-m", "zipapp", "bot", "-p", "/usr/bin/python3", "-o", "diary"], cwd=here, check=True
+            [sys.executable, "-m", "zipapp", "bot", "-p", "/usr/bin/python3", "-o", name], cwd=here, check=True
         )
-        self.order("bot", "deploy", "./diary")
+        self.order("bot", "deploy", f"./{name}")
 
     def meet(self):
         for who in ("alice", "bob", "him"):

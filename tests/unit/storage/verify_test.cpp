@@ -161,6 +161,10 @@ struct sample {
     for (const auto what : {file_change::kind::announced, file_change::kind::stored})
       world.apply(file_changed_entry({what, snapshot, 60}));
     world.apply(account_saved_entry({alice.id(), alice.device(), snapshot.id(), 1, 0, find_identity(world.txn(), alice.id())->version}));
+    using step = file_bucket_change::kind;
+    const auto moved = world.apply(file_bucket_entry({.what = step::moved, .location = "s3://bucket/"})).index;
+    const auto claimed = world.apply(file_bucket_entry({.what = step::claimed, .setting = moved, .epoch = 1})).index;
+    world.apply(file_bucket_entry({.what = step::begun, .setting = claimed, .file = snapshot.id()}));
     const auto two = world.batch(alice, bob.id(), 2);
     const auto at = world.apply(batch_entry(two.serialised)).index;
     world.apply(copies_found_entry({at, {{.index = at, .original = at, .link = two.links[1], .author = alice.id()}}}));

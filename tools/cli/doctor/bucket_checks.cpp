@@ -51,9 +51,9 @@ finding judge_versioning(storage::s3::client& bucket) {
   if (*is_locked)
     return {
         severity::warning, "versioning",
-        "the bucket has Object Lock, so a locked backup cannot be deleted when it expires; use a bucket without it"};
+        "the bucket has Object Lock, so expired backups and erased files cannot be deleted; use a bucket without it"};
   return {severity::good, "versioning",
-          *is_versioned ? "the bucket keeps versions; all versions of an expired backup are deleted"
+          *is_versioned ? "the bucket keeps versions; all versions of an expired backup or an erased file are deleted"
                         : "the bucket keeps no old versions"};
 }
 

@@ -1,0 +1,78 @@
+#include "storage/file_bucket/audit.hpp"
+
+#include <map>
+
+namespace signet::storage {
+namespace {
+
+std::map<std::string, file_object> objects_named(const environment& store, const std::string& prefix) {
+  constexpr std::size_t rows_at_once = 1'000;
+  std::map<std::string, file_object> out;
+  for (auto rows = read_file_objects(store.read(), {}, rows_at_once); !rows.empty();
+       rows = read_file_objects(store.read(), rows.back().key, rows_at_once))
+    for (const auto& each : rows)
+      if (auto name = name_of(each); name.starts_with(prefix))
+        out.emplace(std::move(name), each);
+  return out;
+}
+
+bool looks_intact(std::span<const s3::listed_object> listed, const std::string& name, const file_object& object) {
+  const auto versions = std::ranges::equal_range(listed, name, {}, &s3::listed_object::name);
+  return !versions.empty() && std::ranges::all_of(versions, [&](const s3::listed_object& each) {
+    return !each.is_delete_marker && each.size_bytes == stored_bytes_of(object);
+  });
+}
+
+status audit_shard(s3::client& bucket, const environment& store, std::uint64_t epoch, const std::string& prefix,
+                   std::span<const s3::unfinished_upload> uploads, bucket_audit& out) {
+  const auto listed = bucket.list_versions(prefix);
+  if (!listed)
+    return tl::make_unexpected(listed.error());
+  // The rows are read after this index, so they include every object of this epoch that was begun up to it.
+  const auto applied = read_applied(store.read()).index;
+  const auto known = objects_named(store, prefix);
+  const auto is_orphan = [&](const auto& each) {
+    const auto origin = parse_object_name(each.name);
+    return origin && each.name.starts_with(prefix) && !known.contains(each.name) &&
+           (origin->epoch < epoch || (origin->epoch == epoch && origin->begun <= applied));
+  };
+  std::ranges::copy_if(*listed, std::back_inserter(out.orphans), is_orphan);
+  std::ranges::copy_if(uploads, std::back_inserter(out.orphaned_uploads), is_orphan);
+  for (const auto& [name, object] : known) {
+    if (object.row.is != file_object_row::state::stored || looks_intact(*listed, name, object))
+      continue;
+    const auto end = read_segments(bucket, object, segments_of(object) - 1, 1); // it may be newer than the listing
+    if (!end && !is_object_damage(end.error()))
+      return tl::make_unexpected(end.error());
+    if (!end)
+      out.damaged.push_back(object);
+  }
+  return {};
+}
+
+} // namespace
+
+result<bucket_audit> audit_bucket(s3::client& bucket, const environment& store, std::uint64_t epoch) {
+  const auto uploads = bucket.list_uploads(std::string{file_objects_directory});
+  if (!uploads)
+    return tl::make_unexpected(uploads.error());
+  bucket_audit out;
+  // Only a sixteenth of the names is in memory at a time.
+  for (const char digit : std::string_view{"0123456789abcdef"})
+    if (auto done = audit_shard(bucket, store, epoch, std::string{file_objects_directory} + digit, *uploads, out);
+        !done)
+      return tl::make_unexpected(done.error());
+  return out;
+}
+
+status delete_orphans(s3::client& bucket, const bucket_audit& found) {
+  for (const auto& each : found.orphans)
+    if (auto removed = bucket.remove(each.name, each.version); !removed)
+      return removed;
+  for (const auto& each : found.orphaned_uploads)
+    if (auto aborted = bucket.abort_upload(each); !aborted)
+      return aborted;
+  return {};
+}
+
+} // namespace signet::storage

@@ -1,0 +1,81 @@
+#include "storage/file_bucket/prefix_owner.hpp"
+
+#include <charconv>
+
+namespace signet::storage {
+namespace {
+
+constexpr std::string_view heads_directory = "heads/";
+
+struct head_mark {
+  std::uint64_t epoch = 0;
+  s3::log_anchor anchor;
+
+  std::string name() const {
+    return std::string{heads_directory} + std::to_string(epoch) + "-" + to_string(anchor.index) + "-" +
+           anchor.record.hex();
+  }
+};
+
+std::optional<head_mark> parse_head_mark(const std::string& name) {
+  const auto number_at = [&](std::size_t at) {
+    std::uint64_t number = 0;
+    std::from_chars(name.data() + at, name.data() + name.size(), number);
+    return number;
+  };
+  const head_mark out{
+      number_at(heads_directory.size()),
+      {log_index{number_at(name.find('-') + 1)}, digest::parse(name.substr(name.rfind('-') + 1)).value_or(digest{})}};
+  return out.name() == name ? std::optional{out} : std::nullopt;
+}
+
+error as_not_owner(const error& why) { return {ec::not_authorized, why.context}; }
+
+status check_heads(s3::client& bucket, const s3::claimant& who, std::uint64_t epoch, head_marking marking) {
+  const auto listed = bucket.list(std::string{heads_directory});
+  if (!listed)
+    return tl::make_unexpected(listed.error());
+  std::vector<std::string> older;
+  bool has_advanced = true;
+  for (const auto& each : *listed) {
+    const auto mark = parse_head_mark(each.name);
+    if (!mark || mark->epoch > epoch)
+      continue;
+    if (auto ours = mark->epoch == epoch ? s3::check_anchor(bucket, mark->anchor, who) : status{}; !ours)
+      return ours.map_error(as_not_owner);
+    if (mark->epoch < epoch || mark->anchor.index < who.self.anchor.index)
+      older.push_back(each.name);
+    else
+      has_advanced = false;
+  }
+  if (marking == head_marking::never || (marking == head_marking::if_advanced && !has_advanced))
+    return {};
+  return bucket.put(head_mark{epoch, who.self.anchor}.name(), {}).map([&] {
+    for (const auto& name : older)
+      if (!bucket.purge(name))
+        (void)bucket.remove(name); // under Object Lock, it can still be hidden
+  });
+}
+
+} // namespace
+
+result<std::uint64_t> confirm_ownership(s3::client& bucket, const s3::claimant& who, const ownership_question& asked) {
+  const auto found = s3::read_owner(bucket);
+  if (!found)
+    return tl::make_unexpected(found.error());
+  const auto epoch = *found ? (*found)->epoch : 0;
+  if (epoch < asked.known_epoch)
+    return fail(ec::configuration, bucket.where().url_of() + " lacks the owner record of epoch " +
+                                       std::to_string(asked.known_epoch) +
+                                       "; check s3.endpoint. If the bucket was emptied, repeat signet bucket take-over "
+                                       "until it prints a higher epoch");
+  if (!*found)
+    return asked.may_acquire ? s3::acquire(bucket, who).map([](const s3::owner_record& owner) { return owner.epoch; })
+                             : result<std::uint64_t>{0};
+  return s3::check_owner(bucket, **found, who)
+      .map_error(as_not_owner)
+      .and_then([&] { return check_heads(bucket, who, epoch, asked.marking); })
+      .map([&] { return epoch; });
+}
+
+} // namespace signet::storage
