@@ -324,13 +324,13 @@ void refuse_caller(bot_scene& scene, const bots::actor_mail& call, std::string_v
         {bot, call.actor, {mail_head::kind::refusal, call.call}, encode_mail({"text", to_bytes(as_bytes(sentence))})});
 }
 
-std::optional<std::string> read_rows(const conversation_queue& queue, const bots::rows_wanted& wanted,
-                                     turn_so_far& into) {
-  bots::range_reader range{wanted, into.rows};
-  queue.rows_of(into.turn.user)(wanted.from, [&](bot_row_change row) {
+std::optional<std::string> read_rows(const row_scan& rows, const bots::rows_wanted& wanted,
+                                     std::vector<bots::row_range>& into) {
+  bots::range_reader range{wanted, into};
+  rows(wanted.from, [&](bot_row_change row) {
     return is_key_of_node(row.key) ? row.key < wanted.before : range.take(seen_row(std::move(row)));
   });
-  return range.finish(into.rows);
+  return range.finish(into);
 }
 
 std::optional<std::string> take_result(bot_scene& scene, conversation_queue& queue, const turn_so_far& of,

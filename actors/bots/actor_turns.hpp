@@ -35,9 +35,9 @@ std::uint64_t number_in(bytes_view payload);
 inline bool interrupts_wait(const bot_cause& cause) { return cause.mail.answers || cause.timer == cancel_timer; }
 
 // These say why the turn has failed; nothing: it has not.
-/// Of the store, and of the turns before that are not durable yet.
-std::optional<std::string> read_rows(const conversation_queue& queue, const bots::rows_wanted& wanted,
-                                     turn_so_far& into);
+/// Adds a range to those that the turn has read.
+std::optional<std::string> read_rows(const row_scan& rows, const bots::rows_wanted& wanted,
+                                     std::vector<bots::row_range>& into);
 /// Puts all that a result brings about into `turn`, but the bodies of its messages.
 std::optional<std::string> take_result(bot_scene& scene, conversation_queue& queue, const turn_so_far& of,
                                        const bots::turn_result& result, bot_turn& turn);

@@ -32,9 +32,13 @@ bot_core::bot_core(permalink who, cluster_id cluster, const signing_key& key, bo
                    bot_rules rules)
   : who_{who}, cluster_{cluster}, key_{key}, scene_{reads, random, rules} {}
 
-std::vector<bot_order> bot_core::step(bot_event event, moment now) {
+void bot_core::take(bot_event event, moment now) {
   scene_.now = now;
   std::visit([this](auto&& what) { on(std::move(what)); }, std::move(event));
+}
+
+std::vector<bot_order> bot_core::step(bot_event event, moment now) {
+  take(std::move(event), now);
   // All turns of an epoch have the same contract, so that a replay knows it.
   if (phase_ == phase::working && !scene_.has_journals && !in_flight_ && scene_.reads.level() >= storage::level_of_journals) {
     queue_.forget();

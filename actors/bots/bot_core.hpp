@@ -28,7 +28,11 @@ public:
 
   /// Events that do not fit the state (late answers, results of a host that is gone) have no effect.
   std::vector<bot_order> step(bot_event event, moment now);
+  /// For an event that another one follows at once. The next step() starts turns, proposes and returns the orders for both.
+  void take(bot_event event, moment now);
   bot_picture picture() const;
+  /// Hosts may read these on their own threads.
+  const unwritten_rows& rows_ahead() const { return queue_.rows_ahead(); }
 
 private:
   enum class phase : std::uint8_t { resting, claiming, working, displaced };

@@ -147,6 +147,14 @@ void bot_hosts::on(bot_turn_ended&& event) {
   conclude(event.host, std::move(begun), std::move(event.result));
 }
 
+void bot_hosts::on(bot_range_read&& event) {
+  const auto host = hosts_.find(event.host);
+  if (host == hosts_.end())
+    return;
+  if (const auto work = host->second.turns.find(event.id); work != host->second.turns.end())
+    work->second.begun.rows.push_back(std::move(event.range));
+}
+
 void bot_hosts::on(bot_host_ready&& event) {
   if (auto found = hosts_.find(event.host); found != hosts_.end()) {
     found->second.ready = true;

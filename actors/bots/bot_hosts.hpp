@@ -34,6 +34,7 @@ public:
   void on(bot_host_starved&& event);
   void on(bot_host_overdrawn&& event);
   void on(bot_turn_ended&& event);
+  void on(bot_range_read&& event);
   void on(bot_nodes&& event);
   void on(bot_host_lost&& event);
   void on(bot_host_checked&& event);

@@ -142,6 +142,8 @@ struct bot_turn_ended {
   std::uint64_t cpu_ms = 0;
   std::uint64_t transit_ms = 0;  ///< on the way to another node and back
 };
+/// A run has read these rows while it was running. It precedes the end of that run.
+struct bot_range_read { std::uint64_t host = 0, id = 0; bots::row_range range; };
 /// The nodes on which new turns may begin. A node that is no longer listed finishes its turns, and then its hosts are stopped.
 struct bot_nodes {
   std::string self;
@@ -162,7 +164,7 @@ struct bot_presence { permalink user; };  ///< he may have come, or gone
 struct bot_tick {};  ///< the time that wake_bot_at asked for has come, or some other time
 using bot_event = std::variant<bot_leads, bot_woken, bot_changed, bot_answered, bot_host_ready, bot_host_ended, bot_host_starved,
                                bot_host_overdrawn, bot_turn_ended, bot_fetched, bot_presence, bot_tick, bot_nodes, bot_host_lost,
-                               bot_host_checked, bot_drains>;
+                               bot_host_checked, bot_drains, bot_range_read>;
 
 // ---- orders ----------------------------------------------------------------------------------------------------------
 

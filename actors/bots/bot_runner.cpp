@@ -1,5 +1,6 @@
 #include "actors/bots/bot_runner.hpp"
 
+#include "actors/bots/actor_turns.hpp"
 #include "actors/bots/query_rules.hpp"
 #include "actors/files/bot_access.hpp"
 #include "actors/requests/answer_or_else.hpp"
@@ -37,6 +38,14 @@ void hide_secrets_in(bot_fetched& fetched, const bot_settings& settings) {
     fetched.progress.reset();  // after an outage the request may be repeated from its beginning
   else
     fetched.progress = {.method = "POST", .error = "the target of a redirect holds a secret, so it was not recorded and the request cannot continue"};
+}
+
+bool is_outcome_of_run(const bot_event& event) {
+  return std::holds_alternative<bot_turn_ended>(event) || std::holds_alternative<bot_range_read>(event);
+}
+
+void send_events(const bot_actor& runner, std::vector<bot_event> events) {
+  caf::anon_send(runner, bot_host_event{std::make_shared<std::vector<bot_event>>(std::move(events))});
 }
 
 } // namespace
@@ -112,7 +121,10 @@ bot_actor::behavior_type bot_state::make_behavior() {
           [this](const sessions_changed& news) { sessions(news); },
           [this](const leadership& to) { lead(to); },
           [this](tick_atom) { prepare(); },
-          [this](const bot_host_event& event) { feed(std::move(*event.what)); },
+          [this](const bot_host_event& event) {
+            std::ranges::move(*event.what, std::back_inserter(events_));
+            feed_pending();
+          },
           [this](const bot_said& what) { said(what); },
           [this](const bot_time_due& time) { due(time); },
           [this](const bot_task& task) { guarded(task.run); },
@@ -186,7 +198,12 @@ void bot_state::feed_pending() {
       auto next = std::move(events_.front());
       events_.pop_front();
       look_at(next);
-      for (const auto& order : core_->step(std::move(next), {services_.clock->steady(), services_.clock->wall()}))
+      const moment now{services_.clock->steady(), services_.clock->wall()};
+      if (is_outcome_of_run(next) && !events_.empty() && is_outcome_of_run(events_.front())) {
+        core_->take(std::move(next), now);  // results that have arrived together go into one entry
+        continue;
+      }
+      for (const auto& order : core_->step(std::move(next), now))
         std::visit([this](const auto& what) { carry_out(what); }, order);
     }
   });
@@ -219,17 +236,44 @@ void bot_state::carry_out(const propose_for_bot& order) {
 host_listener bot_state::listener(std::uint64_t host) {
   // Also from other threads. A weak reference would do: a host never outlives us.
   const auto self = caf::actor_cast<bot_actor>(self_);
-  const auto tell = [self](bot_event event) {
-    caf::anon_send(self, bot_host_event{std::make_shared<bot_event>(std::move(event))});
+  const auto held = std::make_shared<std::vector<bot_event>>();  // a host calls its listener on one thread
+  const auto tell = [self, held](bot_event event) {
+    held->push_back(std::move(event));
+    send_events(self, std::exchange(*held, {}));
   };
   return {[=] { tell(bot_host_ready{host}); },
           [=](bots::turn_result result, std::chrono::milliseconds cpu) {
-            tell(bot_turn_ended{host, std::move(result), static_cast<std::uint64_t>(cpu.count())});
+            held->emplace_back(bot_turn_ended{host, std::move(result), static_cast<std::uint64_t>(cpu.count())});
           },
           [=](std::string why, bool has_begun) { tell(bot_host_ended{host, std::move(why), has_begun}); },
           [=](std::string line) { caf::anon_send(self, bot_said{std::move(line)}); },
           [=](std::chrono::milliseconds time) { tell(bot_host_starved{host, static_cast<std::uint64_t>(time.count())}); },
-          [=] { tell(bot_host_overdrawn{host}); }};
+          [=] { tell(bot_host_overdrawn{host}); },
+          [=] {
+            if (!held->empty())
+              send_events(self, std::exchange(*held, {}));
+          },
+          [=, this](bots::turn_request& turn, const bots::rows_wanted& wanted) {
+            const bool has_read = read_rows_for_host(turn, wanted);
+            if (has_read)
+              held->emplace_back(bot_range_read{host, turn.id, turn.rows.back()});
+            return has_read;
+          }};
+}
+
+/// On the thread of a host. While a turn runs, no other one of its conversation ends, so it sees what it would see on ours.
+bool bot_state::read_rows_for_host(bots::turn_request& turn, const bots::rows_wanted& wanted) const {
+  const auto stored = [&](const std::string& from, const auto& visit) {
+    storage::scan_actor_rows(services_.store->read(), {who_, turn.user, from}, visit);
+  };
+  const auto rows = [&](const std::string& from, const auto& visit) {
+    core_->rows_ahead().scan_concurrently(turn.user, from, stored, visit);
+  };
+  try {
+    return !read_rows(rows, wanted, turn.rows);
+  } catch (const storage::storage_failure&) {
+    return false;  // the turn asks again with its result, and then this runner meets the failure and reports it
+  }
 }
 
 void bot_state::carry_out(const start_bot_host& order) {
@@ -260,7 +304,7 @@ void bot_state::carry_out(const run_bot_turn& order) {
 
 void bot_state::carry_out(const fetch_for_bot& order) {
   const auto tell = [self = caf::actor_cast<bot_actor>(self_)](bot_fetched done) {
-    caf::anon_send(self, bot_host_event{std::make_shared<bot_event>(std::move(done))});
+    send_events(self, {std::move(done)});
   };
   if (services_.queries && order.wanted.request.url.starts_with(bots::query_url)) {
     const auto answer = [tell, id = order.id](query_outcome outcome) { tell(answer_of_query(id, std::move(outcome))); };

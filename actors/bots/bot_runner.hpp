@@ -20,7 +20,7 @@
 namespace signet {
 
 /// A host has something to say.
-struct bot_host_event { std::shared_ptr<bot_event> what; };
+struct bot_host_event { std::shared_ptr<std::vector<bot_event>> what; };
 /// A program's own log.
 struct bot_said { std::string line; };
 struct bot_time_due { std::uint64_t order = 0; };
@@ -106,6 +106,7 @@ private:
   void carry_out(const tell_of_bot& order);
   void carry_out(const wake_bot_at& order);
   host_listener listener(std::uint64_t host);
+  bool read_rows_for_host(bots::turn_request& turn, const bots::rows_wanted& wanted) const;
 
   bot_actor::pointer self_;
   bot_services services_;

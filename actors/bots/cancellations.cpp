@@ -35,8 +35,12 @@ bool cancels(const bots::actor_mail& cancel, const mail_place& place, const invo
          origin.mail.actor == cancel.actor && (cancel.call == 0 || cancel.call == origin.mail.call);
 }
 
-bool was_cancelled(const bots::actor_mail& mail, const mail_place& place, const row_scan& rows) {
-  bool has_any = false;
+bool was_cancelled(conversation_queue& queue, const permalink& user, const bots::actor_mail& mail,
+                   const mail_place& place) {
+  auto& has_any = queue.find(user)->may_have_cancellations;
+  if (!std::exchange(has_any, false))
+    return false;
+  const auto rows = queue.rows_of(user);
   rows(std::string{row_prefix}, [&](const bot_row_change& row) {
     has_any = row.key.starts_with(row_prefix) && is_key_of_node(row.key);
     return false;
@@ -60,6 +64,7 @@ void note_cancellation(bot_scene& scene, conversation_queue& queue, const bots::
   bytes raw;
   append_place(raw, place);
   turn.rows.push_back({key, {}, {false, std::move(raw)}});
+  queue.find(turn.user)->may_have_cancellations = true;
   send_marker(scene, queue, key, turn);
 }
 

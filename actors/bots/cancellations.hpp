@@ -15,7 +15,8 @@ inline bool is_marker(const bots::actor_mail& mail) { return mail.cancels && mai
 /// Whether `cancel`, which is at `place` in the log, applies to the invocation that `origin` has started.
 bool cancels(const bots::actor_mail& cancel, const mail_place& place, const invocation_origin& origin);
 /// Whether a tell or call that was sent at `place` has been cancelled since.
-bool was_cancelled(const bots::actor_mail& mail, const mail_place& place, const row_scan& rows);
+bool was_cancelled(conversation_queue& queue, const permalink& user, const bots::actor_mail& mail,
+                   const mail_place& place);
 
 /// Adds the row and the marker to a turn that ends `cause`, if that is a cancellation and they are needed.
 void note_cancellation(bot_scene& scene, conversation_queue& queue, const bots::turn_cause& cause, bot_turn& turn);

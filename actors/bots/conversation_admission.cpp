@@ -35,6 +35,12 @@ bool conversation_queue::has_room(std::string_view kind) const {
          ready_.size_of(kind) < read_at_once;
 }
 
+/// Then the kind of a recipient does not matter, which saves reading its name.
+bool conversation_queue::admits_all_mail() const {
+  return std::ranges::all_of(kinds_,
+                             [this](const auto& each) { return !each.second.mail_after && has_room(each.first); });
+}
+
 bool conversation_queue::has_unread_timers(std::string_view kind) const {
   const auto found = kinds_.find(kind);
   return timers_due_ || (found != kinds_.end() && found->second.timers_after);
@@ -62,7 +68,7 @@ void conversation_queue::find_mail() {
     mail_arrived_ = arrived.size() == read_at_once;
     for (const auto& [user, place] : arrived) {
       const auto after = std::exchange(before, place);
-      if (!conversations_.contains(user)) {
+      if (!conversations_.contains(user) && !admits_all_mail()) {
         const auto kind = kind_of_user(user);
         auto& state = state_of(kind);
         // An answer finishes work that has begun, so it does not queue behind the backlog.

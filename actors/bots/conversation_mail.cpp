@@ -82,24 +82,8 @@ void conversation_queue::follow_orders(const permalink& user, conversation& what
 
 row_scan conversation_queue::rows_of(const permalink& user) const {
   return [this, user](const std::string& from, const std::function<bool(bot_row_change)>& visit) {
-    std::map<std::string_view, const bot_row_change*> newer;
-    if (const auto known = conversations_.find(user); known != conversations_.end() && known->second.unwritten > 0)
-      for (const auto& each : ended_)
-        if (each.turn.user == user)
-          for (const auto& row : each.turn.rows)
-            if (row.key >= from)
-              newer[row.key] = &row;
-    auto next = newer.begin();
-    bool wants_more = true;
-    const auto offer = [&](bot_row_change row) { return wants_more = row.value.data.empty() || visit(std::move(row)); };
-    scene_.reads.rows(user, from, [&](bot_row_change stored) {
-      for (; next != newer.end() && next->first <= stored.key; ++next)
-        if (!offer(*next->second))
-          return false;
-      return newer.contains(stored.key) || offer(std::move(stored));
-    });
-    for (; wants_more && next != newer.end(); ++next)
-      offer(*next->second);
+    const auto stored = [&](const std::string& first, const auto& take) { scene_.reads.rows(user, first, take); };
+    rows_ahead_.scan(user, from, stored, visit);
   };
 }
 

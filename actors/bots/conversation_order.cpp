@@ -70,13 +70,19 @@ void conversation_queue::order_tasks(const permalink& user, conversation& what) 
     read_timers(user, what);
   if (what.timers.empty())
     return;
-  if (std::ranges::none_of(tasks, is_input))
+  if (!what.has_other_tasks_than_timers() || std::ranges::none_of(tasks, is_input))
     read_inputs(user, what);
+  if (!what.has_other_tasks_than_timers())
+    return;
   const auto timer = std::ranges::find_if(tasks, is_timer), input = std::ranges::find_if(tasks, is_input);
   if (timer == tasks.end() || input == tasks.end())
     return;
   const auto first = what.timers.at(timer->timer) < scene_.reads.arrival_of(*input) ? timer : input;
-  std::rotate(std::min(timer, input), first, first + 1);
+  // The input moves ahead of the later timers, so that the next turn compares it without searching them again.
+  if (first == timer && timer < input && std::all_of(timer, input, is_timer))
+    std::rotate(timer + 1, input, input + 1);
+  else
+    std::rotate(std::min(timer, input), first, first + 1);
 }
 
 } // namespace signet

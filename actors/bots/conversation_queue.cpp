@@ -33,6 +33,7 @@ void conversation_queue::forget() {
   ward_unfinished_.clear();
   snapshot_.clear();
   later_.clear();
+  rows_ahead_.clear();
   ended_.clear();
   ended_bytes_ = 0;
   timers_read_.reset();
@@ -45,6 +46,7 @@ void conversation_queue::written(std::size_t count) {
   std::vector<permalink> users;
   for (; count > 0; --count, ended_.pop_front()) {
     const auto& turn = ended_.front().turn;
+    rows_ahead_.remove(turn);
     ended_bytes_ -= ended_.front().size_bytes;
     scene_.counts.messages += ended_.front().messages.size();
     for (const auto& mail : turn.mail)
@@ -94,6 +96,7 @@ void conversation_queue::written(std::size_t count) {
 /// Drops the turns of this user from the place `from` in ended(), and reads the conversation again. No proposal may be
 /// open.
 conversation_queue::conversation& conversation_queue::reload(const permalink& user, std::size_t from) {
+  rows_ahead_.remove_all_of(user);
   std::size_t place = 0;
   std::erase_if(ended_, [&](const ended_turn& each) {
     const bool gone = place++ >= from && each.turn.user == user;
@@ -106,6 +109,7 @@ conversation_queue::conversation& conversation_queue::reload(const permalink& us
   fresh.party = scene_.reads.party(scene_.standing.id, user);
   for (const auto& each : ended_)
     if (each.turn.user == user) {
+      rows_ahead_.add(each.turn);
       storage::move_on(fresh.ahead, each.turn);
       follow_calls(fresh, each.turn);
       if (each.turn.state)
@@ -197,7 +201,8 @@ void conversation_queue::came_or_went(const permalink& user) {
 /// nobody wants to greet a user for each time that he was here; then the bot hears where he is now.
 void conversation_queue::add_presence(const permalink& user, conversation& to) {
   const auto is_presence = [](const bot_cause& each) { return each.letter == 0 && each.change != 0; };
-  if (std::any_of(to.tasks.begin(), to.tasks.end(), is_presence) || (to.is_bound() && is_presence(to.ahead.cause)))
+  if ((to.has_other_tasks_than_timers() && std::ranges::any_of(to.tasks, is_presence)) ||
+      (to.is_bound() && is_presence(to.ahead.cause)))
     return;
   to.moved = false;
   const auto row = scene_.reads.presence(user);
@@ -334,6 +339,7 @@ void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> mes
   const auto size = size_of(turn, messages);
   ended_.push_back({std::move(turn), std::move(messages), size});
   ended_bytes_ += size;
+  rows_ahead_.add(ended_.back().turn);
   if (!ended_.back().turn.is_begin_record())
     watch_for_rest(conversation, ended_.back());
   list(user, conversation);

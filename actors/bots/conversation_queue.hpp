@@ -4,8 +4,8 @@
 // read again.
 
 #include "actors/bots/bot_scene.hpp"
-#include "actors/bots/journal.hpp"
 #include "actors/bots/ready_queue.hpp"
+#include "actors/bots/unwritten_rows.hpp"
 
 #include <deque>
 #include <map>
@@ -66,8 +66,10 @@ public:
     bool is_erased = false;        ///< it was read again after its user was erased
     bool has_unread_tasks = false; ///< it was unloaded with due timers, seals or retries, which waited behind a call
     bool is_counted = true;        ///< towards the limit of its kind
+    bool may_have_cancellations = true; ///< false: none of its rows records one
     /// Whether ahead.cause comes before everything else.
     bool is_bound() const { return ahead.attempts > 0 || party.work.begun; }
+    bool has_other_tasks_than_timers() const { return tasks.size() > timers.size(); }
   };
   struct ended_turn {
     bot_turn turn;
@@ -104,6 +106,7 @@ public:
   void order_tasks(const permalink& user, conversation& what);
   /// The rows of the store, and of turns that are not durable yet.
   row_scan rows_of(const permalink& user) const;
+  const unwritten_rows& rows_ahead() const { return rows_ahead_; }
   /// Records in the log that this turn is about to act outside. It runs again when that is durable.
   void record_snapshot(turn_so_far what);
   /// Makes a dead letter of a cause for which no handler can run. The conversation continues.
@@ -148,6 +151,7 @@ private:
   // conversation_admission.cpp
   kind_state& state_of(std::string_view kind);
   bool has_room(std::string_view kind) const;
+  bool admits_all_mail() const;
   bool wants_backlog(std::string_view kind, const kind_state& state) const;
   bool has_unread_timers(std::string_view kind) const;
   std::string kind_of_user(const permalink& user);
@@ -213,6 +217,7 @@ private:
   std::map<std::string, steady_ms> outages_told_;
   std::deque<ended_turn> ended_; // in the order in which they ended
   std::size_t ended_bytes_ = 0;
+  unwritten_rows rows_ahead_; // of ended_
 };
 
 } // namespace signet

@@ -26,6 +26,10 @@ struct host_listener {
   std::function<void(std::chrono::milliseconds)> starved;
   /// The oldest turn has used more CPU time than run() allowed. May be said again.
   std::function<void()> overdrawn{};
+  /// Follows the results that have arrived together, so that they can be passed on together. May be empty.
+  std::function<void()> results_ended{};
+  /// A running turn wants rows: adds a range to `turn.rows`. False: the turn has to ask with its result. Empty: all turns have to.
+  std::function<bool(bots::turn_request& turn, const bots::rows_wanted&)> read_rows{};
 };
 
 class bot_host {

@@ -4,8 +4,10 @@
 #include "actors/bots/host.hpp"
 #include "actors/bots/line_buffer.hpp"
 #include "actors/bots/process_memory.hpp"
+#include "actors/bots/row_server.hpp"
 #include "actors/bots/sandbox.hpp"
 #include "actors/bots/unpacked_program.hpp"
+#include "row_lines.hpp"
 #include "signet/turn_json.hpp"
 
 #include <algorithm>
@@ -102,6 +104,8 @@ public:
     {
       std::lock_guard lock{mutex_};
       requests_.push_back({std::move(request), cpu_max});
+      if (requests_.size() > 1)
+        return;  // the thread was woken for the first one, and takes them all
     }
     wake();
   }
@@ -172,6 +176,9 @@ private:
       return "it could not be started: pipe: " + std::string{std::strerror(errno)};
     started_ = descriptor{starts[0]};
     const descriptor its_started{starts[1]};
+    const auto its_rows = listener_.read_rows ? rows_.open() : descriptor{};
+    if (listener_.read_rows && !its_rows)
+      return "it could not be started: socketpair: " + std::string{std::strerror(errno)};
     ::fcntl(channel_.get(), F_SETFL, O_NONBLOCK);
     ::fcntl(said_.get(), F_SETFL, O_NONBLOCK);
 
@@ -182,6 +189,8 @@ private:
     ::posix_spawn_file_actions_adddup2(&files, its_said.get(), STDERR_FILENO);
     ::posix_spawn_file_actions_adddup2(&files, (unpacked_ ? unpacked_->directory() : *program_.file).get(), sandbox_program_fd);
     ::posix_spawn_file_actions_adddup2(&files, its_started.get(), sandbox_started_fd);
+    if (its_rows)
+      ::posix_spawn_file_actions_adddup2(&files, its_rows.get(), sandbox_rows_fd);
     posix_spawnattr_t how;
     ::posix_spawnattr_init(&how);
     sigset_t none, all;
@@ -191,7 +200,8 @@ private:
     ::posix_spawnattr_setsigdefault(&how, &all);
     ::posix_spawnattr_setpgroup(&how, 0);
     ::posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
-    auto words = sandbox_arguments({program_.name, program_.manifest.memory_mib, program_.manifest.network, program_.arguments, program_.files});
+    auto words = sandbox_arguments({program_.name, program_.manifest.memory_mib, program_.manifest.network, program_.arguments, program_.files,
+                                    static_cast<bool>(its_rows)});
     words.insert(words.begin(), program_.launcher);
     std::vector<char*> arguments;
     for (auto& word : words)
@@ -265,7 +275,8 @@ private:
       pollfd all[] = {{alarm_.get(), POLLIN, 0},
                       {channel_.get(), static_cast<short>(POLLIN | (may_write() == 0 ? 0 : POLLOUT)), 0},
                       {listens ? said_.get() : -1, POLLIN, 0},
-                      {started_.get(), 0, 0}};
+                      {started_.get(), 0, 0},
+                      rows_.awaited()};
       const bool muted = said_.get() >= 0 && !listens;
       const bool is_watched = !open_.empty() && (!has_read_ || open_.begin()->second.cpu_max.count() > 0);
       const auto wait = is_watched ? watch_period : starving_period;
@@ -280,6 +291,8 @@ private:
         take_requests();
       if (all[2].revents != 0)
         hear();
+      if (all[4].revents != 0)
+        rows_.serve([this](std::string_view line) { return answer_read(line); });
       if ((all[1].revents & (POLLIN | POLLHUP | POLLERR)) != 0) {
         std::string problem;
         if (!read_results(problem)) {
@@ -383,11 +396,25 @@ private:
                              : requests_taken_ > 0 && first_left_ == 0 && (n == 0 || errno != ECONNRESET);
       return false;
     }
+    used_at_results_ = cpu_time_of(child_);
     if (!results_.add({buffer, static_cast<std::size_t>(n)}, bots::line_bytes_max, [&](std::string_view line) { take_result(line); }))
       problem = "it wrote a line of more than " + std::to_string(bots::line_bytes_max) + " bytes";
     else if (babble_ > babble_bytes_max)
       problem = "it floods its standard output with what is no result";
+    if (listener_.results_ended)
+      listener_.results_ended();
     return problem.empty();
+  }
+
+  /// What is wrong with a read is said when the program repeats it as its result.
+  std::string answer_read(std::string_view line) {
+    const auto id = bots::find_id(line);
+    if (const auto found = id ? open_.find(*id) : open_.end(); found != open_.end()) {
+      auto& request = found->second.request;
+      if (const auto wanted = bots::find_rows_wanted(line, request); wanted && listener_.read_rows(request, *wanted))
+        return bots::to_line(request.rows.back());
+    }
+    return std::string{bots::read_declined};
   }
 
   void take_result(std::string_view line) {
@@ -412,8 +439,7 @@ private:
     const bool is_first = !std::exchange(has_read_, true);  // what it took to start is no turn's
     result.id = *id;
     open_.erase(found);
-    const auto used = cpu_time_of(child_);
-    const auto by_it = used - std::exchange(used_before_, used);
+    const auto by_it = used_at_results_ - std::exchange(used_before_, used_at_results_);
     listener_.turn_ended(std::move(result), is_first ? std::chrono::milliseconds{} : std::chrono::ceil<std::chrono::milliseconds>(by_it));
   }
 
@@ -475,6 +501,8 @@ private:
   bool is_outdated_ = false;        ///< it can look up no names any more: further requests are for a new process
   std::map<std::uint64_t, turn> open_;
   std::chrono::nanoseconds used_before_{};  ///< CPU time, when the oldest turn began
+  std::chrono::nanoseconds used_at_results_{};  ///< the same when results were last received
+  row_server rows_;
   line_buffer results_, lines_;
   std::size_t babble_ = 0, lines_dropped_ = 0;
   bool has_explained_results_ = false;
@@ -487,7 +515,11 @@ private:
 class trusted_host final : public bot_host {
 public:
   trusted_host(const trusted_bot& bot, host_listener listener) : bot_{bot}, listener_{std::move(listener)} { listener_.ready(); }
-  void run(bots::turn_request request, std::chrono::milliseconds) override { listener_.turn_ended(bot_.run(request), {}); }
+  void run(bots::turn_request request, std::chrono::milliseconds) override {
+    listener_.turn_ended(bot_.run(request), {});
+    if (listener_.results_ended)
+      listener_.results_ended();
+  }
 
 private:
   const trusted_bot& bot_;

@@ -2,6 +2,7 @@
 
 #include "actors/bots/language_runtimes.hpp"
 #include "actors/bots/program_archive.hpp"
+#include "row_lines.hpp"
 
 #include <algorithm>
 #include <asm/sockios.h>
@@ -281,7 +282,8 @@ std::string variables_of(std::string_view bot) {
 
 std::vector<std::string> sandbox_arguments(const sandbox_rules& rules) {
   std::vector<std::string> out{sandbox_word, rules.bot, std::to_string(rules.memory_mib),
-                               (rules.network ? "network:" : "no-network:") + rules.files, std::to_string(::getpid())};
+                               std::string{rules.network ? "network" : "no-network"} + (rules.reads_rows ? "+rows:" : ":") + rules.files,
+                               std::to_string(::getpid())};
   out.insert(out.end(), rules.arguments.begin(), rules.arguments.end());
   return out;
 }
@@ -319,7 +321,7 @@ int enter_sandbox(int argc, char** argv) {
   const std::string bot = argv[2];
   const auto memory_mib = std::strtoull(argv[3], nullptr, 10);
   const std::string grants = argv[4], files = grants.substr(std::min(grants.find(':'), grants.size() - 1) + 1);
-  const bool network = grants.starts_with("network");
+  const bool network = grants.starts_with("network"), reads_rows = grants.substr(0, grants.find(':')).ends_with("+rows");
   if (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0)
     give_up("prctl", errno);
   if (std::to_string(::getppid()) != argv[5])
@@ -329,7 +331,8 @@ int enter_sandbox(int argc, char** argv) {
   (void)::prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);  // EINVAL: this kernel has none
   // Whatever the node had open is not for the bot.
   ::fcntl(sandbox_started_fd, F_SETFD, FD_CLOEXEC);
-  if (::syscall(SYS_close_range, sandbox_started_fd + 1, ~0U, 0) != 0)
+  ::close(sandbox_files_fd);
+  if (::syscall(SYS_close_range, sandbox_rows_fd + (reads_rows ? 1 : 0), ~0U, 0) != 0)
     give_up("closing the node's files", errno);
   if (::chdir("/") != 0)
     give_up("chdir", errno);
@@ -347,6 +350,8 @@ int enter_sandbox(int argc, char** argv) {
     give_up("prctl", errno);
   close_system_calls(network, memory_mib << 20);
   auto variables = runtime_variables(memory_mib, directory);
+  if (reads_rows)
+    variables.push_back(std::string{bots::rows_variable} + "=" + std::to_string(sandbox_rows_fd));
   const auto own = variables_of(bot);
   for (char** each = environ; *each != nullptr; ++each)
     if (std::string_view{*each}.starts_with(own))

@@ -51,7 +51,7 @@ bool settle_mail(bot_scene& scene, conversation_queue& queue, turn_so_far& what)
     return false;
   if (is_marker(*mail)) {
     finish_cancellation(scene, queue, *mail, turn);
-  } else if (was_cancelled(*mail, what.inputs->sent_at, queue.rows_of(turn.user))) {
+  } else if (was_cancelled(queue, turn.user, *mail, what.inputs->sent_at)) {
     if (mail->kind == bots::mail_kind::call)
       refuse_caller(scene, *mail, bots::cancelled_call_sentence, turn);
   } else if (value(mail->due) != 0) {
@@ -157,7 +157,7 @@ std::optional<std::string> bot_hosts::continue_turn(std::uint64_t host, turn_so_
   } else if (result.begin) {
     return "it asks to begin, and its request has not offered that";
   } else if (result.read) {
-    if (auto excess = read_rows(queue_, *result.read, what))
+    if (auto excess = read_rows(queue_.rows_of(what.turn.user), *result.read, what.rows))
       return excess;
     run(host, std::move(what), where);
   } else if (result.http) {

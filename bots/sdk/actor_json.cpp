@@ -1,5 +1,8 @@
 #include "actor_json.hpp"
 
+#include "row_lines.hpp"
+#include "signet/turn_json.hpp"
+
 #include <algorithm>
 
 namespace signet::bots {
@@ -165,13 +168,36 @@ actor_mail mail_from_json(const json& value) {
   return out;
 }
 
+static json range_to_json(const row_range& range) {
+  json out{{"from", range.from}, {"before", range.before}};
+  out["rows"] = rows_to_json(range.rows);
+  return out;
+}
+
+static row_range range_from_json(const json& value) {
+  json_fields fields{value, "ranges"};
+  return {fields.get_text("from"), fields.get_text("before"), rows_from_json(fields.find("rows"))};
+}
+
+std::string to_line(const row_range& range) { return range_to_json(range).dump(); }
+
+row_range read_range(std::string_view line) { return range_from_json(parse_object(line, request_bytes_max)); }
+
+std::optional<rows_wanted> find_rows_wanted(std::string_view line, const turn_request& of) {
+  try {
+    return read_result(line, of).read;
+  } catch (const std::invalid_argument&) {
+    return std::nullopt;
+  }
+}
+
 void write_actor_fields(json& into, const turn_request& request) {
   if (request.contract > 1)
     into["contract"] = request.contract;
   if (!request.actor.empty())
     into["actor"] = request.actor;
   for (const auto& range : request.rows)
-    into["ranges"].push_back({{"from", range.from}, {"before", range.before}, {"rows", rows_to_json(range.rows)}});
+    into["ranges"].push_back(range_to_json(range));
   if (!request.config.empty())
     into["config"] = request.config;
   if (request.given_up)
@@ -183,10 +209,7 @@ void write_actor_fields(json& into, const turn_request& request) {
 void read_actor_fields(json_fields& from, turn_request& request) {
   request.contract = static_cast<std::uint32_t>(from.find_number("contract", 1, UINT32_MAX).value_or(1));
   request.actor = text_or(from, "actor");
-  each(from.find("ranges"), "ranges", [&](const json& item) {
-    json_fields fields{item, "ranges"};
-    request.rows.push_back({fields.get_text("from"), fields.get_text("before"), rows_from_json(fields.find("rows"))});
-  });
+  each(from.find("ranges"), "ranges", [&](const json& item) { request.rows.push_back(range_from_json(item)); });
   request.config = texts_in(from, "config");
   if (const auto* why = from.find_text("given_up"))
     request.given_up = *why;

@@ -1,6 +1,7 @@
 #pragma once
 // A turn from the inside: what the verbs of a context work on.
 
+#include "row_source.hpp"
 #include "signet/bot.hpp"
 #include "wait_state.hpp"
 
@@ -145,6 +146,7 @@ struct course {
 
   const turn_request& now;
   std::vector<past_turn> past;
+  row_source more_rows;             ///< for `now`; may be empty
   bool uses_journal = false;        ///< false: the past is kept in the state
   std::optional<state_value> known_state;  ///< as the steps before have left it; a journal does not record that again
   bool has_read_settings = false, has_lacked_rows = false;  ///< then the same code may ask for other values than before

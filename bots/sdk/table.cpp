@@ -79,8 +79,11 @@ std::string see(context::parts& turn, const rows_wanted& wanted) {
     }
   if (!turn.course.is_now())
     throw error{"it reads rows that it did not read then"};
-  if (!turn.lacks_input())
-    turn.result.read = wanted;
+  if (turn.lacks_input())
+    throw input_lacking{};
+  if (turn.course.more_rows && turn.course.more_rows(wanted))
+    return see(turn, wanted);
+  turn.result.read = wanted;
   throw input_lacking{};
 }
 

@@ -11,6 +11,8 @@ import threading
 import traceback
 from typing import TYPE_CHECKING, BinaryIO, Callable, Iterable
 
+from .row_socket import row_socket
+
 if TYPE_CHECKING:
     from .bot import Bot
 
@@ -62,6 +64,7 @@ def serve(bot: Bot) -> None:
     if is_description:
         return write(bot.describe())
     flush_log()
+    row_socket.open()
     requests = os.fdopen(os.dup(0), "rb")
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)  # a handler that reads its input finds it empty
     threading.stack_size(THREAD_STACK_BYTES)

@@ -79,8 +79,7 @@ class Table:
         out: list[Json] = []
         while at < end and len(out) < limit:
             known = next((each for each in c.request.get("ranges", ()) if each["from"] <= at < each["before"]), None)
-            if not known:
-                c._ask_node(read={"from": at, "before": end, "max": limit - len(out)})
+            known = known or c._read_rows({"from": at, "before": end, "max": limit - len(out)})
             rows, stop = {**{row["key"]: row for row in known["rows"]}, **c._changed}, min(end, known["before"])
             out += [rows[key] for key in sorted(rows) if at <= key < stop and rows[key]["value"] is not None]
             at = known["before"]

@@ -8,6 +8,7 @@ from typing import Any, NoReturn
 from .errors import Error, Lacking, Refused
 from .journal import split_state
 from .protocol import CONTRACT_OF_JOURNALS, Json, read_bytes
+from .row_socket import row_socket
 from .tables import Table, decode_key
 
 
@@ -104,6 +105,10 @@ class Turn:
     def _need_workflows(self, function: str) -> None:
         if not self._has_workflows:
             raise Error(f"{function} needs release 0.3.0 on every node; finish the upgrade")
+
+    def _read_rows(self, wanted: Json) -> Json:
+        is_current = self.request is self._now and not self._lacking
+        return (is_current and row_socket.read(self.request, wanted)) or self._ask_node(read=wanted)
 
     def _ask_node(self, **what: Any) -> NoReturn:
         self._lacking = self._lacking or what

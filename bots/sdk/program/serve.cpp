@@ -1,6 +1,8 @@
 #include "program/serve.hpp"
 
 #include "program/last_words.hpp"
+#include "row_lines.hpp"
+#include "row_source.hpp"
 #include "signet/turn_json.hpp"
 #include "signet/witness.hpp"
 
@@ -79,6 +81,38 @@ void write_line(int descriptor, std::string line) {
   }
 }
 
+/// The socket on which handlers read rows, if the node has opened one.
+class row_client {
+public:
+  /// As row_source.
+  bool read(turn_request& request, const rows_wanted& wanted) {
+    turn_result asked;
+    asked.id = request.id;
+    asked.read = wanted;
+    const std::lock_guard lock{mutex_};
+    if (!std::exchange(is_usable_, false))  // after an interrupted exchange, the next answer would be the wrong one
+      return false;
+    write_line(socket_, to_line(asked, request));
+    const auto answer = answers_.next();
+    is_usable_ = answer.has_value();
+    if (!answer || *answer == read_declined)
+      return false;
+    request.rows.push_back(read_range(*answer));
+    return true;
+  }
+
+private:
+  static int find_socket() {
+    const char* number = std::getenv(rows_variable);
+    return number != nullptr ? static_cast<int>(std::strtol(number, nullptr, 10)) : -1;
+  }
+
+  std::mutex mutex_;
+  const int socket_ = find_socket();
+  line_reader answers_{socket_};
+  bool is_usable_ = socket_ >= 0;
+};
+
 /// What the threads share: whoever is free takes the next request.
 class desk {
 public:
@@ -88,7 +122,7 @@ public:
   void work() {
     const spare_stack spare;
     try {
-      while (const auto request = take()) {
+      while (auto request = take()) {
         const turn_in_progress turn{request->id};
         const auto result = run(*request);
         answer(to_line(result, *request));
@@ -128,9 +162,9 @@ private:
       throw std::invalid_argument{std::string{"this line is no request: "} + why.what()};
     }
   }
-  turn_result run(const turn_request& request) const {
+  turn_result run(turn_request& request) {
     if (!disguise_)
-      return run_turn(program_, request);
+      return run_turn(program_, request, {}, [&](const rows_wanted& wanted) { return rows_.read(request, wanted); });
     auto turn = witness_turn(program_, request, *disguise_);
     for (const auto& source : turn.asked)
       turn.result.trace += describe(source) + "\n";
@@ -150,6 +184,7 @@ private:
   const program& program_;
   std::mutex taking_, answering_;
   line_reader requests_;
+  row_client rows_;
   const int out_;
   const std::optional<std::uint64_t> disguise_;
   bool closed_ = false;

@@ -8,7 +8,8 @@ import { EarlierStates } from './earlier-states.js'
 import { BotError, CallFailed } from './errors.js'
 import { Group, type Plan } from './group.js'
 import { findDifference, fingerprintOf, isContinuation, type PastTurn } from './journal.js'
-import type { Demand, Suspension, TurnRequest } from './protocol.js'
+import type { Demand, Range, RowsWanted, Suspension, TurnRequest } from './protocol.js'
+import { readRows } from './row-socket.js'
 import { Changes, Step } from './step.js'
 
 export type Outcome =
@@ -109,6 +110,11 @@ export class Execution {
 
   demand(demand: Demand): never {
     this.end({ kind: 'demands', demand })
+  }
+
+  /** A recorded turn has all the rows that it may read. */
+  readRows(wanted: RowsWanted): Range {
+    return (this.replayed ? undefined : readRows(this.now, wanted)) ?? this.demand({ read: wanted })
   }
 
   /** Starts an operation at once, and delivers its result in order. */

@@ -85,6 +85,12 @@ export interface Range {
   rows: Row[]
 }
 
+export interface RowsWanted {
+  from: string
+  before: string
+  max: number
+}
+
 /** The recorded result of an effect or a request. */
 export interface Recorded {
   name: string
@@ -169,7 +175,7 @@ export interface FailureRule {
 
 /** What the node must provide before it runs the turn again. */
 export interface Demand {
-  read?: { from: string; before: string; max: number }
+  read?: RowsWanted
   http?: WantedRequest | WantedRequest[]
   http_first?: boolean
   begin?: boolean

@@ -1,6 +1,7 @@
 // The process of a deployed bot: one request on each line of standard input, and one result on each line of standard output.
 import type { Program } from './bot.js'
 import type { TurnRequest } from './protocol.js'
+import { openRowSocket } from './row-socket.js'
 import { witnessTurn } from './witness.js'
 
 export async function serve(program: Program): Promise<never> {
@@ -15,6 +16,7 @@ export async function serve(program: Program): Promise<never> {
     process.exit(1)
   } else {
     const isWitnessed = option === '--witness' && value !== '0'
+    openRowSocket()
     await answerRequests(async (request) => {
       const result = await (isWitnessed ? witnessTurn(program, request) : program.turn(request))
       await writeLine({ id: request.id, ...result })

@@ -76,7 +76,7 @@ export class Table<Value> {
     while (compareKeys(from, before) < 0 && found.length < limit) {
       const known =
         request.ranges?.find((range) => isWithin(from, range)) ??
-        this.#execution.demand({ read: { from, before, max: limit - found.length } })
+        this.#execution.readRows({ from, before, max: limit - found.length })
       const part = { from, before: compareKeys(known.before, before) < 0 ? known.before : before }
       const rows = [...known.rows.filter((row) => !changes.rows.has(row.key)), ...changes.rows.values()]
       const present = rows.filter((row) => row.value !== null && isWithin(row.key, part))

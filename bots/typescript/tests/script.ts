@@ -111,6 +111,7 @@ function dataVerbs({ c }: Script): Verbs {
     forget: () => (c.state = undefined),
     hold_state: () => void (held = c.state),
     write_held_state: (text: string) => void Object.assign(held ?? {}, { text }),
+    print: (text: string) => console.log(text),
     put: (key: Key, text: string) => table.put(key, text, { about: c.user }),
     delete: (key: Key) => table.erase(key),
     find: async (key: Key) => (await table.find(key)) ?? 'none',

@@ -88,6 +88,29 @@ BOOST_AUTO_TEST_CASE(a_flood_of_short_lines_is_not_a_flood_of_messages_to_the_ru
   BOOST_TEST(said.lines < 20'000U);
 }
 
+BOOST_AUTO_TEST_CASE(a_running_turn_gets_rows_and_a_wrong_read_is_declined) {
+  const signet::testing::scratch_directory scratch;
+  std::promise<std::string> said;
+  const std::string script = R"sh(read request
+ask() { echo "$1" >&6; read answer <&6; printf '%s;' "$answer" >&2; }
+ask '{"id":1,"read":{"from":"t/a","before":"t/b","max":1}}'
+ask '{"id":1,"read":{"from":"t/a","before":"t/b","max":2}}'
+ask '{"id":2,"read":{"from":"t/a","before":"t/b","max":1}}'
+ask '{"id":1,"read":{"from":""}}'
+ask '{"id":1}'
+ask "$(printf %020000d 0)" 2>/dev/null
+echo "closed$answer" >&2; read more)sh";
+  const auto host = start(scratch.path(), "trap '' PIPE; " + script,
+                          {.ready = [] {}, .turn_ended = [](const bots::turn_result&, std::chrono::milliseconds) {},
+                           .ended = [](const std::string&, bool) {}, .said = [&](std::string line) { said.set_value(std::move(line)); },
+                           .starved = [](std::chrono::milliseconds) {},
+                           .read_rows = [](bots::turn_request& turn, const bots::rows_wanted& wanted) {
+                             turn.rows.push_back({wanted.from, wanted.before});
+                             return wanted.max == 1;
+                           }});
+  BOOST_TEST(said.get_future().get() == R"({"from":"t/a","before":"t/b","rows":[]};null;null;null;null;closed)");
+}
+
 BOOST_AUTO_TEST_CASE(a_core_is_left_to_the_node) {
   const signet::testing::scratch_directory scratch;
   std::promise<std::string> said;

@@ -5,6 +5,7 @@
 #include "conformer_script.hpp"
 
 #include <fstream>
+#include <iostream>
 
 namespace {
 
@@ -145,6 +146,8 @@ void take_step(context& c, const json& step, script& run) {
     c.remind(text, milliseconds{step[2].get<std::int64_t>()}, step[3].dump());
   else if (verb == "cancel")
     c.cancel(text);
+  else if (verb == "print")
+    std::cerr << text + "\n";
   else if (verb == "refuse")
     c.refuse(text);
   else if (verb == "fail")

@@ -4,6 +4,7 @@
     notes, list, release, has_user          read the state, the table, the release, whether there is a person
     tell, call, try KEY SCRIPT [OPTIONS]    to the actor box/KEY; try catches a failed call. Options: kind, typed, impersonal,
                                             within_ms (of a call), after_ms (of a tell)
+    print TEXT                              writes a line to the bot's log
     tell_last KEY                           has box/KEY append `last` to its state
     only RELEASE STEP, repeat COUNT STEP    in a repeated step, a first argument "#" is the number of the repetition
 
@@ -136,6 +137,9 @@ class Script(WorkflowSteps):
 
     def do_write_held_state(self, text):
         self.held["text"] = text
+
+    def do_print(self, text):
+        print(text)
 
     def do_put(self, key, text):
         self.table.put(key, text, about=self.c.user)

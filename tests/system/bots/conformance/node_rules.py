@@ -1,8 +1,22 @@
-"""The workflow rules that need the processes and the network of a real node."""
+"""The rules that need the processes and the network of a real node."""
 from scenario import CANCELLED, GATE, SAY, SEND, UNTIL_CANCELLED, Scenario
 
 
 class NodeRules(Scenario):
+    def test_a_handler_that_reads_rows_runs_once_and_replays(self):
+        def log():
+            return self.env.node.signet("bot", "tail", "conformer", "--data", self.env.node.data).stdout
+
+        reads = [["find", 1], ["find", 2], ["after", 1, 5]]
+        self.says(["tell", self.a, [["put", 1, "one"], ["put", 2, "x" * 30_000], ["put", 3, "three"]]])
+        self.says(["tell", self.a, [["print", "before reads"], *reads, ["find", 3], ["print", "after reads"], SEND]])
+        self.gets("three")
+        self.assertEqual(self.until("the log", lambda: "after reads" in log() and log()).count("before reads"), 1)
+        self.says(["call", self.a, [["find", 1], ["tell_last", self.c], ["call", self.b, []], ["find", 3], SAY]], SAY)
+        self.gets("three")
+        self.has_notes(self.c, "one")
+        self.env.replay()
+
     def test_ten_parallel_requests_are_open_at_the_same_time(self):
         self.says(["http_all", [[f"r{number}", "POST", "meet", str(number)] for number in range(10)]], SAY)
         self.gets(",".join(f"200 POST{number}" for number in range(10)))

@@ -1,0 +1,15 @@
+#pragma once
+// Runs a turn whose handler gets rows while it runs.
+
+#include "signet/bot.hpp"
+
+namespace signet::bots {
+
+/// Adds the range that begins at `from` to the rows of the current request. False: the turn has to ask with its result.
+using row_source = std::function<bool(const rows_wanted&)>;
+
+/// `more_rows` may be empty.
+turn_result run_turn(const program& of, const turn_request& request, const outside_world& outside,
+                     const row_source& more_rows);
+
+} // namespace signet::bots
