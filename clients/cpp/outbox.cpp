@@ -1,7 +1,5 @@
 #include "clients/cpp/outbox.hpp"
 
-#include "clients/cpp/recipient_keys.hpp"
-
 #include <algorithm>
 #include <limits>
 
@@ -67,6 +65,7 @@ status outbox::run(const std::function<status(client&)>& work) {
       if (auto announced = privacy_ == "off" ? status{} : announce_reading_key(where_, who_, node); !announced)
         return announced;
       prepared_generation_ = connection_.generation();
+      bots_ = {};
     }
     return work(node);
   });
@@ -85,7 +84,7 @@ result<correspondence> outbox::correspondence_with(const permalink& recipient) c
 result<std::vector<reading_key>> outbox::find_keys(const permalink& recipient) {
   result<std::vector<reading_key>> keys;
   const auto asked = run([&](client& node) {
-    keys = choose_readers(where_, node, who_.who(), recipient, privacy_, warn_);
+    keys = choose_readers(where_, node, who_.who(), recipient, privacy_, warn_, &bots_);
     return keys || keys.error().code == ec::not_private ? status{} : tl::make_unexpected(keys.error());
   });
   return asked.and_then([&] { return keys; });

@@ -4,6 +4,7 @@
 #include "clients/cpp/failover_connection.hpp"
 #include "clients/cpp/file_transfer.hpp"
 #include "clients/cpp/lane_delivery.hpp"
+#include "clients/cpp/recipient_keys.hpp"
 #include "clients/cpp/signet/client.hpp"
 
 namespace signet::client_core {
@@ -42,6 +43,7 @@ private:
   std::string privacy_;
   warning_handler warn_;
   std::uint64_t prepared_generation_ = 0;
+  known_bots bots_;                       // on that connection
   std::vector<clients::receipt> settled_; // of queued messages, until flush() returns them
 };
 

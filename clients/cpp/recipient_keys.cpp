@@ -82,9 +82,19 @@ result<readers_found> find_readers(const home& where, client& node, const permal
   return (now == before ? status{} : write_file(file, now, true)).map([&] { return out; });
 }
 
+result<readers_found> known_bots::find(const home& where, client& node, const permalink& whose) {
+  std::erase_if(found_, [now = in({})](const auto& each) { return each.second.second <= now; });
+  if (const auto known = found_.find(whose); known != found_.end())
+    return known->second.first;
+  auto out = find_readers(where, node, whose);
+  if (out && out->is_bot && out->records.empty())
+    found_.try_emplace(whose, *out, in(std::chrono::seconds{5}));
+  return out;
+}
+
 result<std::vector<reading_key>> choose_readers(const home& where, client& node, const permalink& author,
                                                 const permalink& recipient, const std::string& privacy,
-                                                const warning_handler& warn) {
+                                                const warning_handler& warn, known_bots* bots) {
   std::vector<reading_key> out;
   if (privacy == "off")
     return out;
@@ -94,7 +104,7 @@ result<std::vector<reading_key>> choose_readers(const home& where, client& node,
         out.push_back(each.key);
     return out;
   };
-  const auto theirs = find_readers(where, node, recipient);
+  const auto theirs = bots != nullptr ? bots->find(where, node, recipient) : find_readers(where, node, recipient);
   if (!theirs)
     return tl::make_unexpected(theirs.error());
   const auto name = where.name_of(recipient);

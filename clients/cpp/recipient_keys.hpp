@@ -7,6 +7,8 @@
 #include "clients/cpp/client.hpp"
 #include "messages/envelope/reader.hpp"
 
+#include <map>
+
 namespace signet::client_core {
 
 struct readers_found {
@@ -22,10 +24,21 @@ struct readers_found {
 /// Asks the node. What was seen before counts, whatever it says.
 result<readers_found> find_readers(const home& where, client& node, const permalink& whose);
 
+/// What one connection has found about bots. They have no encryption keys that could change, so an answer is used for a
+/// few seconds.
+class known_bots {
+public:
+  /// As find_readers().
+  result<readers_found> find(const home& where, client& node, const permalink& whose);
+
+private:
+  std::map<permalink, std::pair<readers_found, deadline>> found_;
+};
+
 /// The keys of recipient and author. None: it goes in the clear. `warn` gets what the sender should know.
 /// `privacy`: required, preferred or off. not_private: it cannot be private, and must be.
 result<std::vector<reading_key>> choose_readers(const home& where, client& node, const permalink& author,
                                                 const permalink& recipient, const std::string& privacy,
-                                                const warning_handler& warn);
+                                                const warning_handler& warn, known_bots* bots = nullptr);
 
 } // namespace signet::client_core

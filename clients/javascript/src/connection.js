@@ -178,6 +178,7 @@ export class Connection {
   /** Says goodbye, if there is still somebody who listens. */
   async close (error) {
     this.#error ??= error
+    this.#writes.flush()
     const late = setTimeout(() => this.#client.stream.destroy(), goodbyeMsMax)
     // With something unanswered MQTT.js would wait for it before it says anything.
     await new Promise((resolve) => this.#client.end(this.#unanswered.size > 0, {}, resolve))
