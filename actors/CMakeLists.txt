@@ -6,12 +6,12 @@ signet_embed_texts(embedded ${console})
 set(decisions
   bots/actor_turns.cpp bots/conversation_mail.cpp bots/conversation_order.cpp bots/conversation_troubles.cpp bots/journal.cpp bots/mail_content.cpp
   bots/query_rules.cpp bots/cancellations.cpp bots/conversation_admission.cpp bots/delayed_tells.cpp bots/recurring_timers.cpp bots/ready_queue.cpp bots/turn_requests.cpp
-  bots/pinned_hosts.cpp bots/placed_hosts.cpp requests/request_progress.cpp bots/turn_inputs.cpp bots/turn_runs.cpp
+  bots/pinned_hosts.cpp bots/placed_hosts.cpp requests/request_progress.cpp bots/turn_inputs.cpp bots/turn_runs.cpp bots/unwritten_rows.cpp
   bots/bot_core.cpp bots/bot_hosts.cpp bots/conversation_queue.cpp bots/stored_bot.cpp bots/turn_judge.cpp clock/judged_clock.cpp
   delivery/puller.cpp session/window.cpp fanout/news.cpp sender/lane_gate.cpp
   session/admission.cpp session/core.cpp session/core_attached.cpp session/core_handshake.cpp session/inbound.cpp session/inbox_book.cpp
   session/core_flow.cpp session/login.cpp session/mqtt_rules.cpp session/parking.cpp session/payloads.cpp session/proof.cpp session/signatures.cpp session/state.cpp
-  session/stored_reads.cpp delivery/unwritten.cpp supervision/backoff.cpp)
+  session/stored_reads.cpp session/ordered_input.cpp replica/read_barrier.cpp delivery/unwritten.cpp supervision/backoff.cpp)
 list(TRANSFORM decisions PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 list(REMOVE_ITEM sources ${decisions})
 add_library(signet_decisions OBJECT ${decisions})

@@ -45,7 +45,7 @@ child_specs node::state::tree() {
                                     manager.alive();
                                     look_at_clocks();
                                   },
-                                  [this] { return restored->is_closed(); }});
+                                  [this] { return restored->is_closed(); }, barrier});
     if (peers)
       peers->run(handle);
     return handle;
@@ -158,7 +158,8 @@ child_specs node::state::clients() {
   out.push_back(worker("cursors", "cursors",
                        [this](starting& at) { return at.self().spawn(cursors, the_replica(), beside_log); }));
   out.push_back(worker("senders", "senders", [this, disk](starting& at) {
-    return at.self().spawn(senders, sender_services{disk, cluster, the_replica(), the_security(), clock.get()});
+    return at.self().spawn(senders,
+                           sender_services{disk, cluster, the_replica(), the_security(), clock.get(), barrier});
   }));
   out.push_back(worker("sessions", "registry", [this, disk](starting& at) {
     return spawn_session_registry(at.self().system(),
@@ -178,6 +179,7 @@ child_specs node::state::clients() {
 caf::actor node::state::open_listeners(starting& at) {
   auto given = std::make_shared<session_services>();
   given->disk = &store->store();
+  given->barrier = barrier;
   given->senders = at.get<senders_actor>("senders");
   given->replica = the_replica();
   given->fanout = the_fanout();

@@ -19,6 +19,7 @@ class live_settings;
 class node_clock;
 class peering;
 class query_service_handle;
+class read_barrier;
 class reader_watch;
 class restore_gate;
 class store_watch;
@@ -48,6 +49,7 @@ struct running_node {
   const query_service_handle& queries;
   const supervision::directory& bot_runners; ///< by the name of the bot
   const backup_schedule& backups;
+  read_barrier& barrier;
 
   caf::actor child(const char* id) const { return services.find(id); }
 };

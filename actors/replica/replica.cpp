@@ -15,8 +15,8 @@ namespace signet {
 namespace {
 using namespace std::chrono_literals;
 // raft_timeout() of a leader may stay in the past; without a floor the timer would spin.
-constexpr auto tick_after_min = 5ms;
-constexpr auto tick_after_max = 1s;
+constexpr auto tick_when_overdue = 5ms;
+constexpr auto tick_after_max = 1'000ms;
 constexpr std::uint64_t secret_asked_again_ms = 5'000;
 // Whoever asks waits for less.
 constexpr auto cursors_timeout = 1s;
@@ -201,30 +201,12 @@ void replica_state::send_frames(std::vector<storage::outgoing_frame> frames) {
       ++frames_unsent_;
 }
 
-void replica_state::ask_for_turn() {
-  // A message to ourselves closes the batch in front of it: whatever arrives until then shares one commit.
-  if (!std::exchange(turn_pending_, true))
-    self_->send(self_, turn_atom_v);
-}
-
-void replica_state::turn() {
-  turn_pending_ = false;
-  auto credits = std::exchange(credits_, {});
-  auto done = services_.replicator->turn(services_.clock->steady(), services_.clock->wall(),
-                                         [this](auto frames) { send_frames(std::move(frames)); });
-  ++turns_;
-  for (const auto& alarm : done.alarms)
-    spdlog::error("cluster_alarm what=\"{}\"", alarm);
-  if (done.fenced)
-    services_.fail_stop(72, render(*done.fenced));
-  send_frames(std::move(done.frames));
-  // Wake the readers first: what they need to see is durable, and the authors' answers are many.
-  if (done.advanced && fanout_)
-    self_->send(fanout_, log_advanced{done.applied});
+void replica_state::deliver(std::vector<storage::proposal_answer> answers) {
+  services_.barrier->promise(services_.replicator->promised());
   const auto now = std::chrono::steady_clock::now();
-  if (!done.answers.empty())
-    turn_entries_.observe(static_cast<double>(done.answers.size()));
-  for (auto& answer : done.answers) {
+  if (!answers.empty())
+    turn_entries_.observe(static_cast<double>(answers.size()));
+  for (auto& answer : answers) {
     auto found = waiting_.find(static_cast<std::uint64_t>(answer.ticket));
     if (found == waiting_.end())
       continue;
@@ -236,6 +218,31 @@ void replica_state::turn() {
       found->second.promise.deliver(to_caf(answer.outcome.error()));
     waiting_.erase(found);
   }
+}
+
+void replica_state::ask_for_turn() {
+  // A message to ourselves closes the batch in front of it: whatever arrives until then shares one commit.
+  if (!std::exchange(turn_pending_, true))
+    self_->send(self_, turn_atom_v);
+}
+
+void replica_state::turn() {
+  turn_pending_ = false;
+  auto credits = std::exchange(credits_, {});
+  auto done = services_.replicator->turn(services_.clock->steady(), services_.clock->wall(),
+                                         [this](auto frames) { send_frames(std::move(frames)); },
+                                         [this](auto answers) { deliver(std::move(answers)); });
+  ++turns_;
+  for (const auto& alarm : done.alarms)
+    spdlog::error("cluster_alarm what=\"{}\"", alarm);
+  if (done.fenced)
+    services_.fail_stop(72, render(*done.fenced));
+  send_frames(std::move(done.frames));
+  services_.barrier->publish(done.applied);
+  // Wake the readers first: what they need to see is durable, and the authors' answers are many.
+  if (done.advanced && fanout_)
+    self_->send(fanout_, log_advanced{done.applied});
+  deliver(std::move(done.answers));
   for (const auto& refused : done.refused)
     spdlog::warn("peer_message_refused reason=\"{}\"", refused);
   for (const auto& each : done.requests)
@@ -320,8 +327,7 @@ void replica_state::tick() {
 
 void replica_state::arm_tick() {
   const auto now = value(services_.clock->steady()), due = value(services_.replicator->next_timeout());
-  const auto wanted = std::chrono::milliseconds(due > now ? due - now : 0);
-  const auto after = std::clamp<std::chrono::milliseconds>(wanted, tick_after_min, tick_after_max);
+  const auto after = due > now ? std::chrono::milliseconds(std::min<std::uint64_t>(due - now, tick_after_max.count())) : tick_when_overdue;
   const auto at = now + static_cast<std::uint64_t>(after.count());
   if (std::exchange(tick_pending_, true) && armed_for_ <= at)
     return;

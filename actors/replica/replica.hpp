@@ -11,6 +11,7 @@
 
 #include "actors/replica/cursor_rounds.hpp"
 #include "actors/replica/operator_desk.hpp"
+#include "actors/replica/read_barrier.hpp"
 #include "messages/actors.hpp"
 #include "messages/envelope/key_folder.hpp"
 #include "messages/util/histogram.hpp"
@@ -38,6 +39,7 @@ struct replica_services {
   std::function<void()> alive{};
   /// Whether the restore gate is closed; empty: there is none.
   std::function<bool()> is_restoring{};
+  std::shared_ptr<read_barrier> barrier = std::make_shared<read_barrier>();
 };
 
 class replica_state {
@@ -69,6 +71,7 @@ private:
   void tell_watchers();
   void tell_role();
   void send_frames(std::vector<storage::outgoing_frame> frames);
+  void deliver(std::vector<storage::proposal_answer> answers);
 
   replica_actor::pointer self_;
   replica_services services_;

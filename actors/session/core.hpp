@@ -47,6 +47,9 @@ public:
   /// When it wants in::ticked; `never`: not at all.
   steady_ms next_deadline(moment now);
 
+  /// Whether the answer to this packet, if it came next, could depend on messages that were acknowledged before it.
+  bool is_request(const mqtt::packet& packet) const;
+
   const session_key& key() const { return key_; }
   std::uint64_t epoch() const { return epoch_; }
   bool waits_for_inbox() const { return phase_ == phase::attached && inbox_asked_; }
@@ -173,6 +176,8 @@ private:
   bool inbox_asked_ = false, inbox_mine_ = false, resumed_ = false, explicit_acks_ = false;
   bool stale_ = false;                       // this node is without a majority
   bool output_paused_ = false;
+  bool is_caught_up_ = false;                // everything was sent: only in::inbox_grew or a request brings more
+  inbox_position known_end_{};               // the inbox reaches at least this far
   steady_ms paused_since_{};                 // or since the link last took something
   std::size_t paused_with_ = 0;
   std::size_t credit_held_ = 0;

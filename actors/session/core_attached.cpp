@@ -31,6 +31,14 @@ void session_core::take_attached(mqtt::packet& packet) {
   }
 }
 
+bool session_core::is_request(const mqtt::packet& packet) const {
+  const auto* publish = std::get_if<mqtt::publish>(&packet);
+  if (phase_ != phase::attached || publish == nullptr)
+    return false;
+  const auto role = topic_aliases{aliases_}.resolve(*publish);
+  return role && *role != topic_role::outbox && *role != topic_role::ack;
+}
+
 // ---- publish --------------------------------------------------------------------------------------------------------
 
 void session_core::take(mqtt::publish& packet) {
@@ -80,7 +88,8 @@ void session_core::take(mqtt::publish& packet) {
   else
     take_proof_request(slot, packet.payload);
   pump_inbound();
-  pump_delivery();
+  if (*role != topic_role::ack || !is_caught_up_)
+    pump_delivery();
 }
 
 void session_core::on(service_reply& what) {
@@ -100,7 +109,7 @@ void session_core::take_position(std::uint64_t slot, bytes_view payload) {
     report(security_kind::malformed_payload, "ack");
     return refuse_request(slot, ec::malformed, reason_code::payload_format_invalid);
   }
-  if (*position > around_.reads.inbox_end(key_.identity)) {
+  if (*position > known_end_ && *position > around_.reads.inbox_end(key_.identity)) {
     report(security_kind::permission_denied, "position");
     return refuse_request(slot, ec::not_found, reason_code::implementation_specific_error);
   }
@@ -273,7 +282,8 @@ void session_core::answer_proof(std::uint64_t slot, const std::optional<proof_re
 void session_core::take(mqtt::puback& packet) {
   ration_.acknowledged(packet.id, now_.steady);
   moved(delivery_.acknowledged(packet.id, explicit_acks_));
-  pump_delivery();
+  if (!is_caught_up_)
+    pump_delivery();
 }
 
 void session_core::take(mqtt::subscribe& packet) {

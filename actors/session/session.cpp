@@ -3,6 +3,7 @@
 #include "actors/session/request_dispatcher.hpp"
 #include "actors/sender/sender.hpp"
 #include "actors/session/core.hpp"
+#include "actors/session/ordered_input.hpp"
 #include "actors/session/stored_reads.hpp"
 #include "actors/supervision/guard.hpp"
 #include "messages/envelope/keys.hpp"
@@ -10,6 +11,7 @@
 
 #include <caf/actor_system.hpp>
 #include <caf/event_based_actor.hpp>
+#include <caf/send.hpp>
 #include <caf/stateful_actor.hpp>
 
 #include <algorithm>
@@ -70,7 +72,11 @@ public:
 
 private:
   void arrived(packets_arrived& read);
+  void take(session_input from_link);
+  void take_held();
   void step(session_input input);
+  void advance(session_input input);
+  void settle();
   void act(session_output& output);
   void arm();
   void ask_inbox_again();
@@ -82,7 +88,8 @@ private:
   void act(out::allow& what) { link_->allow(what.state, what.packet_bytes_max); }
   void act(out::limit_output& what) { link_->limit_output(what.packet_bytes_max); }
   void act(out::send& what) {
-    if (!link_->offer(what.packet))
+    has_gathered_ = true;
+    if (!link_->gather(what.packet))
       follows_ = in::output_refused{};
   }
   void act(out::give_credit& what) { link_->done(what.credit); }
@@ -116,6 +123,7 @@ private:
   std::optional<stored_reads> reads_;
   std::unique_ptr<gate_ticket> gate_;
   std::optional<session_core> core_;
+  std::optional<ordered_input> input_;
   std::optional<request_dispatcher> requests_;
   std::optional<session_share> share_;
   std::optional<permalink> following_;
@@ -129,6 +137,7 @@ private:
     std::uint64_t slot = 0;
     std::uint32_t attempt = 0;
   };
+  bool has_gathered_ = false;               // packets that wait in the link for settle()
   bool others_asked_ = false;               // about our cursor, and not answered yet
   std::function<void()> when_answered_;
   std::deque<submitted> submitted_;  // batches not answered yet, oldest first: all wait equally long
@@ -150,14 +159,25 @@ bool session_state::start(session_services_ptr services, client_link_ptr link) {
   gate_ = std::make_unique<gate_ticket>(*services_->gate, std::move(ticket));
   share_.emplace(services_->counts);
   core_.emplace(session_core::surroundings{context_of(*services_, *link_), *services_->random, *reads_, *gate_});
+  input_.emplace(*services_->barrier, *core_, [to = self_->address()] {
+    if (const auto session = caf::actor_cast<caf::actor>(to))
+      caf::anon_send(session, drain_atom_v);
+  });
   step(in::started{});
   return true;
 }
 
 caf::behavior session_state::make_behavior() {
   return {[this](packets_arrived& read) { arrived(read); },
-          [this](const packets_malformed& what) { step(in::malformed{what.reason, what.answer_as}); },
-          [this](const link_lost&) { step(in::lost{}); },
+          [this](const packets_malformed& what) {
+            take(in::malformed{what.reason, what.answer_as});
+            settle();
+          },
+          [this](const link_lost&) {
+            take(in::lost{});
+            settle();
+          },
+          [this](drain_atom) { take_held(); },
           [this](const inbox_advanced&) {
             wake_.lower();
             step(in::inbox_grew{});
@@ -187,17 +207,34 @@ caf::behavior session_state::make_behavior() {
 
 void session_state::arrived(packets_arrived& read) {
   for (auto& packet : read.packets) {
-    step(in::packet_came{std::move(packet)});
+    take(in::packet_came{std::move(packet)});
     if (core_->finished())
-      return;
+      return settle();
   }
-  step(in::read_done{read.credit});
+  take(in::read_done{read.credit});
+  settle();
 }
 
-// One input, its outputs in order, and what they lead to at once. Views are read inside one handler only.
+void session_state::take(session_input from_link) {
+  if (!input_->holds(from_link))
+    advance(std::move(from_link));
+}
+
+void session_state::take_held() {
+  while (auto next = input_->next())
+    advance(std::move(*next));
+  settle();
+}
+
 void session_state::step(session_input input) {
   if (core_->finished())
     return;
+  advance(std::move(input));
+  settle();
+}
+
+// One input, its outputs in order, and what they lead to at once. Views are read inside one handler only.
+void session_state::advance(session_input input) {
   std::optional<session_input> next = std::move(input);
   while (next && !core_->finished()) {
     auto outputs = core_->step(std::move(*next), now(), link_->queued());
@@ -206,6 +243,12 @@ void session_state::step(session_input input) {
     next = std::exchange(follows_, std::nullopt);
   }
   reads_->release();
+}
+
+// Once after all inputs of a handler, so that their packets share one write and their deadlines one timer.
+void session_state::settle() {
+  if (std::exchange(has_gathered_, false))
+    link_->send_gathered(self_->mailbox().empty());
   share_->now(submitted_.size(), core_->unacknowledged(), core_->delivered());
   if (!core_->finished())
     return arm();

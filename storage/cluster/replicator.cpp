@@ -242,7 +242,7 @@ bool replicator::send(const std::string& to, peer::body what) {
   return true;
 }
 
-replicator_turn replicator::turn(steady_ms now, wall_ms wall, const early_frames& early) {
+replicator_turn replicator::turn(steady_ms now, wall_ms wall, const early_frames& early, const early_answers& answered) {
   auto& s = *state_;
   replicator_turn out;
   s.turned = now;
@@ -270,9 +270,19 @@ replicator_turn replicator::turn(steady_ms now, wall_ms wall, const early_frames
     s.tell_vitals(now, out);
   }
 
-  early_messages hand_early;
+  early_handler hand_early;
   if (early)
-    hand_early = [&](std::vector<outgoing_message> messages) { early(s.frames_of(std::move(messages))); };
+    hand_early = [&](early_output ready) {
+      for (auto& frame : s.frames_of(std::move(ready.messages)))
+        out.frames.push_back(std::move(frame));
+      s.nudge(out);
+      if (!out.frames.empty())
+        early(std::exchange(out.frames, {}));
+      for (auto& each : ready.answers)
+        (void)s.desk.store_answered(each.ticket, std::move(each.outcome), now);
+      if (answered && !ready.answers.empty())
+        answered(s.desk.take_answers());
+    };
   auto done = s.store->turn(now, wall, hand_early);
   if (!s.store->joining())
     s.known.follow(s.store->consensus().members_index(), s.store->consensus().members());
@@ -344,6 +354,7 @@ const compaction& replicator::compacting() const { return state_->store->compact
 
 environment& replicator::store() { return state_->store->store(); }
 log_index replicator::applied() const { return state_->store->applied(); }
+log_index replicator::promised() const { return state_->store->promised(); }
 bool replicator::joining() const { return state_->store->joining(); }
 peer::room replicator::room() const { return state_->store->room(); }
 replica_status replicator::picture() const {

@@ -35,9 +35,8 @@ struct replicator_options {
   desk_limits proposals;
   member_changes::limits changes;
   file_guard files{};
-  /// A member that lacks more entries gets the log in ranges, many under way, instead of consensus.in_flight_entries_max
-  /// for each round trip. Above what a healthy member lacks under load.
-  std::uint64_t ship_above_entries = 4'096;
+  /// A member that lacks more entries gets the log in ranges. Above what a healthy member lacks under load.
+  std::uint64_t ship_above_entries = 8'192;
   /// The highest level of a log that this node reads; lower only in tests, where it stands for an older release.
   std::uint32_t reads = level_newest;
   peer::process_id process;         ///< drawn at this start
@@ -50,6 +49,8 @@ struct outgoing_frame {
 };
 /// Takes frames that need not wait for this turn's commit: before those of replicator_turn, in order.
 using early_frames = std::function<void(std::vector<outgoing_frame>)>;
+/// The same for answers: see replica_options::early_answers.
+using early_answers = std::function<void(std::vector<proposal_answer>)>;
 
 /// Something of a peer that is the shell's business: admin_request, admin_answer, secret_asked, secret. Its sender's link
 /// has been verified; whether it may ask is not judged here.
@@ -140,7 +141,7 @@ public:
   void link_down(const std::string& node, steady_ms now);
 
   /// `now` never goes back. Call it when something is queued and at next_timeout().
-  replicator_turn turn(steady_ms now, wall_ms wall, const early_frames& early = nullptr);
+  replicator_turn turn(steady_ms now, wall_ms wall, const early_frames& early = nullptr, const early_answers& answered = nullptr);
   steady_ms next_timeout() const;
   bool work_queued(steady_ms now) const;
 
@@ -167,6 +168,7 @@ public:
 
   environment& store();
   log_index applied() const;
+  log_index promised() const;  ///< see replica_store
   bool joining() const;
   peer::room room() const;  ///< of this node
   replica_status picture() const;

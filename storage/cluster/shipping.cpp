@@ -22,7 +22,7 @@ void replicator::state::want_shipment(const std::string& node, raft::server_id t
   wanted.target = std::max(wanted.target, target);
 }
 
-/// Consensus would bring them up, too, but waits a round trip and a sync for every few entries.
+/// Consensus would bring them up, too, but only one window for each round trip.
 void replicator::state::look_who_lags() {
   const auto& core = store->consensus();
   auto last = core.last_index();
@@ -99,7 +99,7 @@ void replicator::state::ship(steady_ms now, replicator_turn& out) {
   }
   // Who takes no entries is spared them: consensus only asks now and then whether it is there.
   for (const auto& member : core.members())
-    if (member.id != core.leader() && room_of(member.address) == peer::room::full)
+    if (member.id != core.leader() && (!known.linked(member.address) || room_of(member.address) == peer::room::full))
       shipped_to.push_back(member.id);
   store->ship_to(std::move(shipped_to));
 }

@@ -66,10 +66,12 @@ void replica_store::state::apply_next(write_txn& to) {
   auto [first, last] = waiting.equal_range(index);
   for (auto each = first; each != last; ++each) {
     const auto& proposal = each->second;
-    if (proposal.term == e->term || SIGNET_BUG("ANSWER_BY_INDEX"))
-      answer(proposal.ticket, proposal.size_bytes, outcome);
-    else
+    if (proposal.term != e->term && !SIGNET_BUG("ANSWER_BY_INDEX"))
       answer(proposal.ticket, proposal.size_bytes, fail(ec::not_leader, "another entry was committed at its index"));
+    else if (may_answer_early(index, outcome))
+      answer_early(index, proposal, outcome);
+    else
+      answer(proposal.ticket, proposal.size_bytes, outcome);
   }
   waiting.erase(first, last);
   SIGNET_FAILPOINT("after_apply");

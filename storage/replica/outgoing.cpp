@@ -8,6 +8,19 @@ namespace signet::storage {
 
 using raft::entry_type;
 
+namespace {
+
+/// Consensus repeats its window at every heartbeat for a member that has not answered, which is mostly one that is busy.
+constexpr std::uint32_t repeated_entries_max = 256;
+
+} // namespace
+
+void replica_store::state::ask_for_shipment(raft::server_id to, log_index target) {
+  raft::install_snapshot wanted;
+  wanted.snapshot.index = target;
+  staged_messages.push_back({to, std::move(wanted), {}});
+}
+
 void replica_store::state::stage(raft::outgoing&& message) {
   auto* append = std::get_if<raft::append_entries>(&message.body);
   if (append == nullptr) {
@@ -20,10 +33,10 @@ void replica_store::state::stage(raft::outgoing&& message) {
   // Consensus remembers entries that may be gone. Every member holds the snapshot: shipping asks where this one stands.
   if (append->fill_count > 0 && append->prev_index < begins.standing.index && !SIGNET_BUG("SEND_FOLDED")) {
     append->fill_count = 0;
-    raft::install_snapshot wanted;
-    wanted.snapshot.index = next(begins.standing.index);
-    staged_messages.push_back({message.to, std::move(wanted), {}});
+    ask_for_shipment(message.to, next(begins.standing.index));
   }
+  if (append->fill_count > 0 && std::exchange(sent_behind[message.to], append->prev_index) == append->prev_index)
+    append->fill_count = std::min<decltype(append->fill_count)>(append->fill_count, repeated_entries_max);
   if (txn) {
     stage_append(*txn, message.to, std::move(*append));
   } else {
@@ -35,14 +48,20 @@ void replica_store::state::stage_append(const read_txn& from, raft::server_id to
   auto part = whole;
   part.fill_count = 0;
   auto chain = chain_at(from, part.prev_index);
-  std::size_t size_bytes = 0;
+  std::size_t size_bytes = 0, window_bytes = 0;
   auto send = [&] { staged_messages.push_back({to, part, chain}); };
   for (std::uint64_t i = 1; i <= whole.fill_count; ++i) {
     auto index = log_index{value(whole.prev_index) + i};
     auto found = event_log::find(from, index);
     if (!found)
       stop(ec::corrupt, "log record " + to_string(index) + " is missing");
-    if (!part.entries.empty() && size_bytes + found->payload.size() > options.append_bytes_max) {
+    if (window_bytes >= options.window_bytes_max) {
+      ask_for_shipment(to, log_index{value(whole.prev_index) + whole.fill_count});
+      break;
+    }
+    window_bytes += found->payload.size();
+    if (part.entries.size() == peer::items_max ||
+        (!part.entries.empty() && size_bytes + found->payload.size() > options.append_bytes_max)) {
       send();
       part.prev_index = log_index{value(index) - 1};
       part.prev_term = part.entries.back().term;

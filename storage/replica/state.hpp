@@ -7,6 +7,7 @@
 #include "storage/snapshot/cleanup.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/metadata/rows.hpp"
+#include "storage/replica/apply_delay.hpp"
 #include "storage/replica/store.hpp"
 #include "storage/compaction/rewriting.hpp"
 #include "storage/views/level.hpp"
@@ -51,7 +52,10 @@ struct replica_store::state {
   std::vector<proposal_answer> staged_answers;
   std::vector<outgoing_message> staged_messages;
   bool hard_state_pending = false;  ///< the open transaction holds a term or vote that no message may leave before
-  early_messages hand_early;        ///< of this turn
+  std::vector<proposal_answer> early_answers;  ///< not held back
+  early_handler hand_early;         ///< of this turn
+  log_index promised{};             ///< see replica_store::promised
+  apply_delay delay;
   /// Only with the bugs ACK_EARLY and ELECT_UNPERSISTED: a transaction that is committed too late.
   std::optional<write_txn> late;
 
@@ -70,6 +74,7 @@ struct replica_store::state {
   std::deque<std::pair<log_index, digest>> state_hashes;
   std::function<void(write_txn&)> also_write;
   std::vector<raft::server_id> shipped_to;
+  std::map<raft::server_id, log_index> sent_behind;  ///< prev_index of the last entries that each member was sent
   bool results_remembered = false;
   std::deque<entry_result> recent;
   std::uint64_t tickets = 0;
@@ -103,6 +108,7 @@ struct replica_store::state {
   /// With the time, which is what the clock says and no more: an entry that is never committed must leave nothing behind.
   bytes stamped(bytes entry, wall_ms wall);
   void finish(steady_ms now, turn_result& out);
+  void hand_out_early();
   /// Only with no transaction open: everything staged is durable.
   void hand_out(turn_result& out);
   /// Its results are part of the next turn's.
@@ -145,6 +151,7 @@ struct replica_store::state {
 
   // -- messages for peers (outgoing.cpp) --------------------------------------------------------------------------------
   void stage(raft::outgoing&& message);
+  void ask_for_shipment(raft::server_id to, log_index target);
   /// Fills in the entries from the log as it stands now. Several messages when their bytes are too many for one: each
   /// follows the one before, and one that is lost makes the follower refuse those behind it.
   void stage_append(const read_txn& from, raft::server_id to, raft::append_entries whole);
@@ -156,6 +163,15 @@ struct replica_store::state {
   log_index apply_target() const;
   void apply_next(write_txn& to);
   void answer(proposal_ticket ticket, std::size_t size_bytes, result<entry_result> outcome);
+
+  // -- answers before the commit that applies (early_answers.cpp) --------------------------------------------------------
+  bool may_answer_early(log_index index, const entry_result& outcome) const;
+  void answer_early(log_index index, const waiting_proposal& proposal, const entry_result& outcome);
+  bool may_be_delayed(log_index target) const;
+  /// Whether the entries up to `target` wait for the next append. If so, their proposers have been answered.
+  bool delays_apply(steady_ms now, log_index target);
+  /// False: some proposer has to wait until they are applied.
+  bool answer_by_trial(log_index target);
 
   // -- opening (opening.cpp) --------------------------------------------------------------------------------------------
   /// Nothing: a joining store, which takes no part in consensus yet.

@@ -38,8 +38,6 @@ replica_store::replica_store(std::unique_ptr<state> s) : state_{std::move(s)} {}
 replica_store::~replica_store() = default;
 
 result<std::unique_ptr<replica_store>> replica_store::open(replica_options options, steady_ms now, wall_ms wall) {
-  if (options.start_tail_entries <= options.consensus.in_flight_entries_max)
-    return fail(ec::configuration, "start_tail_entries must be larger than in_flight_entries_max");
   if (!present(options.directory))
     return fail(ec::not_found, options.directory.string() + " contains no store");
   auto env = environment::open(environment_options_of(options), all_tables());
@@ -113,7 +111,7 @@ void replica_store::receive(raft::incoming message) {
     state_->inbox.push_back(std::move(message));
 }
 
-turn_result replica_store::turn(steady_ms now, wall_ms wall, early_messages early) {
+turn_result replica_store::turn(steady_ms now, wall_ms wall, early_handler early) {
   auto& s = *state_;
   s.free_space.reset();
   auto out = std::exchange(s.carried, turn_result{});
@@ -137,7 +135,10 @@ turn_result replica_store::turn(steady_ms now, wall_ms wall, early_messages earl
 steady_ms replica_store::next_timeout() const {
   const auto& s = *state_;
   constexpr steady_ms never{UINT64_MAX};
-  return s.core ? std::min(s.core->next_timeout(), s.has_maintenance() ? s.maintenance_due.value_or(steady_ms{}) : never) : never;
+  if (!s.core)
+    return never;
+  const auto maintenance = s.has_maintenance() ? s.maintenance_due.value_or(steady_ms{}) : never;
+  return std::min({s.core->next_timeout(), maintenance, s.delay.due().value_or(never)});
 }
 bool replica_store::work_queued() const {
   return !state_->queue.empty() || !state_->inbox.empty() || !state_->carried.answers.empty() || (state_->core && state_->has_maintenance() && !state_->maintenance_due);
@@ -145,6 +146,7 @@ bool replica_store::work_queued() const {
 proven_batches& replica_store::proven() { return state_->proven; }
 environment& replica_store::store() { return *state_->env; }
 log_index replica_store::applied() const { return state_->applied.index; }
+log_index replica_store::promised() const { return state_->promised; }
 bool replica_store::joining() const { return !state_->core.has_value(); }
 peer::store_id replica_store::name_of_store() const { return state_->store_name; }
 std::uint32_t replica_store::level() const { return state_->level; }

@@ -7,8 +7,9 @@
 // The idea: proposals and peer messages queue up; turn() feeds them to the core and puts everything that comes out of it
 // (new entries, term and vote, effects of what is committed, applied index) into ONE transaction. Answers and messages
 // are returned after its commit.
-// Invariants: an answer is given only for an entry that is durable (on a majority) and applied; the applied index in the
-// store is never above the last log record; entry times never decrease.
+// Invariants: an answer is given only for an entry that is durable here and on a majority; the applied index in the
+// store is never above the last log record; entry times never decrease. The effects of an answered entry are visible,
+// except that replica_options::early_answers lets the answer to an accepted batch come first.
 //
 // A cluster of one commits an entry by making it durable here, so its effects go into the same transaction: one sync a
 // turn. With several voters an entry is applied in a later turn, when a majority has it.
@@ -46,8 +47,9 @@ struct replica_options {
   std::shared_ptr<const data_key> encrypted_by = nullptr;  ///< see environment_options
   /// consensus.self names this node in founding.members; 0 when opening: whoever the store says it is. Remembering many entries behind a snapshot costs next to nothing,
   /// because their bytes stand in the log: so followers that were away are served from there.
-  raft::options consensus{.trailing_entries = 1U << 20};
-  /// How many applied entries a start reads for the same purpose. Larger than consensus.in_flight_entries_max.
+  /// The window is as large as in_flight_entries_max below, so bytes limit replication and the number of entries does not.
+  raft::options consensus{.in_flight_entries_max = 8'192, .trailing_entries = 1U << 20};
+  /// How many applied entries a start reads for the same purpose.
   std::uint32_t start_tail_entries = 512;
   /// How often the core is told that what is applied needs no replay: it then forgets all but consensus.trailing_entries.
   std::uint64_t snapshot_every_entries = 4'096;
@@ -61,6 +63,11 @@ struct replica_options {
   std::size_t turn_bytes_max = 8U << 20;
   /// Payloads in one append_entries; more are split over several.
   std::size_t append_bytes_max = peer::payload_bytes_max;
+  /// Payloads that consensus sends to one member at once. A member that lacks more gets the log in ranges.
+  std::size_t window_bytes_max = 12U << 20;
+  /// With several voters, answer an accepted batch as soon as it is committed, and let the next append share the
+  /// transaction that applies it (decision 0036). The caller must make its clients' reads wait for `promised`.
+  bool early_answers = false;
   /// Proposals are refused with ec::disk_full while less than the larger of both is free; those from the reserve are
   /// refused below a sixteenth of it.
   std::uint64_t reserve_bytes = 256ULL << 20;
@@ -91,8 +98,13 @@ struct outgoing_message {
   raft::message body;
   digest prev_chain;
 };
-/// Takes messages that need not wait for this turn's commit, in order, before those of turn_result.
-using early_messages = std::function<void(std::vector<outgoing_message>)>;
+/// What need not wait for this turn's commit. It comes before the messages and answers of turn_result.
+struct early_output {
+  std::vector<outgoing_message> messages;
+  std::vector<proposal_answer> answers;
+};
+/// Called whenever the term and vote are durable and slow work is about to begin, even if there is no output.
+using early_handler = std::function<void(early_output)>;
 
 /// Where a proposal stands in the log of a leader.
 struct appended_proposal {
@@ -198,13 +210,15 @@ public:
   void receive(raft::incoming message);
 
   /// One turn. `now` for elections, `wall` for entry times. Call it when something is queued and at next_timeout().
-  turn_result turn(steady_ms now, wall_ms wall, early_messages early = nullptr);
+  turn_result turn(steady_ms now, wall_ms wall, early_handler early = nullptr);
   steady_ms next_timeout() const;
   bool work_queued() const;
 
   /// For readers of any thread. No write transaction but through turn().
   environment& store();
   log_index applied() const;
+  /// The newest entry that was answered before its effects were visible. It is applied within one commit and a few ms.
+  log_index promised() const;
   replica_status picture() const;
   log_end end_of_log() const;
   struct record_in_log {

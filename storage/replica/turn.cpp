@@ -184,9 +184,16 @@ bytes replica_store::state::stamped(bytes entry, wall_ms wall) {
 
 void replica_store::state::finish(steady_ms now, turn_result& out) {
   for (;;) {
-    auto target = may_apply() ? apply_target() : applied.index;
-    if (!txn && applied.index >= target)
+    // Readers wait for what was promised, so it is applied even if the disk has filled up since.
+    auto target = may_apply() ? apply_target() : std::min(promised, apply_target());
+    if (applied.index >= target)
+      delay.cancel();
+    if (!txn && (applied.index >= target || delays_apply(now, target)))
       break;
+    delay.end(!fresh.empty());
+    // What waits for no term or vote leaves while this node works: the leader counts itself only when it is done.
+    const bool sends_early = !hard_state_pending && !staged_messages.empty();
+    hand_out_early();
     auto& to = writing();
     auto stored = applied.index;
     if (!fresh.empty())
@@ -195,16 +202,15 @@ void replica_store::state::finish(steady_ms now, turn_result& out) {
       apply_next(to);
     if (also_write)
       also_write(to);
-    // What waits for no term or vote leaves while this disk works: the leader counts itself only when it is done.
-    if (hand_early && !hard_state_pending && !staged_messages.empty()) {
-      hand_early(std::exchange(staged_messages, {}));
+    if (!early_answers.empty())
+      hand_out_early();
+    if (hand_early && sends_early)
       SIGNET_FAILPOINT("after_send_before_commit");
-    }
     if (hard_state_pending)
       SIGNET_FAILPOINT("vote_before_commit");
     SIGNET_FAILPOINT("txn_before_commit");
-    // A crash before this commit: nothing of this turn has happened, nobody has been answered, and what peers
-    // were sent claims nothing of it.
+    // A crash before this commit: nothing of this turn has happened, and what peers were sent claims nothing of it.
+    // Entries that were answered early are committed, and are applied again after the restart.
     // Clients send their unanswered proposals again.
     if (SIGNET_BUG("ACK_EARLY") || (SIGNET_BUG("ELECT_UNPERSISTED") && applied.index == stored))
       late.emplace(std::move(*txn));
@@ -232,10 +238,19 @@ void replica_store::state::finish(steady_ms now, turn_result& out) {
       absorb(core->snapshot_taken(applied.index, applied_term, now), out);
     }
   }
+  if (SIGNET_BUG("ACK_UNCOMMITTED") && may_be_delayed(head.index))
+    (void)answer_by_trial(head.index);
   hand_out(out);
 }
 
+void replica_store::state::hand_out_early() {
+  if (hand_early && !hard_state_pending)
+    hand_early({std::exchange(staged_messages, {}), std::exchange(early_answers, {})});
+}
+
 void replica_store::state::hand_out(turn_result& out) {
+  for (auto& each : std::exchange(early_answers, {}))
+    out.answers.push_back(std::move(each));
   if (!staged_messages.empty())
     SIGNET_FAILPOINT("after_commit_before_send");
   if (!staged_answers.empty())

@@ -40,6 +40,12 @@ private:
     f.start_tail_entries = f.in_flight_entries_max + 1 + static_cast<std::uint32_t>(swarm_.below(8));
     if (chance who{seed_, 5}; who.percent(60))
       f.ship_above_entries = who.between(4, 60);
+    // As in production, the window may exceed what a restarted node remembers, and may be limited by bytes.
+    if (chance wide{seed_, 70}; wide.percent(25)) {
+      f.in_flight_entries_max = 8'192;
+      if (wide.percent(50))
+        f.window_bytes_max = wide.between(500, 20'000);
+    }
     f.pre_vote = !swarm_.percent(10);
     if (swarm_.percent(30)) {
       // The same minority for every run of this seed.
@@ -295,6 +301,7 @@ std::string_view name(happening what) {
   switch (what) {
     case happening::second_lost_disk: return "second_lost_disk";
     case happening::lost_disk_while_down: return "lost_disk_while_down";
+    case happening::acknowledged_early: return "acknowledged_early";
     case happening::member_added: return "member_added";
     case happening::member_removed: return "member_removed";
     case happening::transfer_made: return "transfer_made";

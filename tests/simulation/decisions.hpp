@@ -95,6 +95,7 @@ enum class happening : std::uint8_t {
   trailer_bytes,              ///< a record of which contents have gone
   snapshot_advanced,        ///< on one node
   snapshot_installed,        ///< by a blank node
+  acknowledged_early,     ///< a message, before the node had applied it
   compacted,
 };
 inline constexpr std::size_t happenings_count = static_cast<std::size_t>(happening::compacted) + 1;
@@ -121,6 +122,7 @@ struct frame_of_run {
   micros faults_end = 0;   ///< when the world heals
   /// Of the core; small numbers make old entries travel, and be lost, one by one.
   std::uint32_t in_flight_entries_max = 64, start_tail_entries = 128;
+  std::size_t window_bytes_max = 12U << 20;
   /// Above it the log is shipped in ranges.
   std::uint64_t ship_above_entries = 4'096;
   /// How often a core forgets what is applied, and how much it keeps of it.

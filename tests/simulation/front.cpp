@@ -198,6 +198,8 @@ void front::act(connection& c, out::submit& what) {
               return me.post(number, in::batch_answered{slot, attempt, said.problem, {}, maybe});
             }
             const bool early = gate.came_too_early(ticket, said.answer.outcomes);
+            if (said.answer.all_good() && me.world_.software(me.node_).applied() < said.answer.index)
+              gate.acknowledged_early(ticket, said.answer.index);
             gate.settled(ticket, said.answer.outcomes);
             if (early)
               return answer(me, ec::unknown_outcome, {});

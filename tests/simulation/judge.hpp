@@ -6,8 +6,8 @@
 //                                  so, and stays; a new leader holds everything committed; nothing applied that is not
 //                                  committed; nothing durable that is claimed is missing; equal state hash at equal index
 //   at every acknowledgement       the entry stands at that index on the node that answered, its effects are readable
-//                                  there, the index is above all that was acknowledged before it was begun, and an author
-//                                  who kept the rules is not refused
+//                                  there (or the node makes reads wait for them), the index is above all that was
+//                                  acknowledged before it was begun, and an author who kept the rules is not refused
 //   every 200 ms, one node; and    lanes, inboxes, cursors and bots are what the log gives, computed here again by a slow and
 //   at the end, every node         obvious model
 //   at the end                     every acknowledged message stands once, at its index; every message to the bot has one
@@ -121,6 +121,8 @@ public:
   /// A message: stands at `index`, says the node whose store this is.
   void acknowledged_message(const storage::read_txn& seen_by, const lane_id& lane, std::uint64_t n, const signet::link& own,
                             log_index index, log_index floor);
+  /// The same before the node has applied it. It must stand there at the end. `index` 0: the client was not told.
+  void acknowledged_early(const lane_id& lane, std::uint64_t n, const signet::link& own, log_index index, log_index floor);
   /// Any other entry.
   void acknowledged_entry(const storage::read_txn& seen_by, bytes_view proposed, log_index index, log_index floor);
 

@@ -121,6 +121,8 @@ member::member(const member_options& options, steady_ms now, wall_ms wall) : nod
   chance random{options.frame.seed, 12, options.node * 1'000 + options.life};
   replicator_options how;
   how.store = options_of(options);
+  how.store.early_answers = !older_;
+  how.store.window_bytes_max = options.frame.window_bytes_max;
   how.node = name_of(node_);
   how.reads = older_ ? level_first : level_newest;
   how.ship_above_entries = options.frame.ship_above_entries;
@@ -148,11 +150,13 @@ void member::link_down(std::size_t peer, steady_ms now) { software_->link_down(n
 void member::compact() { software_->compact(); }
 void member::hand_over(std::size_t to, steady_ms now) { (void)software_->hand_over(name_of(to), now); }
 
-member::turned member::turn(steady_ms now, wall_ms wall, const std::function<void(sent_frame)>& early) {
-  auto done = software_->turn(now, wall, [&](std::vector<outgoing_frame> frames) {
+member::turned member::turn(steady_ms now, wall_ms wall, const std::function<void(sent_frame)>& early,
+                            const storage::early_answers& answered) {
+  const auto send = [&](std::vector<outgoing_frame> frames) {
     for (auto& each : frames)
       early({node_of(each.to), peer::encode(each.what)});
-  });
+  };
+  auto done = software_->turn(now, wall, send, answered);
   turned out;
   out.answers = std::move(done.answers);
   out.refused = std::move(done.refused);

@@ -55,8 +55,11 @@ public:
     std::size_t commits = 0;
     bool more = false;
   };
-  /// `early` takes what leaves before the commit.
-  turned turn(steady_ms now, wall_ms wall, const std::function<void(sent_frame)>& early);
+  /// `early` and `answered` take what leaves before the commit.
+  turned turn(steady_ms now, wall_ms wall, const std::function<void(sent_frame)>& early,
+              const storage::early_answers& answered);
+  log_index applied() const { return software_->applied(); }
+  log_index promised() const { return software_->promised(); }
   steady_ms next_timeout() const;
 
   /// What an operator does whose node is not what it should be: adds it, or makes it vote.

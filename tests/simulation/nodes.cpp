@@ -155,7 +155,15 @@ void world::turn(node& x) {
   look_at_clocks(x);
   member::turned done;
   auto at_once = [&](sent_frame what) { send(x.number, std::move(what)); };
-  if (inside(x, [&] { done = x.software->turn(steady(x), wall(x), at_once); }))
+  // These reach their clients even if the node fails in the commit that follows.
+  auto answer_at_once = [&](std::vector<proposal_answer> answers) {
+    for (auto& answer : answers)
+      if (auto asked = x.waiting.extract(answer.ticket))
+        at(now_, [then = std::move(asked.mapped().then), number = x.number, outcome = std::move(answer.outcome)] {
+          then(number, outcome);
+        });
+  };
+  if (inside(x, [&] { done = x.software->turn(steady(x), wall(x), at_once, answer_at_once); }))
     after_turn(x, std::move(done));
 }
 

@@ -44,6 +44,7 @@ struct world_node {
   std::map<proposal_ticket, std::uint64_t> asked;  ///< the notes of unanswered tickets
   std::optional<error> fenced;
   std::vector<peer_request> requests;
+  std::size_t commits = 0;
 };
 
 /// What became of a note; the node that answered it.
@@ -53,6 +54,7 @@ struct world_answer {
   result<entry_result> outcome;
   std::uint64_t at = 0;      ///< when
   log_index applied{};       ///< what readers of that node saw then
+  std::size_t commits = 0;   ///< of that node, in the turns that had ended by then
 };
 
 class replicator_world {
@@ -80,6 +82,7 @@ public:
     options.node = name;
     options.store.directory = scratch.path() / name;
     options.store.map_bytes = 1ULL << 30;
+    options.store.early_answers = true;
     options.store.consensus.seed = static_cast<std::uint32_t>(random());
     options.store.measure = [this, name] {
       const auto known = disk_free_bytes.find(name);
@@ -171,15 +174,19 @@ public:
       for (auto& frame : frames)
         send(node.name, std::move(frame));
     };
-    auto done = node.running->turn(steady_ms{now}, wall(), send_all);
+    auto take_answers = [&](std::vector<proposal_answer> given) {
+      for (auto& each : given) {
+        auto asked = node.asked.find(each.ticket);
+        BOOST_REQUIRE_MESSAGE(asked != node.asked.end(), "an answer that nobody waits for, or a second one");
+        answers.push_back({asked->second, node.name, std::move(each.outcome), now, node.running->applied(), node.commits});
+        node.asked.erase(asked);
+      }
+    };
+    auto done = node.running->turn(steady_ms{now}, wall(), send_all, take_answers);
+    node.commits += done.commits;
     for (const auto& each : done.refused)
       refused.push_back(node.name + ": " + each);
-    for (auto& each : done.answers) {
-      auto asked = node.asked.find(each.ticket);
-      BOOST_REQUIRE_MESSAGE(asked != node.asked.end(), "an answer that nobody waits for, or a second one");
-      answers.push_back({asked->second, node.name, std::move(each.outcome), now, node.running->applied()});
-      node.asked.erase(asked);
-    }
+    take_answers(std::move(done.answers));
     for (auto& each : done.alarms)
       alarms.push_back(node.name + ": " + each);
     for (auto& each : done.changes)
@@ -269,6 +276,7 @@ public:
   std::map<std::string, std::uint64_t> disk_free_bytes;  ///< by node, of 100 GiB; others have half of it
   std::size_t frames_sent = 0;
   bool overtaking = true;
+  std::optional<std::uint64_t> delay_ms;  ///< of every frame, in place of a random one
   /// Frames for which this says true are lost.
   std::function<bool(const std::string& from, const outgoing_frame&)> lose;
 
@@ -311,7 +319,7 @@ private:
                                << to_string(durable->term) << " is durable; body " << frame.what.body.index());
     if (lose && lose(from, frame))
       return;
-    auto arrives = now + 1 + random() % 5;
+    auto arrives = now + (delay_ms ? *delay_ms : 1 + random() % 5);
     if (!overtaking)
       for (const auto& each : on_the_way)
         if (each.from == from && each.to == frame.to)

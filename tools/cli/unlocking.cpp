@@ -1,6 +1,7 @@
 #include "tools/cli/unlocking.hpp"
 
 #include "messages/util/descriptor.hpp"
+#include "storage/metadata/running_writer.hpp"
 #include "storage/setup/encryption.hpp"
 #include "messages/envelope/saved_text.hpp"
 #include "storage/tables/tables.hpp"
@@ -127,7 +128,10 @@ result<std::unique_ptr<storage::environment>> open_store(const std::filesystem::
   auto unlocked = unlock_data(data, flags);
   if (!unlocked)
     return tl::make_unexpected(unlocked.error());
-  return storage::environment::open({.directory = data, .read_only = true, .encrypted_by = std::move(unlocked->key)}, storage::all_tables());
+  auto store = storage::environment::open({.directory = data, .read_only = true, .encrypted_by = std::move(unlocked->key)}, storage::all_tables());
+  if (store)
+    storage::await_acknowledged(**store, data);
+  return store;
 }
 
 } // namespace signet::cli

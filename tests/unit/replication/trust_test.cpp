@@ -191,6 +191,7 @@ BOOST_AUTO_TEST_CASE(who_is_far_behind_gets_the_log_in_long_ranges_and_every_ent
   for (auto& [name, node] : w.nodes) {
     w.kill(name);
     node.options.ship_above_entries = 500;
+    node.options.store.consensus.in_flight_entries_max = 256;
     w.start(name);
   }
   auto leader = w.wait_for_leader();

@@ -1,0 +1,35 @@
+#include "actors/replica/read_barrier.hpp"
+
+#include <future>
+#include <vector>
+
+namespace signet {
+
+void read_barrier::publish(log_index applied) {
+  std::vector<std::function<void()>> ready;
+  {
+    const std::lock_guard lock{mutex_};
+    visible_ = applied;
+    while (!waiting_.empty() && waiting_.begin()->first <= applied)
+      ready.push_back(std::move(waiting_.extract(waiting_.begin()).mapped()));
+  }
+  for (const auto& then : ready)
+    then();
+}
+
+void read_barrier::when_visible(log_index index, std::function<void()> then) {
+  if (const std::lock_guard lock{mutex_}; !is_visible(index)) {
+    waiting_.emplace(index, std::move(then));
+    return;
+  }
+  then();
+}
+
+bool read_barrier::wait(std::chrono::milliseconds patience) {
+  const auto visible = std::make_shared<std::promise<void>>();
+  const auto outcome = visible->get_future();
+  when_visible(promised(), [visible] { visible->set_value(); });
+  return outcome.wait_for(patience) == std::future_status::ready;
+}
+
+} // namespace signet

@@ -1,0 +1,42 @@
+"""A node acknowledges a message before the commit that applies it. Here that commit is slow, and every kind of reader
+must still see the message directly after its acknowledgement."""
+import json
+import pathlib
+import sys
+import unittest
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path[:0] = [str(HERE.parent / "support"), str(HERE.parent / "client")]
+from cluster import Cluster
+from visitors import Visited, batch
+
+
+class SlowApply(Visited):
+    def test_requests_commands_and_backups_see_an_acknowledged_message(self):
+        with Cluster("abc") as cluster:
+            cluster.wait_until_all_follow()
+            slow = cluster.followers()[0]
+            slow.stop()
+            slow.start(SIGNET_FAILPOINTS="txn_before_commit=sleep:250")
+            cluster.wait_until_all_follow()
+            client = self.attach(slow, topics=["signet/v1/receipts"])
+            lane = client.lane(client.identity.permalink)
+
+            def send():
+                (outcome,) = client.send(batch(client, lane, b"text"))[0]["outcomes"]
+                self.assertEqual(outcome["code"], "accepted")
+                return outcome["index"]
+
+            send()
+            self.assertEqual(client.ask(deliverFrom=2)["code"], 0, "position 2 exists only behind the first message")
+
+            index = send()
+            self.assertGreaterEqual(slow.replica()["applied_index"], index)
+
+            index = send()
+            done = slow.signet("backup", "--data", slow.data, cluster.directory / "backup", "--json")
+            self.assertGreaterEqual(json.loads(done.stdout.splitlines()[-1])["index"], index)
+
+
+if __name__ == "__main__":
+    unittest.main()
