@@ -9,6 +9,7 @@
 
 #include <fcntl.h>
 #include <netinet/tcp.h>
+#include <pthread.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -276,7 +277,10 @@ status bridge::start(session_maker new_session) {
   for (auto& keeper : in.keepers)
     in.accept_later(*keeper);
   for (auto& each : in.threads)
-    each.thread = std::thread{[home = each.home] { home->io.run(); }};
+    each.thread = std::thread{[home = each.home] {
+      ::pthread_setname_np(::pthread_self(), "signet.network");
+      home->io.run();
+    }};
   return {};
 }
 

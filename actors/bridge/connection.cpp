@@ -285,6 +285,7 @@ void connection::gone(std::string why) {
     closed_ = true;
     gate_.advance(link_state::closing);
     bytes{}.swap(out_);
+    bytes{}.swap(unfinished_);
   }
   queued_ = 0;
   tell_lost(std::move(why));

@@ -5,7 +5,8 @@
 //
 // Threads: everything runs on the connection's I/O thread, but for what client_link calls "any thread"; those touch
 // only what stands under `mutex_` and the atomics, and post the rest. One post serves all offers until the writer has
-// found nothing more to write.
+// found nothing more to write. While the writer is idle, a session writes a small amount to a plain socket itself, under
+// `mutex_`, which spares the I/O thread a wake-up.
 //
 // Reading: an idle connection waits for readability and holds no buffer; the bytes go to the thread's own buffer, then
 // to the decoder, which holds nothing between packets.
@@ -69,7 +70,9 @@ public:
   void check_deadlines(steady_point now, std::chrono::milliseconds since_last);
 
   // client_link
-  bool offer(const mqtt::packet& packet) override;
+  bool offer(const mqtt::packet& packet) override { return enqueue(packet, false); }
+  bool gather(const mqtt::packet& packet) override { return enqueue(packet, true); }
+  void send_gathered(bool is_last) override;
   std::size_t queued() const override { return queued_.load(std::memory_order_relaxed); }
   void done(std::size_t credit) override;
   void allow(link_state state, std::size_t packet_bytes_max) override;
@@ -92,6 +95,7 @@ private:
   };
 
   bool is_websocket() const { return at_->kind == channel_kind::ws || at_->kind == channel_kind::wss; }
+  bool is_plain() const { return at_->kind == channel_kind::tcp || at_->kind == channel_kind::ws; }
   std::size_t frame_room() const { return is_websocket() ? websocket::frame_head_bytes_max : 0; }
 
   // reading
@@ -117,6 +121,8 @@ private:
   void refuse_input(const mqtt::decode_error& why);
 
   // writing
+  bool enqueue(const mqtt::packet& packet, bool may_wait);
+  bool write_directly();
   void flush();
   bool next_chunk();
   bool next_frame();
@@ -187,10 +193,11 @@ private:
   std::atomic<std::size_t> queued_{0};
   mutable std::mutex mutex_;
   bytes out_;                       // encoded; behind frame_room() bytes
+  bytes unfinished_;                // what the socket did not take of a direct write; it leaves before all else
   std::size_t out_packet_max_ = mqtt::packet_size_limit;
   gate gate_{all_->settings.offers_qos_2};
   std::optional<mqtt::protocol_version> version_;
-  bool flush_posted_ = false;
+  bool flush_posted_ = false;       // the I/O thread writes, or is about to
   bool closed_ = false;             // nothing more is queued
 };
 

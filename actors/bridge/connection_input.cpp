@@ -87,7 +87,6 @@ void connection::go_on(stream::event last) {
 
 /// Reads until the buffer is full, or there is nothing more for now. Returns what stopped it.
 stream::event connection::fill(std::span<std::uint8_t> buffer, std::size_t& count) {
-  const bool plain = at_->kind == channel_kind::tcp || at_->kind == channel_kind::ws;
   while (count < buffer.size()) {
     const auto room = buffer.subspan(count);
     const auto step = stream_->read(room);
@@ -95,7 +94,7 @@ stream::event connection::fill(std::span<std::uint8_t> buffer, std::size_t& coun
       return step.what;
     count += step.count;
     // A short read has emptied the socket: do not ask a second time.
-    if (plain && step.count < room.size())
+    if (is_plain() && step.count < room.size())
       return stream::event::want_read;
   }
   return stream::event::done;

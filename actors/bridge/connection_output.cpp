@@ -5,17 +5,21 @@
 #include <boost/asio/post.hpp>
 #include <spdlog/spdlog.h>
 
+#include <sys/socket.h>
+
 namespace signet {
 namespace {
 
 /// A browser shows nothing of a frame before all of it has come.
 constexpr std::size_t pulsing_frame_bytes = 8 * 1024;
+/// More output than this goes to the I/O thread at once. A direct write is therefore always one frame.
+constexpr std::size_t gathered_bytes_max = pulsing_frame_bytes;
 
 } // namespace
 
 // --- any thread
 
-bool connection::offer(const mqtt::packet& packet) {
+bool connection::enqueue(const mqtt::packet& packet, bool may_wait) {
   bool wake = false;
   {
     const std::lock_guard lock{mutex_};
@@ -30,7 +34,7 @@ bool connection::offer(const mqtt::packet& packet) {
     if (gate_.may_leave(packet) != gate::verdict::pass)
       return refuse("the connection state does not allow this packet");
     if (out_.empty()) {
-      out_.reserve(frame_room() + 256);
+      out_.reserve(frame_room() + 1024);
       out_.resize(frame_room());
     }
     const auto before = out_.size();
@@ -52,11 +56,39 @@ bool connection::offer(const mqtt::packet& packet) {
     }
     gate_.left(packet, size);
     queued_.fetch_add(size);
-    wake = !std::exchange(flush_posted_, true);
+    if (!may_wait || out_.size() > gathered_bytes_max)
+      wake = !std::exchange(flush_posted_, true);
   }
   if (wake)
     post(&connection::flush);
   return true;
+}
+
+void connection::send_gathered(bool is_last) {
+  {
+    const std::lock_guard lock{mutex_};
+    if (closed_ || flush_posted_ || out_.size() <= frame_room())
+      return; // closing writes what is queued, too
+    if (is_last && is_plain() && write_directly())
+      return;
+    flush_posted_ = true;
+  }
+  post(&connection::flush);
+}
+
+/// Under the lock, while the writer is idle and the link is not closed, so the socket is open. False: the I/O thread
+/// must write the rest, and there meets any error of the socket again.
+bool connection::write_directly() {
+  auto out = std::exchange(out_, {});
+  const auto payload_bytes = out.size() - frame_room();
+  const auto head_bytes = is_websocket() ? websocket::write_frame_head(&out[frame_room()], payload_bytes) : 0;
+  const auto whole = bytes_view{out}.last(head_bytes + payload_bytes);
+  const auto sent = ::send(socket_.native_handle(), whole.data(), whole.size(), MSG_NOSIGNAL);
+  const auto count = static_cast<std::size_t>(std::max<ssize_t>(sent, 0));
+  all_->counters.bytes_out.fetch_add(count, std::memory_order_relaxed);
+  queued_.fetch_sub(payload_bytes);
+  unfinished_ = to_bytes(whole.subspan(count));
+  return unfinished_.empty();
 }
 
 void connection::done(std::size_t credit) {
@@ -97,18 +129,18 @@ void connection::close() {
 
 /// Takes what is to be written next; false: nothing.
 bool connection::next_chunk() {
-  writing_control_ = !control_.empty();
   written_ = frame_end_ = 0;
+  bytes{}.swap(writing_);
+  const std::lock_guard lock{mutex_};
+  writing_control_ = !unfinished_.empty() || !control_.empty();
+  flush_posted_ = writing_control_ || out_.size() > frame_room();
   if (writing_control_) {
-    writing_ = std::exchange(control_, {});
+    writing_.swap(unfinished_.empty() ? control_ : unfinished_);
     frame_end_ = writing_.size();
     return true;
   }
-  bytes{}.swap(writing_);
-  const std::lock_guard lock{mutex_};
-  if (out_.size() <= frame_room()) {
+  if (!flush_posted_) {
     bytes{}.swap(out_);
-    flush_posted_ = false;
     return false;
   }
   writing_.swap(out_);

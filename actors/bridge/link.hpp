@@ -29,6 +29,11 @@ public:
   /// Any thread. False: the output buffer (1 MiB) is full, or the link is closed, and nothing was queued; a client
   /// that does not read is disconnected by its session, and loses nothing.
   [[nodiscard]] virtual bool offer(const mqtt::packet& packet) = 0;
+  /// Any thread. As offer(), but the packet may wait for send_gathered(), so that several packets share one write.
+  [[nodiscard]] virtual bool gather(const mqtt::packet& packet) { return offer(packet); }
+  /// Any thread. Starts to write what was gathered. With `is_last`, the caller expects no further packet soon, and its
+  /// own thread may do the write, which never blocks.
+  virtual void send_gathered(bool /* is_last */) {}
   /// Any thread. Bytes queued and not yet written.
   virtual std::size_t queued() const = 0;
   /// Any thread. Gives back the credit of packets that have been dealt with; reading stops without credit

@@ -160,6 +160,32 @@ BOOST_AUTO_TEST_CASE(a_browser_like_client_is_served_on_both_paths) {
   BOOST_TEST(w.wait_until_empty());
 }
 
+BOOST_AUTO_TEST_CASE(gathered_packets_arrive_in_order_and_none_is_lost_to_a_full_socket) {
+  world w{world::one(channel_kind::ws)};
+  beast_client client{w.port()};
+  client.send(wire(hello()));
+  BOOST_TEST((client.read(connack_bytes.size()) == connack_bytes));
+  const auto link = w.session()->link;
+  for (const bool is_last : {false, true}) {
+    bytes both = wire(message(1));
+    append(both, wire(message(2)));
+    BOOST_REQUIRE(link->gather(message(1)) && link->gather(message(2)));
+    link->send_gathered(is_last);
+    BOOST_TEST((client.read(both.size()) == both));
+  }
+  // The client does not read, so one direct write is cut short, and the I/O thread continues within that frame.
+  bytes all;
+  for (std::uint16_t id = 1; link->queued() < 100'000; ++id) {
+    BOOST_REQUIRE(link->gather(message(id, 7'001)));
+    link->send_gathered(true);
+    append(all, wire(message(id, 7'001)));
+  }
+  BOOST_REQUIRE(link->gather(message(1)));
+  append(all, wire(message(1)));
+  link->close();
+  BOOST_TEST((client.read(all.size()) == all));
+}
+
 BOOST_AUTO_TEST_CASE(packets_may_span_frames_and_share_them) {
   world w{world::one(channel_kind::ws)};
   beast_client client{w.port()};
