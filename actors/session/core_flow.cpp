@@ -39,6 +39,7 @@ void session_core::pump_inbound(bool all) {
 }
 
 void session_core::pump_delivery() {
+  is_caught_up_ = false;
   const auto quality = subscribed_.of(topic_role::inbox);
   if (phase_ != phase::attached || !inbox_mine_ || !quality || payload_bytes_max_ == 0)
     return;
@@ -54,7 +55,8 @@ void session_core::pump_delivery() {
     if (*quality == mqtt::qos::at_least_once && !delivery_.has_room())
       return;
     if (!end)
-      end = around_.reads.inbox_end(key_.identity);
+      end = known_end_ = around_.reads.inbox_end(key_.identity);
+    is_caught_up_ = delivery_.next() > *end && *quality == mqtt::qos::at_least_once;
     if (delivery_.next() > *end || !standing() || ration_.room() == 0)
       return;
     const bool is_rationed = facts_.asks_pulse && ration_.room() < payload_bytes_max_;
@@ -107,8 +109,8 @@ bool session_core::standing() {
     close_with(close_reason::session_expired);
     return false;
   }
-  if (const auto why = judge_standing(epoch_, around_.reads.find_session(key_.identity, key_.client_id),
-                                      around_.reads.find_key(key_.device))) {
+  const auto [row, key] = around_.reads.find_standing(key_);
+  if (const auto why = judge_standing(epoch_, row, key)) {
     close_with(*why);
     return false;
   }

@@ -29,6 +29,11 @@ struct session_standing {
   std::uint64_t epoch = 0;
   wall_ms expires{};
 };
+/// The rows that decide whether a connection may continue.
+struct connection_standing {
+  std::optional<session_standing> row;
+  std::optional<key_standing> key;
+};
 /// One payload for signet/v1/inbox.
 struct pulled {
   bytes payload;          ///< encoded Delivery
@@ -42,6 +47,7 @@ public:
   virtual std::optional<key_standing> find_key(const public_key& key) = 0;
   /// The row of this client id, whichever device opened it last.
   virtual std::optional<session_standing> find_session(const permalink& identity, const std::string& client_id) = 0;
+  virtual connection_standing find_standing(const session_key& of) { return {find_session(of.identity, of.client_id), find_key(of.device)}; }
   /// 0: nothing acknowledged yet.
   virtual inbox_position cursor_of(const permalink& identity, const public_key& device) = 0;
   /// Last position; 0: empty.

@@ -26,6 +26,19 @@ std::optional<session_standing> stored_reads::find_session(const permalink& iden
   return row ? std::optional{session_standing{row->epoch, row->expires}} : std::nullopt;
 }
 
+// It is asked for every packet, and the two tables seldom change. The row that holds a ban changes with every message,
+// but a ban also erases the person's session rows. So the answer is kept only while there is such a row.
+connection_standing stored_reads::find_standing(const session_key& of) {
+  if (known_ && known_->of == of && disk_.is_unchanged(storage::table::sessions::ref, known_->version) &&
+      disk_.is_unchanged(storage::table::keys::ref, known_->version))
+    return known_->found;
+  const auto found = session_reads::find_standing(of);
+  known_.reset();
+  if (found.row && found.key && !found.key->banned)
+    known_ = known_standing{of, txn().version(), found};
+  return found;
+}
+
 inbox_position stored_reads::cursor_of(const permalink& identity, const public_key& device) {
   return std::max(storage::read_cursor(txn(), identity, device), beside_ ? beside_->cursor_of(device) : inbox_position{});
 }

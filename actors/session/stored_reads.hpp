@@ -19,6 +19,7 @@ public:
 
   std::optional<key_standing> find_key(const public_key& key) override;
   std::optional<session_standing> find_session(const permalink& identity, const std::string& client_id) override;
+  connection_standing find_standing(const session_key& of) override;
   inbox_position cursor_of(const permalink& identity, const public_key& device) override;
   inbox_position inbox_end(const permalink& identity) override;
   std::optional<pulled> pull(const permalink& identity, inbox_position first, inbox_position last,
@@ -39,6 +40,12 @@ private:
   std::function<wall_ms()> doubted_;
   const unwritten* beside_;
   std::optional<storage::read_txn> txn_;
+  struct known_standing {
+    session_key of;
+    storage::store_version version;
+    connection_standing found;
+  };
+  std::optional<known_standing> known_;
 };
 
 } // namespace signet

@@ -156,6 +156,11 @@ write_txn environment::write() {
   return write_txn{std::make_unique<read_txn::state>(state_, txn, true)};
 }
 
+bool environment::is_unchanged(table_ref where, store_version version) const {
+  const std::scoped_lock hold{adopting_};
+  return !state_->options.read_only && state_->opening == version.opening && state_->written_in[where.slot] <= version.commit;
+}
+
 const latency_histogram& environment::commit_times() const { return state_->commits; }
 
 space environment::measure() const {

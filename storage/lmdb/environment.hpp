@@ -77,6 +77,12 @@ struct store_reader {
   auto operator<=>(const store_reader&) const = default;
 };
 
+/// Names the state that a read transaction sees.
+struct store_version {
+  std::uint64_t opening = 0;  ///< see read_txn::opening
+  std::uint64_t commit = 0;
+};
+
 class environment;
 class read_txn;
 class write_txn;
@@ -109,6 +115,7 @@ public:
   std::uint64_t live_bytes(std::span<const table_ref> tables) const;
   /// Tells this store, as long as it is open, from every other one of this process: for who remembers what he has read.
   std::uint64_t opening() const;
+  store_version version() const;
   /// No row that was read so far is looked at again. For who walks over whole tables in one transaction: its
   /// memory would hold all that it has decrypted. With what rows_so_far() said, rows from before that stay.
   void forget_rows(std::size_t since = 0) const;
@@ -190,6 +197,9 @@ public:
 
   read_txn read() const;
   write_txn write();
+  /// True: a new read transaction would find in this table what the one of `version` found. It may be false although
+  /// nothing has changed, and always is in a process that only reads. Begins no transaction.
+  bool is_unchanged(table_ref where, store_version version) const;
   space measure() const;
   /// How long commits took since it was opened: written and synced. For metrics; the writing thread alone.
   const latency_histogram& commit_times() const;

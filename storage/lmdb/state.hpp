@@ -74,6 +74,8 @@ struct environment::state {
   env_ptr env;
   descriptor writer_lock;
   handles tables{};
+  /// The newest commit that writes to each table. It is noted before that commit, so no reader sees the rows first.
+  std::array<std::atomic<std::uint64_t>, std::tuple_size_v<handles>> written_in{};
   row_keys keys;
   bool has_row_keys = false;
   std::function<void(table_ref, bytes_view)> on_write;
@@ -183,6 +185,8 @@ struct read_txn::state {
 
   bool is_wrapped(table_ref where) const { return where.perishable && owner->has_row_keys; }
   void announce(const read_txn& in, table_ref where, bytes_view key_, std::optional<bytes_view> to) const {
+    if (const auto commit = mdb_txn_id(live()); owner->written_in[where.slot] != commit)
+      owner->written_in[where.slot] = commit;
     if (observer != nullptr)
       observer->changes(in, where, key_, to);
     if (owner->on_write)

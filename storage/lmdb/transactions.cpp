@@ -69,6 +69,8 @@ read_txn::~read_txn() = default;
 
 std::uint64_t read_txn::opening() const { return state_->owner->opening; }
 
+store_version read_txn::version() const { return {opening(), mdb_txn_id(state_->live())}; }
+
 std::optional<bytes_view> read_txn::get(table_ref where, bytes_view key) const {
   const auto table = state_->handle(where);
   if (table == absent)

@@ -538,6 +538,35 @@ BOOST_AUTO_TEST_CASE(space_that_was_given_back_before_it_was_written_need_not_be
   BOOST_TEST(get(*must_open(in(scratch.path())), alpha, "key").value_or("") == "value");
 }
 
+BOOST_AUTO_TEST_CASE(a_table_is_unchanged_until_a_later_commit_writes_to_it) {
+  scratch_directory scratch;
+  auto env = must_open(in(scratch.path()));
+  put(*env, alpha, "key", "first");
+  const auto first = env->read().version();
+  put(*env, beta, "key", "other");
+  BOOST_TEST(env->is_unchanged(alpha, first));
+  BOOST_TEST(!env->is_unchanged(beta, first));
+
+  store_version meanwhile;
+  {
+    auto txn = env->write();
+    txn.erase(alpha, as_bytes("key"));
+    std::thread{[&] { meanwhile = env->read().version(); }}.join();
+    txn.commit();
+  }
+  BOOST_TEST(!env->is_unchanged(alpha, first));
+  BOOST_TEST(!env->is_unchanged(alpha, meanwhile));
+  const auto last = env->read().version();
+  BOOST_TEST(env->is_unchanged(alpha, last));
+
+  env.reset();
+  BOOST_TEST(!must_open(in(scratch.path()))->is_unchanged(alpha, last));
+  auto reading = in(scratch.path());
+  reading.read_only = true;
+  env = must_open(reading);
+  BOOST_TEST(!env->is_unchanged(alpha, env->read().version()));
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 } // namespace signet::storage
