@@ -18,6 +18,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # GCC 12 reports false positives of these three inside inlined library code at -O2.
   target_compile_options(signet_flags INTERFACE
     $<$<COMPILE_LANGUAGE:CXX>:-Wno-maybe-uninitialized -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread -Wno-restrict>)
+  # The libraries are position-independent but static, so nothing can replace their functions, and GCC may inline them.
+  target_compile_options(signet_flags INTERFACE $<$<CONFIG:Release,RelWithDebInfo>:-fno-semantic-interposition>)
   if(PROJECT_IS_TOP_LEVEL)
     # The compiler collects garbage only above 1 GB, instead of 128 MB. That saves time, and does not change its output.
     target_compile_options(signet_flags INTERFACE --param=ggc-min-heapsize=1000000)
