@@ -25,6 +25,27 @@ caf::behavior relay(caf::event_based_actor* self, std::latch* arrived) {
   }};
 }
 
+struct exchange {
+  std::promise<void> mail_is_queued, received;
+  std::promise<bool> ran_meanwhile;
+};
+
+caf::behavior receiver(caf::event_based_actor*, exchange* seen) {
+  return {[seen](int) { seen->received.set_value(); }};
+}
+
+/// Writes to the other actor for its first message, and keeps its worker for the second until that one has run.
+caf::behavior busy_sender(caf::event_based_actor* self, exchange* seen, caf::actor other) {
+  return {[=](int number) {
+    if (number == 1) {
+      seen->mail_is_queued.get_future().wait();
+      self->send(other, 0);
+    } else {
+      seen->ran_meanwhile.set_value(finishes(seen->received.get_future()));
+    }
+  }};
+}
+
 } // namespace
 
 BOOST_AUTO_TEST_SUITE(actor_scheduler)
@@ -43,27 +64,14 @@ BOOST_AUTO_TEST_CASE(every_message_is_handled_with_any_number_of_workers) {
 }
 
 BOOST_AUTO_TEST_CASE(an_actor_with_more_mail_does_not_hold_up_the_one_that_it_wrote_to) {
-  std::promise<void> mail_is_queued, received, sender_is_done;
-  bool ran_meanwhile = false;
+  exchange seen;
   caf_config config{2};
   caf::actor_system system{config};
-  const auto receiver = system.spawn<caf::lazy_init>([&] { return caf::behavior{[&](int) { received.set_value(); }}; });
-  const auto sender = system.spawn([&](caf::event_based_actor* self) {
-    return caf::behavior{[&, self](int number) {
-      if (number == 1) {
-        mail_is_queued.get_future().wait();
-        self->send(receiver, 0);
-      } else {
-        ran_meanwhile = finishes(received.get_future());
-        sender_is_done.set_value();
-      }
-    }};
-  });
+  const auto sender = system.spawn(busy_sender, &seen, system.spawn<caf::lazy_init>(receiver, &seen));
   caf::anon_send(sender, 1);
   caf::anon_send(sender, 2);
-  mail_is_queued.set_value();
-  sender_is_done.get_future().wait();
-  BOOST_TEST(ran_meanwhile);
+  seen.mail_is_queued.set_value();
+  BOOST_TEST(seen.ran_meanwhile.get_future().get());
 }
 
 BOOST_AUTO_TEST_SUITE_END()
