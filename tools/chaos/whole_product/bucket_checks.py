@@ -43,10 +43,13 @@ def check_names(env: Environment) -> None:
 
 
 def check_caches(env: Environment) -> None:
-    header_bytes = 40
+    """An upload that an outage has interrupted stays until it expires, so only files with an object count."""
+    header_bytes, evictable = 40, set(files_by_object(env, env.bucket.file_objects()).values())
     for node in env.cluster.nodes:
         try:
-            used = sum(path.stat().st_size - header_bytes for path in node.data.glob("files/*") if not path.suffix)
+            used = sum(
+                path.stat().st_size - header_bytes for path in node.data.glob("files/*") if path.name in evictable
+            )
         except FileNotFoundError as evicted:
             raise Finding("cache-exceeded", f"node {node.name} is still evicting files") from evicted
         if used > env.bucket.cache_bytes:

@@ -243,13 +243,6 @@ class Environment:
             message.location, message.acknowledged = location, self.now()
         return message.acknowledged < math.inf
 
-    def attach(self, message: Message, content: bytes) -> str:
-        """Returns the path of the message's file. Its name and its content both start with the token."""
-        message.file = message.token.encode() + content
-        path = self.cluster.directory / f"{message.token}.bin"
-        path.write_bytes(message.file)
-        return str(path)
-
     def send_direct(
         self,
         workload: str,
@@ -262,7 +255,10 @@ class Environment:
         reader = reader or self.any_reader(rng)
         message = self.model.begin(workload, (author or self.any_author(rng)).name, [reader.name])
         if "file" in options:
-            options["file"] = self.attach(message, options["file"])
+            # The token in its name and its content reveals the file if it is stored as plaintext.
+            content: bytes = message.token.encode() + options["file"]
+            message.file, options["file"] = content, str(self.cluster.directory / f"{message.token}.bin")
+            pathlib.Path(options["file"]).write_bytes(content)
         return self.send(message, reader.permalink, message.token, **options)
 
     def ask_bot(self, person: Person, bot: str, text: str, answer: str, **options: typing.Any) -> list[str]:

@@ -2,6 +2,8 @@
 import random
 import time
 
+from chaos_cluster import Node
+
 from ..bucket import FAULTS, OUTAGES
 from ..environment import Environment
 from ..model import Finding
@@ -11,18 +13,19 @@ def is_possible(env: Environment) -> bool:
     return env.keeps_files_in_bucket()
 
 
-def causes(env: Environment) -> set[str]:
-    return {cause for node in env.cluster.nodes if (cause := env.bucket_status(node).get("cause"))}
+def nodes_with_a_problem(env: Environment) -> dict[Node, str]:
+    return {node: cause for node in env.cluster.nodes if (cause := env.bucket_status(node).get("cause"))}
 
 
 def check_upload_is_refused(env: Environment, rng: random.Random, fault: str) -> None:
-    message = env.model.begin("files", env.alice.name, [env.bob.name])
-    done = env.alice.run_as_self(
-        "send", "--to", env.bob.permalink, "--file", env.attach(message, rng.randbytes(1000)), message.token
-    )
-    if done.returncode == 0:
-        raise Finding("acknowledged-in-outage", f"{message} was acknowledged while the bucket was {fault}")
-    env.until("the status names the cause", lambda: ("refused" if fault == "denied" else "unreachable") in causes(env))
+    """The first upload finds the outage, and may time out. A node that knows of it refuses the next one."""
+    env.send_direct("files", rng, author=env.alice, file=rng.randbytes(1000))
+    node, cause = env.until("a node reports the outage", lambda: nodes_with_a_problem(env)).popitem()
+    if cause != ("refused" if fault == "denied" else "unreachable"):
+        raise Finding("wrong-cause", f"node {node.name} reports {cause} while the bucket is {fault}")
+    done = env.alice.run_as_self("send", "--to", env.bob.permalink, "--file", __file__, node=node)
+    if done.returncode == 0 or "retry the same request" not in done.stderr:
+        raise Finding("not-refused-retryably", f"an upload exits with {done.returncode}: {done.stderr}")
 
 
 def run(env: Environment, rng: random.Random) -> None:
@@ -50,4 +53,4 @@ def run(env: Environment, rng: random.Random) -> None:
 
 def afterwards(env: Environment, rng: random.Random) -> None:
     env.until("a file is acknowledged again", lambda: env.send_direct("files", rng, file=rng.randbytes(1000)))
-    env.until("no node reports a problem with the bucket", lambda: not causes(env))
+    env.until("no node reports a problem with the bucket", lambda: not nodes_with_a_problem(env))
