@@ -10,9 +10,9 @@ namespace {
 
 using storage::segment_blocks;
 
-constexpr std::size_t segment_bytes_in_memory = 32 << 20, downloads_max = 4;
+constexpr std::size_t segment_bytes_in_memory = 24 << 20, downloads_max = 4;
 /// Reading ahead leaves room for what a reader is waiting for.
-constexpr std::size_t segment_requests_max = 24, segment_requests_ahead_max = 12;
+constexpr std::size_t segment_requests_max = 16, segment_requests_ahead_max = 8;
 constexpr std::uint32_t segments_ahead = 4;
 constexpr std::uint64_t read_retry_ms = 500, read_failure_kept_ms = 30'000;
 

@@ -27,7 +27,7 @@ void file_cache::touch(const digest& id, std::uint64_t size_bytes) {
 
 void file_cache::discover(const storage::file_row& file, const std::filesystem::path& path) {
   const auto id = file.name.id();
-  if (copies_.contains(id) || !may_evict(file))
+  if (copies_.contains(id) || !(file.stored ? may_evict(file) : link_.setting().is_in_use))
     return;
   std::error_code failed;
   const auto size_bytes = std::filesystem::file_size(path, failed);

@@ -56,6 +56,12 @@ ec change_file(write_txn& txn, log_index index, wall_ms now, const file_change& 
   if (!before || value(row.until) != 0)
     row.until = end_of_wait(now, what.life_s);
   put<table::files>(txn, {id}, row);
+  // Nothing will replace the damaged object of a lost file, and it would keep the bucket in use.
+  if (auto object = what.what == file_change::kind::lost ? find_file_object(txn, row) : std::nullopt;
+      object && object->row.is == file_object_row::state::damaged) {
+    object->row.is = file_object_row::state::obsolete;
+    put<table::file_objects>(txn, object->key, object->row);
+  }
   return ec::ok;
 }
 

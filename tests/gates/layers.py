@@ -19,7 +19,7 @@ def read_sources(root):
 
 def read_order(architecture):
     section = architecture.partition("\n## Layers\n")[2].partition("\n## ")[0]
-    return re.findall(r"^\| `([a-z0-9/]+)` \|", section, re.MULTILINE)
+    return re.findall(r"^\| `([a-z0-9_/]+)` \|", section, re.MULTILINE)
 
 
 def module_of(path):

@@ -115,9 +115,9 @@ class Faults(FileBucketCase):
         self.node.start()
         self.wait_for_bucket(cause="")
         self.sent_file(self.person(), self.person())
-        before = self.stored()
+        before = self.objects()
         self.wait_for_bucket(clone.start(), cause="not_owner")
-        self.assertEqual((self.check_files(clone).returncode, self.stored()), (0, before))
+        self.assertEqual((self.check_files(clone).returncode, self.objects()), (0, before))
 
     def test_files_move_in_and_back_and_are_always_on_a_majority_or_in_the_bucket(self) -> None:
         nodes = self.found_with({"cache_bytes": 0})

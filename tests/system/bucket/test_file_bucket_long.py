@@ -71,6 +71,18 @@ class OneNode(FileBucketCase):
         self.wait_for_bucket(stored=2, pending_deletions=0)
         self.assertEqual((evicted.fetch(bob), self.objects().keys() & {deleted, modified}), ("whole", set()))
 
+    def test_a_lost_file_does_not_keep_the_others_from_moving_back(self) -> None:
+        self.open_bucket()
+        alice, bob = self.start_with_people()
+        lost = self.sent_file(alice, bob, 80_000)
+        self.wait_for_eviction()
+        self.bucket.request("DELETE", self.prefix + next(iter(self.objects())))
+        kept = self.sent_file(bob, alice, 70_000)
+        self.order("cluster", "files", "--accept-file-loss", self.check_files().stdout.split()[-1])
+        self.order("cluster", "files", "--move-to", "local")
+        wait_for("the end of the move", lambda: not self.bucket_status())
+        self.assertEqual((lost.fetch(bob), kept.fetch(alice), self.objects()), ("not_found", "whole", {}))
+
 
 class ThreeNodes(FileBucketCase):
     def found_in_bucket(self, cache_bytes: int, **storage: int) -> list[Any]:
