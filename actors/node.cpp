@@ -31,11 +31,11 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// Batches and deliveries take buffers of up to a few MiB. With the allocator's defaults, their pages go back to the
+/// Batches and deliveries take buffers of about a MiB. With the allocator's defaults, their pages go back to the
 /// kernel after each burst, and the next burst faults them in again.
 void keep_freed_buffers() {
-  ::mallopt(M_MMAP_THRESHOLD, 4 << 20);
-  ::mallopt(M_TRIM_THRESHOLD, 8 << 20);
+  ::mallopt(M_MMAP_THRESHOLD, 2 << 20);
+  ::mallopt(M_TRIM_THRESHOLD, 2 << 20);
 }
 
 } // namespace

@@ -3,7 +3,8 @@
 //
 // The lanes of a person's keys lead to what they have sent, and their inbox to what they have received. Table
 // `mentions` lists only the rest, so neither an accepted message nor a turn that replies to its user writes a row:
-// profiles, security events, partly refused batches, other turns, mail and rows about the person, and copies of their messages.
+// profiles, security events, partly refused batches, other turns, mail and rows about the person, and copies of their
+// messages.
 //
 // The table is written from feature level 3 on. The first erasure after that reads the older records and adds them.
 // Like all of apply, nothing here depends on contents.
