@@ -186,6 +186,15 @@ void phone::send(sent& what) {
   say(std::move(packet));
 }
 
+/// An earlier sending was accepted and has been pruned, so the node cannot tell this one from a fork
+/// (docs/protocol.md).
+bool phone::is_pruned_since(const sent& what) const {
+  if (!world_.up(node_) || world_.software(node_).joining())
+    return false;
+  const auto stands = find_message(world_.store(node_).read(), what.lane, what.messages.front().first);
+  return stands && stands->pruned;
+}
+
 void phone::take(const mqtt::puback& packet) {
   if (unanswered_.empty() || unanswered_.front() != packet.id)
     throw finding("a PUBACK comes out of order");
@@ -193,7 +202,8 @@ void phone::take(const mqtt::puback& packet) {
   const auto found = std::find_if(out_.begin(), out_.end(), [&](const sent& each) { return each.id == packet.id; });
   if (found == out_.end())
     throw finding("a PUBACK of something that was acknowledged before");
-  if (packet.code != reason_code::success) {
+  if (packet.code != reason_code::success &&
+      !(packet.code == reason_code::implementation_specific_error && is_pruned_since(*found))) {
     // Nothing of it was taken, and so nothing behind it in its lane: all of that goes again, on another connection.
     const auto why = packet.props.find_text(property_id::reason_string).value_or("");
     if (why != "disk_full" && why != "no_quorum")

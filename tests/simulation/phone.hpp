@@ -44,6 +44,7 @@ private:
   void say(mqtt::packet packet);
   void write();
   void send(sent& what);
+  bool is_pruned_since(const sent& what) const;
   void take(const mqtt::connack& packet);
   void take(const mqtt::publish& packet);
   void take(const mqtt::puback& packet);

@@ -178,7 +178,8 @@ public:
       for (auto& each : given) {
         auto asked = node.asked.find(each.ticket);
         BOOST_REQUIRE_MESSAGE(asked != node.asked.end(), "an answer that nobody waits for, or a second one");
-        answers.push_back({asked->second, node.name, std::move(each.outcome), now, node.running->applied(), node.commits});
+        const auto visible = read_applied(node.running->store().read()).index;
+        answers.push_back({asked->second, node.name, std::move(each.outcome), now, visible, node.commits});
         node.asked.erase(asked);
       }
     };

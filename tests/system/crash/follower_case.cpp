@@ -1,7 +1,7 @@
 // The replica's turn as one of three voters, with a leader played by this file: votes, entries of several terms, tails that
 // a newer leader replaces, commits that move the applied index.
 //
-// It says V, D, A and T (promises.hpp): V when the vote leaves, D when the answer to an append leaves, A when an applied
+// It says V, D, A and T (promises.hpp): V when the vote leaves, D when the answer to an append or to a proposal leaves, A when an applied
 // index becomes visible, T before a newer leader may replace records.
 
 #include "messages/entries/entries.hpp"
@@ -65,8 +65,10 @@ public:
   }
 
   void append() {
-    for (auto count = random_() % 5; count > 0; --count)
+    for (auto count = random_() % 5; count > 0; --count) {
       log_.push_back({term{term_}, raft::entry_type::command, command()});
+      (void)store_->await(log_index{log_.size()}, term{term_});  // as if a client of this node had proposed it
+    }
     raft::append_entries sent;
     sent.term = term{term_};
     sent.prev_index = log_index{match_};
@@ -124,13 +126,26 @@ private:
   void send(raft::server_id from, raft::message body) {
     store_->receive({from, term{term_}, std::move(body)});
     now_ = steady_ms{value(now_) + 10};
-    auto turned = store_->turn(now_, wall_);
+    auto turned = store_->turn(now_, wall_, [this](const early_output& ready) { take_all(ready.messages, ready.answers); });
     if (!turned.refused_messages.empty())
       throw std::runtime_error("the played leader broke the rules: " + render(turned.refused_messages.front()));
-    for (auto& each : turned.messages)
-      take(each);
+    take_all(turned.messages, turned.answers);
     if (turned.advanced)
       say_("A " + to_string(turned.applied));
+  }
+
+  void take_all(const std::vector<outgoing_message>& messages, const std::vector<proposal_answer>& answers) {
+    for (const auto& each : messages)
+      take(each);
+    for (const auto& each : answers)
+      if (each.outcome)
+        say_durable(each.outcome->index);
+  }
+
+  void say_durable(log_index index) {
+    const auto txn = store_->store().read();  // the record is a view into it
+    const auto record = event_log::find(txn, index);
+    say_("D " + to_string(index) + " " + (record ? record_hash(index, *record).hex() : std::string{"-"}));
   }
 
   void take(const storage::outgoing_message& answer) {
@@ -143,10 +158,7 @@ private:
       if (value(appended->rejected) != 0)
         throw broken_promise("rejected at " + to_string(appended->rejected) + ", but everything up to there was committed");
       match_ = std::min<std::uint64_t>(value(appended->last_index), log_.size());
-      const auto txn = store_->store().read();  // the record is a view into it
-      auto record = event_log::find(txn, appended->last_index);
-      say_("D " + to_string(appended->last_index) + " " +
-           (record ? record_hash(appended->last_index, *record).hex() : std::string{"-"}));
+      say_durable(appended->last_index);
     }
   }
 

@@ -177,6 +177,7 @@ struct sample {
     turns[1].what = bot_turn::outcome::failed;
     turns[1].marks = {.journal = journal_change::begins, .begun = true};
     world.apply(bot_committed_entry(bot.id(), find_bot(world.txn(), bot.id())->epoch, turns, {}));
+    world.apply(retention_entry({.what = kind::person, .node = "a", .who = world.join().id()}));  // its purge stays queued
   }
 
   /// Rows of records that are pruned, and still lie in the log.
