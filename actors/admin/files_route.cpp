@@ -1,5 +1,6 @@
 #include "actors/admin/files_route.hpp"
 
+#include "actors/admin/bucket_objects.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/files/files.hpp"
 #include "actors/files/service.hpp"
@@ -85,8 +86,11 @@ result<std::string> acquire_for_files(const running_node& at, const std::string&
   if (url.size() > file_bucket_change::location_bytes_max || !is_clean_text(as_bytes(url), url.size()))
     return fail(ec::configuration, "cannot keep files at this location: it is too long, or is not plain text");
   if (url != known.location && at.store.read().count(storage::table::file_objects::ref) > 0)
-    return fail(ec::configuration, known.location + " still holds files. Use --move-to local first, and wait until "
-                                                    "signet status no longer mentions the bucket");
+    return fail(ec::configuration,
+                known.location +
+                    " still holds files. Use --move-to local first, and wait until its objects are deleted. "
+                    "If it is lost, locked or not this cluster's, or keeps objects after a takeover, then run: signet "
+                    "cluster files --abandon-bucket");
   const storage::ownership_question asked{url == known.location ? known.epoch : 0, true, storage::head_marking::always};
   return storage::claimant_of(at.store, at.settings.data)
       .and_then([&](const storage::s3::claimant& who) { return storage::confirm_ownership(*bucket, who, asked); })
@@ -111,7 +115,9 @@ result<admin::files::file_location> move_files(const running_node& at, const adm
   return admin::files::file_location{url->empty() ? "local" : *url};
 }
 
-result<admin::files::census_answer> take_census(const running_node& at, bool accepts_loss,
+enum class census_purpose : std::uint8_t { report, accept_loss, abandon };
+
+result<admin::files::census_answer> take_census(const running_node& at, census_purpose purpose,
                                                 const admin::files::census_request& request) {
   const auto members = storage::find_members(at.store.read());
   if (!members || at.listeners.joining)
@@ -122,16 +128,20 @@ result<admin::files::census_answer> take_census(const running_node& at, bool acc
   if (!found.census)
     return admin::files::census_answer{
         .progress = admin::files::census_progress{.since = value(since), .files_done = found.files_done}};
-  return accepts_loss ? accept_loss(at, *found.census, request.token)
-                      : describe_census(*found.census, members->members);
+  if (purpose == census_purpose::abandon)
+    return abandon_bucket(at, *found.census, request.token);
+  return purpose == census_purpose::accept_loss ? accept_loss(at, *found.census, request.token)
+                                                : describe_census(*found.census, members->members);
 }
 
 } // namespace
 
 result<std::string> handle_files(const running_node& at, const std::string& body) {
   return admin::dispatcher{body}
-      .on(admin::files::census, take_census, at, false)
-      .on(admin::files::accept_loss, take_census, at, true)
+      .on(admin::files::census, take_census, at, census_purpose::report)
+      .on(admin::files::accept_loss, take_census, at, census_purpose::accept_loss)
+      .on(admin::files::abandon, take_census, at, census_purpose::abandon)
+      .on(admin::files::next_undeleted, find_undeleted, at)
       .on(admin::files::repair, repair_files, at)
       .on(admin::files::move, move_files, at)
       .answer();

@@ -145,34 +145,48 @@ void judge_readers(const admin::node_status& status, problems& out) {
   }
 }
 
+std::string files_are(std::uint64_t count) { return std::to_string(count) + (count == 1 ? " file is" : " files are"); }
+
+void report_unusable_bucket(const admin::file_bucket_status& bucket, problems& out) {
+  const bool is_fenced = bucket.cause == "not_owner";
+  const auto* next = is_fenced ? "see Ownership and takeover in docs/object-storage.md" : "signet doctor --config FILE --name NODE";
+  if (bucket.mode != "bucket")
+    out.notice("the bucket for files cannot be used: " + bucket.problem, next);
+  else if (is_fenced)
+    out.urgent("file uploads are refused: " + bucket.problem, next);
+  else
+    out.urgent("file uploads are refused, and reads of files that no node has cached may fail: " + bucket.problem, next);
+}
+
 void judge_file_bucket(const admin::file_bucket_status& bucket, problems& out) {
   const bool is_in_use = bucket.mode == "bucket";
   if (!bucket.problem.empty())
-    out.notice((is_in_use ? "file uploads are refused: " : "the bucket for files cannot be used: ") + bucket.problem,
-               bucket.cause == "not_owner" ? "see Ownership and takeover in docs/object-storage.md"
-                                           : "signet doctor --config FILE --name NODE --bucket " + bucket.location);
+    report_unusable_bucket(bucket, out);
   if (bucket.to_move > 0)
-    out.notice(std::to_string(bucket.to_move) + " files are still to be moved " + (is_in_use ? "into " : "out of ") + bucket.location,
-               "wait. If the number does not fall, run: signet cluster files");
+    out.notice(files_are(bucket.to_move) + " still to be moved " + (is_in_use ? "into " : "out of ") + bucket.location,
+               "wait. A lost file cannot be moved, so if the number does not fall, run: signet cluster files");
   if (!bucket.deletion_problem.empty())
     out.notice("deleted files may remain in the bucket: " + bucket.deletion_problem,
-               "signet doctor --config FILE --name NODE --bucket " + bucket.location);
+               "the cluster keeps trying. If the cause cannot be removed, see If the bucket is lost in docs/object-storage.md");
   else if (!is_in_use && bucket.pending_deletions > 0)
-    out.notice(std::to_string(bucket.pending_deletions) + " objects are still to be deleted from " + bucket.location, "wait");
+    out.notice(std::to_string(bucket.pending_deletions) + (bucket.pending_deletions == 1 ? " object is" : " objects are") +
+                 " still to be deleted from " + bucket.location,
+               "wait");
   if (bucket.object_lock)
     out.notice("the bucket for files has Object Lock, so retention and erasure cannot delete locked files",
-               "move the files to a bucket without it: signet cluster files --move-to");
+               "move the files to a bucket without it: signet cluster files --move-to local, then --abandon-bucket");
 }
 
-void judge_files(const admin::files_status& files, problems& out) {
+void judge_files(const admin::files_status& files, bool has_peers, problems& out) {
   if (files.bucket)
     judge_file_bucket(*files.bucket, out);
   if (files.ignored_location)
     out.notice("files.location is ignored, because the cluster has chosen another location for files",
                "change it in cluster.conf, or run: signet cluster files --move-to " + *files.ignored_location);
   if (const auto missing = files.missing; missing > 0)
-    out.notice(std::to_string(missing) + " files are missing on this node", "the node fetches them from the other nodes. If the number "
-        "does not fall, run: signet cluster files");
+    out.notice(files_are(missing) + " missing on this node",
+               has_peers ? "the node fetches missing files from the other nodes. If the number does not fall, run: signet cluster files"
+                         : "run signet cluster files, and see Lost files in docs/files.md");
   if (files.full && files.count > 0)
     out.notice("the disk has no free space for more files", "free some disk space, or let old messages expire: signet retention set");
 }
@@ -207,6 +221,9 @@ void judge_certificate(const admin::node_status& status, problems& out) {
 }
 
 void judge_bots(const admin::node_status& status, problems& out) {
+  if (std::ranges::any_of(status.bots, [](const auto& bot) { return bot.here && bot.here->phase == "no keys"; }))
+    out.urgent("no bot can run on this node, because it lacks the cluster secret (keys/cluster.seed)",
+               "start a node that has it, and this node receives it. If no node has it, see Keys in docs/backup.md");
   for (const auto& bot : status.bots) {
     const auto name = bot.name;
     const auto runner = bot.here.value_or(admin::runner_summary{});
@@ -283,7 +300,7 @@ std::vector<admin::problem> problems_of(const admin::node_status& status) {
   judge_peers(status, out);
   judge_clock(status, out);
   judge_retention(status, out);
-  judge_files(values_of(status.services.files), out);
+  judge_files(values_of(status.services.files), !status.cluster_members.empty(), out);
   if (status.seals && status.seals->lag_s > seal_lag_s_max)
     out.notice("new entries are not sealed",
                "check the leader's log; if it shows seal_refused, stop that node and run signet verify");

@@ -1,6 +1,7 @@
 #include "actors/files/bucket_cleaner.hpp"
 
 #include "storage/file_bucket/audit.hpp"
+#include "storage/file_bucket/placement.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -19,6 +20,10 @@ void bucket_cleaner::add_garbage(const storage::file_object& object) {
 }
 
 void bucket_cleaner::step() {
+  if (location_ != link_.setting().location) {
+    location_ = link_.setting().location;
+    deletion_problem_ = audit_problem_ = "";
+  }
   if (!link_.leads() || !link_.is_ready()) {
     garbage_.clear();
     if (!is_auditing_ && !link_.leads())
@@ -27,7 +32,8 @@ void bucket_cleaner::step() {
   }
   if (!is_deleting_ && !garbage_.empty() && delete_at_ <= now())
     delete_garbage();
-  if (!is_auditing_ && (audit_at_ <= now() || audited_claim_ != link_.setting().claimed))
+  if (!is_auditing_ && (audit_at_ <= now() || audited_claim_ != link_.setting().claimed ||
+                        (audit_kept_older_ && !storage::keeps_older_epochs(ports_.disk.read()))))
     audit();
 }
 
@@ -50,7 +56,8 @@ void bucket_cleaner::delete_garbage() {
        next = garbage_.erase(next)) {
     if (next == garbage_.end())
       next = garbage_.begin();
-    if (storage::get<storage::table::file_objects>(txn, next->second.key))
+    if (storage::get<storage::table::file_objects>(txn, next->second.key) &&
+        storage::is_due_for_deletion(txn, next->second))
       batch.push_back(next->second);
   }
   if (batch.empty())
@@ -93,6 +100,7 @@ void bucket_cleaner::audit() {
   is_auditing_ = true;
   audit_began_ = now();
   audited_claim_ = link_.setting().claimed;
+  audit_kept_older_ = storage::keeps_older_epochs(ports_.disk.read());
   struct outcome {
     storage::bucket_audit found;
     status deleted;

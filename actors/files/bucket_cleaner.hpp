@@ -9,7 +9,7 @@ namespace signet {
 
 class bucket_cleaner {
 public:
-  /// `audit_period_ms` 0: only after a start or a takeover, and on request.
+  /// `audit_period_ms` 0: only after a start or a takeover, when older epochs are no longer kept, and on request.
   bucket_cleaner(const file_service_ports& ports, bucket_link& link, bucket_workers& workers,
                  std::uint64_t audit_period_ms)
       : ports_{ports}, link_{link}, workers_{workers}, audit_period_ms_{audit_period_ms} {}
@@ -44,12 +44,12 @@ private:
   bucket_workers& workers_;
   const std::uint64_t audit_period_ms_;
   std::map<log_index, storage::file_object> garbage_;
-  std::string deletion_problem_, audit_problem_;
+  std::string deletion_problem_, audit_problem_, location_;
   std::uint64_t deletion_backoff_ms_ = 0;
   steady_ms delete_at_{}, audit_at_{}, audit_began_{};
   log_index audited_claim_{};
   log_index last_tried_{}; // the next batch starts after it, so that locked objects do not hold up the others
-  bool is_deleting_ = false, is_auditing_ = false;
+  bool is_deleting_ = false, is_auditing_ = false, audit_kept_older_ = false;
 };
 
 } // namespace signet

@@ -73,10 +73,10 @@ bool file_bucket::look_at_objects(const storage::read_txn& txn) {
   const auto rows = storage::read_file_objects(txn, pass_->object, bucket_rows_at_once);
   for (const auto& each : rows) {
     pass_->object = each.key;
-    if (storage::is_garbage(txn, each)) {
+    if (storage::is_due_for_deletion(txn, each)) {
       ++pass_->garbage;
       cleaner.add_garbage(each);
-    } else if (!link.setting().is_in_use) {
+    } else if (!link.setting().is_in_use && !storage::is_garbage(txn, each)) {
       ++pass_->to_move;
       release.add(each.key);
     }
@@ -127,6 +127,8 @@ std::optional<admin::file_bucket_status> file_bucket::describe() {
                                 .cache_bytes = cache.size_bytes(),
                                 .deletion_problem = cleaner.problem()};
   link.describe(out);
+  if (out.pending_deletions > 0 && !out.problem.empty())
+    out.deletion_problem = out.problem;
   return out;
 }
 

@@ -44,10 +44,16 @@ struct recorded_loss {
   SIGNET_JSON_FIELDS(recorded, remaining)
 };
 
+struct abandoned_location {
+  std::string abandoned{};
+  std::uint64_t objects_left{}, files_lost{};
+  SIGNET_JSON_FIELDS(abandoned, objects_left, files_lost)
+};
+
 /// A request without `since` starts a census. Repeat it with the `since` of the answer until that is `done`.
 struct census_request {
   std::optional<std::uint64_t> since{};
-  std::string token{}; ///< for accept_loss: that of `without_copy`
+  std::string token{}; ///< for accept_loss: that of `without_copy`; for abandon: that of its refusal
   SIGNET_JSON_FIELDS(since, token)
 };
 
@@ -57,7 +63,8 @@ struct census_answer {
   field_group<census_progress> progress{};
   field_group<census_result> found{};
   field_group<recorded_loss> loss{};
-  SIGNET_JSON_FIELDS(done, progress, found, loss)
+  field_group<abandoned_location> left{};
+  SIGNET_JSON_FIELDS(done, progress, found, loss, left)
 };
 
 struct repair_request {
@@ -75,6 +82,11 @@ struct file_location {
   SIGNET_JSON_FIELDS(location)
 };
 
+struct file_cursor {
+  std::string file{}; ///< an id; empty: the start in a request, and the end in an answer
+  SIGNET_JSON_FIELDS(file)
+};
+
 inline constexpr std::string_view path = "/files";
 inline constexpr endpoint<census_request, census_answer> census{path, "census"};
 /// Records that the files of which no node has a copy are lost.
@@ -83,5 +95,9 @@ inline constexpr endpoint<census_request, census_answer> accept_loss{path, "acce
 inline constexpr endpoint<repair_request, repair_answer> repair{path, "repair"};
 /// Records where files belong from now on. The nodes move them in the background.
 inline constexpr endpoint<file_location, file_location> move{path, "move"};
+/// Forgets the bucket that the files have left, without deleting its objects. It takes a census first.
+inline constexpr endpoint<census_request, census_answer> abandon{path, "abandon"};
+/// The first file, from this id on, that was erased or has expired and may still have an object in the bucket.
+inline constexpr endpoint<file_cursor, file_cursor> next_undeleted{path, "next-undeleted"};
 
 } // namespace signet::admin::files

@@ -1,9 +1,10 @@
 #include "storage/backup/bucket_claim.hpp"
 
 #include "messages/envelope/labels.hpp"
-#include "storage/lmdb/data_file.hpp"
+#include "storage/file_bucket/placement.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/metadata/rows.hpp"
+#include "storage/views/ask_store.hpp"
 #include "storage/views/read.hpp"
 
 #include <thread>
@@ -36,32 +37,23 @@ result<s3::claim> claim_of(const read_txn& txn, const std::filesystem::path& dat
     return fail(ec::configuration, data.string() + " was restored and has not run since; start the restored cluster, "
                                                    "and wait until it is ready");
   const auto event_time = event ? event->event.time : wall_ms{};
-  return s3::claim{hash(label::backup, {as_bytes("cluster"), identity->cluster.view()}),
+  return s3::claim{claimed_cluster(identity->cluster),
                    hash(label::backup, {as_bytes("lineage"), identity->cluster.view(), big_endian(value(event_index)),
                                         big_endian(value(event_time))}),
                    {applied, *record}};
 }
 
-template <class Read>
-auto read_store(const std::filesystem::path& data, const std::shared_ptr<const data_key>& encrypted_by, Read read)
-    -> std::invoke_result_t<Read, const read_txn&> try {
-  return check_length_at_rest(data)
-      .and_then([&] {
-        return environment::open({.directory = data, .read_only = true, .encrypted_by = encrypted_by}, all_tables());
-      })
-      .and_then([&](const auto& store) { return read(store->read()); });
-} catch (const storage_failure& failure) {
-  return tl::make_unexpected(failure.why());
-}
-
 } // namespace
+
+digest claimed_cluster(const cluster_id& cluster) { return hash(label::backup, {as_bytes("cluster"), cluster.view()}); }
 
 result<s3::claimant> claimant_of(const std::filesystem::path& data, std::shared_ptr<const data_key> encrypted_by) {
   const auto has_record = [=](const s3::log_anchor& anchor) {
-    const auto compare = [&](const read_txn& txn) -> result<bool> { return holds_anchor(txn, anchor); };
-    return read_store(data, encrypted_by, compare).value_or(false);
+    const auto compare = [&](const read_txn& txn) { return holds_anchor(txn, anchor); };
+    return ask_store(data, encrypted_by, compare).value_or(false);
   };
-  return read_store(data, encrypted_by, [&](const read_txn& txn) { return claim_of(txn, data); })
+  return ask_store(data, encrypted_by, [&](const read_txn& txn) { return claim_of(txn, data); })
+      .and_then([](result<s3::claim> found) { return found; })
       .map([&](const s3::claim& self) {
         return s3::claimant{self, has_record};
       });
@@ -74,6 +66,14 @@ result<s3::claimant> claimant_of(const environment& store, const std::filesystem
     return holds_anchor(store.read(), anchor);
   };
   return claim_of(store.read(), data).map([&](const s3::claim& self) { return s3::claimant{self, has_record}; });
+}
+
+result<logged_claim> read_logged_claim(const std::filesystem::path& data,
+                                       const std::shared_ptr<const data_key>& encrypted_by, const std::string& url) {
+  return read_store(data, encrypted_by, [&](const read_txn& txn) -> result<logged_claim> {
+    const auto files = read_file_bucket(txn);
+    return files.location == url ? logged_claim{files.epoch, is_claimed(txn, files)} : logged_claim{};
+  });
 }
 
 } // namespace signet::storage

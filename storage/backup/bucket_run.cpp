@@ -239,8 +239,8 @@ status bucket_run::publish(bucket_contents& contents) {
   return published;
 }
 
-result<s3::owner_record> take_over_backups(s3::client& bucket, const s3::claimant& who) {
-  const auto owner = s3::take_over(bucket, who);
+result<s3::owner_record> take_over_backups(s3::client& bucket, const s3::claimant& who, std::uint64_t known_epoch) {
+  const auto owner = s3::take_over(bucket, who, known_epoch);
   const auto markers = owner.and_then([&](const auto&) { return bucket.list(std::string{marker_directory}); });
   if (!markers)
     return tl::make_unexpected(markers.error());

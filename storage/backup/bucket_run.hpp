@@ -59,6 +59,6 @@ private:
 };
 
 /// Takes the prefix over, and deletes the markers of all runs, which can no longer publish.
-result<s3::owner_record> take_over_backups(s3::client& bucket, const s3::claimant& who);
+result<s3::owner_record> take_over_backups(s3::client& bucket, const s3::claimant& who, std::uint64_t known_epoch);
 
 } // namespace signet::storage

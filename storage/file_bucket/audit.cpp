@@ -1,5 +1,7 @@
 #include "storage/file_bucket/audit.hpp"
 
+#include "storage/retention/redaction_plan.hpp"
+
 #include <map>
 
 namespace signet::storage {
@@ -23,6 +25,18 @@ bool looks_intact(std::span<const s3::listed_object> listed, const std::string& 
   });
 }
 
+/// Whether this log has announced the object, for a file that has been deleted since.
+bool is_of_deleted_file(const read_txn& txn, const std::string& name, const object_origin& origin) {
+  if (origin.begun == log_index{} || origin.begun > read_applied(txn).index)
+    return false;
+  const auto record = read_past(txn, origin.begun);
+  const auto* change = std::get_if<file_bucket_change>(&record.entry.what);
+  if (!change || change->what != file_bucket_change::kind::begun)
+    return false;
+  const file_object object{{change->file, origin.begun}, {0, origin.epoch, change->secret}};
+  return name_of(object) == name && is_file_deleted(txn, object.key);
+}
+
 status audit_shard(s3::client& bucket, const environment& store, std::uint64_t epoch, const std::string& prefix,
                    std::span<const s3::unfinished_upload> uploads, bucket_audit& out) {
   const auto listed = bucket.list_versions(prefix);
@@ -31,10 +45,13 @@ status audit_shard(s3::client& bucket, const environment& store, std::uint64_t e
   // The rows are read after this index, so they include every object of this epoch that was begun up to it.
   const auto applied = read_applied(store.read()).index;
   const auto known = objects_named(store, prefix);
+  const bool keeps_older = keeps_older_epochs(store.read());
   const auto is_orphan = [&](const auto& each) {
     const auto origin = parse_object_name(each.name);
-    return origin && each.name.starts_with(prefix) && !known.contains(each.name) &&
-           (origin->epoch < epoch || (origin->epoch == epoch && origin->begun <= applied));
+    if (!origin || origin->epoch > epoch || !each.name.starts_with(prefix) || known.contains(each.name))
+      return false;
+    return origin->epoch == epoch ? origin->begun <= applied
+                                  : !keeps_older || is_of_deleted_file(store.read(), each.name, *origin);
   };
   std::ranges::copy_if(*listed, std::back_inserter(out.orphans), is_orphan);
   std::ranges::copy_if(uploads, std::back_inserter(out.orphaned_uploads), is_orphan);

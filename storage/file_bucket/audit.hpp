@@ -8,7 +8,8 @@ namespace signet::storage {
 struct bucket_audit {
   /// Stored according to the log, but missing or truncated.
   std::vector<file_object> damaged;
-  /// Left by an upload that outlived its row, or by a previous owner. No log entry can ever name them.
+  /// Left by an upload that outlived its row, or by a previous owner whose objects are no longer kept. No log entry can
+  /// ever name them.
   std::vector<s3::listed_object> orphans;
   std::vector<s3::unfinished_upload> orphaned_uploads;
 };

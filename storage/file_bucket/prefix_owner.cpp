@@ -5,8 +5,6 @@
 namespace signet::storage {
 namespace {
 
-constexpr std::string_view heads_directory = "heads/";
-
 struct head_mark {
   std::uint64_t epoch = 0;
   s3::log_anchor anchor;
@@ -67,8 +65,7 @@ result<std::uint64_t> confirm_ownership(s3::client& bucket, const s3::claimant& 
   if (epoch < asked.known_epoch)
     return fail(ec::configuration, bucket.where().url_of() + " lacks the owner record of epoch " +
                                        std::to_string(asked.known_epoch) +
-                                       "; check s3.endpoint. If the bucket was emptied, repeat signet bucket take-over "
-                                       "until it prints a higher epoch");
+                                       "; check s3.endpoint. If the bucket was emptied, run signet bucket take-over");
   if (!*found)
     return asked.may_acquire ? s3::acquire(bucket, who).map([](const s3::owner_record& owner) { return owner.epoch; })
                              : result<std::uint64_t>{0};

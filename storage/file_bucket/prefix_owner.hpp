@@ -10,6 +10,8 @@
 
 namespace signet::storage {
 
+inline constexpr std::string_view heads_directory = "heads/";
+
 enum class head_marking : std::uint8_t {
   never,
   if_advanced,

@@ -26,6 +26,7 @@ struct listed_object {
   std::uint64_t size_bytes = 0;
   std::string version{}; ///< only from list_versions() in a versioned bucket
   bool is_delete_marker = false;
+  wall_ms modified{}; ///< by the server's clock, in whole seconds; 0: the server does not say
 };
 
 struct unfinished_upload {

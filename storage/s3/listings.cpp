@@ -2,6 +2,7 @@
 #include "storage/s3/listing_page.hpp"
 
 #include <charconv>
+#include <ctime>
 #include <set>
 
 namespace signet::storage::s3 {
@@ -20,8 +21,16 @@ std::string decoded_key(std::string_view text, std::string_view encoding) {
   return out;
 }
 
+wall_ms modification_time(const xml_element& entry) {
+  std::tm parts{};
+  if (::strptime(entry.text_of("LastModified").c_str(), "%Y-%m-%dT%H:%M:%S", &parts) == nullptr)
+    return {};
+  return wall_ms{static_cast<std::uint64_t>(std::max<std::time_t>(::timegm(&parts), 0)) * 1'000};
+}
+
 std::optional<listed_object> object_in(const xml_element& entry, std::string name, bool versions) {
   listed_object out{std::move(name), 0, versions ? entry.text_of("VersionId") : "", entry.name == "DeleteMarker"};
+  out.modified = modification_time(entry);
   const auto size = entry.text_of("Size");
   const auto read = std::from_chars(size.data(), size.data() + size.size(), out.size_bytes);
   const bool has_size = read.ec == std::errc{} && read.ptr == size.data() + size.size();

@@ -8,7 +8,6 @@
 namespace signet::storage::s3 {
 namespace {
 
-constexpr std::string_view owner_directory = "owner/";
 constexpr std::size_t epoch_digits = 10;
 
 std::string name_of_epoch(std::uint64_t epoch) {
@@ -39,8 +38,9 @@ tl::unexpected<error> of_another_cluster(const client& bucket) {
 }
 
 std::string takeover_advice(const client& bucket) {
-  return "If this cluster replaces the owner, run: signet bucket take-over " + bucket.where().url_of() +
-         " --data DATA. Otherwise choose another prefix";
+  return "Never take over from a trial restore, because that stops the live cluster's uploads and backups. Only if "
+         "this cluster replaces the owner for good, run: signet bucket take-over " +
+         bucket.where().url_of() + " --data DATA. Otherwise choose another prefix";
 }
 
 } // namespace
@@ -114,11 +114,11 @@ result<owner_record> acquire(client& bucket, const claimant& who) {
   });
 }
 
-result<owner_record> take_over(client& bucket, const claimant& who) {
+result<owner_record> take_over(client& bucket, const claimant& who, std::uint64_t known_epoch) {
   return read_owner(bucket).and_then([&](const std::optional<owner_record>& found) -> result<owner_record> {
     if (found && found->owner.cluster != who.self.cluster)
       return of_another_cluster(bucket);
-    return add_epoch(bucket, found ? found->epoch + 1 : 1, who);
+    return add_epoch(bucket, std::max(found ? found->epoch : 0, known_epoch) + 1, who);
   });
 }
 

@@ -10,6 +10,8 @@
 
 namespace signet::storage::s3 {
 
+inline constexpr std::string_view owner_directory = "owner/";
+
 /// A committed log record. A log that has another record at this index belongs to another history.
 struct log_anchor {
   log_index index{};
@@ -49,8 +51,9 @@ status check_owner(const client& bucket, const owner_record& found, const claima
 status check_anchor(const client& bucket, const log_anchor& anchor, const claimant& who);
 /// Fails unless `who` is the owner, or becomes it because there is none.
 result<owner_record> acquire(client& bucket, const claimant& who);
-/// Starts a new epoch, which fences the old owner. Another cluster's prefix is refused.
-result<owner_record> take_over(client& bucket, const claimant& who);
+/// Starts a new epoch, which fences the old owner, and is higher than `known_epoch` too. Another cluster's prefix is
+/// refused.
+result<owner_record> take_over(client& bucket, const claimant& who, std::uint64_t known_epoch);
 /// configuration: the prefix has been taken over since.
 status check_unchanged(client& bucket, const owner_record& acquired);
 

@@ -9,6 +9,7 @@ namespace signet::storage {
 namespace {
 
 constexpr std::string_view file_bucket_name = "file-bucket";
+constexpr const char* claim_time_name = "file-bucket-claimed"; // time u64
 
 using object_state = file_object_row::state;
 using bucket_step = file_bucket_change::kind;
@@ -32,7 +33,25 @@ ec claim_prefix(applying& at, file_bucket_row bucket, std::uint64_t epoch) {
     return ec::version_conflict;
   bucket.epoch = epoch;
   bucket.claimed = at.index;
+  bytes time;
+  append_u64(time, value(at.now));
+  put<table::state>(at.txn, {claim_time_name}, {time});
   return set_bucket(at, bucket);
+}
+
+/// One entry forgets a limited number of objects, and the last one also forgets the location.
+ec abandon_location(applying& at, const file_bucket_row& bucket) {
+  constexpr std::size_t forgotten_at_once = 2'000;
+  const auto objects = read_file_objects(at.txn, {}, forgotten_at_once);
+  if (bucket.is_in_use || !std::ranges::all_of(objects, [&](const auto& each) { return is_garbage(at.txn, each); }))
+    return ec::locked;
+  for (const auto& each : objects)
+    erase<table::file_objects>(at.txn, each.key);
+  return objects.size() < forgotten_at_once ? set_bucket(at, {}) : ec::ok;
+}
+
+bool abandons_location(const file_bucket_change& what) {
+  return what.what == bucket_step::abandoned && what.file.is_zero();
 }
 
 ec begin_object(applying& at, const file_bucket_row& bucket, const file_bucket_change& what) {
@@ -84,6 +103,8 @@ ec change_object(applying& at, const file_bucket_change& what) {
 ec change_file_bucket(applying& at, const file_bucket_change& what) {
   const auto bucket = read_file_bucket(at.txn);
   const bool is_current = what.setting == bucket.changed;
+  if (abandons_location(what))
+    return is_current ? abandon_location(at, bucket) : ec::version_conflict;
   switch (what.what) {
     case bucket_step::configured:
       return value(bucket.changed) == 0 ? move_files(at, bucket, what.location) : ec::already_exists;
@@ -132,10 +153,21 @@ std::optional<file_object> find_file_object(const read_txn& txn, const file_row&
   return std::nullopt;
 }
 
+bool is_file_deleted(const read_txn& txn, const file_object_key& object) {
+  const auto file = find_file(txn, object.file);
+  return !file || file->since > object.begun;
+}
+
 bool is_garbage(const read_txn& txn, const file_object& object) {
-  const auto file = find_file(txn, object.key.file);
-  return !file || file->since > object.key.begun || object.row.is == object_state::obsolete ||
+  return is_file_deleted(txn, object.key) || object.row.is == object_state::obsolete ||
          (object.row.is == object_state::uploading && object.key.begun < read_file_bucket(txn).changed);
+}
+
+bool keeps_older_epochs(const read_txn& txn) {
+  constexpr std::uint64_t day_ms = 86'400'000;
+  const auto claimed = get<table::state>(txn, {claim_time_name});
+  return claimed && claimed->raw.size() == 8 &&
+         value(read_applied(txn).last_time) < read_u64(claimed->raw.data()) + takeover_keep_days * day_ms;
 }
 
 void apply_file_bucket_changed(applying& at, const file_bucket_change& what, entry_result& out) {
@@ -146,6 +178,8 @@ void describe_file_bucket_changed(nlohmann::json& out, const file_bucket_change&
   constexpr std::array names{"configured", "moved",   "claimed",  "begun",  "stored",
                              "abandoned",  "damaged", "released", "deleted"};
   out["what"] = names.at(static_cast<std::size_t>(what.what));
+  if (abandons_location(what))
+    return;
   if (what.what <= bucket_step::moved)
     out["location"] = what.location.empty() ? "local" : what.location;
   else if (what.what == bucket_step::claimed)

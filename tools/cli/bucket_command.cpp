@@ -1,10 +1,10 @@
 // signet bucket, and signet verify for a bucket.
 #include "tools/cli/bucket_command.hpp"
 
-#include "storage/backup/bucket_claim.hpp"
 #include "storage/backup/bucket_reader.hpp"
-#include "storage/backup/bucket_run.hpp"
+#include "storage/backup/takeover.hpp"
 #include "storage/lmdb/map_fault.hpp"
+#include "storage/views/file_bucket.hpp"
 #include "tools/cli/archives.hpp"
 #include "tools/cli/backup_output.hpp"
 #include "tools/cli/unlocking.hpp"
@@ -17,6 +17,7 @@ namespace {
 
 struct bucket_flags {
   std::string location, data = "signet-data";
+  bool yes = false;
 };
 
 status list_series(storage::s3::client& bucket, storage::bucket_series series, const common_flags& common) {
@@ -39,18 +40,37 @@ status list_bucket(const bucket_flags& flags, const common_flags& common) {
       .and_then([&] { return list_series(*bucket, storage::bucket_series::archives, common); });
 }
 
+std::string takeover_consequences() {
+  return "After " + std::to_string(storage::takeover_keep_days) +
+         " days, this cluster deletes the previous owner's file objects, including files sent after the backup.\n"
+         "It deletes those of a file that it erases or expires at once, and applies its --backups rule to all "
+         "backups.\n"
+         "To undo a takeover, stop this cluster, and run the same command with --yes on the previous owner.";
+}
+
+void print_takeover(const std::string& url, const storage::takeover_result& done, const common_flags& common) {
+  if (common.json)
+    print({{"location", url}, {"epoch", done.epoch}, {"changed", done.has_changed}});
+  else if (!done.has_changed)
+    std::cout << "this cluster already owns " << harmless(url) << " (epoch " << done.epoch
+              << "); nothing was changed\n";
+  else
+    std::cout << "this cluster now owns " << harmless(url) << " (epoch " << done.epoch
+              << "); the previous owner can no longer write or delete there.\n"
+              << takeover_consequences() << "\n";
+}
+
 status take_over_bucket(const bucket_flags& flags, const common_flags& common) {
   storage::exit_on_map_fault(flags.data);
   auto bucket = storage::s3::client::open(flags.location, storage::s3::process_variables());
-  return bucket.and_then([&](auto&) { return unlock_data(flags.data, common); })
-      .and_then([&](const unlocked_data& unlocked) { return storage::claimant_of(flags.data, unlocked.key); })
-      .and_then([&](const storage::s3::claimant& who) { return storage::take_over_backups(*bucket, who); })
-      .map([&](const storage::s3::owner_record& owner) {
-        if (common.json)
-          return print({{"location", bucket->where().url_of()}, {"epoch", owner.epoch}});
-        std::cout << "this cluster now owns " << harmless(bucket->where().url_of()) << " (epoch " << owner.epoch
-                  << "); the previous owner can no longer write or delete there\n";
-      });
+  const auto unlocked = bucket.and_then([&](auto&) { return unlock_data(flags.data, common); });
+  const auto who = unlocked.and_then([&](const unlocked_data& it) { return storage::claimant_of(flags.data, it.key); });
+  if (!who)
+    return tl::make_unexpected(who.error());
+  const auto url = bucket->where().url_of();
+  return storage::read_logged_claim(flags.data, unlocked->key, url)
+      .and_then([&](const auto& logged) { return storage::take_over_prefix(*bucket, *who, logged, flags.yes); })
+      .map([&](const storage::takeover_result& done) { print_takeover(url, done, common); });
 }
 
 /// Reads and authenticates every part. Only a restore also replays the log.
@@ -70,10 +90,11 @@ status verify_backup(const storage::bucket_source& source, const operator_key& k
     print(summary);
   else
     std::cout << harmless(url) << "\n  head " << head_text(manifest) << "\n  contents as of "
-              << utc_text(value(manifest.time)) << "; every object is intact\n";
+              << utc_text(value(manifest.time)) << "; every object is intact\n  "
+              << (manifest.holds_keys() ? "with the keys of node " + harmless(manifest.node) : "without keys") << "\n";
   if (manifest.files_missing > 0)
-    return fail(ec::unavailable,
-                "the backup is incomplete: it lacks " + std::to_string(manifest.files_missing) + " files");
+    return fail(ec::unavailable, "cannot restore all files, because the backup is incomplete: it lacks " +
+                                     files_text(manifest.files_missing));
   return {};
 }
 
@@ -120,11 +141,15 @@ void add_bucket_commands(CLI::App& app, invocation& call) {
   };
   example(*add("list", "List the backups and archives below a prefix, oldest first", list_bucket),
           "signet bucket list s3://backups/signet");
-  auto* take_over =
-      add("take-over", "Make a restored cluster the owner of a prefix, and fence the previous owner", take_over_bucket);
+  auto* take_over = add(
+      "take-over",
+      "Make a restored cluster the owner of a prefix, and fence the previous owner; never use it in a trial restore",
+      take_over_bucket);
   add_data(*take_over, flags->data);
   add_key_file(*take_over, call);
+  take_over->add_flag("--yes", flags->yes, "Take over even if the owner has written within the last five minutes");
   example(*take_over, "signet bucket take-over s3://backups/signet --data signet-data");
+  take_over->footer(takeover_consequences() + "\n\n" + take_over->get_footer());
 }
 
 } // namespace signet::cli

@@ -13,12 +13,13 @@ namespace {
 
 struct files_flags {
   std::string data = "signet-data", token, location;
+  bool abandons = false;
 };
 
-std::string files_text(std::uint64_t count) { return std::to_string(count) + (count == 1 ? " file" : " files"); }
-
 result<node_answer<admin::files::census_answer>> verify_all_copies(const files_flags& flags) {
-  const auto& endpoint = flags.token.empty() ? admin::files::census : admin::files::accept_loss;
+  const auto& endpoint = flags.abandons        ? admin::files::abandon
+                         : flags.token.empty() ? admin::files::census
+                                               : admin::files::accept_loss;
   admin::files::census_request request{.token = flags.token};
   auto said = ask_node(flags.data, endpoint, request);
   for (int polls = 1; said && !said->done; ++polls) {
@@ -54,7 +55,7 @@ void print_census(const admin::files::census_result& said) {
     all_answered = all_answered && each.answered;
     std::cout << "  " << harmless(each.node) << "  "
               << (each.answered ? std::to_string(each.verified) + " verified" : paint(colour::red, "does not answer"))
-              << "\n";
+              << (each.answered && said.in_bucket > 0 ? ", not counting cached files" : "") << "\n";
   }
   const auto& lost = said.without_copy;
   if (said.without_majority.count != lost.count)
@@ -92,6 +93,20 @@ int check_files(const files_flags& flags, const common_flags& common) {
   return is_good ? exit_good : exit_refused;
 }
 
+int abandon_bucket(const files_flags& flags, const common_flags& common) {
+  const auto said = verify_all_copies(flags);
+  if (!said)
+    return report(said.error(), common);
+  if (common.json)
+    print(said->raw);
+  else
+    std::cout
+        << "the cluster no longer uses " << harmless(said->left.abandoned) << "; " << files_text(said->left.files_lost)
+        << " recorded as lost.\nObjects may remain there, and retention and erasure no longer delete them. Delete "
+           "them yourself, unless another cluster uses them.\n";
+  return exit_good;
+}
+
 int move_files(const files_flags& flags, const common_flags& common) {
   const auto said = ask_node(flags.data, admin::files::move, {.location = flags.location});
   if (!said)
@@ -110,7 +125,9 @@ int move_files(const files_flags& flags, const common_flags& common) {
 void add_files_command(CLI::App& cluster, invocation& call) {
   const auto flags = std::make_shared<files_flags>();
   auto* command = cluster.add_subcommand(
-      "files", "Verify the file attachments on every node; exit with 1 unless each is on a majority of the voters");
+      "files",
+      "Verify the file attachments; exit with 1 unless each is intact on a majority of the voters, or is listed "
+      "in the bucket with the right size");
   add_data_of_running_node(*command, flags->data);
   auto* accept =
       command
@@ -123,10 +140,16 @@ void add_files_command(CLI::App& cluster, invocation& call) {
                        "Keep the files in s3://BUCKET/PREFIX from now on, or with \"local\" on the disk of every node")
           ->option_text("LOCATION")
           ->excludes(accept);
+  command
+      ->add_flag("--abandon-bucket", flags->abandons,
+                 "After --move-to local: forget a bucket that is lost, locked or another owner's; its objects remain")
+      ->excludes(move);
   add_json(*command, call);
   example(*command, "signet cluster files --data signet-data");
-  command->callback(
-      [flags, move, &call] { call.code = (move->count() > 0 ? move_files : check_files)(*flags, call.flags); });
+  command->callback([flags, move, &call] {
+    const auto run = flags->abandons ? abandon_bucket : move->count() > 0 ? move_files : check_files;
+    call.code = run(*flags, call.flags);
+  });
 }
 
 } // namespace signet::cli

@@ -1,6 +1,7 @@
 // signet retention, signet member erase: how long contents are kept, and the erasure of a person.
 
 #include "messages/entries/retention_command.hpp"
+#include "messages/admin/files.hpp"
 #include "messages/admin/retention.hpp"
 #include "messages/util/typed_values.hpp"
 #include "tools/cli/ask_node.hpp"
@@ -28,8 +29,33 @@ constexpr std::array<const char*, ttl_fields.size()> ttl_meanings{
     "TTL of an unacknowledged message, counted from when it was accepted",
     "TTL of security events; until it is set, logins are pruned under the records rule",
     "TTL of finished bot turns",
-    "TTL of backups in the directory that signet backup writes to",
+    "TTL of backups in the directory or bucket that signet backup writes to",
     "TTL of obsolete log records: logins, acknowledgements, tree heads and redacted records"};
+
+/// Waits until no object of a deleted file is left in the bucket for files. Returns why it has stopped waiting, if any
+/// is.
+std::optional<std::string> wait_for_object_deletion(const std::string& data) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{15};
+  for (admin::files::file_cursor cursor;; std::this_thread::sleep_for(std::chrono::milliseconds{200})) {
+    const auto node = ask_status(data);
+    if (!node)
+      return node.error().context;
+    const auto files = admin::values_of(node->services.files);
+    if (files.is_present && !files.bucket)
+      return std::nullopt;
+    const auto next = ask_node(data, admin::files::next_undeleted, cursor);
+    if (!next)
+      return next.error().context;
+    cursor.file = next->file;
+    if (cursor.file.empty())
+      return std::nullopt;
+    const auto bucket = files.bucket.value_or(admin::file_bucket_status{});
+    if (!bucket.problem.empty() || !bucket.deletion_problem.empty())
+      return bucket.problem.empty() ? bucket.deletion_problem : bucket.problem;
+    if (std::chrono::steady_clock::now() >= deadline)
+      return "the leader has not deleted them yet";
+  }
+}
 
 struct retention_run {
   const retention_flags& flags;
@@ -103,11 +129,18 @@ struct retention_run {
     if (!said)
       return fail(said.error().code,
                   said.error().context + "; the erasure is recorded in the log and continues in the background");
-    print_result(
-        *said, {{"done", "erase"}, {"index", index}, {"leftovers", said->raw["leftovers"]}},
-        flags.who + " is erased, from log index " + std::to_string(index) +
-            " on. Older backups still hold the contents: take a new one, and export the erasure list with signet "
-            "retention erasures\n");
+    const auto delay = wait_for_object_deletion(flags.data);
+    if (delay) {
+      const admin::advice left{"deleted files may remain in the bucket: " + *delay,
+                               "the cluster keeps trying; check signet status on the leader"};
+      said->leftovers.push_back(left);
+      said->raw["leftovers"].push_back({{"what", left.what}, {"next", left.next}});
+    }
+    print_result(*said, {{"done", "erase"}, {"index", index}, {"leftovers", said->raw["leftovers"]}},
+                 flags.who + " is erased, from log index " + std::to_string(index) + " on" +
+                     (delay ? ", but deleted files are still in the bucket" : "") +
+                     ". Older backups still hold the contents: take a new one, and export the erasure list with signet "
+                     "retention erasures\n");
     return {};
   }
 };

@@ -52,6 +52,7 @@ class FakeBucket:
     def __init__(self) -> None:
         self.versioned = False
         self.objects: dict[str, dict[str, bytes | None]] = {}  # versions, oldest first; None is a delete marker
+        self.modified: dict[str, str] = {}
         self.uploads: dict[str, tuple[str, dict[int, bytes]]] = {}
         self.ids = (f"id+{number:08}" for number in itertools.count())
 
@@ -60,6 +61,7 @@ class FakeBucket:
 
     def store(self, key: str, content: bytes | None) -> None:
         self.objects.setdefault(key, {})[next(self.ids) if self.versioned else "null"] = content
+        self.modified[key] = time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime())
 
     def handle(self, request: Request) -> Answer:
         if not request.key:
@@ -139,7 +141,13 @@ class FakeBucket:
         entries = [
             element("DeleteMarker", Key=encode(key), VersionId=version)
             if content is None
-            else element("Version" if versions else "Contents", Key=encode(key), VersionId=version, Size=len(content))
+            else element(
+                "Version" if versions else "Contents",
+                Key=encode(key),
+                VersionId=version,
+                Size=len(content),
+                LastModified=self.modified.get(key, ""),
+            )
             for key, version, content in rows[:PAGE_KEYS]
         ]
         fields = {"EncodingType": encoding, "IsTruncated": str(len(rows) > PAGE_KEYS).lower()}

@@ -49,7 +49,7 @@ class Disaster(BucketCase):
 
         self.key.write_text(f"signet-key-v1 {os.urandom(32).hex()}\n")
         self.assert_refused(self.try_backup(), 73, "signet bucket take-over")
-        self.order("bucket", "take-over", self.location)
+        self.order("bucket", "take-over", self.location, "--yes")
         self.talk("erase", "--as", "bob", "--index", erased["index"])
         wait_for("the erasure", lambda: len(list(self.node.data.glob("files/*"))) == 1)
         self.expire_existing_backups()
@@ -111,7 +111,7 @@ class OneNode(BucketCase):
         self.assert_refused(self.signet(*take_over, other.data, check=False), 73, "belongs to another cluster")
         self.assertEqual(self.stored(), before)
 
-        self.signet(*take_over, copy.data)
+        self.signet(*take_over, copy.data, "--yes")
         self.assert_refused(self.try_backup(), 73, "owned by another copy")
 
         self.node = copy  # it stays the owner after the records that identify it have aged
@@ -171,7 +171,7 @@ class OneNode(BucketCase):
         next(self.node.data.glob("files/*")).unlink()
         self.assert_refused(self.try_backup(), 1, "-incomplete.backup is incomplete")
         self.assertIn(whole["head"], self.signet("verify", self.restored_copy().data).stdout)
-        self.assert_refused(self.try_verify(self.listed()[-1]), 1, "it lacks 1 files")
+        self.assert_refused(self.try_verify(self.listed()[-1]), 1, "it lacks 1 file")
 
 
 class Schedule(BucketCase):

@@ -115,7 +115,7 @@ class Faults(BucketCase):
             self.bucket.request("DELETE", self.prefix + min(self.stored("pending/")))
 
         def take_over(request: Request) -> None:
-            self.order("bucket", "take-over", self.location)
+            self.order("bucket", "take-over", self.location, "--yes")
 
         for fence, code, why in ((delete_marker, 71, "was deleted while"), (take_over, 73, "was taken over while")):
             self.once(is_manifest_write, fence)
@@ -168,7 +168,8 @@ class Faults(BucketCase):
             released.set()
             self.assertEqual((process.returncode, self.listed()), (code, []))
             self.assertEqual((len(self.fake.uploads), len(self.stored("pending/"))), (leftovers, leftovers))
-        self.order("bucket", "take-over", self.location)
+        self.assert_refused(self.try_order("bucket", "take-over", self.location), 73, "is unfinished")
+        self.order("bucket", "take-over", self.location, "--yes")
         self.backup()
         self.assertEqual(self.fake.uploads, {})
 

@@ -65,11 +65,11 @@ class OneNode(FileBucketCase):
         self.assertEqual(self.objects(), before)
 
         wait_for("the restore event", lambda: self.node.events("restore"))
-        self.order("bucket", "take-over", self.location)
+        self.order("bucket", "take-over", self.location, "--yes")
         self.wait_for_bucket(cause="", stored=1, to_move=0, pending_deletions=0)
-        wait_for("the deletion of the old objects", lambda: not self.objects().keys() & before.keys())
         after = self.objects()
-        self.assertEqual(len(after), 1)
+        deleted = [len(before[name]) // len(erased) for name in before.keys() - after.keys()]
+        self.assertEqual((deleted, len(after)), ([1], 3))
         self.wait_for_eviction()
         self.assertTrue(self.saved("bob") == [kept])
 

@@ -121,13 +121,13 @@ class ThreeNodes(FileBucketCase):
         wait_for("the bot's state", lambda: "later after before" in self.inbox("alice"))
 
         self.wait_for_bucket(cause="not_owner")
-        self.order("bucket", "take-over", self.location)
+        self.order("bucket", "take-over", self.location, "--yes")
         self.wait_for_bucket(cause="", stored=2, pending_deletions=0)
         self.wait_for_eviction(*nodes)
         self.talk("erase", "--as", "bob", "--index", erased["index"])
         self.wait_for_bucket(stored=1, pending_deletions=0)
         versions = [content for (key, _), content in self.bucket.contents().items() if "/files/" in key]
-        self.assertEqual([len(each) < MB for each in versions], [True])
+        self.assertEqual([len(each) < MB for each in versions], [True, True])
         self.assertTrue(self.saved("bob") == [small])
         self.node.stop()
         self.assertIn("verify OK", self.signet("verify", self.node.data).stdout)

@@ -57,6 +57,19 @@ class Bucket:
                 if key.startswith(f"{FILES_PREFIX}files/") and any(each is not None for each in versions.values())
             }
 
+    def current_objects(self) -> set[str]:
+        """Those of the newest epoch. After a takeover, the older ones are kept for longer than any run."""
+        with self.server.lock:
+            owners = [key for key in self.contents.objects if key.startswith(f"{FILES_PREFIX}owner/")]
+        epoch = max((int(key.rpartition("/")[2]) for key in owners), default=0)
+        return {name for name in self.file_objects() if int(name.split("-")[-2]) >= epoch}
+
+    def leave_marker(self, location: str) -> None:
+        """As a backup does that is killed."""
+        prefix = location.removeprefix(f"s3://{NAME}/")
+        with self.server.lock:
+            self.contents.store(f"{prefix}pending/00000001-20200101T000000Z-0123456789abcdef", b"")
+
     @contextlib.contextmanager
     def failing(self, fault: str) -> collections.abc.Iterator[None]:
         self.is_healthy.clear()

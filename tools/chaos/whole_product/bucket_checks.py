@@ -15,9 +15,19 @@ def files_by_object(env: Environment, objects: set[str]) -> dict[str, str]:
     return {name: known[name] for name in objects if name in known}
 
 
+def note_rolled_back_objects(env: Environment) -> None:
+    """Between a restore and its takeover. The restored log cannot tell to which files these objects belong."""
+    indexes = {name: int(name.rpartition("-")[2]) for name in env.bucket.file_objects()}
+    records = env.any_node().log(min(indexes.values())) if indexes else []
+    begun = {each["index"] for each in records if (each.get("entry") or {}).get("what") == "begun"}
+    first = min((each["index"] for each in records), default=0)
+    rolled_back = {name for name, index in indexes.items() if index >= first and index not in begun}
+    env.state.setdefault("rolled back objects", set()).update(rolled_back)
+
+
 def check_objects(env: Environment) -> None:
-    """There is one object for each file, and none while the files are on the disks."""
-    objects = env.bucket.file_objects()
+    """Each file has one current object, or none while the files are on the disks. A deleted file has none of any epoch."""
+    objects = env.bucket.current_objects()
     for node in env.cluster.nodes:
         bucket = env.bucket_status(node)
         if any(bucket.get(field) for field in ("to_move", "pending_deletions", "problem", "deletion_problem")):
@@ -26,7 +36,8 @@ def check_objects(env: Environment) -> None:
             raise Finding(
                 "objects-differ", f"the bucket has {len(objects)} files, and node {node.name} reports {bucket}"
             )
-    stored = set(files_by_object(env, objects).values())
+    in_log = env.bucket.file_objects() - env.state.get("rolled back objects", set())
+    stored = set(files_by_object(env, in_log).values())
     for message in env.model.all():
         if message.file_id in stored and message.is_deleted_everywhere():
             reason = min(message.deleted.values())
@@ -44,7 +55,7 @@ def check_names(env: Environment) -> None:
 
 def check_caches(env: Environment) -> None:
     """An upload that an outage has interrupted stays until it expires, so only files with an object count."""
-    header_bytes, evictable = 40, set(files_by_object(env, env.bucket.file_objects()).values())
+    header_bytes, evictable = 40, set(files_by_object(env, env.bucket.current_objects()).values())
     for node in env.cluster.nodes:
         try:
             used = sum(

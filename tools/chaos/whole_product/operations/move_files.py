@@ -26,7 +26,7 @@ def run(env: Environment, rng: random.Random) -> None:
     if env.keeps_files_in_bucket():
         move(env, rng, into_bucket=False)
         if rng.random() < 0.7:
-            env.until("the files have left the bucket", lambda: not env.bucket.file_objects())
+            env.until("the files have left the bucket", lambda: not env.bucket.current_objects())
             if rng.random() < 0.3:
                 env.state["move_files"] = False
                 return

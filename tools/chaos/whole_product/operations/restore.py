@@ -2,6 +2,7 @@
 import random
 import shutil
 
+from ..bucket_checks import note_rolled_back_objects
 from ..model import Finding
 from ..environment import Environment
 from . import backup, retention, take_over
@@ -50,6 +51,7 @@ def run(env: Environment, rng: random.Random) -> None:
 def afterwards(env: Environment, rng: random.Random) -> None:
     env.model.deletes_unread = False
     if env.uses_bucket:
+        note_rolled_back_objects(env)
         take_over.take_over(env)
     retention.set_read_rule(env, env.model.deletes_read)
     env.set_retention(records="90d")
