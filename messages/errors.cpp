@@ -40,7 +40,7 @@ row about(ec code) {
     case ec::acknowledged: return {"acknowledged", "the recipient has already acknowledged the message"};
     case ec::not_private: return {"not_private", "this message cannot be private"};
     case ec::wrong_hash: return {"wrong_hash", "a part of the file does not match its hash"};
-    case ec::unavailable: return {"unavailable", "no reachable node has this file"};
+    case ec::unavailable: return {"unavailable", "no reachable node or bucket can supply this file now"};
     case ec::quota: return {"quota", "the file is larger than what is left of today's quota"};
     case ec::behind: return {"behind", "this node has not caught up yet; try again"};
     case ec::internal: return {"internal", "internal error"};

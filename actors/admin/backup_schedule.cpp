@@ -97,7 +97,7 @@ std::int64_t backup_schedule::take_result(bool has_succeeded, const backup_setti
   const auto said = json_object_in(output_);
   output_.close();
   if (!has_succeeded)
-    return take_failure(said.contains("missing_files") ? "files are missing or damaged on this node"
+    return take_failure(said.contains("missing_files") ? "files are missing or damaged, or their bucket cannot be read"
                                                        : said.value("context", "its process ended without a result"),
                         settings);
   if (said.contains("due_in_s")) {
@@ -106,7 +106,12 @@ std::int64_t backup_schedule::take_result(bool has_succeeded, const backup_setti
   }
   spdlog::info("backup_uploaded location={} uploaded_bytes={}", said.value("file", ""),
                said.value("uploaded_bytes", std::uint64_t{}));
-  if (const auto why = said.value("cleanup_error", ""); !why.empty()) {
+  if (said.contains("cluster_secret_missing")) {
+    spdlog::warn("backup_lacks_cluster_secret location={}", said.value("file", ""));
+    set_problem(
+        {{true, "the last scheduled backup lacks the cluster secret of the bots, so older backups do not expire",
+          "see Keys in docs/backup.md"}});
+  } else if (const auto why = said.value("cleanup_error", ""); !why.empty()) {
     spdlog::warn("backup_cleanup_failed problem=\"{}\"", why);
     set_problem({{false, "old backups were not deleted from the bucket: " + why,
                   "the next backup tries again; if this persists, run signet doctor"}});
@@ -119,8 +124,9 @@ std::int64_t backup_schedule::take_result(bool has_succeeded, const backup_setti
 std::int64_t backup_schedule::take_failure(const std::string& why, const backup_settings& settings) {
   constexpr std::int64_t retry_s = 300;
   spdlog::error("backup_failed problem=\"{}\"", why);
-  set_problem({{false, "the scheduled backup failed: " + why,
-                "the node tries again within five minutes; signet doctor checks the bucket"}});
+  set_problem(
+      {{false, "the scheduled backup failed: " + why,
+        "the node tries again within five minutes, and shows this until then; signet doctor checks the bucket"}});
   return std::min(retry_s, settings.interval_s);
 }
 

@@ -76,7 +76,8 @@ void conversation_queue::fail_turn(turn_so_far what, std::string_view error, std
                   [&](const auto& told) { return told.second + tell_outage_every_ms <= scene_.now.steady; });
     if (outages_told_.size() < troubles_max && outages_told_.emplace(where.outage, scene_.now.steady).second)
       scene_.orders.emplace_back(
-          tell_of_bot{"outage", news.actor, where.outage + " is away, and turns wait for it: " + news.sentence});
+          tell_of_bot{"outage", news.actor,
+                      "the service " + where.outage + " is unavailable, and turns are waiting: " + news.sentence});
   }
   if (news.event == "dead_letter" && program.last_word)
     return run_again(std::move(what));

@@ -145,7 +145,11 @@ void bucket_link::report_failure(const error& why, bool was_write) {
 status bucket_link::admit_upload() {
   step();
   if (awaits_setting_ || (setting_.is_in_use && !is_ready()))
-    return fail(ec::overloaded, "the cluster cannot use its bucket for files now; signet status shows the cause");
+    return fail(ec::overloaded,
+                is_fenced()
+                    ? "cannot store files, because the cluster does not own its prefix in the bucket (signet status "
+                      "says what to do)"
+                    : "cannot store files now, because the node cannot use its bucket (signet status shows the cause)");
   return {};
 }
 

@@ -124,7 +124,7 @@ result<std::uint32_t> read_span(std::string_view text) {
 std::string span_text(std::uint32_t seconds) {
   const auto& unit =
       *std::ranges::find_if(span_units, [&](const span_unit& each) { return seconds % each.seconds == 0; });
-  return seconds == 0 ? "for ever"
+  return seconds == 0 ? "forever"
                       : std::to_string(seconds / unit.seconds) + " " + std::string(unit.word) +
                             (seconds == unit.seconds ? "" : "s");
 }

@@ -70,10 +70,11 @@ result<s3::claimant> claimant_of(const environment& store, const std::filesystem
 
 result<logged_claim> read_logged_claim(const std::filesystem::path& data,
                                        const std::shared_ptr<const data_key>& encrypted_by, const std::string& url) {
-  return read_store(data, encrypted_by, [&](const read_txn& txn) -> result<logged_claim> {
+  auto read = ask_store(data, encrypted_by, [&](const read_txn& txn) -> result<logged_claim> {
     const auto files = read_file_bucket(txn);
     return files.location == url ? logged_claim{files.epoch, is_claimed(txn, files)} : logged_claim{};
   });
+  return std::move(read).and_then([](result<logged_claim> found) { return found; });
 }
 
 } // namespace signet::storage

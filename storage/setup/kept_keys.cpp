@@ -47,4 +47,13 @@ status put_back_keys(const key_folder& keys, const secret_bytes& kept) {
   return {};
 }
 
+std::optional<root_secret> cluster_secret_in(const secret_bytes& kept) {
+  constexpr std::size_t which = 4;
+  static_assert(seed_files[which - 1] == "cluster.seed");
+  for (auto rest = kept.view(); rest.size() >= key_bytes; rest = rest.subspan(key_bytes))
+    if (rest[0] == which)
+      return root_secret::from_bytes(rest.subspan(1).first<signing_key::seed_size>());
+  return std::nullopt;
+}
+
 } // namespace signet

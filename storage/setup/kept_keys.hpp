@@ -19,4 +19,7 @@ result<secret_bytes> gather_keys(const key_folder& keys);
 /// malformed, io.
 status put_back_keys(const key_folder& keys, const secret_bytes& kept);
 
+/// Nothing: the node had not received cluster.seed when its keys were gathered.
+std::optional<root_secret> cluster_secret_in(const secret_bytes& kept);
+
 } // namespace signet

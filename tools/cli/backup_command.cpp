@@ -8,8 +8,10 @@
 #include "storage/setup/kept_keys.hpp"
 #include "storage/backup/backup.hpp"
 #include "storage/backup/old_backups.hpp"
+#include "storage/views/ask_store.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/backup_output.hpp"
+#include "tools/cli/bot_secret.hpp"
 #include "tools/cli/bucket_upload.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/unlocking.hpp"
@@ -88,6 +90,16 @@ bucket_upload::cleanup clean_up_bucket(bucket_upload& upload, const backup_flags
   return {{}, render(time.error())};
 }
 
+/// Returns whether the keys in the backup lack the secret. An older backup may then hold its only copy.
+bool check_lack_of_secret(const storage::backup_options& how) {
+  const auto lacks = [&](const storage::read_txn& txn) { return lacks_bot_secret(txn, cluster_secret_in(*how.keys)); };
+  if (how.keys == nullptr || !storage::ask_store(how.data, how.encrypted_by, lacks).value_or(false))
+    return false;
+  std::cerr << "signet: warning: the cluster has bots, but this node lacks their cluster secret (keys/cluster.seed), so no bot can resume "
+               "from this backup. No older backup is deleted, because it may have the secret. See Keys in docs/backup.md\n";
+  return true;
+}
+
 /// Tells the node that these copies are bad. Returns whether it has other nodes to fetch them from.
 bool ask_for_repair(const std::string& data, std::span<const storage::file_row> files) {
   constexpr std::size_t named_max = 500;
@@ -104,15 +116,18 @@ std::string mark_incomplete(const backup_flags& flags, fs::path file) {
 
 /// It is kept, because it may be the best there is. It is not noted in the log, and no older backup is deleted for it.
 int report_incomplete(const backup_flags& flags, const std::string& file, const storage::backup_manifest& manifest,
-                      std::span<const storage::file_row> missing, const common_flags& common) {
+                      std::span<const storage::file_row> missing, const std::optional<error>& bucket_problem, const common_flags& common) {
   if (common.json) {
     auto out = manifest_json(manifest);
     out.update({{"file", file}, {"missing_files", ids_of(missing)}});
     print(out);
   }
-  std::cerr << "signet: the backup " << file << " is incomplete: it holds the whole log, and lacks " << missing.size()
-            << " files that are missing or damaged on this node. Take a backup on another node, or run: signet cluster files --data "
-            << flags.data << "\n";
+  std::cerr << "signet: the backup " << file << " is incomplete: it holds the whole log, and lacks " << files_text(missing.size());
+  if (bucket_problem)
+    std::cerr << ". Repeat it when the bucket for files can be read: " << harmless(bucket_problem->context) << "\n";
+  else
+    std::cerr << ", missing or damaged on this node. Take a backup on another node, or run: signet cluster files --data " << flags.data
+              << "\n";
   list_missing_files(missing);
   return exit_refused;
 }
@@ -129,17 +144,17 @@ int take_and_report(const backup_flags& flags, storage::backup_options& how, buc
   const auto done = storage::take_backup(how);
   if (!done)
     return report(done.error(), common);
-  if (done->files_missing > 0 && bucket_problem)
-    std::cerr << "signet: cannot read the files that the cluster keeps in a bucket: " << harmless(bucket_problem->context) << "\n";
+  const bool lacks_secret = check_lack_of_secret(how);
   if (done->files_missing > 0)
-    return report_incomplete(flags, upload ? upload->run().url() : mark_incomplete(flags, how.file), *done, missing, common);
+    return report_incomplete(flags, upload ? upload->run().url() : mark_incomplete(flags, how.file), *done, missing, bucket_problem, common);
   // A node that runs writes it into its log, from which every node knows how old the newest backup is.
   const auto noted = ask_node(flags.data, admin::backup::record, {.index = value(done->index)}, without_leader::fail);
   if (!noted && noted.error().code != ec::not_found)
     std::cerr << "signet: the backup succeeded, but the node could not record it: " << harmless(render(noted.error())) << "\n";
   const auto life_ms = std::uint64_t{1'000} * storage::read_backup_ttl_s(how.data, how.encrypted_by).value_or(0);
+  const auto expiry_ms = lacks_secret ? 0 : life_ms;
   const auto [deleted, cleanup_problem] =
-    upload ? clean_up_bucket(*upload, flags, *done, life_ms) : bucket_upload::cleanup{delete_old_backups(flags, *done, life_ms)};
+    upload ? clean_up_bucket(*upload, flags, *done, expiry_ms) : bucket_upload::cleanup{delete_old_backups(flags, *done, expiry_ms)};
   const auto file = upload ? upload->run().url() : fs::absolute(how.file).string();
   const auto keep_until_ms = value(upload ? storage::start_of(upload->run().name()) : done->time) + life_ms;
   if (common.json) {
@@ -149,6 +164,8 @@ int take_and_report(const backup_flags& flags, storage::backup_options& how, buc
       out.update({{"keep_until_ms", keep_until_ms}, {"deleted", deleted}});
     if (upload)
       out["uploaded_bytes"] = upload->run().uploaded_bytes();
+    if (lacks_secret)
+      out["cluster_secret_missing"] = true;
     if (!cleanup_problem.empty())
       out["cleanup_error"] = cleanup_problem;
     print(out);

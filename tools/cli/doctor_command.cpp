@@ -2,7 +2,6 @@
 
 #include "actors/bots/sandbox.hpp"
 #include "storage/lmdb/map_fault.hpp"
-#include "storage/setup/bucket_variables.hpp"
 #include "storage/setup/encryption.hpp"
 #include "tools/cli/bot_program.hpp"
 #include "tools/cli/commands.hpp"
@@ -15,7 +14,6 @@
 #include <csignal>
 #include <iostream>
 #include <nlohmann/json.hpp>
-#include <set>
 
 namespace signet::cli {
 namespace {
@@ -56,11 +54,10 @@ status unlock_as_the_node(node_settings& settings) {
   return {};
 }
 
-void add_bucket_findings(const node_settings& settings, const doctor_flags& flags, std::vector<finding>& found) {
-  const auto urls = flags.bucket.empty() ? std::set{settings.backup.location, settings.files.location} : std::set{flags.bucket};
-  for (const auto& url : urls)
-    if (!url.empty())
-      std::ranges::move(examine_bucket(url, bucket_variables(settings.s3)), std::back_inserter(found));
+void add_bucket_findings(const bucket_user& node, const doctor_flags& flags, std::vector<finding>& found) {
+  for (const auto& url : flags.bucket.empty() ? bucket_locations(node) : std::vector{flags.bucket})
+    std::ranges::move(examine_bucket(url, node), std::back_inserter(found));
+  const auto& settings = node.settings;
   const auto& file = settings.backup.passphrase_file;
   if (settings.backup.location.empty() || file.empty() || file.starts_with("/run/credentials/"))
     return;
@@ -72,13 +69,16 @@ int examine_machine(node_settings settings, const doctor_flags& flags, const com
   settings.data = (std::filesystem::absolute(settings.data) / "").lexically_normal().parent_path();
   storage::exit_on_map_fault(settings.data);
   ::signal(SIGPIPE, SIG_IGN);
-  auto facts = gather_facts(settings, unlock_as_the_node);
+  std::shared_ptr<const data_key> encrypted_by;
+  auto facts = gather_facts(settings, [&](node_settings& unlocked) {
+    return unlock_as_the_node(unlocked).map([&] { encrypted_by = unlocked.encrypted_by; });
+  });
   if (!facts)
     return report(facts.error(), common);
   facts->bot_sandbox = try_sandbox();
   facts->libraft = find_libraft();
   auto found = examine(settings, *facts);
-  add_bucket_findings(settings, flags, found);
+  add_bucket_findings({settings, *facts, encrypted_by, flags.bucket.empty() || !flags.config.empty()}, flags, found);
   const auto count = [&](severity how) { return std::count_if(found.begin(), found.end(), [&](const finding& each) { return each.how == how; }); };
   const auto problems = count(severity::problem), warnings = count(severity::warning);
   if (common.json) {
@@ -109,7 +109,7 @@ void add_doctor_command(CLI::App& app, invocation& call) {
   doctor->add_option("--config", flags->config, "Path to the cluster configuration file (default: check the settings of signet dev)")
     ->option_text("FILE");
   doctor->add_option("--name", flags->name, "Name of this node in the configuration file")->capture_default_str()->option_text("NODE");
-  doctor->add_option("--bucket", flags->bucket, "Check access to this s3://BUCKET/PREFIX (default: backup.location and files.location, if they are set)")
+  doctor->add_option("--bucket", flags->bucket, "Check access to this s3://BUCKET/PREFIX (default: the node's locations for backups and files)")
     ->check(not_empty())->option_text("LOCATION");
   add_json(*doctor, call);
   doctor->footer("Exit codes: 0 no problems (warnings are possible), 1 problems found, 73 invalid configuration.\n"

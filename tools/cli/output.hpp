@@ -47,6 +47,9 @@ std::string harmless_lines(std::string_view text);
 /// "2026-11-22T16:00:00.000Z"
 std::string utc_text(std::uint64_t ms);
 
+/// "1 file", "2 files"
+std::string files_text(std::uint64_t count);
+
 /// A damaged row that `run` meets is reported as any other error.
 int guarded(const common_flags& common, const std::function<int()>& run);
 

@@ -2,10 +2,14 @@
 
 #include "storage/backup/bucket_reader.hpp"
 #include "storage/backup/erasure_list.hpp"
+#include "storage/setup/cluster_keys.hpp"
 #include "storage/setup/encryption.hpp"
 #include "storage/setup/founding.hpp"
 #include "storage/setup/kept_keys.hpp"
+#include "storage/views/ask_store.hpp"
+#include "storage/views/file_bucket.hpp"
 #include "tools/cli/backup_output.hpp"
+#include "tools/cli/bot_secret.hpp"
 #include "tools/cli/client_library.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/heads.hpp"
@@ -26,22 +30,27 @@ struct restore_flags {
   std::vector<std::string> heads, erasures;
 };
 
-/// The keys that the backup holds for `node`; nothing: they stand in the directory, or new ones are wanted.
-result<std::optional<secret_bytes>> find_keys(const restore_flags& flags, const storage::backup_reader& from,
-                                              const std::string& node) {
+struct backup_keys {
+  std::optional<secret_bytes> kept{}; ///< of the node that took the backup
+  bool are_wanted = false;            ///< false: the node's keys are in the directory, or it gets new ones
+};
+
+result<backup_keys> find_keys(const restore_flags& flags, const storage::backup_reader& from, const std::string& node) {
   std::error_code ignored;
-  if (flags.new_keys || fs::exists(fs::path(flags.data) / "keys/node.seed", ignored))
-    return std::nullopt;
+  const bool are_wanted = !flags.new_keys && !fs::exists(fs::path(flags.data) / "keys/node.seed", ignored);
   const auto& parts = from.manifest().parts;
   const auto keys = std::ranges::find(parts, storage::backup_part_kind::keys, &storage::backup_part::kind);
-  if (keys == parts.end() || !from.locked() || from.manifest().node != node)
+  const bool has_keys = keys != parts.end() && from.locked();
+  if (are_wanted && (!has_keys || from.manifest().node != node))
     return fail(ec::configuration, "this backup holds no keys of node " + node + ". Copy your saved DATA/keys to " +
                                        flags.data +
                                        "/keys first. If they are lost, --new-keys creates new ones; clients must then "
-                                       "trust the new node key, and existing bots cannot continue (docs/backup.md)");
-  const auto content = from.read(static_cast<std::size_t>(keys - parts.begin()));
-  return content ? result<std::optional<secret_bytes>>{secret_bytes::copy_of(*content)}
-                 : tl::make_unexpected(content.error());
+                                       "trust the new node key (docs/backup.md)");
+  if (!has_keys)
+    return backup_keys{};
+  return from.read(static_cast<std::size_t>(keys - parts.begin())).map([&](const bytes& content) {
+    return backup_keys{secret_bytes::copy_of(content), are_wanted};
+  });
 }
 
 result<operator_key> read_backup_key(const restore_flags& flags, const common_flags& common) {
@@ -81,12 +90,19 @@ result<std::shared_ptr<const data_key>> choose_data_key(const restore_flags& fla
   return with ? open_or_make_data_key(flags.data, *with) : tl::make_unexpected(with.error());
 }
 
+/// The cluster secret is the same on all nodes, so the keys of any node supply it.
+status install_cluster_secret(const key_folder& keys, const secret_bytes& kept) {
+  const auto secret = cluster_secret_in(kept);
+  const auto present = load_cluster_secret(keys);
+  return secret && !present && present.error().code == ec::not_found ? keep_cluster_secret(keys, *secret) : status{};
+}
+
 /// Puts the keys in their place. They are written before the store: a store without its keys is a copy.
-result<public_key> install_keys(const key_folder& keys, const std::optional<secret_bytes>& kept) {
+result<public_key> install_keys(const key_folder& keys, const backup_keys& from) {
   if (auto made = make_private_directory(keys.path); !made)
     return tl::make_unexpected(made.error());
-  if (kept)
-    if (auto put = put_back_keys(keys, *kept); !put)
+  if (from.kept)
+    if (auto put = (from.are_wanted ? put_back_keys : install_cluster_secret)(keys, *from.kept); !put)
       return tl::make_unexpected(put.error());
   if (auto node = keys.load_or_make("node.seed"); !node)
     return tl::make_unexpected(node.error());
@@ -126,20 +142,46 @@ void warn_of_erasures(const restore_flags& flags, const storage::erasure_list& l
         << utc_text(value(list.since)) << ". Add an older list with another --erasures\n";
 }
 
+void warn_of_missing_secret(const fs::path& data, const key_folder& keys, bool has_peers) {
+  auto loaded = load_cluster_secret(keys);
+  const auto secret = loaded ? std::optional{std::move(*loaded)} : std::nullopt;
+  const auto lacks = [&](const storage::read_txn& txn) { return lacks_bot_secret(txn, secret); };
+  if (storage::ask_store(data, keys.encrypted_by, lacks).value_or(false))
+    std::cerr << "signet: warning: the cluster has bots, but neither this backup nor " << keys.path.string()
+              << " has their cluster secret (cluster.seed). No bot can resume unless "
+              << (has_peers ? "another node has it, or " : "")
+              << "you restore again with the saved keys of a node (docs/backup.md)\n";
+}
+
+void print_next_steps(const restore_flags& flags, const std::string& node, bool has_peers, const key_folder& keys) {
+  if (has_peers)
+    std::cout
+        << "next:  restore the other nodes; start them only after every node with an old store has been stopped\n";
+  else
+    std::cout << "next:  signet node --config FILE --name " << harmless(node)
+              << "   where FILE sets this directory as the node's data directory\n";
+  const auto files = storage::ask_store(flags.data, keys.encrypted_by, storage::read_file_bucket);
+  if (storage::s3::is_location(flags.file) || (files && files->is_in_use))
+    std::cout
+        << "then:  this cluster cannot write files or backups to its bucket until it takes the prefix over. Do that "
+           "only if the original cluster is gone; see Ownership and takeover in docs/object-storage.md\n";
+}
+
 /// Files that a backup leaves out on request are expected to be copied by other means.
 int report_missing(const restore_flags& flags, const storage::backup_manifest& manifest,
                    std::span<const storage::file_row> missing) {
   if (missing.empty())
     return exit_good;
   if (flags.without_files) {
-    std::cerr << "signet: warning: " << missing.size() << " files were not restored. The node reads them from the "
+    std::cerr << "signet: warning: " << files_text(missing.size())
+              << " not restored. The node reads such files from the "
               << "bucket for files or from other nodes. Check that with: signet cluster files --data DATA\n";
     return exit_good;
   }
   const bool left_out = manifest.files_missing == 0 && manifest.size_bytes(storage::backup_part_kind::files) == 0;
   std::cerr << "signet: " << (left_out ? "warning: this backup was taken without files" : "the restore is incomplete")
-            << ": the store is in place, and " << missing.size()
-            << " files are missing. Copy them into files/ from a copy of this node's directory, or let it fetch them "
+            << ": the store is in place, and " << files_text(missing.size()) << (missing.size() == 1 ? " is" : " are")
+            << " missing. Copy the files into files/ from a copy of this node's directory, or let it fetch them "
                "from other nodes. "
             << "Then run: signet cluster files --data DATA\n";
   list_missing_files(missing);
@@ -184,10 +226,12 @@ int restore(const restore_flags& flags, const common_flags& common) {
   const auto signatures = work->rebuild(*data_key);
   if (!signatures)
     return report(signatures.error(), common);
-  const auto link_key = install_keys({fs::path(flags.data) / "keys", *data_key}, *keys);
+  const key_folder folder{fs::path(flags.data) / "keys", *data_key};
+  const bool keeps_link_key = !flags.new_keys && (keys->are_wanted || folder.load("link.seed").has_value());
+  const auto link_key = install_keys(folder, *keys);
   if (!link_key)
     return report(link_key.error(), common);
-  const auto node_key = key_folder{fs::path(flags.data) / "keys", *data_key}.load("node.seed");
+  const auto node_key = folder.load("node.seed");
   if (!node_key)
     return report(node_key.error(), common);
   if (auto own = work->check_node_key(node_key->public_half(), *data_key); !own)
@@ -195,7 +239,9 @@ int restore(const restore_flags& flags, const common_flags& common) {
   const auto left = work->complete(*data_key, erased->erasures, system_clock().wall());
   if (auto published = left.and_then([&](const auto&) { return work->publish(); }); !published)
     return report(published.error(), common);
+  const bool has_peers = manifest.members.size() > 1;
   warn_of_erasures(flags, *erased, manifest.time);
+  warn_of_missing_secret(flags.data, folder, has_peers);
 
   const auto data = fs::absolute(flags.data).string();
   if (common.json) {
@@ -221,14 +267,13 @@ int restore(const restore_flags& flags, const common_flags& common) {
     std::cout << "It also applies " << left->erasures << (left->erasures == 1 ? " erasure" : " erasures")
               << " from the list. The list is current as of " << utc_text(value(erased->time))
               << "; repeat any later erasure yourself.\n";
-  if (manifest.members.size() > 1)
-    std::cout
-        << "for cluster.conf, on every node:\n  [nodes." << harmless(work->node()) << "]\n  link_key = \""
-        << link_key->hex()
-        << "\"\nnext:  restore the other nodes; start them only after every node with an old store has been stopped\n";
-  else
-    std::cout << "next:  signet node --config FILE --name " << harmless(work->node())
-              << "   where FILE sets this directory as the node's data directory\n";
+  if (flags.new_keys && keys->kept && manifest.node == work->node())
+    std::cout << "The backup holds this node's own keys, which a restore without --new-keys would use.\n";
+  if (has_peers)
+    std::cout << (keeps_link_key ? "the node keeps its link key, so cluster.conf should already have:"
+                                 : "for cluster.conf, on every node:")
+              << "\n  [nodes." << harmless(work->node()) << "]\n  link_key = \"" << link_key->hex() << "\"\n";
+  print_next_steps(flags, work->node(), has_peers, folder);
   return report_missing(flags, manifest, left->missing_files);
 }
 
@@ -266,7 +311,9 @@ void add_restore_command(CLI::App& app, invocation& call) {
   restored->add_flag("--plaintext,--clear", flags->clear,
                      "Leave the restored store unencrypted, even if the original store was encrypted");
   add_key_file(*restored, call);
-  restored->add_flag("--new-keys", flags->new_keys, "Generate new node keys because the original keys are lost");
+  restored->add_flag("--new-keys", flags->new_keys,
+                     "Generate new node keys because the original keys are lost; the cluster secret is still taken "
+                     "from a backup that has it");
   add_json(*restored, call);
   example(*restored,
           "mkdir -m 700 restored && cp -a signet-data/keys restored/\n  signet restore node.backup --data restored");

@@ -56,6 +56,9 @@ void show_status(const admin::node_status& picture, bool tree) {
     std::cout << "  sealed up to " << seals->size << ", " << static_cast<std::uint64_t>(*seals->age_s) << " s ago\n";
   if (const auto& backup = picture.backup)
     std::cout << "  last backup " << age_text(static_cast<std::uint64_t>(backup->age_s)) << " ago\n";
+  if (const auto bucket = values_of(picture.services.files).bucket)
+    std::cout << "  " << files_text(bucket->stored) << " in " << harmless(bucket->location) << "  cache " << (bucket->cache_bytes >> 20)
+              << " MiB" << (bucket->mode == "bucket" ? "" : "; new files are stored on the nodes' disks") << "\n";
   for (const auto& bot : picture.bots)
     std::cout << "  bot " << harmless(bot.name) << (bot.paused ? "  paused" : "") << "  turns "
               << bot.turns << "  dead letters " << bot.dead_letters << "\n";

@@ -163,7 +163,7 @@ class OneNode(Operating):
         self.serving(a)
         self.assertEqual(self.saved("bob"), [content])
         without = self.restore(self.here / "log")
-        self.assertEqual((without.returncode, "1 files are missing" in without.stderr), (0, True))
+        self.assertEqual((without.returncode, "1 file is missing" in without.stderr), (0, True))
 
 
 if __name__ == "__main__":

@@ -1,7 +1,12 @@
 #include "tools/cli/doctor/bucket_checks.hpp"
 
 #include "messages/seams.hpp"
+#include "storage/backup/bucket_claim.hpp"
+#include "storage/metadata/rows.hpp"
 #include "storage/s3/client.hpp"
+#include "storage/setup/bucket_variables.hpp"
+#include "storage/views/ask_store.hpp"
+#include "storage/views/file_bucket.hpp"
 
 namespace signet {
 namespace {
@@ -57,10 +62,69 @@ finding judge_versioning(storage::s3::client& bucket) {
                         : "the bucket keeps no old versions"};
 }
 
+std::optional<cluster_id> cluster_of(const bucket_user& node) {
+  if (!node.facts.founded.value_or(false))
+    return cluster_id::parse(node.settings.cluster);
+  const auto stored = storage::ask_store(node.settings.data, node.encrypted_by,
+                                         [](const storage::read_txn& txn) { return storage::find_identity(txn); });
+  return stored && *stored ? std::optional{(*stored)->cluster} : std::nullopt;
+}
+
+finding judge_owner(storage::s3::client& bucket, const bucket_user& node) {
+  constexpr const char* check = "bucket-owner";
+  const auto url = bucket.where().url_of();
+  const auto found = storage::s3::read_owner(bucket);
+  if (!found)
+    return {severity::problem, check, found.error().context};
+  if (!*found)
+    return {severity::good, check, url + " has no owner yet"};
+  const auto cluster = cluster_of(node);
+  const bool will_found_cluster = node.settings.nodes.size() <= 1 && !node.facts.founded.value_or(true);
+  if (!cluster && !will_found_cluster)
+    return {severity::warning, check,
+            url + " has an owner, and this node's cluster is not known here. Check again when the node has a store"};
+  if (!cluster || storage::claimed_cluster(*cluster) != (*found)->owner.cluster)
+    return {severity::problem, check, url + " belongs to another cluster; choose another prefix"};
+  if (!node.facts.founded.value_or(false))
+    return {severity::good, check, url + " belongs to the cluster that cluster.id names"};
+  auto who = storage::claimant_of(node.settings.data, node.encrypted_by);
+  if (!who)
+    return {severity::warning, check, "cannot tell whether this cluster owns " + url + ": " + who.error().context};
+  // A stopped node may be behind its cluster. A running node compares the log records itself.
+  who->has_record = [](const storage::s3::log_anchor&) { return true; };
+  const auto owned = storage::s3::check_owner(bucket, **found, *who);
+  return owned ? finding{severity::good, check, "this cluster owns " + url}
+               : finding{severity::problem, check, owned.error().context};
+}
+
+/// Empty: the files are on the nodes' disks.
+std::string files_location(const bucket_user& node) {
+  if (const auto& status = node.facts.status)
+    if (const auto files = values_of(status->services.files); files.bucket)
+      return files.bucket->location;
+  const auto logged = node.facts.founded.value_or(false)
+                          ? storage::ask_store(node.settings.data, node.encrypted_by, storage::read_file_bucket)
+                          : fail(ec::not_found);
+  if (!logged || value(logged->changed) == 0)
+    return node.settings.files.location;
+  return logged->is_in_use ? logged->location : "";
+}
+
 } // namespace
 
-std::vector<finding> examine_bucket(const std::string& url, const storage::s3::variables& from) {
-  auto bucket = storage::s3::client::open(url, from, {.attempts = 2, .stall_timeout = std::chrono::seconds{10}});
+std::vector<std::string> bucket_locations(const bucket_user& node) {
+  std::vector<std::string> out;
+  for (const auto& each : {node.settings.backup.location, files_location(node)}) {
+    const auto where = storage::s3::parse_location(each);
+    if (const auto url = where ? where->url_of() : each; !each.empty() && std::ranges::count(out, url) == 0)
+      out.push_back(url);
+  }
+  return out;
+}
+
+std::vector<finding> examine_bucket(const std::string& url, const bucket_user& node) {
+  auto bucket = storage::s3::client::open(url, bucket_variables(node.settings.s3),
+                                          {.attempts = 2, .stall_timeout = std::chrono::seconds{10}});
   if (!bucket)
     return {{severity::problem, "bucket", bucket.error().context}};
   const auto usable = try_permissions(*bucket);
@@ -71,6 +135,8 @@ std::vector<finding> examine_bucket(const std::string& url, const storage::s3::v
     out.push_back(judge_bucket_clock(*skew));
   if (usable)
     out.push_back(judge_versioning(*bucket));
+  if (usable && node.checks_owner)
+    out.push_back(judge_owner(*bucket, node));
   return out;
 }
 

@@ -1,0 +1,93 @@
+"""Mistakes of an operator that restore, backup, status and doctor must report."""
+import json
+import shutil
+import unittest
+from typing import Any
+
+from fake_s3 import error
+from file_bucket_case import FileBucketCase, wait_for
+
+
+class ClusterSecret(FileBucketCase):
+    def restore_all_with_new_keys(self, backup: object) -> str:
+        """Starts the restored nodes, and returns the warnings of the last restore."""
+        for node in self.cluster.members:
+            node.kill()
+            shutil.rmtree(node.data)
+        for node in self.cluster.members:
+            words = ["--data", node.data, "--name", node.name, "--passphrase-file", self.key, "--new-keys", "--json"]
+            done = self.signet("restore", backup, *words)
+            node.link_key = json.loads(done.stdout)["link_key"]
+        self.cluster.write()
+        self.serving(*self.cluster.members)
+        return done.stderr
+
+    def urgent_problems(self) -> str:
+        return "\n".join(each["what"] for each in self.node.status()["problems"] if each["urgent"])
+
+    def test_new_keys_keep_the_secret_and_its_absence_is_reported(self) -> None:
+        self.open_bucket()
+        self.found("ab")
+        self.deploy_diary(self.here)
+        with_secret = self.backup("--with-keys")["file"]
+        without_keys = self.backup()["file"]
+
+        self.assertIn("cluster.seed", self.restore_all_with_new_keys(without_keys))
+        wait_for("the problem", lambda: "lacks the cluster secret" in self.urgent_problems())
+        wait_for("the restore event", lambda: "restore" in json.dumps(self.node.log()))
+        self.order("bucket", "take-over", self.location, "--yes")
+        self.expire_existing_backups()
+        done = self.try_backup("--with-keys", "--json")
+        self.assert_refused(done, 0, "No older backup is deleted")
+        self.assertTrue(json.loads(done.stdout)["cluster_secret_missing"])
+        self.assertIn(with_secret, self.listed())
+
+        self.assertNotIn("cluster.seed", self.restore_all_with_new_keys(with_secret))
+        (self.cluster.home / "clusters.json").unlink()  # the node keys are new
+        self.send("alice", "diary", "again")
+        wait_for("the bot's reply", lambda: self.inbox("alice"))
+        self.assertNotIn("cluster secret", self.urgent_problems())
+
+    def test_the_new_secret_of_a_single_node_does_not_count(self) -> None:
+        self.open_bucket()
+        self.start_node()
+        self.deploy_diary(self.node.directory)
+        self.backup()
+        self.node = self.new_node()
+        self.order("restore", self.location, "--passphrase-file", self.key, "--new-keys")
+        self.node.start()
+        done = self.try_order("backup", self.here, "--with-keys", "--passphrase-file", self.key)
+        self.assert_refused(done, 0, "lacks their cluster secret")
+
+
+class Doctor(FileBucketCase):
+    def problems(self, node: Any) -> dict[str, str]:
+        node.settings |= {"node.data": node.data, "listen.mqtt": "127.0.0.1:0", "listen.ws": ""}
+        done = node.signet("doctor", "--json", check=False)
+        found = {
+            each["check"]: each["says"] for each in json.loads(done.stdout)["checks"] if each["level"] == "problem"
+        }
+        self.assertEqual(done.returncode, 1 if found else 0)
+        return found
+
+    def test_it_checks_the_location_in_the_log_and_its_owner(self) -> None:
+        self.open_bucket()
+        self.start_node()
+        self.order("cluster", "files", "--move-to", self.location)
+        self.wait_for_bucket(cause="")
+        self.assertIn("0 files in " + self.location, self.try_order("status").stdout)
+        self.assertEqual(self.problems(self.node), {})
+
+        other = self.new_node(self.settings())
+        self.assertIn("belongs to another cluster", self.problems(other)["bucket-owner"])
+        other.start()
+        self.wait_for_bucket(other, cause="not_owner")
+        self.assertEqual(self.problems(other).keys(), {"node", "bucket-owner"})
+
+        self.node.stop()
+        self.server.intercept = lambda request: error(403, "AccessDenied")
+        self.assertIn("403 AccessDenied", self.problems(self.node)["bucket"])
+
+
+if __name__ == "__main__":
+    unittest.main()
