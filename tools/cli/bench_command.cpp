@@ -20,7 +20,7 @@ struct bench_flags {
 
 const char* meaning_of_ack(load_plan::target_kind target) {
   return target == load_plan::target_kind::signet
-           ? "PUBACK after commit: every message of the batch was verified, fsynced and applied; it is in its recipient's inbox"
+           ? "PUBACK after commit: every message of the batch was verified, accepted and fsynced on a quorum; later reads see it"
            : "PUBACK of plain QoS 1: its guarantee depends on the broker (mosquitto: the message is in memory)";
 }
 

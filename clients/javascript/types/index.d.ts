@@ -112,7 +112,7 @@ export interface SendOptions {
   tag?: string
 }
 
-/** The message is in the recipient's inbox. */
+/** The message is accepted for the recipient's inbox. */
 export interface Accepted {
   /** duplicate: it was there already, because an earlier answer was lost. */
   status: 'accepted' | 'duplicate'
@@ -285,7 +285,7 @@ export class Signet {
   on<E extends keyof Events> (event: E, listener: Events[E]): this
   off<E extends keyof Events> (event: E, listener: Events[E]): this
   /**
-   * Resolves when the message is in the recipient's inbox, durably and on a majority of the cluster. Rejects when it was
+   * Resolves when the message is accepted, and is stored durably on a majority of the cluster. Rejects when it was
    * refused. Until then it is in the store, and is sent again after any interruption.
    */
   send (to: string, content: Content, options?: SendOptions): Promise<Accepted>
