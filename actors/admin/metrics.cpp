@@ -218,8 +218,7 @@ void add_storage(page& out, const admin::node_status& status) {
     out.add("signet_files", "File attachments recorded in the log", gauge, files.count);
     out.add("signet_files_bytes", "Total size of the file attachments recorded in the log", gauge, files.size_bytes);
     out.add("signet_files_missing", "File attachments that this node has no copy of", gauge, files.missing);
-    if (files.bucket)
-      add_file_bucket(out, *files.bucket);
+    add_file_bucket(out, files.bucket.value_or(admin::file_bucket_status{}));
   }
   if (const auto& seals = status.seals) {
     out.add("signet_sealed_size", "Log records covered by the latest tree head", gauge, seals->size);
