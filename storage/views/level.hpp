@@ -19,7 +19,8 @@
 //   3       the release after c218285      deletion reaches copies and quotas; restored erasures; lost files; a pruned
 //                                          number is no proof of a duplicate;
 //                                          journals and pinned releases of invocations; removal of bots; objects stay
-//                                          writable after erasure; account snapshots; an index of records by person
+//                                          writable after erasure; account snapshots; an index of records by person;
+//                                          files in a bucket
 //
 // A store whose log is at level n has format n + 1 (tables.hpp), so an older program refuses it, and its backups, by
 // name.

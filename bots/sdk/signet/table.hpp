@@ -1,7 +1,7 @@
 #pragma once
 // TABLES: what an actor remembers beside its state, in rows that are ordered by their keys. Included by signet/bot.hpp.
 //
-// The node holds them. A handler that reads rows which it has not been given ends there, and runs again with them.
+// The node holds them. Where it cannot answer a read while the handler waits, the handler ends there and runs again.
 
 #include "signet/typed.hpp"
 
