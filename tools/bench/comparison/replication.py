@@ -8,7 +8,7 @@ from jetstream import JetStream
 
 from . import aims
 from .figures import Run, column, median, print_table, ratios, spread
-from .plan import Plan
+from .plan import Plan, say
 from .programs import PEERS, install_peer
 from .servers import BATCH, SIZE, ThreeNodes, bench, verified
 
@@ -49,9 +49,18 @@ def load(servers: Any, work: Workload, window: int, plan: Plan) -> Run:
     return bench(node, pairs=work.pairs, batch=work.batch, window=window, seconds=plan.seconds, warmup=plan.warmup)
 
 
+def start_jetstream(synced: bool) -> JetStream:
+    """Three new servers occasionally keep answering "no suitable peers for placement", so they get a second start."""
+    try:
+        return JetStream(NATS, tempfile.mkdtemp(), synced)
+    except RuntimeError as failure:
+        say(f"{failure}; starting new servers")
+        return JetStream(NATS, tempfile.mkdtemp(), synced)
+
+
 def measure(side: str, plan: Plan) -> dict[Workload, Run]:
     runs = {}
-    servers: Any = ThreeNodes() if side == SIGNET else JetStream(NATS, tempfile.mkdtemp(), side == SYNCED)
+    servers: Any = ThreeNodes() if side == SIGNET else start_jetstream(side == SYNCED)
     with servers:
         for work in LATENCIES + RATES:
             before = sum(each.cpu_seconds() for each in servers.running())
