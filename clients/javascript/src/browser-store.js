@@ -16,7 +16,9 @@ export function browserStore (name) {
   const open = (kind = 'signet') => {
     const opening = indexedDB.open(`${kind} ${name}`, 1)
     opening.onupgradeneeded = () => opening.result.createObjectStore('values')
-    return settled(opening)
+    return settled(opening).catch((cause) => {
+      throw cause.name === 'VersionError' ? new SignetError('store_too_new', `The database ${kind} ${name} has a later version`, { cause }) : cause
+    })
   }
   async function findOwner () {
     const opened = await open()
@@ -58,8 +60,8 @@ export function browserStore (name) {
   return {
     async load () {
       owner = hex(random(16))
-      if (locks) release = await new Promise((resolve) => locks.request(`signet ${owner}`, () => new Promise((end) => resolve(() => end(null)))))
       database = await open()
+      if (locks) release = await new Promise((resolve) => locks.request(`signet ${owner}`, () => new Promise((end) => resolve(() => end(null)))))
       const transaction = begin()
       const values = transaction.objectStore('values')
       values.put(owner, 'owner')

@@ -29,6 +29,7 @@ const advice = {
   protocol_error: 'The node and this library are incompatible. Check their versions.',
   store_in_use: 'Another process has this store open. Close that process, or use another store.',
   store_damaged: 'The store cannot be read. Restore it from a backup, or invite the device again.',
+  store_too_new: 'A later release of signet-client has written it. Open it with that release.',
   store_failed: 'Check the free disk space and the permissions of the store, then open it again.',
   closed: 'Unsent messages stay in the store, and are sent when it is opened again.',
   // The client continues.

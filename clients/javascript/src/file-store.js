@@ -6,6 +6,7 @@ import { setImmediate as afterInput, setTimeout as sleep } from 'node:timers/pro
 import { SignetError } from './errors.js'
 import { openFileIndex } from './file-index.js'
 import { findFile } from './files/on-disk.js'
+import { checkFormat } from './store-format.js'
 
 const growthBytesMin = 2 * 1024 * 1024
 /** On Linux this flag syncs as fdatasync does, and saves a second trip to the thread pool. On macOS it would not flush the drive's cache. */
@@ -52,12 +53,15 @@ function parse (path, text) {
   const values = {}
   const lines = text.split('\n')
   lines.pop()  // behind the last line end: nothing, or a torn line
+  // The first line is written atomically, so it cannot be torn.
+  if (text !== '' && lines.length === 0) throw new SignetError('store_damaged', `${path} is not a store, or is truncated`)
   for (const [i, line] of lines.entries()) {
     try {
       merge(values, JSON.parse(line))
     } catch (cause) {
       throw new SignetError('store_damaged', `Line ${i + 1} of ${path} is not readable`, { cause })
     }
+    checkFormat(values)
   }
   return values
 }

@@ -1,5 +1,6 @@
 import { SignetError } from './errors.js'
 import { expiryOfText } from './expiring-text.js'
+import { checkFormat } from './store-format.js'
 
 const timerMsMax = 86400000
 /** The key up to and including its first slash, or '' if it has none. */
@@ -33,7 +34,14 @@ export class State {
   static async open (store) {
     const state = new State()
     state.#store = store
-    for (const [key, text] of Object.entries(await store.load())) state.#put(key, text)
+    const rows = await store.load()
+    try {
+      checkFormat(rows)
+    } catch (error) {
+      await store.close()
+      throw error
+    }
+    for (const [key, text] of Object.entries(rows)) state.#put(key, text)
     return state
   }
 

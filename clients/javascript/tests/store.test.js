@@ -49,6 +49,21 @@ test('a write that a crash has torn never happened; one that is damaged is not p
   await assert.rejects(using(path, () => {}), { code: 'store_damaged' })
 })
 
+test('a store of a later format, or a file that is no store, is refused and left unchanged', async () => {
+  const path = fresh()
+  await using(path, () => {})
+  const cases = [['{"format":"2"}\nanything else\n', 'store_too_new'], ['{"a":"1"}\n{"format":"2"}\n', 'store_too_new'], ['no line end', 'store_damaged']]
+  for (const [text, code] of cases) {
+    writeFileSync(path, text)
+    await assert.rejects(using(path, () => {}), { code })
+    assert.equal(readFileSync(path, 'utf8'), text)
+  }
+  const calls = []
+  const custom = { load: async () => ({ format: '2' }), write: async () => calls.push('write'), close: async () => calls.push('close') }
+  await assert.rejects(State.open(custom), { code: 'store_too_new' })
+  assert.deepEqual(calls, ['close'])
+})
+
 test('one process owns a store; an owner that has died does not', async () => {
   const path = fresh()
   await using(path, () => assert.rejects(using(path, () => {}), { code: 'store_in_use' }))

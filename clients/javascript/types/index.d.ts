@@ -196,7 +196,7 @@ export interface Missing extends Place {
   /** The author, or the group. */
   readonly chat: string
   readonly time: Date
-  /** not_for_this_device, sent_before_joining, sent_after_removal, not_a_member, or the reason why its box is invalid. */
+  /** not_for_this_device, sent_before_joining, sent_after_removal, forked_identity, not_a_member, or the reason why its box is invalid. */
   readonly reason: string
 }
 
@@ -345,7 +345,7 @@ export class Signet {
 export type ErrorCode =
   | 'not_for_here' | 'too_large' | 'malformed' | 'bad_signature' | 'revoked_key' | 'wrong_key_purpose' | 'not_authorized' | 'fork' | 'gap'
   | 'unreachable' | 'login_refused' | 'not_invited' | 'banned' | 'quota' | 'node_key' | 'other_cluster' | 'taken_over' | 'protocol_error'
-  | 'store_in_use' | 'store_damaged' | 'store_failed' | 'closed'
+  | 'store_in_use' | 'store_damaged' | 'store_too_new' | 'store_failed' | 'closed'
   | 'disconnected' | 'delayed' | 'not_found' | 'handler_failed' | 'not_delivered' | 'withheld' | 'bad_delivery' | 'untrue'
   | 'unknown_identity' | 'version_conflict' | 'key_collision' | 'no_possession' | 'not_canonical' | 'rate_limited' | 'overloaded'
   | 'invalid_argument' | 'acknowledged' | 'not_private' | 'unreadable' | 'set_aside' | 'not_a_member' | 'no_rooms' | 'wrong_format'

@@ -76,6 +76,13 @@ RELEASED = """(async (name, rows) => {
   return views
 })(%s, %s)"""
 
+NEWER = """(async () => {
+  const opening = indexedDB.open('signet newer', 2)
+  await new Promise((resolve) => { opening.onsuccess = () => resolve(opening.result.close()) })
+  const { Signet } = await import('signet-client')
+  return Signet.open({ url: '%s', store: 'newer', timeoutMs: 0 }).catch(({ code }) => code)
+})()"""
+
 TABS = """(async () => {
   const { Signet } = await import('signet-client')
   const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
@@ -317,7 +324,7 @@ class Messenger(unittest.TestCase):
                 self.assertTrue(page.has_on_disk(staying))
                 self.assertEqual(page.run("texts()"), [staying] * 2)
 
-    def test_stores_of_both_releases_open_whole(self):
+    def test_stores_of_both_releases_open_whole_and_a_newer_one_is_refused(self):
         silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         page = self.enterContext(Person(self.url))
         page.wait("document.forms.welcome?.hidden === false", 60)
@@ -330,6 +337,7 @@ class Messenger(unittest.TestCase):
                 page.run(RELEASED % (url, json.dumps(release), json.dumps(rows))),
                 [expected] * 3,
             )
+        self.assertEqual(page.run(NEWER % url), "store_too_new")
 
     def test_the_examples_start_where_npm_installs_them(self):
         for package in (
