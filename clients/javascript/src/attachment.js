@@ -94,8 +94,11 @@ export class Attachment {
 
   /** Attaches, and resolves with the reason when that is over. */
   async #stay(url) {
-    const { self } = this.#device
-    const { unpublished, entry } = self.stored
+    const { self, state } = this.#device
+    const { entry } = self.stored
+    // The cluster may have been restored from a backup that is older than this identity.
+    const unpublished =
+      self.stored.unpublished ?? (this.#lastError?.code === 'login_refused' ? state.get('firstVersion') : undefined)
     const connection = new Connection()
     this.#latest = connection
     await connection.open(url, {

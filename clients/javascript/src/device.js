@@ -76,6 +76,7 @@ export class Device {
         this.messenger?.noteGone()
         this.#forget()
       },
+      tellReadAgain: () => this.readers.distrustIndex(),
       acknowledgeMax: () => this.messenger?.heldFiles.acknowledgeMax ?? Infinity,
       report: (error) => this.report(error),
       isFirstDevice: this.self.isFirstDevice,

@@ -1,9 +1,15 @@
 import { decode, encode } from './capnp.js'
-import { equal, hex } from './crypto.js'
+import { base64, equal, hex, unbase64 } from './crypto.js'
 import { SignetError } from './errors.js'
 import { checkChain, checkVersion } from './identity.js'
 import { lineagesOf } from './lineage.js'
 import * as schema from './schema.js'
+
+/** So many of the newest versions of each identity are kept under `versions/WHO`, to publish them again after a restore of the cluster. */
+const keptVersionsMax = 64
+
+/** The identity has signed two different histories, so no node can prove who its devices are. */
+export const forkedIdentity = 'forked_identity'
 
 /** Identities of others: asked for at the node, checked here, remembered so that nobody can show a shorter chain later. */
 export class Directory {
@@ -33,7 +39,7 @@ export class Directory {
     try {
       const { reason } = await connection.publish('identity', encode(schema.identityRequest, { correlation, ...what }))
       const answer = await Promise.race([answered, { code: reason || 'rate_limited' }])
-      if (answer.code === 'rate_limited' && what.which === 'byPermalink' && tries < 20) {  // a large group has many authors
+      if (answer.code === 'rate_limited' && tries < 20) {  // a large group has many authors
         return await new Promise((resolve) => setTimeout(resolve, 100)).then(() => this.ask(connection, what, tries + 1))
       }
       if (answer.code !== 'ok') throw new SignetError(answer.code, `The node answers ${answer.code}`)
@@ -47,7 +53,29 @@ export class Directory {
   async fetch (connection, permalink) {
     const before = this.known(hex(permalink)).versions
     const { versions: chain } = await this.ask(connection, { which: 'byPermalink', byPermalink: permalink })
-    return this.isOvertaken(hex(permalink), chain, before) ? this.fetch(connection, permalink) : this.learn(permalink, chain)
+    return this.isOvertaken(hex(permalink), chain, before)
+      ? this.fetch(connection, permalink)
+      : this.learn(permalink, await this.complete(connection, hex(permalink), chain))
+  }
+
+  /**
+   * Publishes the known versions that follow this chain, and returns the chain that the node shows then. A restore of the cluster loses
+   * versions, and without them a client would refuse the identity's messages for good. They are signed, so anybody may publish them.
+   * @param {import('./connection.js').Connection} connection @param {string} who @param {Uint8Array[]} chain
+   */
+  async complete (connection, who, chain) {
+    const { last, signed = [] } = this.#state.get(`versions/${who}`) ?? {}
+    if (!(chain.length < last && last - chain.length <= signed.length)) return chain
+    try {
+      for (const version of signed.slice(chain.length - last)) chain = await this.#publishVersion(connection, unbase64(version))
+    } catch (error) {
+      if (connection.isOver) throw error  // otherwise `learn` reports the chain
+    }
+    return chain
+  }
+
+  async #publishVersion (connection, version) {
+    return (await this.ask(connection, { which: 'publish', publish: decode(schema.identityVersion, version) })).versions
   }
 
   /** Whether another answer brought a longer chain while this one was under way. `before` versions were known when it was requested. */
@@ -58,8 +86,8 @@ export class Directory {
   /** Publishes the next version of an identity of ours. It has happened when the answer shows that version, not when it says "ok". */
   async publish (connection, permalink, version) {
     const { version: number, link } = checkVersion(version)
-    const { versions: chain } = await this.ask(connection, { which: 'publish', publish: decode(schema.identityVersion, version) })
-    const versions = this.learn(permalink, chain)
+    const chain = await this.#publishVersion(connection, version)
+    const versions = this.learn(permalink, await this.complete(connection, hex(permalink), chain))
     if (!versions[number - 1] || !equal(versions[number - 1].link, link)) {
       throw new SignetError('untrue', `The node says that version ${number} of this identity is published, and does not show it`)
     }
@@ -85,11 +113,13 @@ export class Directory {
     const versions = checkChain(permalink, chain)
     const saved = this.#state.get(`chain/${name}`) ?? 0
     const known = typeof saved === 'number' ? { versions: saved } : saved  // the number alone is what earlier releases kept
+    const shared = Math.min(versions.length, known.versions)
+    const expected = shared === known.versions ? known.link : this.#keptLink(name, shared)
+    if (expected && hex(versions[shared - 1].link) !== expected) {
+      throw new SignetError('withheld', `The node shows another version ${shared} of ${name} than the one that is known`, { reason: forkedIdentity })
+    }
     if (versions.length < known.versions) {
       throw new SignetError('withheld', `The node shows ${versions.length} versions of ${name}, it had ${known.versions}`)
-    }
-    if (known.link && hex(versions[known.versions - 1].link) !== known.link) {
-      throw new SignetError('withheld', `The node shows another version ${known.versions} of ${name} than the one that is known`)
     }
     if (versions.length > known.versions || !known.lineages) {
       const { link, devices, paper, equals } = versions.at(-1)
@@ -97,8 +127,18 @@ export class Directory {
       this.#state.set({ [`chain/${name}`]: { versions: versions.length, link: hex(link), devices, paper, equals, retired, lineages: lineagesOf(versions) } })
       for (const device of devices) if (known.versions > 0 && !versions[known.versions - 1].devices.includes(device)) this.#tell({ who: name, device })
     }
+    // The first version is left out, so that an erased identity is never published again.
+    if (chain.length > (this.#state.get(`versions/${name}`)?.last ?? 1)) {
+      this.#state.set({ [`versions/${name}`]: { last: chain.length, signed: chain.slice(1).slice(-keptVersionsMax).map((each) => base64(each)) } })
+    }
     this.#chains.set(name, versions)
     return versions
+  }
+
+  #keptLink (who, number) {
+    const { last, signed = [] } = this.#state.get(`versions/${who}`) ?? {}
+    const kept = signed[signed.length - 1 - (last - number)]
+    return kept && hex(checkVersion(unbase64(kept)).link)
   }
 
   /** The versions of an identity that were checked last, in this run. */

@@ -1,5 +1,6 @@
 import { encode } from './capnp.js'
 import { hex } from './crypto.js'
+import { forkedIdentity } from './directory.js'
 import { isAddressed, readDelivery } from './envelope.js'
 import { SignetError } from './errors.js'
 import { Lanes } from './lanes.js'
@@ -37,6 +38,7 @@ export class Inbox {
   #report
   #tellGone
   #acknowledgeMax
+  #tellReadAgain
   #lanes
   #connection = null
   #payloads = []
@@ -68,8 +70,10 @@ export class Inbox {
    * isFirstDevice: nobody else can have read for this device, so its inbox begins at 1, whatever a node says.
    * hasOwnCursor: only this store has read with this key, so a cursor at the node is ahead of it only if the store was restored.
    * acknowledgeMax() is the highest position of which the node may be told.
+   * tellReadAgain() is called when the positions have changed, as after a restore of the cluster.
    */
-  constructor (state, self, directory, { handle, report, tellGone, isFirstDevice = false, hasOwnCursor = isFirstDevice, acknowledgeMax = () => Infinity }) {
+  constructor (state, self, directory, { handle, report, tellGone, isFirstDevice = false, hasOwnCursor = isFirstDevice, acknowledgeMax = () => Infinity, tellReadAgain = () => {} }) {
+    this.#tellReadAgain = tellReadAgain
     this.#acknowledgeMax = acknowledgeMax
     this.#state = state
     this.#self = self
@@ -224,6 +228,11 @@ export class Inbox {
       return await this.#directory.isSignKey(connection, entry.author, entry.signingKey)
     } catch (cause) {
       if (connection.isOver) throw cause
+      if (cause.reason === forkedIdentity) {
+        // Asking again cannot help, so the receiver refuses this one message and later ones are not held up.
+        entry.isAuthorForked = !this.#directory.known(hex(entry.author)).devices.includes(hex(entry.signingKey))
+        return true
+      }
       throw new SignetError('bad_delivery', `The node does not prove who wrote position ${entry.position} of the inbox (${cause.code})`, { cause })
     }
   }
@@ -288,6 +297,7 @@ export class Inbox {
     this.#last = undefined
     this.#lanes.begin()
     this.#state.set({ inbox: this.#start, start: this.#start, given: this.#given, gone: 0, last: null })
+    this.#tellReadAgain()
   }
 
   /** acknowledgeMax() has risen. */

@@ -1,5 +1,5 @@
 import { readReader, readsBoxes, readsNotes } from './box.js'
-import { unbase64, unhex } from './crypto.js'
+import { base64, unbase64, unhex } from './crypto.js'
 import { SignetError } from './errors.js'
 import { dayMs, inTurn, isHexId } from './values.js'
 
@@ -58,6 +58,11 @@ export class Readers {
     }
   }
 
+  /** A restored cluster uses log indexes again. Asked for the changes since an index beyond its log, a node names everybody. */
+  distrustIndex() {
+    this.#device.state.set({ since: Number.MAX_SAFE_INTEGER })
+  }
+
   /**
    * Brings what is known of these people up to date: one round trip, if nothing has changed. Returns where the node's lanes end.
    * @param {import('./connection.js').Connection} connection @param {string[]} people @param {string[]} lanes
@@ -79,6 +84,7 @@ export class Readers {
           const answer = await connection.ask('readers', asked).catch((error) => {
             if (error.code !== 'too_large' || !unasked.delete(asked.people[0])) throw error
           })
+          if (answer) await this.#completeChains(connection, asked.people, answer)
           if (answer) this.#take(connection, { ...asked, before }, answer, unasked, tails)
         } while (tails.size < lanes.length || stale().length > 0)
         this.isOffered = true
@@ -95,6 +101,15 @@ export class Readers {
       }
       return tails
     })
+  }
+
+  async #completeChains(connection, asked, { people = [] }) {
+    const { directory } = this.#device
+    for (const [i, person] of people.entries()) {
+      if (!(person.versions.length > 0 && person.versions.length < directory.known(asked[i]).versions)) continue
+      const chain = await directory.complete(connection, asked[i], person.versions.map(unbase64))
+      person.versions = chain.map((each) => base64(each))
+    }
   }
 
   #take(connection, asked, answer, unasked, tails) {

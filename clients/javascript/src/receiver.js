@@ -1,5 +1,6 @@
 import { noteType, openBox, privateType, unseal } from './box.js'
 import { equal, unbase64 } from './crypto.js'
+import { forkedIdentity } from './directory.js'
 import { readDelivery } from './envelope.js'
 import { SignetError } from './errors.js'
 import { restrictedType } from './lineage.js'
@@ -108,6 +109,7 @@ export class Receiver {
     const { messenger, removals, self } = this.#device
     if (messenger && entry.position <= self.stored.joined?.handed) return
     const outside = factsOf(entry)
+    if (entry.isAuthorForked) return this.refuse(outside, forkedIdentity, 'The author of a message cannot be verified')
     const standing = removals.standingOf(outside)
     if (standing === 'after')
       return this.refuse(outside, 'sent_after_removal', 'A message was signed by a device after its removal')

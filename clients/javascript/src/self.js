@@ -107,6 +107,7 @@ export class Self {
     }
     return {
       identity: { ...identity, clientId: hex(random(8)) },
+      firstVersion: identity.unpublished,
       'profile/given': base64(join(profile)),
       'profile/known': textOf(join(profile))
     }
@@ -192,6 +193,8 @@ export class Self {
     }
     await this.#publishAgain(connection)
     await this.publishProfile(connection)
+    // This publishes versions of other devices that a restore of the cluster has lost. Those devices cannot log in without them.
+    if (this.#device.directory.known(this.permalink).versions > 1) await this.#newest(connection)
   }
 
   async addDevice() {

@@ -4,6 +4,7 @@ import { mkdirSync, renameSync } from 'node:fs'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
 import { Connection } from '../src/connection.js'
+import { SignetError } from '../src/errors.js'
 import { Unconfirmed } from '../src/messenger/unconfirmed.js'
 import { has, rowsOf, texts } from './messengers.js'
 import { Node, peopleAt, until } from './support.js'
@@ -65,6 +66,71 @@ test('after a restore, new posts arrive and later changes of groups hold', async
   assert.deepEqual(texts(anna).sort(), ['from the late member', 'new', 'one', 'three', 'to the young group', 'two'])
 })
 
+test('devices that were added after the backup work again, and do not block the inbox of a contact', async (t) => {
+  const { open, backUp, restore } = await start(t)
+  const stores = [memoryStore(), memoryStore(), memoryStore(), memoryStore(), memoryStore()]
+  const openStore = (i, options) => open({ store: stores[i], marks: false, ...options })
+  const [phone, lost, reader] = await Promise.all([0, 1, 2].map((i) => openStore(i)))
+  const recoveryKey = await lost.makeRecoveryKey()
+  await lost.send(reader.permalink, 'before the backup')
+  await lost.close()
+  backUp()
+  const laptop = await openStore(3, { identity: await phone.addDevice() })
+  const found = await openStore(4, { recoveryKey })
+  await found.removeDevice(lost.device)
+  await phone.lookup(phone.permalink)
+  await found.send(reader.permalink, 'after the backup')
+  await has(reader, 'after the backup')
+  await Promise.all([phone, reader, laptop, found].map((each) => each.close()))
+  await restore()
+
+  // Another device of the person publishes the lost versions. If there is none, a contact does.
+  await openStore(0)
+  await (await openStore(3)).send(reader.permalink, 'from the laptop')
+  const again = await openStore(2)
+  await has(again, 'from the laptop')
+  await (await openStore(4)).send(reader.permalink, 'from the recovered device')
+  await has(again, 'from the recovered device')
+  assert.deepEqual((await again.lookup(found.permalink)).devices, [found.device])
+})
+
+test('the message of an identity that a restore has forked is missing, and later ones arrive', async (t) => {
+  const { open, backUp, restore } = await start(t)
+  const store = memoryStore()
+  const [lost, reader] = [await open(), await open({ store, marks: false })]
+  const recoveryKey = await lost.makeRecoveryKey()
+  await lost.close()
+  backUp()
+  const first = await open({ recoveryKey })
+  await first.removeDevice(lost.device)
+  await first.send(reader.permalink, 'one history')
+  await has(reader, 'one history')
+  await Promise.all([first.close(), reader.close()])
+  await restore()
+  await (await open({ recoveryKey })).send(reader.permalink, 'another history')
+  await (await open()).send(reader.permalink, 'of a stranger')
+  const again = await open({ store, marks: false })
+  await has(again, 'of a stranger')
+  assert.deepEqual(texts(again).sort(), ['of a stranger', 'one history'])
+  assert.deepEqual(
+    again.missing.map(({ from, reason }) => [from, reason]),
+    [[lost.permalink, 'forked_identity']]
+  )
+})
+
+test('an identity that was created after the backup is published again', async (t) => {
+  const { open, backUp, restore } = await start(t)
+  const [phone, laptop] = [memoryStore(), memoryStore()]
+  backUp()
+  const first = await open({ store: phone })
+  const second = await open({ store: laptop, identity: await first.addDevice() })
+  const before = await first.lookup(first.permalink)
+  await Promise.all([first.close(), second.close()])
+  await restore()
+  await open({ store: phone })
+  assert.deepEqual(await (await open({ store: laptop })).lookup(first.permalink), before)
+})
+
 test('a group works again after its bot was removed and deployed again', async (t) => {
   const { node, open } = await start(t)
   const [owner, anna] = [await open(), await open()]
@@ -98,6 +164,22 @@ test('a post is sent again if the refusal of the room arrives before its receipt
   await anna.send(id, 'overtaken')
   await has(owner, 'overtaken')
   assert.deepEqual(texts(owner), ['first', 'overtaken'])
+})
+
+test('the snapshot is saved when the feature level rises during a connection', async (t) => {
+  const { open } = await start(t)
+  const { ask } = Connection.prototype
+  const below = t.mock.method(Connection.prototype, 'ask', async function (topic, ...rest) {
+    if (topic === 'account') throw new SignetError('wrong_format', 'The level is too low', { answer: {} })
+    return ask.call(this, topic, ...rest)
+  }).mock
+  const store = memoryStore()
+  const phone = await open({ store })
+  await phone.setContact(phone.permalink, 'Me')
+  const recoveryKey = await phone.makeRecoveryKey()
+  below.restore()
+  await until(async () => (await rowsOf(store, 'account')).some(({ revision }) => revision > 0))
+  assert.equal((await open({ recoveryKey })).contacts.length, 1)
 })
 
 test('after a restore without files, a recovery works and a surviving device fills the snapshot again', async (t) => {

@@ -28,8 +28,8 @@ CHECKS = {
     "proof": ("prover.js", "async ask(connection) {", "async ask(connection) {\n    return", "send", "ok"),
     "published": (
         "self.js",
-        "async #publishAgain(connection) {",
-        "async #publishAgain(connection) {\n    return",
+        "shred({ published: base64(bytes) })",
+        "shred({ [`versions/${this.permalink}`]: null })",
         "publish",
         "ok",
     ),

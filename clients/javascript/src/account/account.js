@@ -52,6 +52,7 @@ export class Account {
   #timer
   #size = 0
   #reported = ''
+  #levelWaitMs = retryMs
 
   /** @param {import('../device.js').Device} device */
   constructor(device) {
@@ -115,12 +116,19 @@ export class Account {
         } catch (error) {
           if (error.code === 'wrong_format' && this.#device.self.stored.lockKey)
             this.#report('is not available, because a node runs an earlier release')
+          if (error.code === 'wrong_format' && error.answer) this.#awaitLevel()
           if (error.code === 'wrong_format') return
           if (!conflicts.includes(error.code) || tries === triesMax || connection.isOver) throw error
           await this.#device.attachment.pause(Math.random() * retryMs * tries)
         }
       }
     })
+  }
+
+  /** This node is upgraded. The feature level rises when the last one is, and that ends no connection. */
+  #awaitLevel() {
+    this.#levelWaitMs = Math.min(2 * this.#levelWaitMs, failedMs)
+    if (!this.#device.closed) this.#timer ??= setTimeout(() => this.save(), this.#levelWaitMs)
   }
 
   /**
