@@ -4,6 +4,8 @@ import { Signet, fileAt } from '../../../clients/javascript/src/node.js'
 
 const emit = (event) => console.log(JSON.stringify(event))
 const me = await Signet.open({ ...JSON.parse(process.argv[2]), timeoutMs: 0 })
+/** The links of posts that have waited for their key or their roster. */
+const late = new Set(me.missing.map(({ link }) => link))
 
 async function contentsOf(file) {
   try {
@@ -16,9 +18,12 @@ async function contentsOf(file) {
 
 me.on('error', ({ code, message }) => emit({ event: 'error', code, message }))
 me.on('clear', () => {}) // expected for bots
-me.on('message', async ({ text, toMany, file, type }) =>
-  emit({ event: 'message', text, type, toMany, ...(file && (await contentsOf(file))) })
+me.on('message', async ({ text, toMany, file, type, link }) =>
+  emit({ event: 'message', text, type, toMany, isLate: late.has(link), ...(file && (await contentsOf(file))) })
 )
+me.on('sent', ({ text, link }) => emit({ event: 'message', text, isLate: late.has(link) }))
+me.on('missing', ({ link }) => late.add(link))
+me.on('outcome', ({ tag, status, index, link }) => tag && emit({ event: 'outcome', tag, status, index, link }))
 
 const commands = {
   async send({ to, text, file, expires, ...options }) {
@@ -38,6 +43,23 @@ const commands = {
   },
   async erase(location) {
     await me.erase(location)
+  },
+  async invite() {
+    return { identity: await me.addDevice() }
+  },
+  async makeRecoveryKey() {
+    return { recoveryKey: await me.makeRecoveryKey({ history: true }) }
+  },
+  async removeOtherDevices() {
+    for (const device of (await me.lookup(me.permalink)).devices)
+      if (device !== me.device) await me.removeDevice(device)
+  },
+  async createGroup({ members }) {
+    return { group: (await me.createGroup('Group', members)).id }
+  },
+  changeGroup: ({ group, ...change }) => me.changeGroup(group, change),
+  async members({ group }) {
+    return { members: me.groups.find(({ id }) => id === group)?.members ?? [] }
   },
   async connected() {
     await me.lookup(me.permalink)

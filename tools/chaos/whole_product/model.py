@@ -97,8 +97,8 @@ class Model:
             message.optional.update(readers)
         return message
 
-    def deliver(self, reader: str, token: str) -> None:
-        """A reader was given a message as a new one."""
+    def deliver(self, reader: str, token: str, is_late: bool = False) -> None:
+        """A reader was given a message as a new one. `is_late`: it had been reported as missing, so it has no order."""
         message = self.messages[token]
         if reader not in message.readers and message.channel != ROOM:
             raise Finding("misdelivered", f"{reader} was given {message}")
@@ -111,9 +111,10 @@ class Model:
             if reader in message.delivered:
                 raise Finding("delivered-twice", f"{reader} was given {message} twice")
             newest = self._newest.get((reader, message.author, message.channel))
-            if newest and not newest.rolled_back and message.must_precede(newest):
+            if not is_late and newest and not newest.rolled_back and message.must_precede(newest):
                 raise Finding("out-of-order", f"{reader} was given {message} after {newest}")
-            self._newest[reader, message.author, message.channel] = message
+            if not is_late:
+                self._newest[reader, message.author, message.channel] = message
         message.delivered.add(reader)
 
     def delete(self, message: Message, reason: str, readers: list[str] | None = None) -> None:

@@ -10,7 +10,6 @@ import tempfile
 import threading
 import typing
 
-import sandbox
 from chaos_cluster import Node, binary
 
 from .model import TOKEN, Finding
@@ -140,28 +139,34 @@ class App(Person):
     def __init__(self, env: "Environment", name: str) -> None:
         super().__init__(env, name)
         self.process: subprocess.Popen[str] | None = None
+        self.settings: Json = {"store": str(env.cluster.directory / f"{name}.store")}
         self.options: Json = {}
         self.ids = itertools.count()
         self.waiting: dict[int, concurrent.futures.Future[Json]] = {}
         self.writing = threading.Lock()
 
-    def attach(self) -> bool:
+    def start(self) -> None:
+        """Starts the process, or starts it again if the nodes or the settings have changed."""
         options = {
             "url": [node.url for node in self.env.cluster.nodes],
             "nodeKey": self.env.node_keys(),
-            "store": str(self.env.cluster.directory / f"{self.name}.store"),
+            **self.settings,
         }
         if options != self.options or not self.process:
             self.close()
             self.options = options
+            # It ends with its input. A parent-death signal would end it with the workload's thread.
             self.process = subprocess.Popen(
                 ["node", str(pathlib.Path(__file__).with_name("app.js")), json.dumps(options)],
                 text=True,
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
-                preexec_fn=sandbox.die_with_parent,
             )
-            threading.Thread(target=self.listen, args=(self.process.stdout,), daemon=True).start()
+            self.listener = threading.Thread(target=self.listen, args=(self.process.stdout,), daemon=True)
+            self.listener.start()
+
+    def attach(self) -> bool:
+        self.start()
         self.permalink = (answer := self.ask("connected") or {}).get("permalink", self.permalink)
         return bool(answer)
 
@@ -171,24 +176,32 @@ class App(Person):
                 self.waiting.pop(event["id"]).set_result(event)
             elif event["event"] == "error":
                 self.env.note(f"{self.name}: {event['code']}: {event['message']}")
+            elif event["event"] == "outcome":
+                self.take_outcome(event)
             else:
                 self.env.guarded(self.take_message, event)
+
+    def take_outcome(self, event: Json) -> None:
+        """A message whose tag is its token is acknowledged whenever its outcome arrives, also after a restart."""
+        message = self.env.model.messages[event["tag"]]
+        if event["status"] == "refused":
+            self.env.note(f"{self.name}: {message} is refused")
+        elif not message.location:
+            self.env.acknowledge(message, {key: event[key] for key in ("index", "link")})
 
     def take_message(self, event: Json) -> None:
         if "file" in event:
             self.env.check_file(self.name, event["text"], event["file"] and base64.b64decode(event["file"]), None)
         self.take(event["text"], event["type"] == "Said" and not event.get("toMany"))
 
-    def ask(self, command: str, **options: typing.Any) -> Json | None:
+    def ask(self, command: str, timeout_s: float = REQUEST_TIMEOUT_S, **options: typing.Any) -> Json | None:
         number, future = next(self.ids), concurrent.futures.Future[Json]()
         self.waiting[number] = future
         with self.writing:
             if not self.process or not self.process.stdin:
                 return None
             print(json.dumps({"id": number, "command": command, **options}), file=self.process.stdin, flush=True)
-        answer = (
-            future.result() if concurrent.futures.wait([future], REQUEST_TIMEOUT_S).done else {"error": "no answer"}
-        )
+        answer = future.result() if concurrent.futures.wait([future], timeout_s).done else {"error": "no answer"}
         if "error" in answer:
             self.last_error = answer["error"]
             self.env.note(f"{self.name}: {command} fails: {self.last_error}")
@@ -208,3 +221,4 @@ class App(Person):
         if process and process.stdin:
             process.stdin.close()
             process.wait(60)
+            self.listener.join()

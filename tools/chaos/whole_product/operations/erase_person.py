@@ -1,4 +1,4 @@
-"""The operator erases the guest, and another guest joins."""
+"""The operator erases the guest and the visitor of the private group, and others take their places."""
 import random
 
 from ..environment import Environment
@@ -7,6 +7,8 @@ from ..environment import Environment
 def run(env: Environment, rng: random.Random) -> None:
     env.model.erase_person(env.guest.name)
     env.command("member", "erase", env.guest.permalink)
+    if group := env.state.get("groups"):
+        group.erase_visitor()
 
 
 def afterwards(env: Environment, rng: random.Random) -> None:

@@ -1,0 +1,195 @@
+"""A private group of messengers: an owner with two devices, a member who loses hers, and a visitor who comes and goes."""
+import collections.abc
+import functools
+import math
+import random
+import threading
+import time
+
+from .environment import Environment
+from .model import Finding, Message
+from .people import App, Json
+
+CHANNEL = "group"
+
+
+class Messenger(App):
+    """One device. To the model, a recovered device is the same reader as the one that it replaces."""
+
+    def __init__(self, env: Environment, name: str, **settings: object) -> None:
+        super().__init__(env, name)
+        self.settings |= {"messenger": True, **settings}
+        self.inherited: set[str] = set()  # the tokens that lost devices were given
+        self.start()
+
+    def attach(self) -> bool:
+        """It does not wait: after a restore, a recovered device can log in only once a contact has posted."""
+        if self.last_error == "login_refused":
+            self.last_error = ""
+            self.close()
+        self.start()
+        return True
+
+    def is_connected(self) -> bool:
+        self.attach()
+        return super().attach()
+
+    def recover(self, recovery_key: str) -> None:
+        self.close()
+        self.inherited = {each.token for each in self.env.model.all() if self.name in each.delivered}
+        self.settings |= {
+            "store": f"{self.env.cluster.directory}/{self.name}-{self.env.now()}.store",
+            "recoveryKey": recovery_key,
+        }
+        self.start()
+
+    def take_message(self, event: Json) -> None:
+        message = self.env.model.messages[event["text"]]
+        if message.token in self.inherited:
+            return
+        self.env.model.deliver(self.name, message.token, event["isLate"])
+
+
+class PrivateGroup:
+    """At most one change is under way. It ends when every device shows it, and until then its subject may miss posts."""
+
+    def __init__(self, env: Environment) -> None:
+        self.env = env
+        self.lock = threading.RLock()
+        self.visitors = 0
+        self.phone, self.anna = (env.add(Messenger(env, name)) for name in ("phone", "anna"))
+        self.visitor = self.new_visitor()
+        self.connect(self.phone, self.anna, self.visitor)
+        self.recovery_key = self.call(self.anna, "makeRecoveryKey")["recoveryKey"]
+        self.laptop = env.add(Messenger(env, "laptop", identity=self.call(self.phone, "invite")["identity"]))
+        self.connect(self.laptop)
+        self.id = self.call(self.phone, "createGroup", members=[self.anna.permalink, self.visitor.permalink])["group"]
+        self.is_visitor_in, self.is_visitor_erased = True, False
+        self.changing: Messenger | None = None
+        self.remaining: list[collections.abc.Callable[[], object]] = []  # each is repeated until it succeeds
+        self.may_change = True
+        env.until("every device knows the group", self.is_roster_known)
+
+    def new_visitor(self) -> Messenger:
+        self.visitors += 1
+        return self.env.add(Messenger(self.env, f"visitor{self.visitors}", marks=False))
+
+    def connect(self, *devices: Messenger) -> None:
+        for device in devices:
+            self.env.until(f"{device.name} attaches", device.is_connected, 90)
+
+    def call(self, device: Messenger, command: str, **options: object) -> Json:
+        """For commands that must not be repeated."""
+        if answer := device.ask(command, timeout_s=60, **options):
+            return answer
+        raise Finding("messenger-fails", f"{command} of {device.name}: {device.last_error}")
+
+    # --- posts
+
+    def members(self) -> list[Messenger]:
+        return [self.phone, self.laptop, self.anna, *([self.visitor] if self.is_visitor_in else [])]
+
+    def posts(self) -> list[Message]:
+        return [each for each in self.env.model.all() if each.channel == CHANNEL]
+
+    def post(self, author: Messenger, unsure: collections.abc.Iterable[Messenger] = ()) -> bool:
+        """A reader who is neither a member nor `unsure` must never be given the post."""
+        optional = {each.name for each in (*unsure, self.changing) if each}
+        readers = sorted({each.name for each in self.members()} | optional)
+        message = self.env.model.begin("groups", author.name, readers, CHANNEL)
+        message.is_pipelined = True
+        message.optional |= optional
+        self.env.counts["group posts"] += 1
+        return author.send(self.id, message.token, tag=message.token) is not None
+
+    def step(self, rng: random.Random) -> bool:
+        with self.lock:
+            if self.may_change and not self.changing and rng.random() < 0.4:
+                # Below feature level 3 there is no account snapshot, and a restore may lose a device that nobody has seen.
+                may_recover = not self.env.newer and self.env.operation != "restore"
+                self.lose_device() if may_recover and rng.random() < 0.4 else self.move_visitor(rng)
+            is_acknowledged = self.post(rng.choice([each for each in self.members() if each is not self.changing]))
+            self.advance()
+            return is_acknowledged
+
+    # --- changes
+
+    def advance(self) -> None:
+        while self.remaining and self.remaining[0]():
+            del self.remaining[0]
+        if not self.remaining:
+            self.changing = None
+
+    def is_roster_known(self) -> bool:
+        expected = sorted({each.permalink for each in self.members()})
+        return all(
+            (device.ask("members", group=self.id) or {}).get("members")
+            == (expected if device in self.members() else [])
+            for device in (self.phone, self.laptop, self.anna, *([] if self.is_visitor_erased else [self.visitor]))
+        )
+
+    def lose_device(self) -> None:
+        self.env.counts["recoveries"] += 1
+        self.changing = self.anna
+        for message in self.posts():
+            message.optional |= (
+                set(message.readers) if message.author == self.anna.name and not message.location else {self.anna.name}
+            )
+        self.anna.recover(self.recovery_key)
+        self.remaining = [self.anna.is_connected, lambda: self.anna.ask("removeOtherDevices"), self.is_roster_known]
+
+    def move_visitor(self, rng: random.Random) -> None:
+        if self.is_visitor_erased and not self.is_visitor_in:
+            return
+        self.env.counts["group changes"] += 1
+        self.changing, name = self.visitor, self.visitor.name
+        self.is_visitor_in = not self.is_visitor_in
+        for message in self.posts():
+            # A post is for the members at the time when it is sent, and one that a restore has rolled back may be sent again.
+            if message.acknowledged == math.inf or message.rolled_back:
+                message.readers = sorted({*message.readers, name})
+                message.optional |= set(message.readers) if message.author == name else {name}
+        change = {"add" if self.is_visitor_in else "remove": [self.visitor.permalink]}
+        owner = rng.choice((self.phone, self.laptop))
+        self.remaining = [functools.partial(owner.ask, "changeGroup", group=self.id, **change), self.is_roster_known]
+
+    def finish_change(self) -> None:
+        """A device that has missed a change learns of it with the next post."""
+
+        def is_finished() -> bool:
+            self.advance()
+            if self.changing:
+                self.post(self.phone)
+                time.sleep(0.5)
+            return not self.changing
+
+        self.env.until(f"the change of {self.changing and self.changing.name} is known to all", is_finished, 90)
+
+    def erase_visitor(self) -> None:
+        with self.lock:
+            self.finish_change()
+            self.env.model.erase_person(self.visitor.name)
+            self.env.command("member", "erase", self.visitor.permalink)
+            self.is_visitor_erased = True
+            if self.is_visitor_in:
+                self.move_visitor(self.env.rng)
+
+    # --- in a quiet cluster
+
+    def resume(self) -> None:
+        self.may_change = False
+        self.connect(self.phone)
+        if self.env.operation == "restore":
+            # The owner repairs the room when it connects, and publishes the identities of the members when it posts.
+            unsure = self.members()
+            self.env.until(
+                "all are connected",
+                lambda: self.post(self.phone, unsure) and all(map(Messenger.is_connected, unsure)),
+                90,
+            )
+        self.finish_change()
+        if self.is_visitor_erased:
+            self.env.model.erase_person(self.visitor.name)
+            self.env.people.pop(self.visitor.name).close()
+            self.visitor, self.is_visitor_erased = self.new_visitor(), False
+        self.connect(self.laptop, self.anna, self.visitor)
