@@ -10,6 +10,7 @@ import { Uploads } from './files/uploads.js'
 import { Inbox } from './inbox.js'
 import { Messenger } from './messenger/messenger.js'
 import { Missing } from './missing.js'
+import { temporary } from './outbox.js'
 import { Readers } from './readers.js'
 import { ReadingKeys } from './reading-keys.js'
 import { Receiver } from './receiver.js'
@@ -23,6 +24,8 @@ import { State } from './state.js'
 
 const closingMsMax = 5000
 const tendingMs = 3600000
+/** The first and the longest wait when the cluster has not accepted a key announcement or a change of the identity. */
+const [retryMsMin, retryMsMax] = [500, 30000]
 
 /** One opening of a store: its parts, which find each other here, and their beginning and end. */
 export class Device {
@@ -117,16 +120,27 @@ export class Device {
     })
   }
 
-  /** Before a connection counts, and every hour: who hears of us next finds a key. @param {Connection} connection */
-  async prepare(connection) {
+  /**
+   * Before a connection counts, and every hour: who hears of us next finds a key. A device without one misses private messages, so a
+   * temporary failure is retried soon.
+   * @param {Connection} connection
+   */
+  async prepare(connection, retryMs = retryMsMin) {
     clearTimeout(this.#timer)
-    await this.onTheSide(connection, this.keys.announce(connection))
-    await this.onTheSide(connection, this.self.settle(connection))
+    let mustRetry = false
+    const noteFailure = (/** @type {SignetError} */ error) => {
+      mustRetry ||= temporary.includes(error.code)
+      throw error
+    }
+    await this.onTheSide(connection, this.keys.announce(connection).catch(noteFailure))
+    await this.onTheSide(connection, this.self.settle(connection).catch(noteFailure))
     // Before the inbox is read, because posts need their rosters.
     if (this.account.isUsed) await this.onTheSide(connection, this.account.load(connection))
     if (connection.isOver) return
     if (this.account.isUsed) this.account.changed()
-    this.#timer = setTimeout(() => this.prepare(connection), tendingMs)
+    this.#timer = mustRetry
+      ? setTimeout(() => this.prepare(connection, Math.min(2 * retryMs, retryMsMax)), retryMs)
+      : setTimeout(() => this.prepare(connection), tendingMs)
     this.#goal = this.readers.isOffered ? { position: this.readers.inboxEnd, time: this.clock.times } : null
     this.#forget()
     this.uploads.forgetKeys()

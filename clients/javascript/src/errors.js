@@ -56,6 +56,7 @@ const advice = {
   key_collision: 'That key belongs to another identity.',
   no_possession: 'A key of the identity lacks its proof of possession. Please report this as a bug.',
   not_canonical: 'A body is not in canonical form. Please report this as a bug.',
+  disk_full: 'The nodes have no free space. Tell the operator.',
   rate_limited: 'There were too many requests. Try again later.',
   overloaded: 'The node is overloaded. Try again shortly.',
   invalid_argument: 'See the README of signet-client.'

@@ -9,7 +9,7 @@ import { merged } from './values.js'
 /** To a node of an older version a recipient may be unknown once, if it was published at another node a moment ago. */
 const secondTryMs = 500
 /** Nothing of the batch was taken, or nobody knows: the same bytes again, later. */
-const temporary = ['rate_limited', 'overloaded', 'disk_full', 'no_quorum', 'not_leader', 'unknown_outcome']
+export const temporary = ['rate_limited', 'overloaded', 'disk_full', 'no_quorum', 'not_leader', 'unknown_outcome']
 /** However long a node asks us to wait: the next one may be another. */
 const delayMsMax = 30000
 

@@ -166,6 +166,20 @@ test('a post is sent again if the refusal of the room arrives before its receipt
   assert.deepEqual(texts(owner), ['first', 'overtaken'])
 })
 
+test('a key announcement that the cluster could not store is repeated', async (t) => {
+  const { open } = await start(t)
+  const { ask } = Connection.prototype
+  const full = t.mock.method(Connection.prototype, 'ask', async function (topic, request, ...data) {
+    if (request.publish) throw new SignetError('disk_full', 'The node answers disk_full')
+    return ask.call(this, topic, request, ...data)
+  }).mock
+  const reader = await open()
+  full.restore()
+  const author = await open()
+  await until(() => author.send(reader.permalink, 'private').catch(({ code }) => assert.equal(code, 'not_private')))
+  await has(reader, 'private')
+})
+
 test('the snapshot is saved when the feature level rises during a connection', async (t) => {
   const { open } = await start(t)
   const { ask } = Connection.prototype

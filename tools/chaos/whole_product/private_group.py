@@ -68,6 +68,7 @@ class PrivateGroup:
         self.changing: Messenger | None = None
         self.remaining: list[collections.abc.Callable[[], object]] = []  # each is repeated until it succeeds
         self.may_change = True
+        self.removed_at = math.inf  # when the lost device was removed
         env.until("every device knows the group", self.is_roster_known)
 
     def new_visitor(self) -> Messenger:
@@ -130,13 +131,23 @@ class PrivateGroup:
 
     def lose_device(self) -> None:
         self.env.counts["recoveries"] += 1
-        self.changing = self.anna
+        self.changing, self.removed_at = self.anna, math.inf
         for message in self.posts():
             message.optional |= (
                 set(message.readers) if message.author == self.anna.name and not message.location else {self.anna.name}
             )
         self.anna.recover(self.recovery_key)
-        self.remaining = [self.anna.is_connected, lambda: self.anna.ask("removeOtherDevices"), self.is_roster_known]
+        self.remaining = [
+            self.anna.is_connected,
+            lambda: self.anna.ask("removeOtherDevices"),
+            self.has_read_new_post,
+            self.is_roster_known,
+        ]
+
+    def has_read_new_post(self) -> bool:
+        """This shows that the recovered device has announced its encryption key."""
+        self.removed_at = min(self.removed_at, self.env.now())
+        return any(each.began > self.removed_at and self.anna.name in each.delivered for each in self.posts())
 
     def move_visitor(self, rng: random.Random) -> None:
         if self.is_visitor_erased and not self.is_visitor_in:
