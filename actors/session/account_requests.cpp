@@ -1,11 +1,8 @@
 // Handles the topic `account`: the account snapshot, and the lanes of a person's own devices (docs/protocol.md, 20).
 
 #include "actors/session/request_context.hpp"
-#include "actors/supervision/guard.hpp"
 #include "storage/views/accounts.hpp"
 #include "storage/views/files.hpp"
-
-#include <caf/event_based_actor.hpp>
 
 namespace signet {
 namespace {
@@ -68,11 +65,7 @@ void save_account(request_context& context, const client_request& request) {
     return;
   if (const auto code = storage::validate_account(context.services.disk->read(), what); code != ec::ok)
     return request.answer(code);
-  const std::chrono::milliseconds timeout{context.services.settings.entry_timeout_ms};
-  context.session
-      ->request(context.services.replica, timeout, propose_entry{share(account_saved_entry(what)), false, true})
-      .then([request](const entry_result& applied) { request.answer(applied.code); },
-            [request](const caf::error& why) { request.answer(from_caf(why).code); });
+  context.propose(account_saved_entry(what), request);
 }
 
 } // namespace

@@ -1,11 +1,8 @@
 // Handles the topic `readers`: what the sender of a private message asks (docs/protocol.md, 16.2).
 
 #include "actors/session/request_context.hpp"
-#include "actors/supervision/guard.hpp"
 #include "storage/views/erased.hpp"
 #include "storage/views/readers.hpp"
-
-#include <caf/event_based_actor.hpp>
 
 namespace signet {
 namespace {
@@ -72,11 +69,7 @@ void announce_key(request_context& context, const client_request& request) {
   if (const auto code = storage::judge_reader(txn, *record);
       code != ec::ok || std::ranges::count(storage::read_readers(txn, request.who), *record) > 0)
     return request.answer(code);
-  const std::chrono::milliseconds timeout{context.services.settings.entry_timeout_ms};
-  context.session
-      ->request(context.services.replica, timeout, propose_entry{share(reader_named_entry(*record)), false, true})
-      .then([request](const entry_result& applied) { request.answer(applied.code); },
-            [request](const caf::error& why) { request.answer(from_caf(why).code); });
+  context.propose(reader_named_entry(*record), request);
 }
 
 } // namespace

@@ -26,6 +26,8 @@ struct request_context {
     request.answer(ec::rate_limited);
     return false;
   }
+  /// Proposes a log entry, and answers the request with its result.
+  void propose(bytes entry, const client_request& request) const;
 };
 
 } // namespace signet
