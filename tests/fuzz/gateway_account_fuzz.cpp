@@ -5,21 +5,12 @@
 #include "actors/gateway/accounts/topic_rules.hpp"
 #include "actors/gateway/relay/received.hpp"
 #include "messages/mqtt/topics.hpp"
-
-#include <cstdio>
-#include <cstdlib>
+#include "tests/fuzz/must.hpp"
 
 namespace {
 
 using namespace signet;
 using namespace signet::gateway;
-
-void must(bool holds, const char* what) {
-  if (holds)
-    return;
-  std::fprintf(stderr, "broken: %s\n", what);
-  std::abort();
-}
 
 std::string_view take_line(std::string_view& text) {
   const auto line = text.substr(0, text.find('\n'));

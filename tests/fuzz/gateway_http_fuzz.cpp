@@ -2,22 +2,14 @@
 // change the requests that are understood.
 
 #include "actors/gateway/http/http_connection.hpp"
+#include "tests/fuzz/must.hpp"
 
-#include <cstdio>
-#include <cstdlib>
 #include <nlohmann/json.hpp>
 
 namespace {
 
 using namespace signet;
 using namespace signet::gateway;
-
-void must(bool holds, const char* what) {
-  if (holds)
-    return;
-  std::fprintf(stderr, "broken: %s\n", what);
-  std::abort();
-}
 
 class scripted_transport final : public http_transport {
 public:
