@@ -17,9 +17,9 @@ const pageChunks = 512
 const hashedAtOnce = 16
 
 const count = (/** @type {number} */ size, /** @type {number} */ each) => Math.max(1, Math.ceil(size / each))
-export const isChunk = (/** @type {number} */ block) => block > 0 && (block - 1) % (pageChunks + 1) !== 0
+const isChunk = (/** @type {number} */ block) => block > 0 && (block - 1) % (pageChunks + 1) !== 0
 const pageOf = (/** @type {number} */ block) => Math.floor((block - 1) / (pageChunks + 1))
-export const chunkOf = (/** @type {number} */ block) => block - 2 - pageOf(block)
+const chunkOf = (/** @type {number} */ block) => block - 2 - pageOf(block)
 export const blockOf = (/** @type {number} */ chunk) => 2 + chunk + Math.floor(chunk / pageChunks)
 
 /** Of an author it holds the hashes of all chunks, a 512th of the file. Of a reader, one page of them. */
