@@ -91,7 +91,8 @@ void judged_clock::step(const clock_sight& now) {
     asks_ = agreed_ && wide;
   }
   settled_ = right && !agreed_;
-  see(machine_, own - time(now.at), now.at);
+  awaits_majority_ = was_off_ && machines.size() < majority && own > time(now.at);
+  see(machine_, awaits_majority_ ? 0 : own - time(now.at), now.at);
 }
 
 bool judged_clock::accept() {

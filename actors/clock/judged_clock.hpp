@@ -61,6 +61,9 @@ public:
   const std::optional<gap>& machine() const { return machine_; }
   /// Nobody says another time: a log that says a later one is wrong.
   bool settled() const { return settled_; }
+  /// The node has started from the time of its log, and has not heard from a majority yet. Until then, downtime cannot
+  /// be told from a jump of the machine's clock, so no jump is reported.
+  bool awaits_majority() const { return awaits_majority_; }
   /// The jump is too wide to be followed unasked.
   bool asks() const { return asks_; }
   /// The operator says that the clocks are right. False: they are not apart, or those of the other nodes say something
@@ -74,7 +77,7 @@ private:
   std::int64_t ahead_ = 0; // of the judged time before the running clock
   running_ms last_{};
   bool was_off_;
-  bool asks_ = false, settled_ = false;
+  bool asks_ = false, settled_ = false, awaits_majority_ = false;
   std::optional<gap> machine_, agreed_;
 };
 

@@ -117,7 +117,7 @@ void node_clock::look(std::size_t clocks, std::vector<named_reading> others,
   ahead_ = judged_.ahead();
   const auto by = judged_.machine() ? signed_ms(now.machine) - signed_ms(judged_.at(now.at)) : 0;
   unknown_at_ = by < 0 && !was_before(now.machine) ? by : 0;
-  others_ = std::move(others);
+  others_ = judged_.awaits_majority() ? std::vector<named_reading>{} : std::move(others);
   synchronised_ = now.synchronised;
   alone_ = clocks <= 1;
   tell(before, asked, signed_ms(judged_.at(now.at)) - signed_ms(expected), now.at);
@@ -183,6 +183,8 @@ result<admin::clock::accepted> node_clock::accept() {
   const auto now = running_now();
   const auto before = judged_.machine();
   const auto expected = judged_.at(now);
+  if (judged_.awaits_majority())
+    return fail(ec::configuration, "this node sets its time when it reaches a majority of the voters; start them");
   if (!before && near(signed_ms(sure_.time()), signed_ms(expected)))
     return fail(ec::configuration,
                 "there is no clock jump to accept: node " + name_ + " already follows the system clock");

@@ -176,6 +176,22 @@ BOOST_AUTO_TEST_CASE(a_cluster_follows_when_a_majority_of_its_clocks_has_moved_f
     BOOST_TEST(std::abs(each.off() - 20 * day) < judged_clock::near_ms);
 }
 
+BOOST_AUTO_TEST_CASE(downtime_is_no_jump_while_a_node_waits_for_its_majority) {
+  for (const auto wrong_by : {std::int64_t{0}, hour}) {
+    machine a;
+    a.pass(35 * second);
+    a.wrong_by = wrong_by;
+    a.clock = {running_ms{static_cast<std::uint64_t>(a.running)}, wall_ms{start}, true};
+    a.look(3);
+    BOOST_TEST(a.clock.awaits_majority());
+    BOOST_TEST(!a.clock.machine().has_value());
+    const clock_reading other{wall_ms{static_cast<std::uint64_t>(a.truth)}, wall_ms{start}};
+    a.look(3, {other, other});
+    BOOST_TEST(a.off() == 0);
+    BOOST_TEST(a.clock.machine().has_value() == (wrong_by != 0));
+  }
+}
+
 // One clock does what it likes; what the others say comes late, or not at all.
 BOOST_AUTO_TEST_CASE(one_clock_of_three_moves_nobody) {
   constexpr std::int64_t late_ms = 900;
