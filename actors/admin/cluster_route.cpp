@@ -30,7 +30,7 @@ std::string with_zones(const running_node& at, const std::string& answer) {
     zones.emplace(each.name, each.zone);
   for (auto& each : state["members"])
     each["zone"] = zones[read_json<admin::cluster::member>(each).node];
-  write_json(state, zones_of(read_json<admin::cluster::state>(state).members, zones));
+  write_json(state, zones_of(read_json<admin::cluster::state>(state), zones));
   return state.dump();
 }
 

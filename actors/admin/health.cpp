@@ -31,11 +31,12 @@ private:
   std::vector<admin::problem> all_;
 };
 
-/// Members that are linked and have room for what this node has no room for.
-bool others_have_room(const admin::node_status& status) {
-  const auto& others = status.cluster_members;
-  return std::any_of(others.begin(), others.end(),
-                     [](const auto& each) { return each.linked && each.room == "fine"; });
+std::ptrdiff_t other_voters_with_space(const admin::replica_status& replica) {
+  return std::ranges::count_if(replica.members, [](const auto& each) { return each.voter && !each.self && each.linked && each.room == "fine"; });
+}
+
+bool others_accept_messages(const admin::replica_status& replica) {
+  return other_voters_with_space(replica) > std::ranges::count(replica.members, true, &admin::replica_member::voter) / 2;
 }
 
 void judge_store(const admin::node_status& status, problems& out) {
@@ -45,11 +46,11 @@ void judge_store(const admin::node_status& status, problems& out) {
     out.notice(std::to_string((file - live) >> 20) + " MiB inside the store are free", "signet compact --data DIR");
   if (replica.map_low)
     return out.urgent(std::string{"the store has reached storage.map_bytes: "} +
-                        (others_have_room(status) ? "the other nodes still accept messages" : "new messages are refused"),
+                        (others_accept_messages(replica) ? "the other nodes still accept messages" : "new messages are refused"),
                       "raise it in cluster.conf and restart the node; the disk has enough free space");
   if (replica.disk_low)
-    out.urgent(others_have_room(status) ? "the disk is nearly full: the other nodes still accept messages"
-                                        : "the disk is nearly full: new messages are refused",
+    out.urgent(others_accept_messages(replica) ? "the disk is nearly full: the other nodes still accept messages"
+                                               : "the disk is nearly full: new messages are refused",
                "free some space on the disk of the data directory; no restart is needed");
   const auto used = static_cast<double>(live), whole = static_cast<double>(replica.map_bytes);
   if (used > map_used_max * whole)
@@ -270,6 +271,9 @@ readiness readiness_of(const admin::node_status& status) {
   if (status.joining)
     return {false, "joining", "on a node of the cluster: signet cluster add " + status.node};
   const auto role = replica.role;
+  if (role == "removed")
+    return {false, "removed from the cluster",
+            "stop this node, and delete [nodes." + status.node + "] from cluster.conf on every node"};
   if (replica.leader.empty() || (role == "leader" && !replica.leads_surely))
     return {false, role + " without a leader or a majority", "check which nodes are running and connected: signet cluster status"};
   if (const auto waits_for = status.restore_waits_for; !waits_for.empty())
@@ -277,7 +281,8 @@ readiness readiness_of(const admin::node_status& status) {
   if (const auto committed = replica.committed_index, applied = replica.applied_index;
       committed > applied + fresh_entries)
     return {false, std::to_string(committed - applied) + " entries behind", "wait; if the lag persists, check the disk"};
-  if (replica.room == "full" && others_have_room(status))
+  // If no voter has space, a load balancer must not drop every node: clients still read, acknowledge and delete.
+  if (replica.room == "full" && other_voters_with_space(replica) > 0)
     return replica.map_low
              ? readiness{false, "the map is full", "raise storage.map_bytes and restart the node; meanwhile, clients connect to the "
                                                    "other nodes"}

@@ -88,7 +88,7 @@ private:
 };
 
 void add_replica(page& out, const admin::replica_status& replica) {
-  for (const char* role : {"follower", "candidate", "leader", "joining"})
+  for (const char* role : {"follower", "candidate", "leader", "joining", "removed"})
     out.add("signet_raft_role",
             "1 for the current Raft role of this node, 0 for the other roles", gauge, replica.role == role, "role", role);
   out.add("signet_raft_term", "Current Raft term", gauge, replica.term);
@@ -228,6 +228,9 @@ void add_storage(page& out, const admin::node_status& status) {
   if (const auto& backup = status.backup)
     out.add("signet_backup_age_seconds", "Time since the latest backup of this cluster was taken from a running node",
             gauge, backup->age_s);
+  out.add("signet_backup_overdue_seconds",
+          "On the leader, time since a scheduled backup became due; 0 once the bucket has it", gauge,
+          status.backup_overdue_s);
   out.add_each("signet_security_events_total", "Security events in the log, by kind", counter, status.security_events, "kind");
   out.add_each("signet_rows", "Rows in the store, by table", gauge, status.rows, "table");
 }

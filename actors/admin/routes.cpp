@@ -95,6 +95,14 @@ result<std::string> without_body(const running_node& at, const std::string&) {
   return Handler(at);
 }
 
+/// For routes that read or change replicated state, which a removed node no longer receives.
+template <auto Handler>
+result<std::string> unless_removed(const running_node& at, const std::string& body) {
+  if (query_replica(at).role == "removed")
+    return tl::make_unexpected(admin::cluster::removed_node_error());
+  return Handler(at, body);
+}
+
 struct route_row {
   route_spec spec;
   result<std::string> (*handler)(const running_node& at, const std::string& body);
@@ -113,14 +121,14 @@ std::vector<route_row> route_table() {
       {{get, "/readyz", any_name, immediate, text_type}, without_body<check_ready>},
       {{get, "/metrics", any_name, worker, prometheus_type}, without_body<metrics_of>},
       {{post, admin::backup::path, socket_only, worker, json_type}, handle_backup},
-      {{post, admin::bots::path, socket_only, worker, json_type}, handle_bots},
+      {{post, admin::bots::path, socket_only, worker, json_type}, unless_removed<handle_bots>},
       {{post, admin::clock::path, socket_only, worker, json_type}, handle_clock},
       {{post, admin::cluster::path, socket_only, worker, json_type}, handle_cluster},
-      {{post, admin::files::path, socket_only, worker, json_type}, handle_files},
-      {{post, admin::retention::path, socket_only, worker, json_type}, handle_retention},
-      {{post, admin::roster::path, socket_only, worker, json_type}, handle_roster},
+      {{post, admin::files::path, socket_only, worker, json_type}, unless_removed<handle_files>},
+      {{post, admin::retention::path, socket_only, worker, json_type}, unless_removed<handle_retention>},
+      {{post, admin::roster::path, socket_only, worker, json_type}, unless_removed<handle_roster>},
       {{post, admin::settings::path, socket_only, worker, json_type}, handle_settings},
-      {{post, admin::watchers::path, socket_only, worker, json_type}, handle_watchers},
+      {{post, admin::watchers::path, socket_only, worker, json_type}, unless_removed<handle_watchers>},
 #ifdef SIGNET_TEST_HOOKS
       {{post, crash_endpoint.path, socket_only, worker, json_type}, handle_crash},
 #endif

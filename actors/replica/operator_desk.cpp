@@ -34,7 +34,7 @@ admin::cluster::membership_change change_of(const member_order& order) {
 std::uint64_t operator_desk::ask(const std::string& text, steady_ms now) {
   const auto number = next_++;
   const auto picture = replicator_.cluster();
-  const auto here = [&] { ready_.push_back({number, answer_here(text, now)}); };
+  const auto here = [&] { handle({{}, number}, text, now); };
   const auto action = read_json_text<admin::request_body<>>(text).action;
   if (action == admin::cluster::compact.action || action == admin::cluster::compacting.action) {
     if (action == admin::cluster::compact.action)
@@ -47,6 +47,8 @@ std::uint64_t operator_desk::ask(const std::string& text, steady_ms now) {
   } else if (picture.leader.empty()) {
     if (action == admin::cluster::show.action)
       here();
+    else if (picture.removed)
+      ready_.push_back({number, tl::make_unexpected(admin::cluster::removed_node_error())});
     else
       ready_.push_back({number, fail(ec::not_leader, "there is no leader: a majority of the voters must be running and connected")});
   } else if (text.size() > peer::text_bytes_max || forwarded_.size() >= pending_max) {
@@ -62,16 +64,61 @@ std::uint64_t operator_desk::ask(const std::string& text, steady_ms now) {
 void operator_desk::receive(const storage::peer_request& what, steady_ms now) {
   if (const auto* request = std::get_if<peer::admin_request>(&what.what)) {
     // Answered here or not at all: a question never travels twice.
-    auto done = request->text.starts_with(record_question) ? record_part(request->text)
-                : replicator_.cluster().self.role == raft::role::leader && !replicator_.joining()
-                  ? answer_here(request->text, now)
-                  : result<std::string>{fail(ec::not_leader, "this node is no longer the leader; try again")};
-    (void)replicator_.send(what.from, peer::admin_answer{request->number, done.has_value(), done ? *done : as_text(done.error())});
+    const requester from{what.from, request->number};
+    if (request->text.starts_with(record_question))
+      reply(from, record_part(request->text));
+    else if (replicator_.cluster().self.role == raft::role::leader && !replicator_.joining())
+      handle(from, request->text, now);
+    else
+      reply(from, fail(ec::not_leader, "this node is no longer the leader; try again"));
   } else if (const auto* answer = std::get_if<peer::admin_answer>(&what.what)) {
+    if (const auto round = ping_rounds_.find(answer->number); round != ping_rounds_.end())
+      round->second.silent.erase(what.from);
     if (forwarded_.erase(answer->number) == 0)
       return;  // too late, or never asked
     ready_.push_back({answer->number, answer->done ? result<std::string>{answer->text}
                                                    : result<std::string>{tl::make_unexpected(as_error(answer->text))}});
+  }
+}
+
+void operator_desk::reply(const requester& to, result<std::string> what) {
+  if (to.node.empty())
+    ready_.push_back({to.number, std::move(what)});
+  else
+    (void)replicator_.send(to.node, peer::admin_answer{to.number, what.has_value(), what ? *what : as_text(what.error())});
+}
+
+void operator_desk::handle(const requester& from, const std::string& text, steady_ms now) {
+  const auto picture = replicator_.cluster();
+  if (!picture.leads_surely || read_json_text<admin::request_body<>>(text).action != admin::cluster::show.action)
+    return reply(from, answer_here(text, now));
+  if (ping_rounds_.size() >= pending_max)
+    return reply(from, fail(ec::overloaded, "too many requests to the leader are pending"));
+  const auto number = next_++;
+  ping_round round{from, {}, now + ping_timeout_ms};
+  for (const auto& each : picture.members)
+    if (!each.self) {
+      round.silent.insert(each.node);
+      // A follower of any release refuses this request, and the refusal serves as the reply.
+      (void)replicator_.send(each.node, peer::admin_request{number, R"({"do":"ping"})"});
+    }
+  ping_rounds_.emplace(number, std::move(round));
+}
+
+void operator_desk::finish_ping_rounds(steady_ms now) {
+  for (auto at = ping_rounds_.begin(); at != ping_rounds_.end();) {
+    const auto& round = at->second;
+    auto state = status(now);
+    bool may_reply = false;
+    for (auto& each : state.members)
+      if (round.silent.contains(each.node))
+        may_reply |= std::exchange(each.alive, false).value_or(false);
+    if (may_reply && !state.stale && now < round.until) {
+      ++at;
+      continue;
+    }
+    reply(round.from, to_json_text(state));
+    at = ping_rounds_.erase(at);
   }
 }
 
@@ -82,6 +129,7 @@ void operator_desk::note(const storage::member_changes::finished& what) {
 }
 
 std::vector<operator_desk::answered> operator_desk::answers(steady_ms now) {
+  finish_ping_rounds(now);
   for (auto at = forwarded_.begin(); at != forwarded_.end();) {
     if (at->second > now) {
       ++at;
@@ -151,6 +199,7 @@ admin::cluster::state operator_desk::status(steady_ms now) const {
                             .leader = picture.leader,
                             .stale = !picture.leads_surely,
                             .joining = picture.joining,
+                            .removed = picture.removed,
                             .term = value(picture.self.term),
                             .last_index = value(picture.self.last),
                             .committed_index = value(picture.self.committed),
@@ -182,17 +231,17 @@ admin::cluster::state operator_desk::status(steady_ms now) const {
   return out;
 }
 
-admin::cluster::zone_report zones_of(const std::vector<admin::cluster::member>& members, const std::map<std::string, std::string>& zone_of) {
+admin::cluster::zone_report zones_of(const admin::cluster::state& cluster, const std::map<std::string, std::string>& zone_of) {
   std::map<std::string, std::size_t> voters, alive;
   std::size_t all = 0, all_alive = 0;
-  for (const auto& each : members)
+  for (const auto& each : cluster.members)
     if (each.role == "voter") {
       const auto& node = each.node;
       const auto found = zone_of.find(node);
       const bool named = found != zone_of.end() && !found->second.empty();
       const auto zone = named ? found->second : "node " + node;
-      // A leader of the first release says only who is linked.
-      const bool is_alive = each.alive.value_or(each.linked);
+      // A leader of the first release says only who is linked. A node whose disk is full accepts no entries.
+      const bool is_alive = each.alive.value_or(each.linked) && each.room != "full";
       ++voters[zone];
       alive[zone] += is_alive;
       ++all;
@@ -201,7 +250,7 @@ admin::cluster::zone_report zones_of(const std::vector<admin::cluster::member>& 
   admin::cluster::zone_report out{.survives_any = all > 1};
   out.zones_named = std::any_of(zone_of.begin(), zone_of.end(), [](const auto& each) { return !each.second.empty(); });
   for (const auto& [zone, count] : voters) {
-    const bool survives = all_alive - alive[zone] > all / 2;
+    const bool survives = !cluster.stale && all_alive - alive[zone] > all / 2;
     out.survives_any = out.survives_any && survives;
     out.zones.push_back({.zone = zone, .voters = count, .alive = alive[zone], .survives = survives});
   }

@@ -20,6 +20,10 @@ constexpr auto tick_after_max = 1'000ms;
 constexpr std::uint64_t secret_asked_again_ms = 5'000;
 // Whoever asks waits for less.
 constexpr auto cursors_timeout = 1s;
+
+std::string role_name(const storage::cluster_picture& picture) {
+  return std::string{picture.joining ? "joining" : picture.removed ? "removed" : raft::name(picture.self.role)};
+}
 } // namespace
 
 void replica_state::start(replica_services services) {
@@ -111,7 +115,7 @@ caf::result<std::string> replica_state::operate(const operator_asked& request) {
   auto promise = self_->make_response_promise<std::string>();
   operators_.emplace(desk_->ask(request.text, services_.clock->steady()), promise);
   answer_operators();
-  ask_for_turn();  // what it began, or sent to the leader
+  ask_for_turn();  // for a change that it began
   return promise;
 }
 
@@ -126,6 +130,8 @@ void replica_state::answer_operators() {
       found->second.deliver(to_caf(each.what.error()));
     operators_.erase(found);
   }
+  if (services_.replicator->work_queued(services_.clock->steady()))  // frames of the desk leave with a turn
+    ask_for_turn();
 }
 
 caf::result<caf::unit_t> replica_state::ask_cursor(const cursor_asked& whose) {
@@ -281,7 +287,7 @@ leadership replica_state::leads_now() const {
   out.restoring = services_.is_restoring && services_.is_restoring();
   out.surely = core.leads_surely();
   out.term = value(core.current_term());
-  out.majority = out.surely || (core.role() != raft::role::leader && value(core.leader()) != 0);
+  out.majority = out.surely || (core.role() != raft::role::leader && services_.replicator->knows_leader());
   return out;
 }
 
@@ -299,8 +305,7 @@ void replica_state::tell_watchers() {
 
 void replica_state::tell_role() {
   const auto now = services_.replicator->cluster();
-  const auto role = now.joining ? std::string{"joining"} : std::string{raft::name(now.self.role)};
-  auto text = role + " term=" + std::to_string(value(now.self.term)) +
+  auto text = role_name(now) + " term=" + std::to_string(value(now.self.term)) +
               " leader=" + (now.leader.empty() ? "-" : now.leader);
   if (text == told_role_)
     return;
@@ -363,7 +368,7 @@ std::string replica_state::status() {
     .cluster = picture.cluster.hex(),
     .node = whole.node,
     .server = value(picture.self),
-    .role = std::string{whole.joining ? "joining" : raft::name(picture.role)},
+    .role = role_name(whole),
     .leader = whole.leader,
     .leads_surely = whole.leads_surely,
     .members = members,

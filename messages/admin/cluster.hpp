@@ -2,6 +2,7 @@
 // POST /cluster: the nodes of the cluster. The leader answers; see actors/replica/operator_desk.hpp.
 
 #include "messages/admin/endpoint.hpp"
+#include "messages/errors.hpp"
 
 namespace signet::admin::cluster {
 
@@ -43,7 +44,7 @@ struct zone_report {
 
 struct state {
   std::string cluster{}, answered_by{}, leader{};
-  bool stale{}, joining{};
+  bool stale{}, joining{}, removed{};
   std::uint64_t term{}, last_index{}, committed_index{}, applied_index{};
   std::uint64_t level{}; ///< the first release does not report it
   std::vector<member> members{};
@@ -52,8 +53,8 @@ struct state {
   nullable<membership_change> change{};
   std::vector<membership_change> ended{};
   field_group<zone_report> domains{}; ///< added by the node that was asked
-  SIGNET_JSON_FIELDS(cluster, answered_by, leader, stale, joining, term, last_index, committed_index, applied_index,
-                     level, members, waiting_to_join, orders, change, ended, domains)
+  SIGNET_JSON_FIELDS(cluster, answered_by, leader, stale, joining, removed, term, last_index, committed_index,
+                     applied_index, level, members, waiting_to_join, orders, change, ended, domains)
 };
 
 struct node_request {
@@ -83,6 +84,12 @@ struct compaction {
   std::uint64_t rows_done{}, rows{};
   SIGNET_JSON_FIELDS(runs, rows_done, rows)
 };
+
+/// What a removed node answers to requests about the cluster or its data.
+inline error removed_node_error() {
+  return {ec::configuration,
+          "this node was removed from the cluster, and its data is out of date; run the command on another node"};
+}
 
 inline constexpr std::string_view path = "/cluster";
 inline constexpr endpoint<empty_object, state> show{path, "status"};

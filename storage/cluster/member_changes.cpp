@@ -79,11 +79,22 @@ void member_changes::find_work(const std::vector<std::string>& blank, const lead
                              ? !put_off_
                              : who.joining || (standing != nullptr && (who.linked || standing->role == member_role::voter));
     if (may_go_on && is_free(node))
-      return take_up(each.order, view, now);
+      return resume(each, view, now);
   }
   for (const auto& node : blank)
     if (is_free(node) && !view.orders.contains(node) && begin({member_order::kind::recover, node, false}, view, now))
       return;
+}
+
+/// A removal stays in the log for as long as the cluster has no quorum. It must not take effect when the quorum returns days later.
+void member_changes::resume(const standing_order& found, const leader_view& view, steady_ms now) {
+  take_up(found.order, view, now);
+  const bool would_remove = found.order.what == member_order::kind::remove && current_->at != stage::done;
+  if (!would_remove || view.entry_age_ms(found.since) <= limits_.patience_ms)
+    return;
+  current_->outcome = fail(ec::overloaded, "the removal was abandoned, because it was interrupted and is more than " +
+                                             std::to_string(limits_.patience_ms / 1'000) + " s old");
+  enter(*current_, stage::done, now);
 }
 
 void member_changes::take_up(member_order order, const leader_view& view, steady_ms now) {

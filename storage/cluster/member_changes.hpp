@@ -17,7 +17,8 @@
 //
 // What raft::core refuses as a step that must never happen online (between one and two voters) ends the order; what it refuses for
 // now is tried again, until nothing has moved for patience_ms. Then a removal is refused for good, so that it surprises nobody days
-// later. Any other order stands, makes way for others, and goes on when its node is there.
+// later. For the same reason, a leader abandons a removal that it finds in the log if that is older than patience_ms. Any other order
+// stands, makes way for others, and goes on when its node is there.
 //
 // Decides only. Belongs to one thread.
 
@@ -77,6 +78,7 @@ public:
     std::function<void(const std::string&, peer::member_assigned)> tell;
     std::function<status(const member_ordered&)> write;  ///< empty: the log holds no orders yet
     std::function<void()> hand_over;
+    std::function<std::uint64_t(log_index)> entry_age_ms;
     const standing_orders& orders;
     cluster_id cluster;
     file_guard files{};  ///< empty: there are no files
@@ -127,6 +129,7 @@ private:
   };
 
   void find_work(const std::vector<std::string>& blank, const leader_view& view, steady_ms now);
+  void resume(const standing_order& found, const leader_view& view, steady_ms now);
   void take_up(member_order order, const leader_view& view, steady_ms now);
   void plan(order_under_way& each, const leader_view& view, steady_ms now);
   bool log_agrees(order_under_way& each, const leader_view& view, steady_ms now);

@@ -1,8 +1,10 @@
 // Changing the members, as far as it needs the store and the links.
 
 #include "messages/entries/entry_kinds.hpp"
+#include "messages/envelope/aligned.hpp"
 #include "messages/util/hooks.hpp"
 #include "storage/cluster/state.hpp"
+#include "storage/log/event_log.hpp"
 
 #include <algorithm>
 
@@ -38,9 +40,18 @@ member_changes::leader_view replicator::state::leader_view(steady_ms now) {
           },
           std::move(write),
           [this, now] { (void)store->hand_over({}, now); },
+          [this](log_index index) { return entry_age_ms(index); },
           store->orders(),
           store->picture().cluster,
           options.files};
+}
+
+/// After a reboot, cluster time lags by the downtime for a moment, so the later of the two clocks counts.
+std::uint64_t replicator::state::entry_age_ms(log_index index) const {
+  const auto txn = store->store().read();
+  const auto record = event_log::find(txn, index);
+  const auto written = record ? entry_time(aligned_bytes{record->payload}.view()).value_or(wall_ms{}) : wall_ms{};
+  return value(std::max({wall, machine_clock, written})) - value(written);
 }
 
 void replicator::state::change_members(steady_ms now, replicator_turn& out) {
@@ -89,10 +100,11 @@ void replicator::state::tell_removed(steady_ms now, replicator_turn& out) {
   }
 }
 
-void replicator::state::take_removal(const std::string& from, const peer::member_removed& said, replicator_turn& out) {
+void replicator::state::take_removal(const std::string& from, signet::term at, const peer::member_removed& said, replicator_turn& out) {
   // A configuration that we have ourselves says it better, and may be newer.
-  if (store->joining() || store->consensus().members_index() >= said.index)
+  if (store->joining() || (store->consensus().members_index() >= said.index && known.member(options.node)))
     return;
+  removed_in = std::max(at, removed_in.value_or(at));
   alarm(out, "node " + from + " is the leader, and this node was removed from the cluster at log index " + to_string(said.index) +
                ": it receives no entries and accepts no messages. Next: stop it and remove it from the node table; to add it again: "
                "signet recover --config FILE --name " + options.node + ", start it, and signet cluster add " +

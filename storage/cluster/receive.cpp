@@ -39,7 +39,7 @@ void replicator::state::take(const std::string& from, peer::frame& what, steady_
                      for (const auto& placed : desk.leader_answered(from, said, now))
                        desk.proposed(placed.ticket, store->await(placed.index, placed.term));
                    },
-                   [&](peer::member_removed& said) { take_removal(from, said, out); },
+                   [&](peer::member_removed& said) { take_removal(from, what.sender_term, said, out); },
                    [&](peer::member_assigned& said) { take_assignment(from, said, now, out); },
                    [&](peer::chunk_requested& said) { give_chunk(from, said, out); },
                    [&](peer::chunk_sent& said) { take_chunk(from, said, now, out); },
@@ -70,8 +70,14 @@ void replicator::state::take_consensus(const std::string& from, peer::frame& wha
   memory.note_term(from, what.from, what.sender_term, wall);
   // What a leader calls committed was acknowledged to it by others, so it was appended in an earlier turn: it is durable
   // there, and must be there whenever it comes back.
-  if (const auto* append = std::get_if<raft::append_entries>(&said.message))
+  if (const auto* append = std::get_if<raft::append_entries>(&said.message)) {
     memory.note_committed(from, what.from, append->leader_commit, wall);
+    if (append->term >= store->consensus().current_term())
+      leader_heard = turned;
+    // A deposed leader may have reported a removal because it did not know that this node was added.
+    if (removed_in && append->term > *removed_in)
+      removed_in.reset();
+  }
   if (const auto* result = std::get_if<raft::append_entries_result>(&said.message); result != nullptr && leads())
     if (auto found = shipments.find(from); found != shipments.end() && found->second.shipper &&
                                            result->term == store->consensus().current_term())

@@ -17,9 +17,14 @@ replicator::state::state(replicator_options from, std::unique_ptr<replica_store>
 // ---- what it knows ---------------------------------------------------------------------------------------------------
 
 std::optional<std::string> replicator::state::leader_name() const {
-  if (store->joining() || store->consensus().leader() == raft::server_id{})
+  if (store->joining() || removed_in || store->consensus().leader() == raft::server_id{})
     return std::nullopt;
-  return known.name_of(store->consensus().leader());
+  // Only a voter starts an election, so the Raft core of a standby never forgets a leader that is gone.
+  const auto& core = store->consensus();
+  const auto is_own_vote = [id = self()](const auto& each) { return each.id == id && each.role == raft::member_role::voter; };
+  if (!leads() && leader_heard + 2ULL * options.store.consensus.election_timeout_ms < turned && std::ranges::none_of(core.members(), is_own_vote))
+    return std::nullopt;
+  return known.name_of(core.leader());
 }
 
 proposal_desk::destination replicator::state::destination() const {
@@ -227,6 +232,7 @@ void replicator::link_down(const std::string& node, steady_ms now) {
   peer.vitals.reset();
   peer.position.reset();
   peer.quarantined = false;
+  peer.told_removed = {};
   s.memory.link_lost(node);
   s.shipments.erase(node);
   peer.commit_told = {};
@@ -356,6 +362,7 @@ environment& replicator::store() { return state_->store->store(); }
 log_index replicator::applied() const { return state_->store->applied(); }
 log_index replicator::promised() const { return state_->store->promised(); }
 bool replicator::joining() const { return state_->store->joining(); }
+bool replicator::knows_leader() const { return state_->leader_name().has_value(); }
 peer::room replicator::room() const { return state_->store->room(); }
 replica_status replicator::picture() const {
   auto out = state_->store->picture();
@@ -383,6 +390,9 @@ cluster_picture replicator::cluster() const {
   out.members_index = core.members_index();
   out.level = s.store->level();
   out.begins = s.store->base_snapshot();
+  out.removed = s.removed_in.has_value();
+  if (out.removed)
+    return out;
   out.holders = s.who_holds_snapshot();
   for (const auto& [node, each] : s.store->orders())
     out.orders.push_back(each.order);
@@ -400,7 +410,7 @@ cluster_picture replicator::cluster() const {
     if (found != s.known.all().end())
       each.heard = found->second.heard;
     const bool blank = !each.self && each.linked && found->second.position && found->second.position->joining;
-    each.alive = !blank && (s.leads() ? core.answers(member.id, s.turned) : each.linked);
+    each.alive = each.linked && !blank && (!s.leads() || core.answers(member.id, s.turned));
     if (s.leads()) {
       each.match = each.self ? out.self.last : core.match_index(member.id);
       each.lag = value(out.self.last) - std::min(value(out.self.last), value(each.match));

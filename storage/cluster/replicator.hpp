@@ -80,7 +80,7 @@ struct member_picture {
   raft::server_id id{};
   raft::member_role role{};
   bool self = false, leader = false, linked = false;
-  /// It counts for a majority now. On the leader: it answers; elsewhere: it is linked. Not when its store is blank.
+  /// It counts for a majority now. It is linked, and on the leader it also answers. Not when its store is blank.
   bool alive = false;
   log_index match{};               ///< leader only: durable there, as far as it has said
   std::uint64_t lag = 0;           ///< leader only: entries between `match` and the end of the log
@@ -109,6 +109,7 @@ struct snapshot_holder {
 struct cluster_picture {
   replica_status self;
   bool joining = false, leads_surely = false;
+  bool removed = false;                   ///< from the cluster; its log ends before that, so members and orders are left empty
   std::string node, leader;               ///< leader: empty if unknown
   log_index members_index{};              ///< of the configuration below
   std::vector<member_picture> members;
@@ -170,6 +171,7 @@ public:
   log_index applied() const;
   log_index promised() const;  ///< see replica_store
   bool joining() const;
+  bool knows_leader() const;
   peer::room room() const;  ///< of this node
   replica_status picture() const;
   cluster_picture cluster() const;

@@ -47,6 +47,9 @@ struct replicator::state {
   std::unordered_map<std::uint64_t, foreign> foreigners;
   member_changes changes;
   std::optional<error> fenced;
+  /// The term of the leader that has reported this node's removal. It is not stored: the leader repeats the report.
+  std::optional<signet::term> removed_in;
+  steady_ms leader_heard{};  ///< when entries or a heartbeat last arrived
   /// What is being shipped, by node name: in this leadership, over this link.
   struct shipment {
     raft::server_id to{};
@@ -177,7 +180,8 @@ struct replicator::state {
   member_changes::leader_view leader_view(steady_ms now);
   void change_members(steady_ms now, replicator_turn& out);
   void tell_removed(steady_ms now, replicator_turn& out);
-  void take_removal(const std::string& from, const peer::member_removed& said, replicator_turn& out);
+  void take_removal(const std::string& from, signet::term at, const peer::member_removed& said, replicator_turn& out);
+  std::uint64_t entry_age_ms(log_index index) const;
 
   // -- proposals -------------------------------------------------------------------------------------------------------
   void dispatch(steady_ms now, replicator_turn& out);

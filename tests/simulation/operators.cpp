@@ -112,7 +112,7 @@ void world::note_orders(node& x, const shown& seen, const member::turned& done) 
   }
 }
 
-/// One thing at a time. An order is said again only if it has never reached the log.
+/// One thing at a time. An order is repeated only if it has never reached the log, or was abandoned.
 void world::operate() {
   const auto leader = find_leader();
   if (!leader || nodes_[*leader].paused_until > now_)
@@ -135,7 +135,7 @@ void world::operate() {
                                        [&](const member_order& each) { return each.node == node_name(x.number); });
       if (!listed && stands && !pending && !picture.change && picture.self.applied == judge_.committed())
         switch_off(x);
-      else if (x.ordered)
+      else if (x.ordered && (pending || picture.self.applied != judge_.committed())) // or it was abandoned
         continue;
       else if (listed && x.number == *leader)
         return hand_over_from(at_work);

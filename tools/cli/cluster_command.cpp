@@ -19,7 +19,7 @@ using moment = std::chrono::steady_clock::time_point;
 
 struct cluster_flags {
   std::string data = "signet-data", node, accepted_loss;
-  bool standby = false;
+  bool standby = false, removes = false;
   unsigned wait_s = 120;
 };
 
@@ -55,6 +55,10 @@ int show(const cluster_flags& flags, const common_flags& common) {
     return report(status.error(), common);
   if (common.json) {
     print(status->raw);
+    return exit_good;
+  }
+  if (status->removed) {
+    std::cout << "cluster " << status->cluster << "\n  " << paint(colour::red, admin::cluster::removed_node_error().context) << "\n";
     return exit_good;
   }
   const auto leader = status->leader;
@@ -149,6 +153,15 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
       tell(render(last));
       continue;
     }
+    const auto succeed = [&] {
+      if (common.json)
+        print({{"done", true}, {"leader", status->leader}});
+      else if (!done.empty())
+        std::cout << done << "\n";
+      return exit_good;
+    };
+    if (status->removed)
+      return flags.removes && status->answered_by == flags.node ? succeed() : report(admin::cluster::removed_node_error(), common);
     if (status->stale) {
       tell("waiting for a leader");
       continue;
@@ -171,13 +184,8 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
             each.number == begun->second && outcome != "done" && !outcome.starts_with(describe(ec::not_leader)))
           return report({ec::unknown_outcome, "cannot complete the change: " + outcome + "; " + see_status}, common);
     const auto step = next(*status);
-    if (!step) {
-      if (common.json)
-        print({{"done", true}, {"leader", leader}});
-      else if (!done.empty())
-        std::cout << done << "\n";
-      return exit_good;
-    }
+    if (!step)
+      return succeed();
     auto answer = ask_node(flags.data, step->to, step->request, without_leader::fail);
     if (answer) {
       if (answer->number)
@@ -218,7 +226,8 @@ int add(const cluster_flags& flags, const common_flags& common) {
   });
 }
 
-int remove(const cluster_flags& flags, const common_flags& common) {
+int remove(cluster_flags flags, const common_flags& common) {
+  flags.removes = true;
   bool has_asked = false;  // the node is asked at least once, because only it can tell a mistyped name from a removed node
   const auto done = flags.node + " has been removed from the cluster\nnext:  stop it, and delete [nodes." + flags.node +
                     "] and its subsections from cluster.conf on every node";

@@ -70,6 +70,8 @@ int query_as_operator(const query_flags& flags, const common_flags& common) {
   });
   if (!said)
     return report(said.error(), common);
+  if (const auto node = ask_status(flags.bot.data); node && !node->ready)
+    std::cerr << "signet: warning: this node is not ready, so the reply may be out of date; see signet status\n";
   if (said->failure)
     return print_query_reply({query_reply::kind::failed, "the query has failed: " + *said->failure}, common);
   if (said->refusal)

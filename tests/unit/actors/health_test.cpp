@@ -64,10 +64,24 @@ BOOST_AUTO_TEST_CASE(who_serves_no_clients_says_why_and_what_to_do) {
   BOOST_TEST(text("/stopping", true).starts_with("not ready: stopping"));
   BOOST_TEST(text("/joining", true) == "not ready: joining; on a node of the cluster: signet cluster add a");
   BOOST_TEST(text("/replica/leads_surely", false).starts_with("not ready: leader without a leader or a majority"));
+  BOOST_TEST(text("/replica/role", "removed").starts_with("not ready: removed from the cluster; stop this node"));
   BOOST_TEST(text("/replica/leader", "").find("signet cluster status") != std::string::npos);
   BOOST_TEST(text("/replica/applied_index", 3'999).starts_with("not ready: 1001 entries behind"));
   BOOST_TEST(text("/listening", json::array()).starts_with("not ready: not listening"));
   BOOST_TEST(text("/replica", json::object()).starts_with("not ready: the replica does not answer"));
+}
+
+BOOST_AUTO_TEST_CASE(a_full_node_is_ready_only_if_no_other_voter_has_space) {
+  const auto beside = [](bool voter, const char* room) {
+    auto status = healthy();
+    status.erase("cluster_members");  // /readyz does not gather it
+    status["replica"]["room"] = "full";
+    status["replica"]["members"] = json::array({json{{"node", "b"}, {"voter", voter}, {"linked", true}, {"room", room}}});
+    return readiness_of(status);
+  };
+  BOOST_TEST(beside(true, "fine").reason == "the disk is full");
+  BOOST_TEST(beside(true, "full").ready);
+  BOOST_TEST(beside(false, "fine").ready);
 }
 
 BOOST_AUTO_TEST_CASE(when_no_further_voter_may_fail_it_says_so) {

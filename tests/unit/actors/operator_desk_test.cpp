@@ -139,6 +139,9 @@ BOOST_AUTO_TEST_CASE(an_answer_that_is_lost_ends_in_an_unknown_outcome) {
 
 BOOST_AUTO_TEST_CASE(the_loss_of_a_zone_is_judged_by_voters) {
   const auto member = [](const char* node, const char* role) { return admin::cluster::member{.node = node, .role = role, .linked = true}; };
+  const auto zones_of = [](const std::vector<admin::cluster::member>& members, const std::map<std::string, std::string>& zones) {
+    return signet::zones_of({.members = members}, zones);
+  };
   const std::vector three{member("a", "voter"), member("b", "voter"), member("c", "voter"), member("d", "standby")};
   BOOST_TEST(zones_of(three, {{"a", "p"}, {"b", "q"}, {"c", "r"}, {"d", "p"}}).survives_any == true);
   const auto two = zones_of(three, {{"a", "p"}, {"b", "p"}, {"c", "r"}});
@@ -148,16 +151,19 @@ BOOST_AUTO_TEST_CASE(the_loss_of_a_zone_is_judged_by_voters) {
   BOOST_TEST(zones_of(three, {}).survives_any == true);  // each stands for itself
   BOOST_TEST(zones_of({member("a", "voter")}, {}).survives_any == false);
   BOOST_TEST(zones_of({member("a", "voter"), member("b", "voter")}, {}).survives_any == false);
+  BOOST_TEST(signet::zones_of({.stale = true, .members = three}, {}).survives_any == false);
+  auto one_full = three;
+  one_full[0].room = "full";
+  BOOST_TEST(zones_of(one_full, {}).survives_any == false);
 }
 
 BOOST_AUTO_TEST_CASE(who_is_dead_cannot_stand_in_for_anybody) {
   desks here(7);
   const auto leader = here.world.leader(), dead = here.world.another(leader);
-  const auto judged = [&] { return zones_of(read_json<admin::cluster::state>(here.must_ask(leader, {{"do", "status"}})).members, {}); };
+  const auto judged = [&] { return zones_of(read_json<admin::cluster::state>(here.must_ask(leader, {{"do", "status"}})), {}); };
   BOOST_TEST(judged().survives_any == true);
   here.world.kill(dead);
   here.all.erase(dead);
-  here.run(1'000);
   const auto now = judged();
   BOOST_TEST(now.survives_any == false);
   for (const auto& each : now.zones)
@@ -166,6 +172,19 @@ BOOST_AUTO_TEST_CASE(who_is_dead_cannot_stand_in_for_anybody) {
   here.world.start_blank(dead);
   here.run(5);
   BOOST_TEST(judged().survives_any == false);
+}
+
+BOOST_AUTO_TEST_CASE(a_node_that_has_just_lost_power_is_not_alive_although_its_link_is_up) {
+  desks here(8);
+  const auto leader = here.world.leader(), dead = here.world.another(leader);
+  here.run(500);
+  here.world.lose = [&](const std::string& from, const storage::outgoing_frame& frame) { return from == dead || frame.to == dead; };
+  const auto state = read_json<admin::cluster::state>(here.must_ask(leader, {{"do", "status"}}));
+  for (const auto& each : state.members) {
+    BOOST_TEST(each.linked, each.node);
+    BOOST_TEST(each.alive.value_or(true) == (each.node != dead), each.node);
+  }
+  BOOST_TEST(zones_of(state, {}).survives_any == false);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -141,6 +141,74 @@ BOOST_AUTO_TEST_CASE(a_node_that_was_removed_is_told_so_and_nobody_else_is) {
   BOOST_TEST(w.leader() == leader);
 }
 
+BOOST_AUTO_TEST_CASE(a_removed_node_knows_it_whatever_its_role_was_and_again_after_a_restart) {
+  replicator_world w(20, {"a", "b", "c", "d", "e"});
+  const auto former_leader = w.wait_for_leader(), down = w.another(former_leader);
+  w.start_blank("standby");
+  w.run(100);
+  BOOST_REQUIRE(w.order({kind::add, "standby", false}).has_value());
+  w.kill(down);
+  const auto next = w.another(former_leader);
+  BOOST_REQUIRE(w.nodes[former_leader].running->hand_over(next, steady_ms{w.now}).has_value());
+  BOOST_REQUIRE(w.run_until([&] { return w.leader() == next; }, 5'000));
+  const std::vector<std::string> gone{down, former_leader, "standby"};
+  for (const auto& node : gone)
+    BOOST_REQUIRE(w.order({kind::remove, node, false}).has_value());
+  w.start(down);
+  for (int round = 0; round < 2; ++round) {
+    w.run(1'000);
+    for (const auto& [name, node] : w.nodes) {
+      const bool is_gone = std::ranges::count(gone, name) > 0;
+      const auto picture = node.running->cluster();
+      BOOST_TEST(picture.removed == is_gone, name);
+      BOOST_TEST(picture.members.size() == (is_gone ? 0U : 3U), name);
+      BOOST_TEST(node.running->knows_leader() == !is_gone, name);
+    }
+    w.kill(former_leader);
+    w.start(former_leader);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_standby_that_is_cut_off_knows_no_leader) {
+  replicator_world w(21);
+  w.wait_for_leader();
+  w.start_blank("d");
+  w.run(100);
+  BOOST_REQUIRE(w.order({kind::add, "d", false}).has_value());
+  w.run(2'000);
+  const auto& standby = *w.nodes["d"].running;
+  BOOST_TEST(standby.knows_leader());
+  w.cut("d");
+  w.run(2'000);
+  BOOST_TEST(!standby.knows_leader());
+  BOOST_TEST(standby.cluster().leader.empty());
+  w.heal();
+  w.run(2'000);
+  BOOST_TEST(standby.cluster().leader == w.leader());
+}
+
+BOOST_AUTO_TEST_CASE(a_pending_removal_survives_a_short_outage_and_not_a_long_one) {
+  for (const bool is_long : {false, true}) {
+    replicator_world w(22);
+    const auto leader = w.wait_for_leader(), down = w.another(leader);
+    w.kill(down);
+    w.run(1'000);
+    const auto mistaken = w.another(leader);
+    BOOST_REQUIRE(w.nodes[leader].running->order({kind::remove, mistaken, false}, steady_ms{w.now}).has_value());
+    w.run(1'000);
+    BOOST_REQUIRE(orders(w) == 1);
+    w.kill(leader);
+    w.kill(mistaken);
+    w.run(is_long ? 61'000 : 10'000);
+    for (const auto& node : {leader, mistaken, down})
+      w.start(node);
+    w.wait_for_leader();
+    w.run(5'000);
+    BOOST_TEST(orders(w) == 0);
+    BOOST_TEST(voters(w) == (is_long ? 3U : 2U));
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_node_gets_its_vote_while_another_one_is_down_and_takes_its_place) {
   replicator_world w(15);
   auto leader = w.wait_for_leader();
