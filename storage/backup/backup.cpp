@@ -67,8 +67,8 @@ bytes read_part(const read_txn& txn, event_log::head& behind, log_index end, log
 /// A transaction for each part: a long reader would make the node's file grow.
 class backup_run {
 public:
-  backup_run(const environment& store, const backup_options& options)
-      : store_{store}, options_{options}, stood_{read_snapshot_mark(store.read())} {}
+  backup_run(const environment& store, const backup_options& options, log_index acknowledged)
+      : store_{store}, options_{options}, stood_{read_snapshot_mark(store.read())}, needed_{acknowledged} {}
 
   result<backup_manifest> write() {
     if (auto begun = reach_the_end(); !begun)
@@ -218,12 +218,42 @@ private:
   const environment& store_;
   const backup_options& options_;
   const snapshot_mark stood_;
+  log_index needed_; // the backup fails unless it reaches this index
   backup_manifest manifest_;
-  log_index needed_{};
   event_log::head written_;
   std::vector<file_row> files_; // that the log up to the manifest's index names
   std::chrono::steady_clock::time_point rested_ = std::chrono::steady_clock::now();
 };
+
+/// A sole voter applies an entry before it acknowledges it.
+bool may_lack_acknowledged(const read_txn& txn) {
+  const auto identity = find_identity(txn);
+  const auto members = find_members(txn);
+  return identity && members && raft::sole_voter_of(members->members) != identity->self;
+}
+
+/// An index that covers every acknowledged message. A stopped node cannot ask its cluster, so its whole log counts.
+result<log_index> find_acknowledged(const environment& store, const backup_options& options) {
+  if (!is_node_running(options.data))
+    return event_log::find_head(store.read()).index;
+  const bool must_ask = options.ask_commit_index && may_lack_acknowledged(store.read());
+  return must_ask ? options.ask_commit_index() : log_index{};
+}
+
+result<backup_manifest> write_backup(const environment& store, const backup_options& options) {
+  constexpr std::chrono::seconds catch_up_timeout{15};
+  const auto acknowledged = find_acknowledged(store, options);
+  if (!acknowledged)
+    return tl::make_unexpected(acknowledged.error());
+  await_applied(store, options.data, *acknowledged, catch_up_timeout); // the run fails if the node is still behind
+  for (;;) {
+    try {
+      return backup_run{store, options, *acknowledged}.write();
+    } catch (const snapshot_advanced&) {
+      continue;
+    }
+  }
+}
 
 } // namespace
 
@@ -276,16 +306,11 @@ result<backup_manifest> take_backup(const backup_options& options) {
   if (!store)
     return tl::make_unexpected(store.error());
   (*store)->hold_snapshot();
-  await_acknowledged(**store, options.data);
-  for (;;) {
-    try {
-      return backup_run{**store, options}.write();
-    } catch (const snapshot_advanced&) {
-      continue;
-    } catch (const storage_failure& failure) {
-      return fail(failure.code(),
-                  failure.why().context + ". Next: stop the node, signet verify " + options.data.string());
-    }
+  try {
+    return write_backup(**store, options);
+  } catch (const storage_failure& failure) {
+    return fail(failure.code(),
+                failure.why().context + ". Next: stop the node, signet verify " + options.data.string());
   }
 }
 

@@ -36,6 +36,8 @@ struct backup_options {
   std::function<bool(std::span<const file_row> missing, const std::optional<error>& bucket_problem)> on_missing_files = {};
   /// Replaces `file`. It is called again if the backup has to start again.
   std::function<std::unique_ptr<backup_sink>()> open_sink = {};
+  /// Returns the commit index of the cluster's leader. Beside a running node of a cluster, the backup must reach that index.
+  std::function<result<log_index>()> ask_commit_index = {};
 };
 /// That of the options, or their file.
 result<std::unique_ptr<backup_sink>> open_sink(const backup_options& options);

@@ -14,15 +14,23 @@ bool is_node_running(const std::filesystem::path& data) {
   return lock && ::flock(lock.get(), LOCK_SH | LOCK_NB) != 0;
 }
 
-void await_acknowledged(const environment& store, const std::filesystem::path& data) {
-  using namespace std::chrono_literals;
-  const auto until = std::chrono::steady_clock::now() + 2s;
+bool await_applied(const environment& store, const std::filesystem::path& data, log_index index,
+                   std::chrono::milliseconds timeout) {
+  const auto until = std::chrono::steady_clock::now() + timeout;
+  while (read_applied(store.read()).index < index && is_node_running(data)) {
+    if (std::chrono::steady_clock::now() >= until)
+      return false;
+    std::this_thread::sleep_for(std::chrono::milliseconds{2});
+  }
+  return true;
+}
+
+bool await_acknowledged(const environment& store, const std::filesystem::path& data) {
   try {
     const auto last = event_log::find_head(store.read()).index;
-    while (read_applied(store.read()).index < last && is_node_running(data) && std::chrono::steady_clock::now() < until)
-      std::this_thread::sleep_for(2ms);
+    return await_applied(store, data, last, std::chrono::seconds{2});
   } catch (const storage_failure&) {
-    return; // the caller reports damage where it meets it
+    return true; // the caller reports damage where it meets it
   }
 }
 

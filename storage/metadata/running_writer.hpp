@@ -1,14 +1,21 @@
 #pragma once
 // For processes that read a data directory while its node may be running.
 
+#include "messages/ids.hpp"
 #include "storage/lmdb/environment.hpp"
+
+#include <chrono>
 
 namespace signet::storage {
 
 bool is_node_running(const std::filesystem::path& data);
 
+/// Waits until the node has applied the entry at `index`, or has stopped. False: the timeout came first.
+bool await_applied(const environment& store, const std::filesystem::path& data, log_index index,
+                   std::chrono::milliseconds timeout);
+
 /// A running node acknowledges a message shortly before it applies it. This waits until it has applied what its log
-/// holds now, or for two seconds, because a node without a quorum never applies the end of its log.
-void await_acknowledged(const environment& store, const std::filesystem::path& data);
+/// holds now. It returns false after two seconds, because a node without a quorum never applies the end of its log.
+bool await_acknowledged(const environment& store, const std::filesystem::path& data);
 
 } // namespace signet::storage

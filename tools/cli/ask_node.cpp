@@ -1,22 +1,40 @@
 #include "tools/cli/ask_node.hpp"
 
 #include "actors/admin/admin_server.hpp"
+#include "messages/admin/cluster.hpp"
 #include "messages/util/json_input.hpp"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <thread>
 
 namespace signet::cli {
+namespace {
+
+/// The limit is a time, because the node may itself wait for a leader before each refusal.
+template <class Ask>
+auto repeat_without_leader(const Ask& ask) {
+  const auto give_up_at = std::chrono::steady_clock::now() + std::chrono::seconds{15};
+  auto answer = ask();
+  while (!answer && answer.error().code == ec::not_leader && std::chrono::steady_clock::now() < give_up_at) {
+    std::this_thread::sleep_for(std::chrono::milliseconds{200});
+    answer = ask();
+  }
+  return answer;
+}
+
+bool has_quorum(const admin::cluster::state& cluster) {
+  const auto is_live_voter = [](const auto& each) { return each.role == "voter" && each.alive.value_or(each.linked); };
+  const auto voters = std::ranges::count(cluster.members, "voter", &admin::cluster::member::role);
+  return !cluster.stale && std::ranges::count_if(cluster.members, is_live_voter) > voters / 2;
+}
+
+} // namespace
 
 result<nlohmann::json> ask_node_for_json(const std::string& data, std::string_view path, const std::string& body, without_leader then) {
   const auto socket = std::filesystem::path(data) / "admin.sock";
-  // The limit is a time, because the node may itself wait for a leader before each refusal.
-  const auto give_up_at = std::chrono::steady_clock::now() + std::chrono::seconds{15};
-  auto answer = ask_admin(socket, std::string{path}, body);
-  while (then == without_leader::retry && !answer && answer.error().code == ec::not_leader && std::chrono::steady_clock::now() < give_up_at) {
-    std::this_thread::sleep_for(std::chrono::milliseconds{200});
-    answer = ask_admin(socket, std::string{path}, body);
-  }
+  const auto ask = [&] { return ask_admin(socket, std::string{path}, body); };
+  const auto answer = then == without_leader::retry ? repeat_without_leader(ask) : ask();
   if (!answer)
     return tl::make_unexpected(answer.error());
   auto said = parse_json(*answer);
@@ -27,6 +45,19 @@ result<nlohmann::json> ask_node_for_json(const std::string& data, std::string_vi
 
 result<node_answer<admin::node_status>> ask_status(const std::string& data) {
   return read_answer<admin::node_status>(ask_node_for_json(data, admin::status_path, {}));
+}
+
+result<log_index> ask_commit_index(const std::string& data) {
+  return repeat_without_leader([&]() -> result<log_index> {
+    const auto cluster = ask_node(data, admin::cluster::show, {}, without_leader::fail);
+    if (cluster && cluster->removed)
+      return tl::make_unexpected(admin::cluster::removed_node_error());
+    if (cluster && has_quorum(*cluster))
+      return log_index{cluster->committed_index};
+    return fail(ec::not_leader, "this node may lack acknowledged messages, because it cannot reach a quorum" +
+                                  (cluster ? "" : " (" + render(cluster.error()) + ")") +
+                                  ". To back up the log that it has, stop the node first");
+  });
 }
 
 } // namespace signet::cli

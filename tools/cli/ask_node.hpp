@@ -1,6 +1,7 @@
 #pragma once
 
 #include "messages/admin/node_status.hpp"
+#include "messages/ids.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -34,5 +35,8 @@ result<node_answer<Answer>> ask_node(const std::string& data, const admin::endpo
 }
 
 result<node_answer<admin::node_status>> ask_status(const std::string& data);
+
+/// The commit index of a leader that is in contact with a quorum. It covers everything that any node has acknowledged before this call.
+result<log_index> ask_commit_index(const std::string& data);
 
 } // namespace signet::cli

@@ -141,6 +141,7 @@ int take_and_report(const backup_flags& flags, storage::backup_options& how, buc
     bucket_problem = problem;
     return !files.empty() && !problem && ask_for_repair(flags.data, files);
   };
+  how.ask_commit_index = [&] { return ask_commit_index(flags.data); };
   const auto done = storage::take_backup(how);
   if (!done)
     return report(done.error(), common);

@@ -129,8 +129,8 @@ result<std::unique_ptr<storage::environment>> open_store(const std::filesystem::
   if (!unlocked)
     return tl::make_unexpected(unlocked.error());
   auto store = storage::environment::open({.directory = data, .read_only = true, .encrypted_by = std::move(unlocked->key)}, storage::all_tables());
-  if (store)
-    storage::await_acknowledged(**store, data);
+  if (store && !storage::await_acknowledged(**store, data))
+    std::cerr << "signet: warning: the node has not applied the end of its log, so the newest entries may be missing\n";
   return store;
 }
 

@@ -27,6 +27,10 @@ class SlowApply(Visited):
                 self.assertEqual(outcome["code"], "accepted")
                 return outcome["index"]
 
+            def back_up(name: str) -> int:
+                done = slow.signet("backup", "--data", slow.data, cluster.directory / name, "--json")
+                return json.loads(done.stdout.splitlines()[-1])["index"]
+
             send()
             self.assertEqual(client.ask(deliverFrom=2)["code"], 0, "position 2 exists only behind the first message")
 
@@ -34,8 +38,13 @@ class SlowApply(Visited):
             self.assertGreaterEqual(slow.replica()["applied_index"], index)
 
             index = send()
-            done = slow.signet("backup", "--data", slow.data, cluster.directory / "backup", "--json")
-            self.assertGreaterEqual(json.loads(done.stdout.splitlines()[-1])["index"], index)
+            self.assertGreaterEqual(back_up("first"), index)
+
+            # The other two nodes are a quorum, so they acknowledge messages that the slow node does not have yet.
+            client = self.attach(cluster.leader(), topics=["signet/v1/receipts"])
+            lane = client.lane(client.identity.permalink)
+            index = max(send() for _ in range(20))
+            self.assertGreaterEqual(back_up("second"), index)
 
 
 if __name__ == "__main__":

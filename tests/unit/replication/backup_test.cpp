@@ -2,12 +2,15 @@
 #include "storage/backup/backup.hpp"
 
 #include "messages/envelope/batch.hpp"
+#include "messages/util/descriptor.hpp"
 #include "storage/replica/founding.hpp"
 #include "tests/support/replicator_world.hpp"
 #include "tests/support/view_world.hpp"
 
 #include <boost/test/unit_test.hpp>
+#include <fcntl.h>
 #include <fstream>
+#include <sys/file.h>
 
 namespace signet::storage {
 namespace {
@@ -339,6 +342,25 @@ struct three_nodes {
 };
 
 } // namespace
+
+BOOST_AUTO_TEST_CASE(beside_a_running_node_a_backup_reaches_the_commit_index_or_fails) {
+  three_nodes three;
+  const auto data = data_of(three.world, three.follower);
+  const auto last = must(backup_reader::open(three.file)).manifest().index;
+  const auto take = [&](const result<log_index>& committed) {
+    descriptor lock{::open((data / "writer.lock").c_str(), O_RDONLY | O_CLOEXEC)};
+    BOOST_REQUIRE(::flock(lock.get(), LOCK_EX | LOCK_NB) == 0);  // as a running node does
+    const auto ask = [&] {
+      lock.close();  // the node stops, which ends the wait for it
+      return committed;
+    };
+    return take_backup({.data = data, .file = three.world.scratch.path() / "second", .ask_commit_index = ask});
+  };
+  const auto behind = take(next(last)), without_quorum = take(fail(ec::not_leader));
+  BOOST_TEST((!behind && behind.error().code == ec::overloaded));
+  BOOST_TEST((!without_quorum && without_quorum.error().code == ec::not_leader));
+  BOOST_TEST((must(take(last)).index == last));
+}
 
 BOOST_AUTO_TEST_CASE(which_node_it_shall_be_must_be_said_and_what_to_do_while_others_live) {
   three_nodes three;
