@@ -203,6 +203,9 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
       return fail(ec::not_invited, options.invitation.empty()
                                      ? who.name + " is not a member; " + options.advice.uninvited
                                      : "the invitation is mistyped, used up or expired, or the cluster is closed; ask its operator");
+    if (said.code == mqtt::reason_code::use_another_server)
+      return fail(ec::not_authorized, "the node at " + options.url + " has no quorum (use_another_server); use another node, or retry when a "
+                                      "majority of the nodes is running and connected");
     return fail(ec::not_authorized, std::string(mqtt::name(said.code)) + " from " + options.url + " for " + who.name);
   };
   auto first = me.await(is_login, "challenge");

@@ -10,6 +10,14 @@ namespace {
 /// The general sentence of a code tells a caller to log in or send again, which this class does itself.
 std::string cause_of(const error& problem) { return problem.context.empty() ? render(problem) : problem.context; }
 
+/// The advice for an unreachable node is wrong while another one may work. The final error still has it.
+std::string without_advice(const std::string& cause, const std::string& advice) {
+  const auto suffix = "; " + advice;
+  return cause.ends_with(suffix) ? cause.substr(0, cause.size() - suffix.size()) : cause;
+}
+
+bool is_exclusion(const error& problem) { return problem.code == ec::banned || problem.code == ec::not_invited; }
+
 } // namespace
 
 failover_connection::failover_connection(const home& where, const own_identity& who, std::vector<std::string> urls,
@@ -28,22 +36,28 @@ failover_connection::~failover_connection() {
 
 result<std::unique_ptr<client>> failover_connection::connect_any() {
   error problem;
+  std::vector<std::string> skipped;
   for (std::size_t tried = 0; tried < urls_.size(); ++tried, preferred_ = (preferred_ + 1) % urls_.size()) {
     options_.url = urls_[preferred_];
     auto node = client::connect(where_, who_, options_);
     if (node) {
       options_.cluster = (*node)->node().cluster;
+      for (const auto& each : skipped)
+        warn_("connected to " + options_.url + " instead of " + each);
       return node;
     }
     auto failure = node.error();
     if (failure.code == ec::not_authorized && !is_login_denied(failure))
       failure.code = ec::not_leader;
     if (urls_.size() > 1)
-      warn_("cannot use " + options_.url + ": " + cause_of(failure));
+      skipped.push_back(options_.url + ": " + without_advice(cause_of(failure), options_.advice.unreachable));
     // One misconfigured node must not end the retries while another one may recover.
-    if (tried == 0 || is_transient(failure.code))
+    // A ban or a missing invitation holds at every node, so no other failure replaces it.
+    if (tried == 0 || is_exclusion(failure) || (is_transient(failure.code) && !is_exclusion(problem)))
       problem = std::move(failure);
   }
+  for (const auto& each : skipped)
+    warn_("cannot use " + each);
   return tl::make_unexpected(std::move(problem));
 }
 

@@ -1,4 +1,5 @@
 """An operator changes who belongs to a cluster, with the commands of the runbook: add, remove, transfer, grow, recover."""
+import concurrent.futures
 import json
 import pathlib
 import shutil
@@ -60,9 +61,37 @@ class Members(unittest.TestCase):
         cluster.wait_until_all_follow()
         self.cluster(cluster, cluster["a"], "transfer", "d")
         self.assertEqual(cluster.leader().name, "d")
-        self.cluster(cluster, cluster["a"], "remove", "d")
+        self.cluster(cluster, new, "remove", "d")
+        wait_for("d knows of its removal", lambda: new.replica().get("role") == "removed")
+        self.assertIn("removed from the cluster", new.status()["problems"][0]["what"])
+        self.assertIn("this node was removed", self.cluster(cluster, new, "status").stdout)
+        for words in ["actor", "query", "shop", "order/1", "status"], ["cluster", "remove", "b"], ["backup", "stale"]:
+            refused = cluster.signet(*words, "--data", new.data, check=False)
+            self.assertEqual((refused.returncode, "this node was removed" in refused.stderr), (73, True), words)
         self.assertEqual(self.roles(cluster, cluster["a"]), {"a": "voter", "b": "voter", "c": "voter"})
         self.assertNotEqual(self.cluster(cluster, cluster["a"], "add", "nobody", "--wait", "1", check=False).returncode, 0)
+
+    def test_without_a_quorum_commands_give_up_and_say_why(self):
+        cluster = self.cluster_of("abc")
+        last, *others = cluster.members
+        cluster.wait_until_all_follow()
+        cluster.signet("id", "new", "alice")
+        cluster.signet("id", "publish", "alice", "--node", last.url)
+        for member in others:
+            member.kill()
+        wait_for("no leader", lambda: last.replica().get("leader") == "")
+        self.assertFalse(self.status(cluster, last)["survives_any"])
+        commands = {
+            "no majority of the nodes": ["member", "admission", "closed", "--data", last.data],
+            "cannot reach a quorum": ["backup", "stale", "--data", last.data],
+            "has no quorum": ["query", "alice", "status", "--as", "alice", "--node", last.url],
+        }
+        with concurrent.futures.ThreadPoolExecutor(len(commands)) as pool:
+            ended = pool.map(lambda words: cluster.signet(*words, check=False), commands.values())
+        for reason, done in zip(commands, ended):
+            self.assertEqual(done.returncode, 1, done.stderr)
+            self.assertIn(reason, done.stderr)
+        self.assertFalse((cluster.directory / "stale").exists())
 
     def test_an_unknown_name_is_refused_and_a_removal_can_be_repeated(self):
         cluster = self.cluster_of("abc")
