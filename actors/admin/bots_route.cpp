@@ -6,7 +6,6 @@
 #include "actors/bots/bot_runner.hpp"
 #include "actors/bots/rendezvous.hpp"
 #include "actors/replica/propose_and_wait.hpp"
-#include "invocation_rules.hpp"
 #include "messages/admin/dispatcher.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/setup/cluster_keys.hpp"
@@ -43,6 +42,12 @@ api::turn_cause describe(const bot_cause& cause) {
   return {};
 }
 
+/// These requests store a program or rewrite many rows, so the disk reserve may not suffice for them.
+bool may_write_much(std::string_view action) {
+  return action == api::store.action || action == api::deploy.action || action == api::move.action ||
+         action == api::remove.action;
+}
+
 class answering {
 public:
   explicit answering(const bots_route& route) : route_{route}, txn_{route.store->read()} {}
@@ -54,6 +59,7 @@ public:
     if (!named)
       return tl::make_unexpected(named.error());
     name_ = named->bot;
+    may_use_reserve_ = !may_write_much(request.action());
     request.on(api::list, &answering::list, this)
         .on(api::store, &answering::store_part, this)
         .on(api::deploy, &answering::deploy, this);
@@ -222,6 +228,10 @@ private:
                      .error = each.row.error,
                      .trace = each.row.trace});
       show_progress_of_letter(txn_, who_, each, out.back());
+      const auto retry_error = find_retry_error(*route_.store, who_, each);
+      out.back().can_retry = !retry_error;
+      if (retry_error != each.row.error)
+        out.back().retry_error = retry_error;
     }
     return out;
   }
@@ -240,10 +250,9 @@ private:
     given.what = what;
     if ((what == kind::retry || what == kind::drop) && given.number == 0)
       return fail(ec::configuration, "specify the dead letter by its number");
-    if (const auto letter = storage::find_dead_letter(txn_, who_, given.number);
-        what == kind::retry && letter && bots::is_rejection(letter->error))
-      return fail(ec::configuration,
-                  "dead letter " + std::to_string(given.number) + " cannot be retried: " + letter->error);
+    const auto letter = what == kind::retry ? storage::find_dead_letter(txn_, who_, given.number) : std::nullopt;
+    if (const auto why = letter ? find_retry_error(*route_.store, who_, {given.number, *letter}) : std::nullopt)
+      return fail(ec::configuration, "dead letter " + std::to_string(given.number) + " cannot be retried: " + *why);
     return propose(bot_ordered_entry(given), given.number != 0      ? "dead letter " + std::to_string(given.number)
                                              : given.user.is_zero() ? "the bot"
                                                                     : "this user");
@@ -269,7 +278,7 @@ private:
     if (user.is_zero())
       return fail(ec::configuration, "'" + asked.user + "' is not a permalink; nothing was cancelled");
     const auto answer = propose_and_wait(*route_.system, route_.replica,
-                                         bot_ordered_entry({who_, bot_order_given::kind::cancel, 0, user}));
+                                         bot_ordered_entry({who_, bot_order_given::kind::cancel, 0, user}), true);
     return answer.and_then([&](const entry_result& applied) {
       return explain_cancellation(route_.store->read(), who_, user, applied.code).map([&] {
         return api::applied{.index = value(applied.index), .epoch = applied.epoch};
@@ -346,8 +355,11 @@ private:
   /// What the bot runs from now on. A refusal tells who owns it, and what to do.
   result<api::applied> say(bytes entry, const std::string& about) {
     auto done = propose(std::move(entry), about);
-    if (done)
+    if (done) {
+      const auto after = route_.store->read();
+      done->missing_kinds = {find_missing_kinds(after, storage::find_bot_named(after, name_).value_or(permalink{}))};
       return done;
+    }
     const auto name = name_;
     const auto bot = storage::find_bot_named(txn_, name);
     const auto owner = bot ? storage::read_charter(txn_, *bot).owner : permalink{};
@@ -421,7 +433,7 @@ private:
   }
 
   result<api::applied> propose(bytes entry, const std::string& about) {
-    const auto answer = propose_and_wait(*route_.system, route_.replica, std::move(entry));
+    const auto answer = propose_and_wait(*route_.system, route_.replica, std::move(entry), may_use_reserve_);
     if (!answer)
       return tl::make_unexpected(answer.error());
     if (answer->code != ec::ok)
@@ -449,6 +461,7 @@ private:
   storage::read_txn txn_;
   std::string name_; // of the bot that the request is about
   permalink who_;
+  bool may_use_reserve_ = false; // of the disk
 };
 
 } // namespace

@@ -77,7 +77,8 @@ class Readers(unittest.TestCase):
 
 class Full(Visited):
     def test_people_log_in_read_acknowledge_and_revoke_without_end(self):
-        node = self.enterContext(Node({"storage.map_bytes": 64 << 20, "limits.verifications_loopback": 100_000}))
+        settings = {"storage.map_bytes": 64 << 20, "limits.verifications_loopback": 100_000}
+        node = self.enterContext(Node(settings, echo=True))
         bob = envelope.Identity(devices=2)
         early, alice = self.attach(node, bob, topics=()), self.attach(node, topics=())
         alice.request(OUTBOX, batch(alice, alice.lane(bob.permalink), b"1", b"2", b"3").serialised)
@@ -108,6 +109,9 @@ class Full(Visited):
         bob.next_version(devices=bob.devices[:1])
         self.assertEqual(again.ask_identity(publish=bob.versions[-1])[0]["code"], "ok")
         self.assertEqual(self.closing(stolen), "revoked_key")
+        node.signet("bot", "pause", "echo", "--data", node.data)
+        cancel = node.signet("bot", "cancel", "echo", "--user", bob.permalink.hex(), "--data", node.data, check=False)
+        self.assertIn("no invocation is suspended", cancel.stderr, "only apply can know that")
         node.kill()
         last = self.attach(node.start(), bob)
         node.signet("member", "ban", bob.permalink.hex(), "--data", node.data)
