@@ -1,4 +1,4 @@
-"""Backups that operators take while clients send, and what is made of them when the node is gone. docs/operations.md, "Backup"."""
+"""Backups that operators take while clients send, and what is made of them when the node is gone. See docs/backup.md."""
 import json
 import os
 import pathlib
