@@ -445,6 +445,9 @@ private:
 
   /// Standard output carries results too, so it cannot be made to wait as standard error does.
   void log_output(std::string_view line) {
+    const bool is_first = !std::exchange(has_printed_, true);
+    if (is_first && line.empty())  // the Python SDK ends whatever was printed before it started
+      return;
     babble_ += line.size() + 1;
     if (said_ahead_ < said_bytes_per_period)
       say(line);
@@ -505,7 +508,7 @@ private:
   row_server rows_;
   line_buffer results_, lines_;
   std::size_t babble_ = 0, lines_dropped_ = 0;
-  bool has_explained_results_ = false;
+  bool has_explained_results_ = false, has_printed_ = false;
   std::size_t said_ahead_ = 0;  ///< in this period
   std::map<std::string, std::uint64_t> waited_;  ///< for a core, in ns: its threads
 

@@ -89,7 +89,9 @@ private:
       return {field.least, field.most};
     const auto dash = range.find('-');
     const auto first = value_of(range.substr(0, dash), field);
-    const auto last = dash == std::string_view::npos ? first : value_of(range.substr(dash + 1), field);
+    auto last = dash == std::string_view::npos ? first : value_of(range.substr(dash + 1), field);
+    if (&field == &weekday_field && last == 0 && first > 0) // Sunday also ends the week
+      last = field.most;
     if (last < first)
       fail("the range \"" + std::string{range} + "\" ends before it starts; write it as a list");
     return {first, last};

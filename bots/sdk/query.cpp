@@ -84,10 +84,12 @@ turn_result run_query(context::parts& turn) {
     run_query_handler(turn);
     if (!turn.result.read) {
       need_no_changes(turn);
-      if (turn.refused || !turn.course.answered) {
+      if (turn.refused) {
         turn.result.mail.clear();
         turn.course.answered = false;
-        turn.answer(turn.refused ? mail_kind::refusal : mail_kind::answer, turn.sentence);
+        turn.answer(mail_kind::refusal, turn.sentence);
+      } else if (!turn.course.answered) {
+        throw error{"the query handler ended without a reply; end it with c.reply or c.refuse"};
       }
       out.mail = std::move(turn.result.mail);
     }

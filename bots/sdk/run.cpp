@@ -9,6 +9,9 @@
 namespace signet::bots {
 namespace {
 
+/// Whether the handler that runs on this thread has destroyed a dialogue that never started.
+thread_local bool has_discarded_dialogue = false;
+
 void call(const program::handler& hook, context& c) {
   if (hook)
     hook(c);
@@ -99,7 +102,7 @@ turn_result lost_dialogue(const context::parts& parts, const std::exception_ptr&
   const auto& course = parts.course;
   const auto how = parts.refused ? "it refuses what was taken" : failed ? describe_failure(failed) : "it ends";
   auto result = failure(course.now,
-                        "this version of the bot does not go on with a dialogue that has begun: where " +
+                        "this version of the bot cannot resume a suspended handler: where " +
                             course.past[course.at].awaited + " was asked for, " + how,
                         course.now.outside);
   result.rule = rule_of(parts);
@@ -127,7 +130,7 @@ void keep_refusal_only(context::parts& parts, context& c) {
     if (parts.person().is_zero() && parts.was_cancelled)
       return;
     if (parts.person().is_zero())
-      throw error{"it was refused, or its call has failed, and there is nobody to tell"};
+      throw error{"the handler refused its input or did not catch a failed call, and no caller or user can be told"};
     c.send<Refusal>(c.user(), [&](Refusal::Builder refusal) { refusal.setSentence(parts.sentence); });
   }
 }
@@ -163,11 +166,16 @@ turn_result keep_dead_letter_effects(context::parts& parts, bool failed) {
 }
 
 std::exception_ptr run_handler(context::parts& parts, context& c) {
+  has_discarded_dialogue = false;
   try {
     if (parts.request.given_up)
       call(parts.declared.last_word, c);
     else if (!parts.course.past.empty() || !is_unawaited(parts.request))
       std::visit([&](const auto& cause) { dispatch(parts.declared, cause, c); }, parts.request.cause);
+    // A handler that suspends also destroys the dialogues that it would have run later.
+    if (has_discarded_dialogue && parts.course.awaited.empty())
+      throw error{"the handler discarded the result of a function that returns dialogue, so that function did not run; "
+                  "return its result from the handler"};
   } catch (const call_failed& why) {
     parts.refused = true;
     parts.was_cancelled = why.cancelled;
@@ -179,6 +187,8 @@ std::exception_ptr run_handler(context::parts& parts, context& c) {
 }
 
 } // namespace
+
+void dialogue::note_discarded() noexcept { has_discarded_dialogue = true; }
 
 std::string describe_failure(const std::exception_ptr& failure) {
   try {

@@ -114,7 +114,7 @@ void workload::tend_letters(const read_txn& txn) {
   const auto& error = letter.row.error;
   const auto actor = find_actor_name(txn, identity().id(), letter.row.user);
   const bool is_expected = error == "a bug" || error == bots::late_answer_error || error.starts_with(overdue_error) ||
-                           error.starts_with("this version of the bot does not go on") ||
+                           error.starts_with("this version of the bot cannot resume") ||
                            (bots::is_rejection(error) && is_erased(erasable_user) && is_personal(actor));
   if (!is_expected)
     throw finding(name_ + " has a dead letter in " + (actor.empty() ? "a conversation" : actor) + ": " + error);

@@ -87,6 +87,8 @@ bots::program_manifest find_manifest(const std::string& output) {
     for (std::string line; std::getline(lines, line);)
       if (line.starts_with('{') && line.find('}') != std::string::npos)
         last_object = line;
+      else if (const auto start = line.find("{\"name\":"); start != std::string::npos && line.ends_with('}') && lines.peek() == EOF)
+        last_object = line.substr(start);  // after a print without a newline
     if (last_object.empty())
       throw;
     return bots::read_manifest(last_object);

@@ -48,7 +48,7 @@ class Kind:
         return declare
 
     def on_query(self, name: str) -> Callable[[Declared], Declared]:
-        """Declares a read-only handler, which replies or refuses once. It runs even while another handler is suspended."""
+        """Declares a read-only handler, which must reply or refuse once. It runs even while another handler is suspended."""
         if not isinstance(name, str) or not re.fullmatch("[a-z0-9_-]{1,64}", name):
             raise ValueError(f"the name of a query has 1 to 64 of a-z 0-9 - _, unlike {name!r}")
 
@@ -68,7 +68,7 @@ class Kind:
         usual: Handler = _skip
         if "timer" in request:
             wanted = ["timer:" + request["timer"]["name"], "timer:"]
-            usual = _raising(Error("this bot has no handler for that timer"))
+            usual = _raising(Error('this bot has no handler for that timer; declare one with on("timer:NAME")'))
         elif mail := request.get("mail"):
             if mail.get("bot", "") not in self._open_to:
                 why = Error(f"bot {mail['bot']} has written to it, and is not in open_to")
@@ -118,9 +118,10 @@ class Bot(Kind):
 
     def turn(self, request: Json) -> Json:
         """The result for one request, both as in the JSON protocol. Several threads may call it at once."""
-        kind = self._kinds.get(request["actor"].partition("/")[0]) if "actor" in request else self
+        name = request.get("actor", "").partition("/")[0]
+        kind = self._kinds.get(name) if "actor" in request else self
         if kind is None:
-            out = {"error": "this version of the bot has no such kind of actors"}
+            out = {"error": f'this version of the bot has no actor_kind("{name}")'}
         elif "query" in request:
             out = self._run_query(kind, request)
         else:
@@ -142,11 +143,13 @@ class Bot(Kind):
         except (Exception, Lacking) as why:
             out = describe(why)
         if c._lacking:
-            return c._lacking if "read" in c._lacking else {"error": READ_ONLY}
+            out = c._lacking if "read" in c._lacking else {"error": READ_ONLY}
+        invocation.discard()
         return out
 
     def _run_handler(self, kind: Kind, past: list[Json], request: Json) -> Json:
         c = Context(past[0] if past else request, self.manifest["name"], request)
+        c._handled = kind._handlers
         handler, rule = kind._find_handler(c.request)
         rule = {**self._rule, **kind._rule, **rule}
         rule.setdefault("retry_ms", 0 if "attempts" in rule or "attempts_max" in self.manifest else 12 * HOUR_MS)
@@ -160,7 +163,7 @@ class Bot(Kind):
         except (Exception, Lacking) as why:
             out = describe(why)
         if c.request is not request:
-            out = _describe_divergence(c, out)
+            out = _describe_divergence(c, invocation.steps_replayed + 1, out)
             c._begin(request)
         elif c._lacking:
             out = c._lacking
@@ -175,13 +178,15 @@ class Bot(Kind):
             out["rule"] = rule
         if c._outside:
             out["outside"] = c._outside
+        invocation.discard()
         return out
 
 
-def _describe_divergence(c: Context, out: Json) -> Json:
+def _describe_divergence(c: Context, step: int, out: Json) -> Json:
     """The error for a replay that has not reached the current turn."""
     why = out.get("error", "it ends")
     if c._lacking or why == Lacking.__name__:
         why = "it asks for something that it did not ask for then"
     trace = {"trace": out["trace"]} if "trace" in out else {}
-    return {**trace, "error": f"this version of the bot does not go on with a call that has begun: {why}"}
+    where = f"at step {step} of its journal"
+    return {**trace, "error": f"this version of the bot cannot resume a suspended handler: {where}, {why}"}

@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import functools
 import json
-from typing import Any
+from typing import Any, Container
 
 from .errors import Error
 from .journal import find_past
@@ -16,11 +16,19 @@ from .waits import Call, Group, Member, Suspension, Timeout, Wait
 NO_KEY = object()
 
 
+def _milliseconds(duration: float) -> int:
+    try:
+        return int(duration)
+    except TypeError:
+        raise Error(f"a duration is a number of milliseconds, not a {type(duration).__name__}") from None
+
+
 class Context(Messages):
     """What a handler is given: its conversation or actor, in the current turn. Durations are in milliseconds."""
 
     def __init__(self, request: Json, name: str = "", now: Json | None = None) -> None:
-        self._unawaited: set[Wait] = set()
+        self._unawaited: dict[Wait, str] = {}  # with the places at which they were created
+        self._handled: Container[str | None] = ("timer:",)  # the events for which its kind has handlers
         self._suspension: Suspension | None = None
         super().__init__(request, name, now)
 
@@ -34,7 +42,7 @@ class Context(Messages):
         mail = self._make_mail(kind, key, what, type, personal)
         if after is not None:
             self._need_workflows("a delayed tell")
-            mail["due_ms"] = self.now_ms + max(0, int(after))
+            mail["due_ms"] = self.now_ms + max(0, _milliseconds(after))
         self._mail.append(mail)
 
     def call(
@@ -44,12 +52,12 @@ class Context(Messages):
 
         Waiting ends the turn. With the answer, the handler is replayed from its start, and the earlier steps have no effect.
         """
-        return Call(self, self._make_mail(kind, key, what, type, personal), max(1, int(within_ms)))
+        return Call(self, self._make_mail(kind, key, what, type, personal), max(1, _milliseconds(within_ms)))
 
     def sleep(self, duration_ms: float) -> Wait:
         """A wait that ends after this time. Nothing else is handled meanwhile, as during a call."""
         self._need_workflows("c.sleep")
-        return Member(self, max(0, int(duration_ms)))
+        return Member(self, max(0, _milliseconds(duration_ms)))
 
     def all(self, *waits: Any) -> Wait:
         """Starts calls and sleeps, or one list of them. When all have ended, it raises the first failure or gives the list of results."""
@@ -61,7 +69,7 @@ class Context(Messages):
 
     def timeout(self, wait: Wait, duration_ms: float) -> Wait:
         """Gives the result of the wait, or raises CallFailed with `late` and cancels its unfinished calls."""
-        return Timeout(self, wait, max(0, int(duration_ms)))
+        return Timeout(self, wait, max(0, _milliseconds(duration_ms)))
 
     def cancel(self, name: str, key: Any = NO_KEY) -> None:
         """cancel(name) removes a timer. cancel(kind, key) cancels the work that was sent from here to that actor."""
@@ -73,18 +81,25 @@ class Context(Messages):
 
     def remind(self, name: str, after_ms: float, text: str | bytes = "") -> None:
         """Runs the handler of "timer:NAME" once, later. It replaces a timer of that name. A time in the past is due at once."""
-        when = {"after_ms": int(after_ms)} if after_ms >= 0 else {"due_ms": max(1, self.now_ms + int(after_ms))}
+        after = _milliseconds(after_ms)
+        when = {"after_ms": after} if after >= 0 else {"due_ms": max(1, self.now_ms + after)}
         self._timers.append({"name": name, **when, **write_bytes(text, "text")})
 
     def every(self, name: str, interval_ms: float, text: str | bytes = "") -> None:
         """Like `remind`, but the timer recurs at an interval of at least a second. Missed runs are combined into one."""
         self._need_workflows("c.every")
-        self._timers.append({"name": name, "every_ms": max(0, int(interval_ms)), **write_bytes(text, "text")})
+        self._need_timer_handler(name)
+        self._timers.append({"name": name, "every_ms": max(0, _milliseconds(interval_ms)), **write_bytes(text, "text")})
 
     def cron(self, name: str, rule: str, zone: str = "UTC", text: str | bytes = "") -> None:
         """Like `every`, with a rule such as "0 3 * * 1-5" in an IANA time zone."""
         self._need_workflows("c.cron")
+        self._need_timer_handler(name)
         self._timers.append({"name": name, "cron": rule, "zone": zone, **write_bytes(text, "text")})
+
+    def _need_timer_handler(self, name: str) -> None:
+        if f"timer:{name}" not in self._handled and "timer:" not in self._handled:
+            raise Error(f'there is no handler for this timer; declare one with on("timer:{name}")')
 
     def _address(self, kind: str, key: Any) -> Json:
         bot, _, kind = kind.rpartition("/")

@@ -1,9 +1,13 @@
 """The ways in which a handler ends early."""
 from __future__ import annotations
 
+import re
+import sys
 import traceback
 
 LATE, CANCELLED = "There was no answer in time.", "The invocation was cancelled."
+NO_ASYNCIO = "a handler has no asyncio event loop; use c.sleep, c.all or c.first, or put asyncio.run inside c.effect"
+NOT_AWAITABLE = "only c.call, c.sleep, c.all, c.first, c.timeout and async functions can be awaited; remove this await"
 
 
 class Error(Exception):
@@ -32,4 +36,20 @@ class Lacking(BaseException):
 def describe(why: BaseException) -> dict[str, str]:
     """Exceptions other than Error may quote a message, so only their type and place are recorded."""
     place = "".join(f"{at.filename}:{at.lineno} in {at.name}\n" for at in traceback.extract_tb(why.__traceback__))
-    return {"error": str(why) if isinstance(why, Error) else type(why).__name__, "trace": place}
+    return {"error": str(why) if isinstance(why, Error) else type(why).__name__ + _advice_for(why), "trace": place}
+
+
+def _advice_for(why: BaseException) -> str:
+    if type(why) is RuntimeError and re.match("no running event loop|There is no current event loop", str(why)):
+        return ": " + NO_ASYNCIO
+    if type(why) is TypeError and re.search("can't be (used in 'await' expression|awaited)$", str(why)):
+        return ": " + NOT_AWAITABLE
+    return ""
+
+
+def place_of_caller() -> str:
+    """The file and line of the innermost frame outside this package."""
+    frame = sys._getframe()
+    while frame.f_back and frame.f_globals.get("__package__") == __package__:
+        frame = frame.f_back
+    return f"{frame.f_code.co_filename}:{frame.f_lineno}"

@@ -1,13 +1,15 @@
 """Runs a handler: replays its earlier turns, checks them against the journal, and builds the result of the current turn."""
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import json
 import types
 from typing import Any, Callable
 
 from .context import Context
-from .errors import CallFailed, Error, Refused
+from .coroutines import watch_unawaited
+from .errors import NO_ASYNCIO, CallFailed, Error, Lacking, Refused
 from .journal import join_state, split_state
 from .outside import READ_ONLY
 from .protocol import CALL_TIMER, Json, address_of
@@ -21,6 +23,7 @@ DIVERGENCES = (
     "it sends other contents in a call or a tell",
     "it makes another HTTP request under the same name",
 )
+NOBODY_TO_TELL = "the handler refused its input or did not catch a failed call, and no caller or user can be told"
 
 
 def resume(coroutine: Any) -> bool:
@@ -40,24 +43,58 @@ class Invocation:
         self._has_lacked_rows = False
         self._earlier_states: list[Any] = []
         self._earlier_parts: list[tuple[Any, Any]] = []
+        self._running: Any = None
+        self.steps_replayed = 0
 
     def play(self, handler: Handler) -> None:
-        c = self.c
         try:
-            running = handler(c)
-            waits = isinstance(running, types.CoroutineType) and resume(running)
-            for then, request in zip(self.past, [*self.past[1:], c._now]):
-                if not waits:
-                    raise Error("it ends")
-                if self._advance(then, request):
-                    waits = resume(running)
-            if waits != bool(c._suspension) or (c._unawaited and not waits):
-                raise Error("await every c.call(), c.sleep(), c.all(), c.first() and c.timeout(), and nothing else")
+            with watch_unawaited() as unawaited:
+                waits = self._run(handler)
+            if unawaited:
+                raise Error(f"the async function {unawaited[0]} was called without await, so it did not run")
+            self._check_awaits(waits)
             self._check_earlier_states()
         except (Refused, CallFailed) as why:
             self.undo()
             self._refuse(why)
-        c._need_recorded_calls()
+        self.c._need_recorded_calls()
+
+    def discard(self) -> None:
+        """Call it once the result is built. Closing a suspended handler runs its finally blocks, which must not count."""
+        if not isinstance(self._running, types.CoroutineType) or self._running.cr_frame is None:
+            return
+        c = self.c
+        c._undo()
+        c._lacking = {"begin": True}  # no effect runs, and no row is read
+        with watch_unawaited(), contextlib.suppress(Exception, Refused, Lacking):
+            self._running.close()
+
+    def _run(self, handler: Handler) -> bool:
+        """True: the handler waits."""
+        running = self._running = handler(self.c)
+        if isinstance(running, (types.GeneratorType, types.AsyncGeneratorType)):
+            raise Error(
+                "the handler contains yield, so it did not run; declare it with def or async def, without yield"
+            )
+        waits = isinstance(running, types.CoroutineType) and resume(running)
+        for then, request in zip(self.past, [*self.past[1:], self.c._now]):
+            if not waits:
+                raise Error("it ends")
+            has_wait_ended = self._advance(then, request)
+            self.steps_replayed += 1
+            if has_wait_ended:
+                waits = resume(running)
+        return waits
+
+    def _check_awaits(self, waits: bool) -> None:
+        c = self.c
+        if waits and not c._suspension:
+            frame = self._running.cr_frame
+            raise Error(f"{frame.f_code.co_filename}:{frame.f_lineno}: {NO_ASYNCIO}")
+        if not waits and (c._suspension or c._unawaited):
+            place = next((f"{each}: " for each in c._unawaited.values()), "")
+            advice = "await every c.call(), c.sleep(), c.all(), c.first() and c.timeout()"
+            raise Error(f"{place}a wait was never awaited; {advice}, or use c.tell() if no answer is needed")
 
     def undo(self) -> None:
         self.c._undo()
@@ -70,7 +107,7 @@ class Invocation:
         if c.user:
             c.reply_object("Refusal", {"sentence": str(why)}, **({"to": c.user} if c.actor else {}))
         elif not (isinstance(why, CallFailed) and why.cancelled):
-            raise Error("it was refused, or its call has failed, and there is nobody to tell") from None
+            raise Error(NOBODY_TO_TELL) from None
 
     def _advance(self, then: Json, request: Json) -> bool:
         """Moves from the recorded turn `then` to the next one. True: the wait has ended, and the handler continues."""
@@ -148,14 +185,17 @@ class Invocation:
             "journal": self._journal_update(),
         }
         out = {name: value for name, value in out.items() if value}
-        state = join_state(c.state, self._turns_in_state())
-        return out if json.dumps(state) == json.dumps(c.request.get("state")) else {"state": state, **out}
+        state = json.dumps(join_state(c.state, self._turns_in_state()))
+        return out if state == json.dumps(c.request.get("state")) else {"state": json.loads(state), **out}
 
     def query_result(self) -> Json:
-        c, out = self.c, self.result()
+        c = self.c
+        has_replied, out = bool(c._answered), self.result()
         has_changed_state = c.state != json.loads(c._state_before)
         if has_changed_state or out.keys() - {"state"} != {"mail"} or len(out["mail"]) != 1:
             raise Error(READ_ONLY)
+        if not has_replied:
+            raise Error("the query handler ended without a reply; end it with c.reply or c.refuse")
         return {"mail": out["mail"]}
 
     def _journal_update(self) -> Json | str | None:

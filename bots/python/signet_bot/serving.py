@@ -6,6 +6,7 @@ import functools
 import json
 import os
 import re
+import stat
 import sys
 import threading
 import traceback
@@ -63,6 +64,8 @@ def serve(bot: Bot) -> None:
 
     if is_description:
         return write(bot.describe())
+    if stat.S_ISSOCK(os.fstat(results.fileno()).st_mode):  # a node reads it, and an import may have left a line open
+        results.write(b"\n")
     flush_log()
     row_socket.open()
     requests = os.fdopen(os.dup(0), "rb")

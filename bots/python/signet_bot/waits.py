@@ -4,7 +4,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any, Generator
 
-from .errors import CANCELLED, LATE, CallFailed, Error
+from .errors import CANCELLED, LATE, CallFailed, Error, place_of_caller
 from .protocol import WAITS_MAX, Json, address_of, as_text, read_bytes
 
 if TYPE_CHECKING:
@@ -20,7 +20,7 @@ class Wait:
 
     def __init__(self, c: Context) -> None:
         self._c = c
-        c._unawaited.add(self)
+        c._unawaited[self] = place_of_caller()
 
     def __await__(self) -> Generator[None, None, Any]:
         self._use()
@@ -33,7 +33,7 @@ class Wait:
     def _use(self) -> None:
         if self not in self._c._unawaited:
             raise Error("a call, a sleep or a group is awaited at most once")
-        self._c._unawaited.remove(self)
+        del self._c._unawaited[self]
 
     def _suspension(self) -> Suspension:
         raise NotImplementedError

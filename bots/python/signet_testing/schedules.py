@@ -35,6 +35,8 @@ class Field(NamedTuple):
         first, last = (
             (self.least, self.most) if span == "*" else map(self._parse_value, (start, end if dash else start))
         )
+        if last == 0 < first and self.names.startswith("sun"):  # Sunday also ends the week
+            last = self.most
         if last < first:
             raise ValueError(f'the range "{span}" ends before it starts; write it as a list')
         if slash and not dash and span != "*":

@@ -86,7 +86,7 @@ protected:
   void on_online(handler handle);
   void on_offline(handler handle);
   /// A read-only handler, which writes no log entry and does not wait behind a suspended one. It may read state, tables and
-  /// settings, and reply or refuse once; anything else is an error. `name` has 1 to 64 of a-z 0-9 - _.
+  /// settings, and must reply or refuse once; anything else is an error. `name` has 1 to 64 of a-z 0-9 - _.
   /// It is not named on_query here, because that would hide a function of that name in existing SIGNET_BOT blocks.
   void on(query_name name, handler handle);
 

@@ -91,6 +91,7 @@ class [[nodiscard]] dialogue {
 public:
   struct promise_type {
     std::exception_ptr failed;
+    bool has_started = false;
     dialogue get_return_object() { return dialogue{std::coroutine_handle<promise_type>::from_promise(*this)}; }
     std::suspend_always initial_suspend() const noexcept { return {}; }
     std::suspend_always final_suspend() const noexcept { return {}; }
@@ -113,18 +114,23 @@ public:
   explicit dialogue(std::coroutine_handle<promise_type> of) : handle_{of} {}
   dialogue(dialogue&& other) noexcept : handle_{std::exchange(other.handle_, {})} {}
   ~dialogue() {
+    if (handle_ && !handle_.promise().has_started)
+      note_discarded();
     if (handle_)
       handle_.destroy();
   }
 
-  /// Until it waits or ends. Once.
+  /// Until it waits or ends. Once. A handler that discards a dialogue without running it fails.
   void run() const {
+    handle_.promise().has_started = true;
     handle_.resume();
     if (handle_.promise().failed)
       std::rethrow_exception(handle_.promise().failed);
   }
 
 private:
+  static void note_discarded() noexcept;
+
   std::coroutine_handle<promise_type> handle_;
 };
 

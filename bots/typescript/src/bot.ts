@@ -90,7 +90,7 @@ export class Bot<State = unknown> extends Kind<State> implements Program {
     const past = readJournal(request.journal)
     if (past.length === 0 && isAnswer(request.mail)) return {}
     const { handler, rule } = kind.route(past[0]?.request ?? request, request, this.#options)
-    const execution = new Execution(this.name, request, past)
+    const execution = new Execution(this.name, request, past, kind.declared.events)
     const outcome = await execution.run(() => handler(new Context(execution)))
     const result = request.query ? resultOfQuery(execution, outcome) : resultOfTurn(execution, outcome, rule)
     execution.close()

@@ -8,7 +8,7 @@ import { addressMail, composeMail, composeMessage, composeObject, reply, sendMes
 import type { MailOptions, MessageOptions } from './messages.js'
 import { effect, query, requestAll, requestFirst } from './outside.js'
 import type { HttpRequest, HttpResponse, NamedRequest } from './outside.js'
-import type { Mail, Message, Sealed, Timer, Version } from './protocol.js'
+import type { Mail, Message, Sealed, Timer, TimerChange, Version } from './protocol.js'
 import { Table } from './table.js'
 import { toMilliseconds } from './values.js'
 import { Call, Wait, type Results } from './wait.js'
@@ -225,21 +225,24 @@ export class Context<State = unknown> {
   /** Runs the handler of "timer:NAME" once. It replaces any timer of that name. */
   remind(name: string, after: number, payload: Body = ''): void {
     const due_ms = Math.max(1, this.now + toMilliseconds(after))
-    this.#execution.changes.timers.push({ name, due_ms, ...writeContent(payload) })
+    this.#setTimer({ name, due_ms, ...writeContent(payload) })
   }
 
   /** Sets a recurring timer. The interval is at least one second. */
   every(name: string, interval: number, payload: Body = ''): void {
-    this.#execution.changes.timers.push({
-      name,
-      every_ms: Math.max(0, toMilliseconds(interval)),
-      ...writeContent(payload)
-    })
+    this.#setTimer({ name, every_ms: Math.max(0, toMilliseconds(interval)), ...writeContent(payload) })
   }
 
   /** Sets a recurring timer with a cron rule of five fields, in a time zone such as "Europe/Berlin". */
   cron(name: string, rule: string, zone = 'UTC', payload: Body = ''): void {
-    this.#execution.changes.timers.push({ name, cron: rule, zone, ...writeContent(payload) })
+    this.#setTimer({ name, cron: rule, zone, ...writeContent(payload) })
+  }
+
+  #setTimer(timer: TimerChange): void {
+    const { handled, changes, now } = this.#execution
+    if (!now.query && !handled.includes(`timer:${timer.name}`) && !handled.includes('timer:'))
+      throw new BotError(`there is no handler for this timer; declare one with on('timer:${timer.name}', …)`)
+    changes.timers.push(timer)
   }
 
   /** Cancels a timer. */

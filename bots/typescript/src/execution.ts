@@ -48,7 +48,9 @@ export class Execution {
   constructor(
     readonly botName: string,
     readonly now: TurnRequest,
-    past: PastTurn[]
+    past: PastTurn[],
+    /** The events for which the kind has handlers. */
+    readonly handled: readonly string[]
   ) {
     const requests = [...past.map((turn) => turn.request), now]
     const isGivenUp = now.given_up !== undefined
@@ -157,7 +159,12 @@ export class Execution {
   async #drive(handler: () => unknown): Promise<void> {
     try {
       await handler()
-      for (let drained; drained !== this.#queue; await nextTask()) await (drained = this.#queue)
+      // A function that was called without await ends too, and its rejection ends the process before there is a result.
+      let drained
+      do {
+        await (drained = this.#queue)
+        await nextTask()
+      } while (drained !== this.#queue)
       this.#record({ kind: 'ended' })
     } catch (error) {
       if (error instanceof CallFailed)

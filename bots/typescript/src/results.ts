@@ -18,10 +18,12 @@ export function resultOfQuery(execution: Execution, outcome: Outcome): TurnResul
   if (outcome.kind === 'demands' && outcome.demand.read) return outcome.demand
   const readOnly = { error: 'a query is read-only: it can read state, tables and settings, and reply or refuse once' }
   if (outcome.kind === 'demands' || outcome.kind === 'suspended') return readOnly
+  const hasReplied = outcome.kind === 'refused' || execution.answeredIn !== undefined
   const result = concludeHandler(execution, outcome, {})
   const { mail, error, trace, ...changes } = result
   if (error !== undefined) return { error, trace }
-  return mail?.length === 1 && Object.values(changes).every((each) => each === undefined) ? { mail } : readOnly
+  if (mail?.length !== 1 || Object.values(changes).some((each) => each !== undefined)) return readOnly
+  return hasReplied ? { mail } : { error: 'the query handler ended without a reply; end it with c.reply or c.refuse' }
 }
 
 function concludeHandler(execution: Execution, outcome: Outcome, rule: FailureRule): TurnResult {
@@ -61,7 +63,10 @@ function refuse(execution: Execution, reason: string, isCancelled = false): void
   execution.undo()
   if (isCalled(execution) && !execution.answeredIn) answerCaller(execution, 'refusal', { text: sentence })
   else if (execution.person) sendMessage(execution, execution.person, composeObject('Refusal', { sentence }))
-  else if (!isCancelled) throw new BotError('it was refused, or its call has failed, and there is nobody to tell')
+  else if (!isCancelled)
+    throw new BotError(
+      'the handler refused its input or did not catch a failed call, and no caller or user can be told'
+    )
 }
 
 function changesOf({ step }: Execution): TurnResult {

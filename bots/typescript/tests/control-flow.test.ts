@@ -100,6 +100,20 @@ test('an operation that is not awaited still completes', async () => {
   assert.deepEqual(await alice.gotFile(), { name: 'note.txt', content: Buffer.from('content') })
 })
 
+test('a function that is called without await still runs to its end', async () => {
+  const helper = async (c: Context) => {
+    for (let tick = 0; tick < 50; tick++) await undefined
+    c.reply(await c.call('echo', 1, 'done'))
+  }
+  await start((c) => void helper(c)).alice.got('done')
+})
+
+test('a timer without a handler fails the turn that sets it', async () => {
+  assert.match(await failureOf((c) => c.remind('other', 1000)), /timer:other/)
+  assert.match(await failureOf((c) => c.every('other', 1000)), /timer:other/)
+  assert.match(await failureOf((c) => c.cron('other', '@daily')), /timer:other/)
+})
+
 test('waits may be created together and awaited one after the other', async () => {
   const { alice } = start(async (c) => {
     const [first, second] = [c.call('echo', 1, 'a'), c.call('echo', 2, 'b')]

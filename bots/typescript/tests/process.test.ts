@@ -16,10 +16,22 @@ const PROGRAM = `
   })
   await bot.run()`
 
-function run(...requests: object[]) {
+const FORGETS_AWAIT = `
+  import { Bot } from '${new URL('../src/index.js', import.meta.url)}'
+  async function helper() {
+    for (let tick = 0; tick < 50; tick++) await undefined
+    throw new Error('the work has failed')
+  }
+  await new Bot('forgets').on('text', () => void helper()).run()`
+
+function spawn(program: string, requests: object[]) {
   const common = { bot: 'b0', user: 'a1', number: 1, attempt: 1, now_ms: 1, seed: '5e', begun: true }
   const input = requests.map((request, id) => JSON.stringify({ id, ...common, ...request }) + '\n').join('')
-  const done = spawnSync(process.execPath, ['--input-type=module', '--eval', PROGRAM], { input, encoding: 'utf8' })
+  return spawnSync(process.execPath, ['--input-type=module', '--eval', program], { input, encoding: 'utf8' })
+}
+
+function run(...requests: object[]) {
+  const done = spawn(PROGRAM, requests)
   assert.equal(done.status, 0, done.stderr)
   return {
     results: done.stdout
@@ -35,6 +47,11 @@ test('turns run concurrently, what they print goes to the log, and the process e
   const { results, log } = run(...texts.map((text) => ({ contract: 3, message: { link: '11', type: 'text', text } })))
   assert.deepEqual(Object.fromEntries(results.map(({ id, send }) => [id, send[0].text])), { ...texts })
   assert.equal(log, texts.map((text) => `printed ${text}\n`).join(''))
+})
+
+test('a turn has no result if a function that was called without await throws', () => {
+  const done = spawn(FORGETS_AWAIT, [{ contract: 3, message: { link: '11', type: 'text', text: '' } }])
+  assert.deepEqual([done.status, done.stdout], [1, ''])
 })
 
 test('an older cluster is told to finish its upgrade', () => {

@@ -14,6 +14,7 @@ GREETER = """
 import signet_bot
 from greetings import greet
 
+print("an import has printed this without a newline", end="", flush=True)
 bot = signet_bot.Bot("plain")
 bot.on("text")(lambda c: c.reply(greet(open("word.txt").read(), c.text)))
 bot.run()

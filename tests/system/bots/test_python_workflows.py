@@ -5,6 +5,7 @@ import json
 import pathlib
 import sys
 import unittest
+import warnings
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(SOURCE / "bots/python"))
@@ -75,10 +76,25 @@ class Handles(unittest.TestCase):
         async def uses_asyncio(c):
             await asyncio.sleep(0)
 
+        async def sleeps_with_asyncio(c):
+            await asyncio.sleep(1)
+
+        async def awaits_a_tell(c):
+            await c.reply("x")
+
+        def yields(c):
+            yield c.tell("box", "a", "x")
+
         for handler, error in (
-            (lambda c: c.sleep(1), "await every"),
+            (lambda c: c.sleep(1), f"{__file__}:{sys._getframe().f_lineno}: a wait was never awaited"),
             (forgets_a_group, "await every"),
-            (uses_asyncio, "await every"),
+            (uses_asyncio, f"{__file__}:{uses_asyncio.__code__.co_firstlineno + 1}: a handler has no asyncio"),
+            (sleeps_with_asyncio, "use c.sleep"),
+            (awaits_a_tell, "remove this await"),
+            (yields, "contains yield"),
+            (lambda c: c.sleep(datetime.timedelta(1)), "milliseconds, not a timedelta"),
+            (lambda c: c.every("other", 1_000), 'on("timer:other")'),
+            (lambda c: c.cron("other", "@daily"), 'on("timer:other")'),
             (twice, "awaited at most once"),
             (lambda c: c.all([c.sleep(1)] * 2), "awaited at most once"),
             (lambda c: c.first(c.all(), c.sleep(1)), "holds only calls and sleeps"),
@@ -91,6 +107,60 @@ class Handles(unittest.TestCase):
                 world, _ = start(handler)
                 self.assertIn(error, world.dead_letters()[0]["error"])
                 self.assertIsNone(world.state("box", "a"))
+
+    def test_an_async_function_without_await_fails_the_turn_whatever_the_warning_filters(self):
+        async def helper(c):
+            await c.call("box", "a", "x")
+
+        def discards(c):
+            helper(c)
+            c.reply("ok")
+
+        async def keeps_until_the_end(c):
+            work = helper(c)
+            await c.sleep(0)
+            c.reply(work.__name__)
+
+        async def returns(c):
+            return helper(c)
+
+        self.enterContext(warnings.catch_warnings(action="ignore"))
+        for handler in (discards, keeps_until_the_end, returns):
+            with self.subTest(handler.__name__):
+                world, alice = start(handler)
+                self.assertRegex(world.dead_letters()[0]["error"], r"helper \(.*:\d+\) was called without await")
+                alice.got_nothing()
+
+    def test_a_coroutine_may_be_awaited_in_a_later_turn(self):
+        async def helper(c):
+            return await c.call("box", "a", "x")
+
+        async def handler(c):
+            work = helper(c)
+            await c.sleep(0)
+            c.reply(await work)
+
+        start(handler)[1].got("x")
+
+    def test_a_finally_block_counts_only_when_the_handler_leaves_its_try(self):
+        effects = []
+
+        async def handler(c):
+            state = c.state = {"ends": 0}
+            try:
+                await c.sleep(1_000)
+                state = c.state
+            finally:
+                state["ends"] += 1
+                c.tell("box", "a", "released")
+                c.effect("log", lambda key: effects.append(key) or "")
+                c.reply(f"ended {state['ends']}")
+
+        world, alice = start(handler)
+        alice.got_nothing()
+        world.advance(1_000)
+        alice.got("ended 1")
+        self.assertEqual((world.state("box", "a"), len(effects)), ("released", 1))
 
     def test_every_new_function_fails_during_an_upgrade(self):
         for handler in (

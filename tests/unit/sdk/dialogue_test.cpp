@@ -200,7 +200,7 @@ BOOST_AUTO_TEST_CASE(a_changed_program_that_does_not_go_on_is_named_with_the_pla
     BOOST_TEST(result.messages.empty());
     BOOST_TEST(result.id == 7u);
     const auto error = result.error.value_or("");
-    BOOST_TEST(error.starts_with("this version of the bot does not go on with a dialogue that has begun: "));
+    BOOST_TEST(error.starts_with("this version of the bot cannot resume a suspended handler: "));
     return error.substr(error.find(": ") + 2);
   };
   paid = 0;

@@ -64,7 +64,8 @@ function parseField(text: string, list: string, field: Field): number[] {
   for (const item of list.split(',')) {
     const parts = /^(?:\*|(?<from>\w+)-(?<to>\w+))(?:\/(?<step>\d+))?$|^(?<only>\w+)$/.exec(item)?.groups
     const first = valueOf(parts?.only ?? parts?.from, field) ?? field.min
-    const last = valueOf(parts?.only ?? parts?.to, field) ?? field.max
+    const end = valueOf(parts?.only ?? parts?.to, field) ?? field.max
+    const last = field === WEEKDAY && end === 0 && first > 0 ? field.max : end // Sunday also ends the week.
     const step = Number(parts?.step ?? 1)
     const isValid =
       parts && field.min <= first && first <= last && last <= field.max && step >= 1 && step <= field.max + 1

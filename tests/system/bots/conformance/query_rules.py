@@ -32,7 +32,7 @@ class QueryRules(Scenario):
         self.assertEqual(self.query(["key"], SAY), self.a)
         self.assertEqual(self.query(["setting", self.b], SAY), "five")
         self.assertEqual(self.query(["has_user"], SAY), "nobody")
-        self.assertEqual(self.query(NOTES), "")
+        self.assertRegex(self.query(NOTES), "^error: .*without a reply")
         self.says(["query", self.a, [["has_user"], SAY]], SAY, ["note", "mine"])
         self.gets("somebody")
         self.assertRegex(self.query(NOTES, SAY, of=self.alice), "mine$")

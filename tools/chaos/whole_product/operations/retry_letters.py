@@ -14,7 +14,7 @@ def run(env: Environment, rng: random.Random) -> None:
     env.command("bot", "retry", "bank", letter)
     env.until(
         "a retry that does not match",
-        lambda: [each for each in bank.dead_letters() if "does not go on with a call" in each["error"]],
+        lambda: [each for each in bank.dead_letters() if "this version of the bot" in each["error"]],
     )
     bank.deploy(sequence)
     for each in bank.dead_letters():
