@@ -1,9 +1,13 @@
 #include "actors/admin/invocation_queries.hpp"
 
 #include "actors/bots/actor_turns.hpp"
+#include "actors/bots/stored_bot.hpp"
 #include "invocation_rules.hpp"
+#include "signet/turn_json.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/bot_removal.hpp"
+
+#include <set>
 
 namespace signet {
 namespace {
@@ -12,6 +16,18 @@ journal stored_journal(const storage::read_txn& txn, const permalink& bot, const
                        const storage::invocation_row& invocation) {
   return load_journal(invocation, [&](const std::string& from, const auto& visit) {
     storage::scan_actor_rows(txn, {bot, user, from}, visit);
+  });
+}
+
+/// Calls `visit` with the actor of each row that this bot has in the table.
+template <class Table>
+void each_actor_in(const storage::read_txn& txn, const permalink& bot, permalink Table::key::*actor,
+                   const std::function<void(const permalink&)>& visit) {
+  storage::scan<Table>(txn, bot.view(), [&, rows = txn.rows_so_far()](const auto& key, const auto&) {
+    if (key.bot == bot)
+      visit(key.*actor);
+    txn.forget_rows(rows);
+    return key.bot == bot;
   });
 }
 
@@ -58,12 +74,60 @@ void show_progress_of_letter(const storage::read_txn& txn, const permalink& bot,
   const auto invocation =
       storage::find_invocation_of_letter(txn, bot, found.row.user, found.number).value_or(storage::invocation_row{});
   letter.steps = invocation.steps;
-  letter.can_retry = !bots::is_rejection(found.row.error);
   if (invocation.steps == 0)
     return;
   const auto steps = stored_journal(txn, bot, found.row.user, invocation).steps;
   for (const auto& step : std::span{steps}.last(std::min(steps.size(), awaits_shown_max)))
     letter.awaited.push_back(step.awaits);
+}
+
+std::optional<std::string> find_retry_error(const storage::environment& store, const permalink& bot,
+                                            const storage::dead_letter_found& letter) {
+  if (bots::is_rejection(letter.row.error))
+    return letter.row.error;
+  if (letter.row.cause.what == bot_cause::kind::sealed)
+    return std::nullopt;
+  auto cause = letter.row.cause;
+  cause.letter = letter.number;
+  const auto& user = letter.row.user;
+  const auto content = stored_bot{store, bot, {}}.content_of(user, cause, false);
+  const auto txn = store.read();
+  const auto invocation =
+      storage::find_invocation_of_letter(txn, bot, user, letter.number).value_or(storage::invocation_row{});
+  const bool has_journal = invocation.steps > 0;
+  const auto steps = stored_journal(txn, bot, user, invocation).steps;
+  const auto start = bots::judge_start(content.what, {.has_journals = true,
+                                                      .is_retry = true,
+                                                      .is_deadline = has_journal && cause.timer == deadline_timer,
+                                                      .has_journal = has_journal,
+                                                      .last_step = steps.empty() ? nullptr : &steps.back(),
+                                                      .is_cancelled = has_journal});
+  return start.what == bots::turn_start::kind::is_rejected ? std::optional{std::string{start.error}} : std::nullopt;
+}
+
+std::vector<std::string> find_missing_kinds(const storage::read_txn& txn, const permalink& bot) {
+  const auto running = storage::find_release(txn, bot);
+  const auto current = running ? bots::read_manifest(running->manifest).actors : std::vector<std::string>{};
+  std::multimap<log_index, std::string> dropped;
+  for (const auto& release : storage::read_releases(txn, bot))
+    for (const auto& kind : bots::read_manifest(release.row.manifest).actors)
+      if (std::ranges::count(current, kind) == 0)
+        dropped.emplace(release.index, kind);
+  if (dropped.empty()) // the usual case reads no pending work
+    return {};
+  std::set<std::string> missing;
+  const auto pins = storage::read_pins(txn, bot);
+  for (const auto& [release, kind] : dropped)
+    if (pins.contains(release))
+      missing.insert(kind);
+  const auto note_kind = [&](const permalink& actor) {
+    const std::string kind{kind_of(storage::find_actor_name(txn, bot, actor))};
+    if (!kind.empty() && std::ranges::count(current, kind) == 0)
+      missing.insert(kind);
+  };
+  each_actor_in<storage::table::mailboxes>(txn, bot, &storage::mailbox_key::actor, note_kind);
+  each_actor_in<storage::table::bot_timer_names>(txn, bot, &storage::bot_timer_name_key::user, note_kind);
+  return {missing.begin(), missing.end()};
 }
 
 status explain_cancellation(const storage::read_txn& txn, const permalink& bot, const permalink& user, ec code) {
@@ -72,6 +136,9 @@ status explain_cancellation(const storage::read_txn& txn, const permalink& bot, 
     return fail(code, suspended && suspended->steps == 0
                           ? "the suspended handler has no journal, so it cannot be cancelled; it ends at its deadline"
                           : "no invocation is suspended there, so nothing was cancelled");
+  if (suspended && suspended->steps > 0 && suspended->calls && stored_journal(txn, bot, user, *suspended).steps.empty())
+    return fail(ec::not_found, "the journal of the suspended handler was erased, so it cannot compensate; it becomes a "
+                               "dead letter as soon as its actor runs");
   if (code != ec::already_exists)
     return code == ec::ok ? status{} : fail(code, "nothing was cancelled");
   const std::string name{cancel_timer};

@@ -14,9 +14,15 @@ std::size_t count_movable(const storage::read_txn& txn, const permalink& bot, co
 /// Adds "invocation" to a conversation that is suspended or has begun a turn.
 void show_invocation(const storage::read_txn& txn, const permalink& bot, const permalink& user,
                      admin::bots::conversation_state& conversation);
-/// Adds "steps", "awaited" (what the last steps waited for) and "can_retry" to a dead letter.
+/// Adds "steps" and "awaited" (what the last steps waited for) to a dead letter.
 void show_progress_of_letter(const storage::read_txn& txn, const permalink& bot,
                              const storage::dead_letter_found& found, admin::bots::dead_letter& letter);
+/// Why no retry can run a handler for this dead letter. Nothing: a retry can.
+std::optional<std::string> find_retry_error(const storage::environment& store, const permalink& bot,
+                                            const storage::dead_letter_found& letter);
+/// The kinds that the current release lacks, and that a release with pinned invocations declares or whose actors have
+/// mail or timers.
+std::vector<std::string> find_missing_kinds(const storage::read_txn& txn, const permalink& bot);
 /// What the result `code` of an order to cancel means. `txn` is from after that order.
 status explain_cancellation(const storage::read_txn& txn, const permalink& bot, const permalink& user, ec code);
 /// What a removal would delete.

@@ -203,7 +203,7 @@ struct run_bot_turn {
 };
 /// For who watches the bot. May hold what its program says.
 struct tell_of_bot {
-  std::string_view event;  ///< turn_failed, dead_letter, outage, never_rests, deadlock
+  std::string_view event;  ///< turn_failed, dead_letter, outage, never_rests, deadlock, message_deleted
   std::string actor, sentence, trace{};
   std::uint32_t attempt = 0;
 };

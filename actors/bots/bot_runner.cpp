@@ -334,7 +334,7 @@ void bot_state::carry_out(const tell_of_bot& order) {
   if (const auto second = value(services_.clock->steady()) / 1'000; std::exchange(told_in_s_, second) != second)
     told_ = 0;
   const auto quoted = [](const std::string& text) { return nlohmann::json(text).dump(-1, ' ', true, nlohmann::json::error_handler_t::replace); };
-  if (++told_ <= 10 || order.attempt == 0)
+  if (++told_ <= 10 || (order.attempt == 0 && order.event != "message_deleted"))
     spdlog::warn("bot_{} bot={} actor={} reason={} trace={}", order.event, name_, quoted(order.actor), quoted(order.sentence), quoted(order.trace));
 }
 

@@ -11,6 +11,14 @@ namespace {
 
 using kind = bot_cause::kind;
 
+/// Then apply has set a timer that ends the wait.
+bool suspends_for_erased_person(bot_reads& reads, const bot_turn& turn) {
+  return turn.marks.journal == journal_change::suspends && std::ranges::any_of(turn.rows, [&](const auto& row) {
+           return is_key_of_node(row.key) && !row.about.is_zero() && row.about != turn.user &&
+                  reads.is_erased(row.about);
+         });
+}
+
 } // namespace
 
 void conversation_queue::begin() {
@@ -69,6 +77,10 @@ void conversation_queue::written(std::size_t count) {
       timers_read_.reset();
       seals_read_.reset();
       seals_at_ = scene_.now.steady;
+    }
+    if (suspends_for_erased_person(scene_.reads, turn)) {
+      timers_due_ = true;
+      timers_read_.reset();
     }
     mail_arrived_ = mail_arrived_ || !turn.mail.empty();
     if (!turn.seals.empty())

@@ -6,6 +6,7 @@
 #include "actors/bots/delayed_tells.hpp"
 #include "actors/bots/turn_inputs.hpp"
 #include "actors/bots/turn_judge.hpp"
+#include "messages/entries/retention_command.hpp"
 
 #include <algorithm>
 
@@ -77,6 +78,15 @@ bool is_about_to_act_outside(const bots::turn_result& result) {
          std::ranges::any_of(result.more_http, is_external);
 }
 
+/// Most bots have no handler for a deleted message, so nothing else would show that it was never handled.
+void report_deleted_message(bot_scene& scene, const turn_so_far& what) {
+  const auto* message = std::get_if<bots::message_arrived>(&what.inputs->content.what);
+  if (message != nullptr && message->type == gone_type && what.turn.attempt == 1)
+    scene.orders.emplace_back(
+        tell_of_bot{"message_deleted", actor_of_user(what.turn.user),
+                    "message " + to_string(message->position) + " expired or was deleted before the bot handled it"});
+}
+
 } // namespace
 
 void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, conversation& where) {
@@ -99,6 +109,8 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, conversati
   const auto start = load_inputs(scene_, queue_, where, what);
   using enum bots::turn_start::kind;
   const bool is_settled = start.what != is_rejected && settle_mail(scene_, queue_, what);
+  if (start.what == runs)
+    report_deleted_message(scene_, what);
   if (!is_settled && (start.what == runs || start.what == resumes))
     return dispatch(host, std::move(what), where);
   turn.outside.clear();

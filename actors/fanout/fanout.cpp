@@ -4,6 +4,7 @@
 #include "actors/supervision/guard.hpp"
 #include "messages/admin/service_status.hpp"
 #include "storage/log/event_log.hpp"
+#include "storage/views/read.hpp"
 
 #include <algorithm>
 #include <unordered_set>
@@ -72,6 +73,9 @@ void fanout_state::read_on() {
       auto found = news_of(record->payload, cursor_, !followers_.empty());
       inboxes.insert(found.inboxes.begin(), found.inboxes.end());
       identities.insert(found.identities.begin(), found.identities.end());
+      if (found.concerns_all_bots)
+        for (const auto& each : storage::read_bots(txn))
+          identities.insert(each.bot);
       std::move(found.sessions.begin(), found.sessions.end(), std::back_inserter(sessions.all));
     }
   }

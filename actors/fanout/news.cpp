@@ -31,9 +31,12 @@ struct news_reader {
       out.identities.push_back(what.who);
   }
   void operator()(const retention_command& what) const {
-    if (what.what == retention_command::kind::person)
-      out.identities.push_back(what.who);
+    if (what.what != retention_command::kind::person)
+      return;
+    out.identities.push_back(what.who);
+    out.concerns_all_bots = true;
   }
+  void operator()(const std::vector<erasure>&) const { out.concerns_all_bots = true; }
   void operator()(const identity_content& what) const { add_identity(what.published); }
   void operator()(const opened_content& what) const {
     if (!what.identity.empty())

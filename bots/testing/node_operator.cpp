@@ -99,6 +99,8 @@ void node::erase_from(conversation& where, const permalink& who) {
     erase_from_cause(where.begun->first, who);
   if (where.suspended)
     erase_from_journal(*where.suspended, who);
+  if (where.suspended && where.suspended->steps == nullptr && where.deadline) // it cannot resume
+    where.deadline->at_ms = std::min(where.deadline->at_ms, now_ms_);
 }
 
 void node::erase(const permalink& who) {

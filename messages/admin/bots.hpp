@@ -105,7 +105,9 @@ struct applied {
   std::uint64_t index{}, epoch{};
   std::optional<std::string> bot{};       ///< after a deployment
   std::optional<std::uint64_t> release{}; ///< after a deployment or rollback
-  SIGNET_JSON_FIELDS(index, epoch, bot, release)
+  /// Kinds of actors that this release lacks, although pinned invocations or pending work may need them.
+  omitted_if_empty<std::string> missing_kinds{};
+  SIGNET_JSON_FIELDS(index, epoch, bot, release, missing_kinds)
 };
 
 struct deployment {
@@ -216,7 +218,9 @@ struct dead_letter {
   std::uint64_t steps{};
   std::vector<std::string> awaited{}; ///< by the last steps of its journal
   bool can_retry = true;
-  SIGNET_JSON_FIELDS(letter, user, actor, time_ms, attempts, cause, error, trace, steps, awaited, can_retry)
+  std::optional<std::string> retry_error{}; ///< why not, if something was deleted after the failure
+  SIGNET_JSON_FIELDS(letter, user, actor, time_ms, attempts, cause, error, trace, steps, awaited, can_retry,
+                     retry_error)
 };
 
 struct actor_entry {

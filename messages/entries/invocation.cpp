@@ -18,6 +18,12 @@ std::string journal_prefix(std::uint64_t id) {
   return "!j" + to_hex(number);
 }
 
+bool is_journal_step(std::string_view key, std::uint64_t id) {
+  constexpr std::size_t step_digits = 4;
+  const auto prefix = journal_prefix(id);
+  return key.starts_with(prefix) && key.size() > prefix.size() + step_digits && key[prefix.size() + step_digits] == 'm';
+}
+
 std::string timer_origin_key(std::string_view name, wall_ms due) {
   if (is_timer_of_node(name) && name.starts_with(delayed_tell_timer))
     return std::string{delayed_tell_rows}.append(name.substr(delayed_tell_timer.size()));

@@ -30,7 +30,8 @@ struct turn_marks {
 inline constexpr std::string_view deadline_timer = "signet:deadline of the call for which a suspended handler waits  ";
 /// The timeout of a dialogue that waits for a person. Its payload is the number of the turn that began to wait.
 inline constexpr std::string_view ask_timer = "signet:deadline of the question for which a dialogue waits       ";
-/// Apply sets it when an operator cancels an invocation. Its payload is the id of the invocation, in decimal digits.
+/// Apply sets it when an operator cancels an invocation, and when an erasure deletes the journal of one that blocks its
+/// actor. Its payload is the id of the invocation, in decimal digits.
 inline constexpr std::string_view cancel_timer = "signet:cancellation of a suspended invocation by an operator     ";
 /// Followed by 24 hexadecimal digits that name the sender and 32 that name the mail. Its origin row holds the mail.
 inline constexpr std::string_view delayed_tell_timer = "signet:t ";
@@ -49,6 +50,8 @@ inline constexpr std::string_view answer_for_erased_error =
 inline bool is_key_of_node(std::string_view key) { return key.find('/') == std::string_view::npos; }
 /// Every row of the journal begins so. `id`: the number of the first turn of the invocation.
 std::string journal_prefix(std::uint64_t id);
+/// Whether the row holds a step of that journal, and not its origin or a row that a step has read.
+bool is_journal_step(std::string_view key, std::uint64_t id);
 /// The row that tells which turn has set this timer.
 std::string timer_origin_key(std::string_view name, wall_ms due);
 /// Every origin row of a delayed tell begins with this, followed by the rest of its timer's name.

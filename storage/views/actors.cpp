@@ -1,6 +1,7 @@
 #include "storage/views/actors.hpp"
 
 #include "storage/views/bot_removal.hpp"
+#include "storage/views/bots.hpp"
 #include "storage/views/erased.hpp"
 #include "storage/views/level.hpp"
 
@@ -66,6 +67,8 @@ void forget_about(write_txn& txn, const permalink& person) {
     const auto key = decode_key<table::rows_about>(*last);
     erase<table::actor_rows>(txn, key.row);
     erase<table::rows_about>(txn, key);
+    if (is_key_of_node(key.row.key))
+      end_wait_without_step(txn, key.row);
   }
   std::vector<std::pair<mail_key, mail_row>> emptied;
   scan<table::mail>(txn, {}, [&, rows = txn.rows_so_far()](const mail_key& key, const mail_row& mail) {

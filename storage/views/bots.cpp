@@ -471,6 +471,9 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
     if (has_journals) {  // turn by turn, because a later turn of this entry may delete the journal or the timer
       write_actor_parts(txn, index, bot, turn, item);
       write_invocation(txn, bot, turn, number != 0 ? number : row.letters + 1);
+      for (const auto& written : turn.rows)  // the person may have been erased while the turn ran
+        if (is_key_of_node(written.key) && is_erased(txn, written.about))
+          end_wait_without_step(txn, {bot, turn.user, written.key});
     }
     if (turn.what == bot_turn::outcome::done) {
       ++row.turns;
@@ -568,6 +571,12 @@ ec request_cancellation(write_txn& txn, const permalink& bot, const permalink& u
 }
 
 } // namespace
+
+void end_wait_without_step(write_txn& txn, const actor_row_key& row) {
+  const auto suspended = read_open_work(txn, row.bot, row.actor).suspended;
+  if (suspended && suspended->calls && is_journal_step(row.key, suspended->id))
+    request_cancellation(txn, row.bot, row.actor);
+}
 
 void judge_by(write_txn& txn, const permalink& bot, std::uint16_t rules) {
   auto charter = read_charter(txn, bot);

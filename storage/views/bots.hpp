@@ -48,6 +48,10 @@ void queue_for_bot(write_txn& txn, const permalink& bot, const permalink& user, 
 /// Memory, timers, waiting messages, seals, invocations and dead letters of one conversation go. Its numbers stay, so no turn of it counts twice.
 void forget_user(write_txn& txn, const permalink& bot, const permalink& user);
 
+/// This row is about an erased person. If it is a step of a handler that blocks its actor, the handler cannot resume, so a
+/// cancellation ends its wait now, and the runner makes it a dead letter.
+void end_wait_without_step(write_txn& txn, const actor_row_key& row);
+
 /// Of one bot: dead letters at which no conversation stands, and which nobody tries again. One more, and the oldest goes.
 inline constexpr std::size_t dead_letters_at_rest_max = 1'000;
 /// In place of a dead letter's number, for who cannot know it yet.

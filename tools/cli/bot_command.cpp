@@ -86,18 +86,23 @@ void show_letters(const std::vector<admin::bots::dead_letter>& letters) {
   for (const auto& each : letters) {
     std::cout << each.letter << "  " << utc_text(each.time_ms)
               << (each.actor.empty() ? "  user " + harmless(each.user) : "  actor " + harmless(readable_key(each.actor))) << "\n  after "
-              << each.attempts << " attempts: " << harmless(each.error) << "\n  cause "
+              << each.attempts << (each.attempts == 1 ? " attempt: " : " attempts: ") << harmless(each.error) << "\n  cause "
               << harmless(to_json_text(each.cause)) << "\n";
+    if (each.retry_error)
+      std::cout << "  cannot be retried: " << harmless(*each.retry_error) << "\n";
     if (const auto steps = each.steps; steps > 0)
-      std::cout << "  steps in its journal: " << steps << "; they have taken effect, and a retry does not repeat them\n";
+      std::cout << "  steps in its journal: " << steps << "; they have taken effect"
+                << (each.can_retry ? ", and a retry does not repeat them" : "") << "\n";
     for (const auto& awaited : each.awaited)
       std::cout << "    awaited " << (awaited == of_bots::awaits_group ? "a sleep or a group of calls"
                                         : harmless(readable_key(awaited.substr(awaited.starts_with('/') ? 1 : 0)))) << "\n";
     if (const auto trace = each.trace; !trace.empty())
       std::cout << paint(colour::dim, harmless_lines(trace)) << "\n";
   }
-  if (!letters.empty())
+  if (std::ranges::any_of(letters, &admin::bots::dead_letter::can_retry))
     std::cout << "next:  fix the cause, then run: signet bot retry BOT NUMBER   (signet bot drop discards a dead letter)\n";
+  else if (!letters.empty())
+    std::cout << "next:  none of these can be retried; review each, then run: signet bot drop BOT NUMBER\n";
 }
 
 void show_releases(const std::vector<admin::bots::release_entry>& releases) {
@@ -225,6 +230,13 @@ status check_archives_supported(const bot_flags& flags) {
       ". Upgrade every node first; signet cluster status shows the level of each");
 }
 
+void warn_of_missing_kinds(const bot_flags& flags, const admin::bots::applied& done) {
+  for (const auto& kind : done.missing_kinds)
+    std::cerr << "signet: warning: this release has no actor kind \"" << harmless(kind)
+              << "\", which pinned invocations, pending mail or timers may still need; such work becomes a dead letter. "
+                 "Deploy a release that keeps the kind, or see: signet bot releases " << flags.bot << "\n";
+}
+
 int deploy(bot_flags flags, const common_flags& common) {
   auto file = read_program_file(flags.file);
   if (!file)
@@ -263,6 +275,7 @@ int deploy(bot_flags flags, const common_flags& common) {
   }
   if (!done)
     return report(done.error(), common);
+  warn_of_missing_kinds(flags, *done);
   const auto release = done->release.value_or(0);
   const auto identity = harmless(done->bot.value_or(""));
   const auto trouble = find_trouble(flags, release);
@@ -301,6 +314,7 @@ int rollback(bot_flags flags, const common_flags& common) {
                                   });
   if (!said)
     return report(said.error(), common);
+  warn_of_missing_kinds(flags, *said);
   if (common.json)
     print(said->raw);
   else

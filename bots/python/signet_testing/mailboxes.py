@@ -191,6 +191,8 @@ class Mailboxes:
             for task in where.waiting:
                 self._erase_from_mail(task.mail)
             self._erase_from_journal(where.suspended)
+            if where.suspended and where.suspended.steps is None and where.deadline:  # it cannot resume
+                where.deadline.due_ms = min(where.deadline.due_ms, self.now_ms)
         for letter in self._letters:
             self._erase_from_mail(letter.task.mail)
             self._erase_from_journal(letter.stopped)

@@ -109,6 +109,10 @@ class Invocations(Operating):
 
     def test_a_pinned_release_is_shown_kept_and_then_forgotten(self):
         first = self.suspend()["release"]
+        program = self.here / "no_kinds.py"
+        program.write_text("import signet_bot\nbot = signet_bot.Bot('shop')\nbot.run()\n")
+        self.assertIn('has no actor kind "cell"', self.try_order("bot", "deploy", program).stderr)
+        self.assertEqual(self.try_order("bot", "rollback", "shop").stderr, "")
         for number in range(6):
             self.deploy(WAITS.replace("RELEASE", str(number)))
         shown = self.order("bot", "releases", "shop")[0]
@@ -175,6 +179,25 @@ class Invocations(Operating):
         self.order("bot", "config", "shop", "fee=1")
         self.assertEqual(self.order("bot", "retry", "shop", "--all"), [{"letters": 1, "skipped": 1}])
         self.assertEqual((self.replies(1), self.letters()), (["done"], [erased]))
+
+    def test_what_retention_has_deleted_is_reported_and_cannot_be_retried(self):
+        self.deploy(STOPS, attempts_max=1)
+        self.order("bot", "pause", "shop")
+        for text in ("order", "waits behind the letter, and expires before its journal"):
+            self.send("alice", "shop", text)
+        self.order("bot", "resume", "shop")
+        letter = wait_for("the letter of the order", self.letters)[0]
+        self.order("retention", "set", "--unread", "1s", "--yes")
+        after = wait_for("the loss of the journal", lambda: [each for each in self.letters() if not each["can_retry"]])[
+            0
+        ]
+        self.assertEqual(after["error"], letter["error"])
+        self.assertIn("the journal of this handler was deleted", after["retry_error"])
+        self.assertIn("cannot be retried: the journal", self.try_order("bot", "retry", "shop", letter["letter"]).stderr)
+        self.assertEqual(self.order("bot", "retry", "shop", "--all"), [{"letters": 0, "skipped": 1}])
+        self.assertIn("then run: signet bot drop", self.try_order("bot", "dead-letters", "shop").stdout)
+        self.order("bot", "drop", "shop", letter["letter"])
+        wait_for("the report", lambda: "before the bot handled it" in self.try_order("bot", "tail", "shop").stdout)
 
     def test_values_that_would_change_are_refused_by_name(self):
         self.deploy(

@@ -12,6 +12,10 @@ SIGNET_BOT(flows) {
     if (c.text() == "later") {
       for (int number = 0; number < 250; ++number)
         c.tell("job", "a", "echo", 1h);
+    } else if (c.text() == "discard") {
+      const auto helper = [](context& of) -> dialogue { co_await of.call("job", "a", "echo"); };
+      static_cast<void>(helper(c));
+      c.reply("ok");
     } else if (c.text() == "cancel") {
       c.cancel("job", "a");
     } else if (c.text() == "ask") {
@@ -79,6 +83,10 @@ using todo = bot_order_given::kind;
 
 struct flowing : sdk_stage {
   explicit flowing(std::uint64_t seed = 1, bot_rules rules = {}) : sdk_stage{flows_program(), rules, seed} {}
+  void erase_person(std::size_t who) {
+    must_apply(retention_entry({.what = retention_command::kind::person, .node = "a", .who = people[who].id()}));
+    feed(bot_changed{});
+  }
   const permalink job = id_of_actor("job/a");
 };
 
@@ -156,6 +164,28 @@ BOOST_FIXTURE_TEST_CASE(the_operator_cancels_a_sleep_and_a_question, flowing) {
   BOOST_TEST(texts(1) == (lines{"?", "cancelled"}));
   BOOST_TEST(count_leftovers() == 0U);
   BOOST_TEST(replay(job) + replay(people[1].id()) == 4U);
+}
+
+BOOST_AUTO_TEST_CASE(an_erasure_ends_a_sleep_at_once_whenever_it_overtakes_the_turn_that_sleeps) {
+  for (int steps = 2; steps < 7; ++steps) {
+    flowing it;
+    it.settle();
+    it.say(0, "sleep");
+    for (int step = 0; step < steps; ++step)
+      it.work();
+    it.erase_person(0);
+    it.says(1, "echo", 1'000);
+    BOOST_TEST(it.texts(1) == lines{"echo"}, "after " << steps << " steps");
+    BOOST_REQUIRE(it.dead_letters().size() == 1U);
+    it.order(todo::drop, 1);
+    BOOST_TEST(it.count_leftovers() == 0U);
+  }
+}
+
+BOOST_FIXTURE_TEST_CASE(a_dialogue_that_is_discarded_fails_the_turn, flowing) {
+  says(0, "discard", 60'000);
+  BOOST_TEST(texts(0).empty());
+  BOOST_TEST(dead_letters().at(0).row.error.find("did not run") != std::string::npos);
 }
 
 BOOST_FIXTURE_TEST_CASE(the_timeout_of_a_question_ends_with_the_question, flowing) {

@@ -11,6 +11,8 @@ export function erasePerson(cluster: Cluster, person: string): void {
     for (const row of actor.rows.values()) if (row.about === person) actor.rows.delete(row.key)
     for (const mail of actor.pendingMail) eraseFromMail(cluster, mail)
     eraseFromJournal(person, actor.suspended)
+    const { steps, wait } = actor.suspended ?? {}
+    if (!steps && wait?.blocks && wait.deadline) wait.deadline.due = Math.min(wait.deadline.due, cluster.now)
     if (actor.person !== person) continue
     const kept = { turns: actor.turns, waiting: actor.waiting.filter(endsWait) }
     cluster.actors.set(address, Object.assign(new Actor(actor.bot, actor.name), kept))

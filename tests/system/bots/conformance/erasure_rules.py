@@ -1,5 +1,5 @@
 """The rules of erasure, and of other inputs that change while a handler waits."""
-from scenario import GATE, IMPERSONAL, LIST, SAY, Scenario
+from scenario import GATE, IMPERSONAL, LIST, SAY, UNTIL_CANCELLED, Scenario
 
 
 class ErasureRules(Scenario):
@@ -30,9 +30,18 @@ class ErasureRules(Scenario):
         self.says(["call", self.b, [LIST, SAY]], SAY, who="bob")
         self.gets("", who="bob")
         self.env.retry(self.letter("journal", self.a))
+        self.letter("was erased", self.c)
         self.assertEqual(
             sorted(of for _, of, _ in self.env.letters()), sorted(f"box/{key}" for key in (self.a, self.b, self.c))
         )
+
+    def test_erasure_ends_a_sleep_at_once(self):
+        self.says(["tell", self.a, [["note", "held"], *UNTIL_CANCELLED, ["note", " woke"]]])
+        self.gets("waiting")
+        self.env.erase("alice")
+        self.letter("journal", self.a)
+        self.has_notes(self.a, "held")
+        self.assertEqual(len(self.env.letters()), 1)
 
     def test_an_impersonal_invocation_survives_the_erasure_of_its_person(self):
         self.hold(self.b)
