@@ -51,12 +51,17 @@ void backup_schedule::poll(const running_node& at) {
   if (child_ != 0) {
     if (int how = -1; ::waitpid(child_, &how, WNOHANG) != 0) {
       child_ = 0;
+      if (how == 0)
+        trying_since_ = steady_ms{};
       wait(take_result(how == 0, settings));
     }
   } else if (!query_replica(at).leads_surely) {
     set_problem({});
     due_ = {};
+    trying_since_ = steady_ms{};
   } else if (at.clock.steady() >= due_ && check_ready(at)) {
+    if (trying_since_.load() == steady_ms{})
+      trying_since_ = at.clock.steady();
     if (const auto started = start(at.settings); !started)
       wait(take_failure(started.error().context, settings));
   }
@@ -147,6 +152,11 @@ void backup_schedule::stop() {
 std::optional<admin::problem> backup_schedule::problem() const {
   const std::lock_guard lock{mutex_};
   return problem_;
+}
+
+std::uint64_t backup_schedule::overdue_s(steady_ms now) const {
+  const auto since = trying_since_.load();
+  return since == steady_ms{} || now < since ? 0 : (value(now) - value(since)) / 1'000;
 }
 
 void backup_schedule::set_problem(std::optional<admin::problem> what) {

@@ -6,6 +6,7 @@
 #include "messages/admin/node_status.hpp"
 #include "messages/util/descriptor.hpp"
 
+#include <atomic>
 #include <mutex>
 
 namespace signet {
@@ -20,6 +21,8 @@ public:
   void stop();
   /// What went wrong in the last attempt. Any thread.
   std::optional<admin::problem> problem() const;
+  /// For how long this node has been trying to take the backup that is due. Any thread.
+  std::uint64_t overdue_s(steady_ms now) const;
 
 private:
   status start(const node_settings& settings);
@@ -31,6 +34,7 @@ private:
   pid_t child_ = 0;
   descriptor output_;
   steady_ms due_{};
+  std::atomic<steady_ms> trying_since_{}; // 0: no backup is due
   mutable std::mutex mutex_;
   std::optional<admin::problem> problem_;
 };

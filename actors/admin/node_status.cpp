@@ -18,6 +18,7 @@
 #include "storage/lmdb/damage.hpp"
 #include "storage/replica/disk_reserve.hpp"
 #include "storage/seals/sealing.hpp"
+#include "storage/setup/cluster_keys.hpp"
 #include "storage/views/read.hpp"
 
 #include <caf/scoped_actor.hpp>
@@ -171,6 +172,19 @@ void add_listeners(const running_node& at, admin::node_status& out) {
                      .gate_refusals = counters.gate_refusals.load()};
 }
 
+/// A single node makes a new cluster secret when it starts without one. Deploying a bot again ends its problem.
+void add_bots_of_another_secret(const running_node& at, admin::node_status& out) {
+  const auto txn = at.store.read();
+  for (const auto& each : storage::read_bots(txn)) {
+    const auto derived = find_bot_identity(at.settings.keys(), each.row.name);
+    if (value(each.row.release) != 0 && derived && !storage::find_bot(txn, derived->who))
+      out.problems.push_back(
+          {true,
+           "bot " + each.row.name + " cannot run, because this node has another cluster secret (keys/cluster.seed)",
+           "restore the saved secret, or deploy the bot again without its state; see Keys in docs/backup.md"});
+  }
+}
+
 admin::node_status gather_status(const running_node& at) {
   auto out = readiness_inputs(at);
   out.time_ms = value(at.clock.wall());
@@ -201,6 +215,8 @@ admin::node_status gather_status(const running_node& at) {
   add_listeners(at, out);
   out.ready = readiness_of(out).ready;
   out.problems = problems_of(out);
+  add_bots_of_another_secret(at, out);
+  out.backup_overdue_s = at.backups.overdue_s(at.clock.steady());
   if (auto failed = at.backups.problem())
     out.problems.push_back(std::move(*failed));
   return out;

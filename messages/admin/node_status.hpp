@@ -147,6 +147,7 @@ struct node_status {
   counters rows{}, security_events{};
   std::optional<seals_status> seals{};
   std::optional<backup_status> backup{};
+  std::uint64_t backup_overdue_s{}; ///< on the leader: since when a scheduled backup has been due without success
   std::optional<store_status> store{};
   std::optional<admin::retention::state> retention{};
   std::vector<long_reader> long_readers{};
@@ -155,8 +156,8 @@ struct node_status {
   std::uint64_t looked_through{}; ///< completed scrubs of the store
   SIGNET_JSON_FIELDS(node, zone, version, cluster, node_key, time_ms, encrypted, stopping, joining, ready, listening,
                      restore_waits_for, problems, replica, cluster_members, services, links, connections, certificate,
-                     clock, process, supervision, tree, bots, rows, security_events, seals, backup, store, retention,
-                     long_readers, damage, healed, looked_through)
+                     clock, process, supervision, tree, bots, rows, security_events, seals, backup, backup_overdue_s,
+                     store, retention, long_readers, damage, healed, looked_through)
 };
 
 inline constexpr std::string_view status_path = "/status";

@@ -106,6 +106,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} knows of no backup in the last two days"
           next: "signet backup"
+      # A backup to a local file silences SignetNoBackup, but not this alert.
+      - alert: SignetBackupOverdue
+        expr: signet_backup_overdue_seconds > 6 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "the scheduled backup to the bucket has not succeeded for six hours"
+          next: "signet status on {{ $labels.instance }}"
       - alert: SignetCertificateEnds
         expr: signet_certificate_left_seconds < 14 * 86400
         labels: {severity: warning}
