@@ -70,8 +70,9 @@ result<fs::path> move_to_free_name(const fs::path& part, const fs::path& name) {
 } // namespace
 
 file_transfer::file_transfer(const own_identity& who, connector connect, std::chrono::milliseconds timeout,
-                             progress_handler on_progress)
-    : who_{who}, connect_{std::move(connect)}, timeout_{timeout}, on_progress_{std::move(on_progress)} {}
+                             progress_handler on_progress, delay_handler on_delay)
+    : who_{who}, connect_{std::move(connect)}, timeout_{timeout},
+      on_progress_{std::move(on_progress)}, on_delay_{std::move(on_delay)} {}
 
 status file_transfer::with_retries(const std::function<status()>& work) {
   for (gives_up_at_ = in(3 * timeout_);; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
@@ -133,6 +134,16 @@ file_transfer::stream(const file_name& of, std::uint32_t first, std::uint32_t wi
   return {};
 }
 
+result<client::json_answer> file_transfer::begin_upload(const file_name& name) {
+  const nlohmann::json request{{"begin", name.root.hex()}, {"size", name.size_bytes}};
+  auto first = node_->post("file", request).and_then([&](std::uint64_t id) { return node_->answer_to(id); });
+  if (first || (first.error().code != ec::overloaded && first.error().code != ec::rate_limited))
+    return first;
+  if (first.error().code == ec::overloaded && on_delay_)
+    std::exchange(on_delay_, {})(first.error());
+  return node_->ask_json("file", request); // it repeats the request on the same connection
+}
+
 status file_transfer::put(const upload_source& source) {
   const auto& name = source.name();
   const auto ask = [&, id = name.id().hex()](std::uint32_t first, std::uint32_t count) {
@@ -142,7 +153,7 @@ status file_transfer::put(const upload_source& source) {
   };
   // Other nodes may copy it more slowly than it came.
   for (const std::chrono::microseconds copying{name.size_bytes}; in({}) < gives_up_at_ + copying;) {
-    auto upload_state = node_->ask_json("file", {{"begin", name.root.hex()}, {"size", name.size_bytes}});
+    auto upload_state = begin_upload(name);
     if (!upload_state)
       return tl::make_unexpected(upload_state.error());
     const auto held = std::min(block_number(*upload_state, "have"), name.blocks());

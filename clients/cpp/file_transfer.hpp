@@ -20,10 +20,12 @@ public:
   using connector = std::function<result<std::unique_ptr<client>>()>;
   /// The blocks before `block` have been transferred.
   using progress_handler = std::function<void(const file_name& of, std::uint32_t block)>;
+  /// Called at most once, when the node refuses an upload for now and the transfer keeps trying.
+  using delay_handler = std::function<void(const error& why)>;
 
   /// A transfer fails after three times `timeout` without progress.
   file_transfer(const own_identity& who, connector connect, std::chrono::milliseconds timeout,
-                progress_handler on_progress);
+                progress_handler on_progress, delay_handler on_delay = {});
 
   /// Stored on a majority when it returns.
   result<attachment_metadata> upload(const std::filesystem::path& file, bool is_private);
@@ -37,6 +39,7 @@ private:
   status stream(const file_name& of, std::uint32_t first, std::uint32_t window_blocks,
                 const std::function<result<std::uint64_t>(std::uint32_t first, std::uint32_t count)>& ask,
                 const std::function<result<std::uint32_t>(std::uint32_t first, const client::json_answer&)>& take);
+  result<client::json_answer> begin_upload(const file_name& name);
   status put(const upload_source& source);
   status get(const attachment_metadata& metadata, partial_download& into);
 
@@ -44,6 +47,7 @@ private:
   connector connect_;
   std::chrono::milliseconds timeout_;
   progress_handler on_progress_;
+  delay_handler on_delay_;
   std::unique_ptr<client> node_;
   deadline gives_up_at_{};
 };

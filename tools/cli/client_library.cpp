@@ -53,7 +53,8 @@ file_transfer make_file_transfer(const home& where, const own_identity& who, cli
     std::cerr << "\r" << 100 * block / of.blocks() << " % of " << of.size_bytes / 1'000 << " kB"
               << (block < of.blocks() ? "" : "\n") << std::flush;
   };
-  return {who, connect, options.patience, show_progress};
+  const auto show_delay = [](const error& why) { print_warning("the upload is waiting: " + why.context); };
+  return {who, connect, options.patience, show_progress, show_delay};
 }
 
 } // namespace signet::cli
