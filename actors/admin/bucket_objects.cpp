@@ -100,8 +100,8 @@ result<admin::files::census_answer> abandon_bucket(const running_node& at, const
   auto done = give_up_files(at, files, census, bucket.location, token);
   const auto objects = at.store.read().count(storage::table::file_objects::ref);
   while (done && storage::read_file_bucket(at.store.read()).location == bucket.location)
-    done = propose_applied(at,
-                           file_bucket_entry({.what = file_bucket_change::kind::abandoned, .setting = bucket.changed}));
+    done = propose_applied(
+        at, file_bucket_entry({.what = file_bucket_change::kind::location_abandoned, .setting = bucket.changed}));
   return done.map([&] {
     return admin::files::census_answer{
         .done = true, .left = admin::files::abandoned_location{bucket.location, objects, files.stored.count}};

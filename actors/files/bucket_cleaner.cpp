@@ -33,7 +33,7 @@ void bucket_cleaner::step() {
   if (!is_deleting_ && !garbage_.empty() && delete_at_ <= now())
     delete_garbage();
   if (!is_auditing_ && (audit_at_ <= now() || audited_claim_ != link_.setting().claimed ||
-                        (audit_kept_older_ && !storage::keeps_older_epochs(ports_.disk.read()))))
+                        (audit_kept_older_ && !storage::keeps_older_epochs(ports_.disk.read(), ports_.sure_time()))))
     audit();
 }
 
@@ -57,7 +57,7 @@ void bucket_cleaner::delete_garbage() {
     if (next == garbage_.end())
       next = garbage_.begin();
     if (storage::get<storage::table::file_objects>(txn, next->second.key) &&
-        storage::is_due_for_deletion(txn, next->second))
+        storage::is_due_for_deletion(txn, next->second, ports_.sure_time()))
       batch.push_back(next->second);
   }
   if (batch.empty())
@@ -100,17 +100,18 @@ void bucket_cleaner::audit() {
   is_auditing_ = true;
   audit_began_ = now();
   audited_claim_ = link_.setting().claimed;
-  audit_kept_older_ = storage::keeps_older_epochs(ports_.disk.read());
+  const auto time = ports_.sure_time();
+  audit_kept_older_ = storage::keeps_older_epochs(ports_.disk.read(), time);
   struct outcome {
     storage::bucket_audit found;
     status deleted;
   };
   workers_.run(
       bucket_queue::chores, link_.setting().location,
-      [this, epoch = link_.setting().epoch](storage::s3::client& used) {
+      [this, time, epoch = link_.setting().epoch](storage::s3::client& used) {
         auto bucket = used.another(used.options());
         return link_.confirm(bucket, epoch, storage::head_marking::never)
-            .and_then([&] { return storage::audit_bucket(bucket, ports_.disk, epoch); })
+            .and_then([&] { return storage::audit_bucket(bucket, ports_.disk, epoch, time); })
             .map([&](const storage::bucket_audit& found) {
               if (found.orphans.empty() && found.orphaned_uploads.empty())
                 return outcome{found, {}};

@@ -84,9 +84,7 @@ void bucket_link::probe() {
   // The first probe marks nothing, so that a copy of the data directories does not at once fence the original. Only the
   // leader acquires the prefix, so that nodes with different endpoints do not acquire one each.
   const storage::ownership_question asked{setting_.epoch, leads_,
-                                          must_write_             ? always
-                                          : leads_ && was_usable_ ? if_advanced
-                                                                  : never};
+                                          must_write_ || (leads_ && was_usable_) ? always : never};
   is_probing_ = true;
   probe_at_ = now() + probe_period_ms;
   workers_.run(

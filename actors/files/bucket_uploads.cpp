@@ -29,14 +29,15 @@ void bucket_uploads::request(const storage::file_row& file, bool is_for_client) 
                  .setting = setting.changed,
                  .epoch = setting.epoch,
                  .file = id,
-                 .secret = secret},
+                 .secret = secret,
+                 .name = random_id<digest>(system_random())},
                 [this, &started, id, secret](ec code) { code == ec::ok ? write(started, secret) : finish(id, false); });
 }
 
 void bucket_uploads::write(upload& what, const digest& secret) {
   const auto id = what.file.name.id();
   const auto objects = storage::objects_of_file(service_.ports().disk.read(), id);
-  const auto own = std::ranges::find(objects, secret, [](const storage::file_object& each) { return each.row.secret; });
+  const auto own = std::ranges::find(objects, secret, &storage::file_object::secret);
   if (own == objects.end())
     return finish(id, false);
   what.object = *own;

@@ -73,7 +73,7 @@ bool file_bucket::look_at_objects(const storage::read_txn& txn) {
   const auto rows = storage::read_file_objects(txn, pass_->object, bucket_rows_at_once);
   for (const auto& each : rows) {
     pass_->object = each.key;
-    if (storage::is_due_for_deletion(txn, each)) {
+    if (storage::is_due_for_deletion(txn, each, service_.ports().sure_time())) {
       ++pass_->garbage;
       cleaner.add_garbage(each);
     } else if (!link.setting().is_in_use && !storage::is_garbage(txn, each)) {

@@ -1,5 +1,6 @@
 #include "actors/files/files.hpp"
 
+#include "actors/clock/node_clock.hpp"
 #include "actors/files/bot_access.hpp"
 #include "actors/files/census_taker.hpp"
 #include "actors/files/file_bucket.hpp"
@@ -51,7 +52,7 @@ public:
   files_actor::behavior_type start(const file_services& services) {
     supervision::guard(self_);
     fail_stop_ = services.fail_stop;
-    file_service_ports ports{services.disk, services.clock, {}, {}};
+    file_service_ports ports{services.disk, services.clock, {}, {}, [&clock = services.clock] { return clock.sure(); }};
     if (auto* peers = services.peers)
       ports.say = [peers](bytes_view frame, const std::string& node) { peers->say(aside::files, frame, node); };
     ports.propose = [this, replica = services.replica](bytes entry, bool from_reserve,

@@ -12,6 +12,7 @@
 namespace signet {
 
 class bot_file_access;
+class node_clock;
 class peering;
 struct node_settings;
 
@@ -48,7 +49,7 @@ private:
 struct file_services {
   const node_settings& settings;
   const storage::environment& disk;
-  const clock_source& clock;
+  const node_clock& clock;
   peering* peers; ///< null: this node stands alone
   replica_actor replica;
   std::shared_ptr<file_service_handle> handle;

@@ -36,6 +36,8 @@ struct file_service_ports {
   std::function<void(bytes_view frame, const std::string& node)> say;
   /// Answered later, on the file service's thread.
   std::function<void(bytes entry, bool from_reserve, std::function<void(ec)>)> propose;
+  /// The time by which data may be deleted (actors/clock/sure_clock.hpp).
+  std::function<wall_ms()> sure_time;
 };
 
 struct upload_standing {

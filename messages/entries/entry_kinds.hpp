@@ -15,6 +15,7 @@ enum class personal_data : std::uint8_t {
   turns,     ///< turns of a bot with their mail, rows and batch
   profile,   ///< the profile in an identity version
   addresses, ///< the network addresses in security events
+  file_key,  ///< the key of a file's object in the bucket
 };
 
 /// Entries of low priority are refused earlier when the disk fills. The node works without them.
@@ -135,7 +136,7 @@ struct committed_content {
     read_erasures_restored, apply_erasures_restored, describe_erasures_restored)                                       \
   X(account_saved, AccountSaved, account_content, 3, normal, none, always_prune,                                       \
     read_account_saved, apply_account_saved, describe_account_saved)                                                   \
-  X(file_bucket_changed, FileBucketChanged, file_bucket_change, 3, normal, none, always_prune,                         \
+  X(file_bucket_changed, FileBucketChanged, file_bucket_change, 3, normal, file_key, prune_without_file_key,           \
     read_file_bucket_changed, apply_file_bucket_changed, describe_file_bucket_changed)                                 \
   /* Add new kinds above this line. */
 // clang-format on

@@ -314,7 +314,7 @@ account_content read_account_saved(field_reader& fields, schema::AccountSaved::R
 }
 
 file_bucket_change read_file_bucket_changed(field_reader& fields, schema::FileBucketChanged::Reader in) {
-  fields.good = in.getWhat() <= schema::FileBucketChanged::What::DELETED;
+  fields.good = in.getWhat() <= schema::FileBucketChanged::What::LOCATION_ABANDONED;
   return {static_cast<file_bucket_change::kind>(in.getWhat()),
           fields.text(in.getLocation(), file_bucket_change::location_bytes_max),
           log_index{in.getSetting()},
@@ -322,7 +322,8 @@ file_bucket_change read_file_bucket_changed(field_reader& fields, schema::FileBu
           fields.as_or_none<digest>(in.getFile()),
           log_index{in.getObject()},
           fields.as_or_none<digest>(in.getSecret()),
-          in.getLifeS()};
+          in.getLifeS(),
+          fields.as_or_none<digest>(in.getName())};
 }
 
 result<entry_content> read_content(schema::LogEntry::Reader in) {

@@ -17,6 +17,8 @@ bytes file_bucket_entry(const file_bucket_change& what) {
     if (!what.secret.is_zero())
       out.setSecret(entry_builder::octets(what.secret.view()));
     out.setLifeS(what.life_s);
+    if (!what.name.is_zero())
+      out.setName(entry_builder::octets(what.name.view()));
   });
 }
 

@@ -109,6 +109,11 @@ struct entry_redactor {
         events[i].what.source.clear();
     return security_events_entry(events);
   }
+  bytes operator()(file_bucket_change what) {
+    if (what.what == file_bucket_change::kind::begun && goes(0))
+      what.secret = {};
+    return file_bucket_entry(what);
+  }
 };
 
 /// A kind with personal data does not compile without an overload above.
@@ -150,6 +155,7 @@ redacted_parts parts_in(const entry_content& entry) {
     case personal_data::profile: return {.leaves = numbers_below(version_of(entry) ? 1 : 0)};
     case personal_data::addresses:
       return {.items = numbers_below(std::get<std::vector<security_event>>(entry.what).size())};
+    case personal_data::file_key: return {.items = {0}};
   }
   return {};
 }

@@ -10,6 +10,7 @@
 //   of a turn of a bot     who, which, why, how it ended, names and times of timers, whether anything was remembered
 //   of mail and of a row   all but the content
 //   of a security event    all but the address
+//   of a file's object     all but the key; it counts as item 0
 // Whatever goes first, the same parts leave the same entry.
 #include "messages/envelope/batch.hpp"
 

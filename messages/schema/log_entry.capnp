@@ -409,9 +409,13 @@ struct FileBucketChanged {
   epoch @3 :UInt64;
   file @4 :Data;           # Its id.
   object @5 :UInt64;       # Log index.
-  secret @6 :Data;
+  secret @6 :Data;         # Redacted when the file or the object is deleted.
   lifeS @7 :UInt32;
-  enum What { configured @0; moved @1; claimed @2; begun @3; stored @4; abandoned @5; damaged @6; released @7; deleted @8; }
+  name @8 :Data;
+  enum What {
+    configured @0; moved @1; claimed @2; begun @3; stored @4; abandoned @5; damaged @6; released @7; deleted @8;
+    locationAbandoned @9;
+  }
 }
 
 struct AccountSaved {

@@ -67,7 +67,7 @@ struct Outcome {
 }
 
 struct Receipt {
-  # Node to client, on signet/v1/receipts: one for each outbox publish, after its entry is committed and applied.
+  # Node to client, on signet/v1/receipts: one for each outbox publish, after its entry is committed.
   root @0 :Data;               # Merkle root of the batch, 32 bytes; empty if it could not be read.
   outcomes @1 :List(Outcome);  # In the order of Batch.bodies. Empty if the batch could not be read: see problem.
   problem @2 :Text;            # Why the batch as a whole was refused: malformed, bad_signature, too_large,

@@ -157,9 +157,7 @@ void apply_node_vouched(applying& at, const node_vouched& what, entry_result& ou
 void apply_reader_named(applying& at, const reader_record& what, entry_result& out) {
   out.code = take_reader(at.txn, at.index, what);
 }
-void apply_file_changed(applying& at, const file_change& what, entry_result& out) {
-  out.code = change_file(at.txn, at.index, at.now, what);
-}
+void apply_file_changed(applying& at, const file_change& what, entry_result& out) { out.code = change_file(at, what); }
 void apply_member_ordered(applying& at, const member_ordered& what, entry_result& out) {
   out.code = take_member_order(at.txn, at.index, what);
 }
@@ -269,6 +267,7 @@ entry_result applier::apply(write_txn& txn, log_index index, bytes_view entry, c
       keep_acceptance(txn, index, *content, out.outcomes);
       if (at.level > level_first)
         keep_only_what_counts(at, out);
+      delete_file_keys(at);
     }
     drop_nonces(at);
   }

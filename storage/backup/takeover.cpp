@@ -23,7 +23,7 @@ result<bool> has_unfinished_run(s3::client& bucket) {
   });
 }
 
-/// Both times are the server's. Files need not be listed, because their owner marks its log when it writes them.
+/// Both times are the server's. Files need not be listed, because their owner renews its mark while it runs.
 result<std::int64_t> seconds_since_last_write(s3::client& bucket) {
   wall_ms newest{};
   for (const auto& directory :
@@ -48,8 +48,10 @@ status check_owner_is_idle(s3::client& bucket, const s3::claimant& who) {
       return {};
     return fail(ec::configuration,
                 "the owner of " + bucket.where().url_of() + " wrote there " + std::to_string(age_s) +
-                    " s ago and may still be running; nothing was changed. A takeover stops its uploads and backups, "
-                    "so never take over from a trial restore. If this cluster replaces the owner for good, add --yes");
+                    " s ago and may still be running; nothing was changed. A takeover stops its uploads and backups "
+                    "and can delete its files, so never take over from a trial restore. If the owner has stopped for "
+                    "good, repeat this command in " +
+                    std::to_string(recent_write_s - age_s) + " s, or add --yes to skip this check");
   });
 }
 

@@ -33,19 +33,19 @@ bool is_of_deleted_file(const read_txn& txn, const std::string& name, const obje
   const auto* change = std::get_if<file_bucket_change>(&record.entry.what);
   if (!change || change->what != file_bucket_change::kind::begun)
     return false;
-  const file_object object{{change->file, origin.begun}, {0, origin.epoch, change->secret}};
+  const file_object object{{change->file, origin.begun}, {0, origin.epoch, change->name}};
   return name_of(object) == name && is_file_deleted(txn, object.key);
 }
 
-status audit_shard(s3::client& bucket, const environment& store, std::uint64_t epoch, const std::string& prefix,
-                   std::span<const s3::unfinished_upload> uploads, bucket_audit& out) {
+status audit_shard(s3::client& bucket, const environment& store, std::uint64_t epoch, wall_ms now,
+                   const std::string& prefix, std::span<const s3::unfinished_upload> uploads, bucket_audit& out) {
   const auto listed = bucket.list_versions(prefix);
   if (!listed)
     return tl::make_unexpected(listed.error());
   // The rows are read after this index, so they include every object of this epoch that was begun up to it.
   const auto applied = read_applied(store.read()).index;
   const auto known = objects_named(store, prefix);
-  const bool keeps_older = keeps_older_epochs(store.read());
+  const bool keeps_older = keeps_older_epochs(store.read(), now);
   const auto is_orphan = [&](const auto& each) {
     const auto origin = parse_object_name(each.name);
     if (!origin || origin->epoch > epoch || !each.name.starts_with(prefix) || known.contains(each.name))
@@ -69,14 +69,14 @@ status audit_shard(s3::client& bucket, const environment& store, std::uint64_t e
 
 } // namespace
 
-result<bucket_audit> audit_bucket(s3::client& bucket, const environment& store, std::uint64_t epoch) {
+result<bucket_audit> audit_bucket(s3::client& bucket, const environment& store, std::uint64_t epoch, wall_ms now) {
   const auto uploads = bucket.list_uploads(std::string{file_objects_directory});
   if (!uploads)
     return tl::make_unexpected(uploads.error());
   bucket_audit out;
   // Only a sixteenth of the names is in memory at a time.
   for (const char digit : std::string_view{"0123456789abcdef"})
-    if (auto done = audit_shard(bucket, store, epoch, std::string{file_objects_directory} + digit, *uploads, out);
+    if (auto done = audit_shard(bucket, store, epoch, now, std::string{file_objects_directory} + digit, *uploads, out);
         !done)
       return tl::make_unexpected(done.error());
   return out;

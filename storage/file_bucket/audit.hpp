@@ -15,7 +15,7 @@ struct bucket_audit {
 };
 
 /// `epoch`: one that `store` has claimed. It changes nothing, and fails unless every listing is complete.
-result<bucket_audit> audit_bucket(s3::client& bucket, const environment& store, std::uint64_t epoch);
+result<bucket_audit> audit_bucket(s3::client& bucket, const environment& store, std::uint64_t epoch, wall_ms now);
 status delete_orphans(s3::client& bucket, const bucket_audit& found);
 
 } // namespace signet::storage

@@ -17,7 +17,7 @@ file_source::file_source(const environment& store, const std::filesystem::path& 
     const auto record = read_past(txn, index);
     if (const auto* change = std::get_if<file_bucket_change>(&record.entry.what);
         change && change->what == file_bucket_change::kind::begun)
-      unapplied_.push_back({{change->file, index}, {0, change->epoch, change->secret}});
+      unapplied_.push_back({{change->file, index}, {0, change->epoch, change->name}, change->secret});
   }
 }
 
@@ -27,7 +27,8 @@ std::vector<file_object> file_source::objects_to_try(const file_row& file) const
   auto out = objects_of_file(store_.read(), id);
   for (const auto& each : unapplied_)
     if (each.key.file == id)
-      out.push_back({each.key, {file.name.size_bytes, each.row.epoch, each.row.secret}});
+      out.push_back({each.key, {file.name.size_bytes, each.row.epoch, each.row.name}, each.secret});
+  std::erase_if(out, [](const file_object& each) { return each.secret.is_zero(); });
   std::ranges::stable_partition(out,
                                 [](const file_object& each) { return each.row.is == file_object_row::state::stored; });
   return out;

@@ -12,7 +12,7 @@ constexpr std::size_t object_name_digits = 32;
 file_name layout_of(const file_object& object) { return {{}, {}, object.row.size_bytes}; }
 
 data_key key_of(const file_object& object) {
-  return data_key::from_bytes(hash(label::derived_key, {object.row.secret.view(), as_bytes("file object key")}).raw);
+  return data_key::from_bytes(hash(label::derived_key, {object.secret.view(), as_bytes("file object key")}).raw);
 }
 
 /// Where a segment starts in the object; of segments_of(): the object's end.
@@ -29,8 +29,7 @@ std::string origin_text(const object_origin& origin) {
 } // namespace
 
 std::string name_of(const file_object& object) {
-  const auto random = hash(label::derived_key, {object.row.secret.view(), as_bytes("file object name")});
-  return std::string{file_objects_directory} + random.hex().substr(0, object_name_digits) +
+  return std::string{file_objects_directory} + object.row.name.hex().substr(0, object_name_digits) +
          origin_text({object.row.epoch, object.key.begun});
 }
 

@@ -4,9 +4,8 @@
 //   files/NAME-EPOCH-INDEX = segments, each a box (messages/envelope/data_key.hpp) of 60 blocks of the file, about
 //                            the segment's number
 //
-// NAME and the key are derived from the random secret in the object's row, and INDEX is that of the entry that began
-// the upload. Blocks are checked against their hashes before they are encrypted, so an authentic segment needs no other
-// check.
+// NAME is random, the key is derived from the object's secret, and INDEX is that of the entry that began the upload.
+// Blocks are checked against their hashes before they are encrypted, so an authentic segment needs no other check.
 
 #include "storage/files/inventory.hpp"
 #include "storage/s3/client.hpp"

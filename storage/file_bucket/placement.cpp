@@ -17,12 +17,12 @@ bool is_safe_in_bucket(const read_txn& txn, const file_row& file) {
   return bucket.is_in_use && object->row.epoch == bucket.epoch && is_claimed(txn, bucket);
 }
 
-bool is_due_for_deletion(const read_txn& txn, const file_object& object) {
+bool is_due_for_deletion(const read_txn& txn, const file_object& object, wall_ms now) {
   if (!is_garbage(txn, object))
     return false;
   const auto bucket = read_file_bucket(txn);
   return is_file_deleted(txn, object.key) ||
-         (is_claimed(txn, bucket) && (object.row.epoch >= bucket.epoch || !keeps_older_epochs(txn)));
+         (is_claimed(txn, bucket) && (object.row.epoch >= bucket.epoch || !keeps_older_epochs(txn, now)));
 }
 
 bool needs_local_copy(const read_txn& txn, const file_row& file) {

@@ -12,7 +12,7 @@ bool is_claimed(const read_txn& txn, const file_bucket_row& bucket);
 bool is_safe_in_bucket(const read_txn& txn, const file_row& file);
 /// Whether this is garbage that should be deleted now. Garbage of another owner is kept while its file exists: before a
 /// takeover, and for takeover_keep_days after it.
-bool is_due_for_deletion(const read_txn& txn, const file_object& object);
+bool is_due_for_deletion(const read_txn& txn, const file_object& object, wall_ms now);
 /// Whether every node should have this stored file on its disk.
 bool needs_local_copy(const read_txn& txn, const file_row& file);
 

@@ -1,5 +1,7 @@
 #include "storage/file_bucket/prefix_owner.hpp"
 
+#include "messages/seams.hpp"
+
 #include <charconv>
 
 namespace signet::storage {
@@ -9,10 +11,13 @@ struct head_mark {
   std::uint64_t epoch = 0;
   s3::log_anchor anchor;
 
-  std::string name() const {
+  /// Of all objects with this mark.
+  std::string prefix() const {
     return std::string{heads_directory} + std::to_string(epoch) + "-" + to_string(anchor.index) + "-" +
-           anchor.record.hex();
+           anchor.record.hex() + ".";
   }
+  /// Overwriting an object instead would pile up versions of it.
+  std::string new_name() const { return prefix() + random_id<digest>(system_random()).hex().substr(0, 16); }
 };
 
 std::optional<head_mark> parse_head_mark(const std::string& name) {
@@ -21,10 +26,10 @@ std::optional<head_mark> parse_head_mark(const std::string& name) {
     std::from_chars(name.data() + at, name.data() + name.size(), number);
     return number;
   };
-  const head_mark out{
-      number_at(heads_directory.size()),
-      {log_index{number_at(name.find('-') + 1)}, digest::parse(name.substr(name.rfind('-') + 1)).value_or(digest{})}};
-  return out.name() == name ? std::optional{out} : std::nullopt;
+  const auto record = digest::parse(name.substr(name.rfind('-') + 1, 2 * digest::size));
+  const head_mark out{number_at(heads_directory.size()),
+                      {log_index{number_at(name.find('-') + 1)}, record.value_or(digest{})}};
+  return name.starts_with(out.prefix()) ? std::optional{out} : std::nullopt;
 }
 
 error as_not_owner(const error& why) { return {ec::not_authorized, why.context}; }
@@ -41,14 +46,14 @@ status check_heads(s3::client& bucket, const s3::claimant& who, std::uint64_t ep
       continue;
     if (auto ours = mark->epoch == epoch ? s3::check_anchor(bucket, mark->anchor, who) : status{}; !ours)
       return ours.map_error(as_not_owner);
-    if (mark->epoch < epoch || mark->anchor.index < who.self.anchor.index)
+    if (mark->epoch < epoch || mark->anchor.index <= who.self.anchor.index)
       older.push_back(each.name);
-    else
+    if (mark->epoch == epoch && mark->anchor.index >= who.self.anchor.index)
       has_advanced = false;
   }
   if (marking == head_marking::never || (marking == head_marking::if_advanced && !has_advanced))
     return {};
-  return bucket.put(head_mark{epoch, who.self.anchor}.name(), {}).map([&] {
+  return bucket.put(head_mark{epoch, who.self.anchor}.new_name(), {}).map([&] {
     for (const auto& name : older)
       if (!bucket.purge(name))
         (void)bucket.remove(name); // under Object Lock, it can still be hidden

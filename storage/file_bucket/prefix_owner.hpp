@@ -4,7 +4,9 @@
 // The owner record (storage/s3/ownership.hpp) tells a restored cluster from the original. It cannot tell copied data
 // directories from the original, because both have the record that it names. So the owner also keeps marking its log:
 //
-//   heads/EPOCH-INDEX-HASH    an empty object; whoever lacks that log record is not the owner
+//   heads/EPOCH-INDEX-HASH.RANDOM    an empty object; whoever lacks that log record is not the owner
+//
+// An idle owner renews its mark too, which tells a takeover that it is still running.
 
 #include "storage/s3/ownership.hpp"
 
@@ -15,7 +17,7 @@ inline constexpr std::string_view heads_directory = "heads/";
 enum class head_marking : std::uint8_t {
   never,
   if_advanced,
-  always, ///< this shows that the bucket accepts writes
+  always, ///< this shows that the bucket accepts writes, and that the owner is running
 };
 
 struct ownership_question {

@@ -82,7 +82,7 @@ bool is_cleared(const read_txn& txn, const permalink& who, inbox_position up_to)
 template <class Table>
 constexpr bool is_reached_by_erasure = is_listed<Table>(
     table_list<table::identity_versions, table::security_events, table::dead_letters, table::conversations,
-               table::bot_states, table::bot_timers, table::mail, table::actor_rows>{});
+               table::bot_states, table::bot_timers, table::mail, table::actor_rows, table::file_keys>{});
 
 template <class... Tables>
 constexpr bool erasure_reaches_all(table_list<Tables...>) {
@@ -106,7 +106,7 @@ void erase_person(applying& at, const permalink& who) {
   }
   forget_about(at.txn, who);
   forget_readers(at.txn, at.index, who);
-  erase_account(at.txn, who);
+  erase_account(at, who);
   at.earlier.let_go(table::bot_timers::ref, {},
                     [who](const row& found) { return decode_key<table::bot_timers>(found).user == who; });
   at.earlier.let_go(table::dead_letters::ref, {},
@@ -147,7 +147,8 @@ void purge_turns(redaction_plan& work, const past_record& record) {
 void purge_record(redaction_plan& work, const past_record& record) {
   const auto& txn = work.at.txn;
   switch (properties_of(record.entry.kind).personal) {
-    case personal_data::none: break;
+    case personal_data::none:
+    case personal_data::file_key: break; // it goes with its file
     case personal_data::messages: purge_messages(work, record); break;
     case personal_data::turns:
       purge_messages(work, record);
@@ -281,6 +282,16 @@ void keep_only_what_counts(applying& at, const entry_result& out) {
       if (is_erased(at.txn, bot->turns[i].user))
         forget_user(at.txn, bot->bot, bot->turns[i].user);
   }
+  work.finish();
+}
+
+void delete_file_keys(applying& at) {
+  if (at.ended_file_keys.empty())
+    return;
+  redaction_plan work{at};
+  for (const auto& each : std::exchange(at.ended_file_keys, {}))
+    if (erase<table::file_keys>(at.txn, each))
+      work.parts_of(each.begun).items.insert(0);
   work.finish();
 }
 

@@ -18,6 +18,8 @@ tl::expected<std::optional<retention_command>, ec> resolve_erasure(const read_tx
 /// Behind every entry: what it holds of the erased goes at once, and so does what was refused in it, but for the
 /// evidence of forks.
 void keep_only_what_counts(applying& at, const entry_result& out);
+/// Deletes applying::ended_file_keys from their table and from the log.
+void delete_file_keys(applying& at);
 
 /// Deletes what the record holds of erased people. mentions.cpp must list every person for whom this has an effect.
 void purge_record(redaction_plan& work, const past_record& record);

@@ -63,6 +63,12 @@ need prune_unless_published(redaction_plan& work, const retention_row&, const pa
   return has_published(work.at.txn, record) ? need::lasting : need::none;
 }
 
+/// A pruned record cannot be redacted, and stays in the log until the next snapshot.
+need prune_without_file_key(redaction_plan& work, const retention_row&, const past_record& record) {
+  const auto& file = std::get<file_bucket_change>(record.entry.what).file;
+  return get<table::file_keys>(work.at.txn, {file, record.index}) ? need::lasting : need::none;
+}
+
 /// Old turns are replayed with old programs.
 need prune_unused_program(redaction_plan& work, const retention_row& standing, const past_record& record) {
   const auto& program = std::get<program_content>(record.entry.what).program;

@@ -164,7 +164,7 @@ void redaction_plan::finish() {
     const auto redacted = redact_entry(whole.view(), record_hash(index, record), by, parts);
     if (at.level >= level_of_copies)
       release_quota(at.txn, index, whole.view(), parts.leaves);
-    drop_attachments(at.txn, index, parts.leaves);
+    drop_attachments(at, index, parts.leaves);
     if (redacted) {
       record.payload = *redacted;
       put<table::log>(at.txn, {index}, record);

@@ -49,6 +49,10 @@ std::optional<bytes> redact_row(table::mail, bytes_view value) {
 
 std::optional<bytes> redact_row(table::bot_timers, bytes_view) { return bytes{}; }
 
+std::optional<bytes> redact_row(table::file_keys, bytes_view value) {
+  return changed<table::file_keys>(value, [](file_key_row& what) { what.secret = {}; });
+}
+
 std::optional<bytes> redact_row(table::dead_letters, bytes_view value) {
   return changed<table::dead_letters>(value, [](dead_letter_row& what) {
     what = {what.user, what.index, what.time, what.attempts, what.cause, {}, {}, {}, {}};

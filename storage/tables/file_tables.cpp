@@ -11,6 +11,7 @@ SIGNET_VALUE(attachment_row)
 SIGNET_VALUE(object_row)
 SIGNET_VALUE(file_bucket_row)
 SIGNET_KEY(file_object_key)
+SIGNET_VALUE(file_key_row)
 SIGNET_VALUE(file_object_row,
              row.is <= file_object_row::state::obsolete && row.size_bytes <= size_when_private(file_bytes_max))
 

@@ -77,15 +77,23 @@ struct file_object_key {
   static std::optional<file_object_key> decode(bytes_view raw);
 };
 
-/// size of the file u64 ‖ epoch u64 ‖ secret 32 ‖ state u8
+/// size of the file u64 ‖ epoch u64 ‖ name 32 ‖ state u8
 struct file_object_row {
   enum class state : std::uint8_t { uploading, stored, damaged, obsolete };
   std::uint64_t size_bytes = 0, epoch = 0;
-  digest secret;
+  digest name;
   state is{};
   bool operator==(const file_object_row&) const = default;
   void encode(bytes& out) const;
   static std::optional<file_object_row> decode(bytes_view raw);
+};
+
+/// secret 32; zero on a node that has received the entry only after its redaction
+struct file_key_row {
+  digest secret;
+  bool operator==(const file_key_row&) const = default;
+  void encode(bytes& out) const;
+  static std::optional<file_key_row> decode(bytes_view raw);
 };
 
 namespace table {
@@ -96,6 +104,13 @@ struct file_objects {
   static constexpr stored_table ref{78, "file_objects", table_scope::replicated, table_data::metadata};
   using key = file_object_key;
   using value = file_object_row;
+};
+
+/// The keys of those objects. A row never changes, and is erased with its file or its object, whichever goes first.
+struct file_keys {
+  static constexpr stored_table ref{79, "file_keys", table_scope::replicated, table_data::user_content};
+  using key = file_object_key;
+  using value = file_key_row;
 };
 
 /// By id. Written by fileChanged; erased with the last message that names it.

@@ -363,7 +363,8 @@ using every = table_list<
   sealing_keys, bot_seals, watchers, people, invitations, node_keys, vouchers, erased, dues, clearing, cleared,
   aged_cursors, memory_sources, pruned, revisits, old_cursors, lane_edges, inbox_edges, earlier, pending_deletions, actors, mail,
   mailboxes, actor_rows, rows_about, bot_settings, holders, readers, reader_changes, files, objects, carriers, attachments,
-  copies, originals, tombstones, released, invocations, begun_turns, accounts, mentions, purges, file_objects>;
+  copies, originals, tombstones, released, invocations, begun_turns, accounts, mentions, purges, file_objects,
+  file_keys>;
 
 } // namespace table
 

@@ -36,10 +36,10 @@ ec validate_account(const read_txn& txn, const account_content& what) {
   return file && file->stored && file->name.owner == what.who ? ec::ok : ec::not_found;
 }
 
-void erase_account(write_txn& txn, const permalink& who) {
-  const auto head = read_account(txn, who);
-  if (erase<table::accounts>(txn, {who}))
-    release_file(txn, head.file, account_holder);
+void erase_account(applying& at, const permalink& who) {
+  const auto head = read_account(at.txn, who);
+  if (erase<table::accounts>(at.txn, {who}))
+    release_file(at, head.file, account_holder);
 }
 
 void apply_account_saved(applying& at, const account_content& what, entry_result& out) {
@@ -47,7 +47,7 @@ void apply_account_saved(applying& at, const account_content& what, entry_result
   if (out.code != ec::ok)
     return;
   if (read_account(at.txn, what.who).file != what.file)
-    erase_account(at.txn, what.who);
+    erase_account(at, what.who);
   hold_file(at.txn, what.file, account_holder, {what.who, what.who});
   bytes row;
   append_u64(row, what.revision);

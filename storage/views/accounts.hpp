@@ -6,6 +6,8 @@
 
 namespace signet::storage {
 
+struct applying;
+
 struct account_head {
   std::uint64_t revision = 0; ///< 0: the person has no snapshot
   digest file;
@@ -16,6 +18,6 @@ account_head read_account(const read_txn& txn, const permalink& who);
 /// another revision or another identity version is the current one.
 ec validate_account(const read_txn& txn, const account_content& what);
 /// Deletes the snapshot and its file.
-void erase_account(write_txn& txn, const permalink& who);
+void erase_account(applying& at, const permalink& who);
 
 } // namespace signet::storage

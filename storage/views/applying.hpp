@@ -25,6 +25,8 @@ struct applying {
   std::uint32_t event_ordinal = 0;
   /// Whose sessions this entry changes, and whether there were any. Of nobody, while no bot wants to know.
   std::vector<std::pair<permalink, bool>> moved{};
+  /// The objects in the file bucket whose keys are deleted once everything else of this entry has been applied.
+  std::vector<file_object_key> ended_file_keys{};
 
   void write_event(event_row event);
   void note(security_kind kind, bytes_view subject, bytes_view object = {}, std::string_view detail = {},

@@ -1,5 +1,6 @@
 #include "storage/views/attachments.hpp"
 
+#include "storage/views/applying.hpp"
 #include "storage/views/erased.hpp"
 #include "storage/views/files.hpp"
 #include "storage/views/level.hpp"
@@ -129,7 +130,8 @@ std::uint64_t carried_file_bytes(const read_txn& txn, log_index index, std::uint
       .name.size_bytes;
 }
 
-void drop_attachments(write_txn& txn, log_index index, const std::set<std::uint16_t>& leaves) {
+void drop_attachments(applying& at, log_index index, const std::set<std::uint16_t>& leaves) {
+  auto& txn = at.txn;
   if (txn.count(table::attachments::ref) == 0)
     return;
   for (const auto leaf : leaves) {
@@ -140,7 +142,7 @@ void drop_attachments(write_txn& txn, log_index index, const std::set<std::uint1
     if (erase<table::carriers>(txn, {what->object, what->version, {index, leaf}}) &&
         highest_carried(txn, what->object) == 0)
       erase<table::objects>(txn, {what->object});
-    release_file(txn, what->file, {index, leaf});
+    release_file(at, what->file, {index, leaf});
   }
 }
 
@@ -152,11 +154,11 @@ void hold_file(write_txn& txn, const digest& id, const event_key& holder, const 
   }
 }
 
-void release_file(write_txn& txn, const digest& id, const event_key& holder) {
+void release_file(applying& at, const digest& id, const event_key& holder) {
   auto of_file = to_bytes(id.view());
   append_u32(of_file, 0);
-  if (erase<table::carriers>(txn, {id, 0, holder}) && !txn.last_with_prefix(table::carriers::ref, of_file))
-    erase<table::files>(txn, {id});
+  if (erase<table::carriers>(at.txn, {id, 0, holder}) && !at.txn.last_with_prefix(table::carriers::ref, of_file))
+    delete_file(at, id);
 }
 
 } // namespace signet::storage

@@ -5,6 +5,8 @@
 
 namespace signet::storage {
 
+struct applying;
+
 /// What one batch carries. All of it is judged before any of it is written.
 class attachment_plan {
 public:
@@ -24,12 +26,12 @@ private:
 /// The size of the file that this message names; 0: none.
 std::uint64_t carried_file_bytes(const read_txn& txn, log_index index, std::uint16_t leaf);
 /// The contents of these messages have gone.
-void drop_attachments(write_txn& txn, log_index index, const std::set<std::uint16_t>& leaves);
+void drop_attachments(applying& at, log_index index, const std::set<std::uint16_t>& leaves);
 
 /// Keeps the file, if it exists, until its holder releases it. A holder is a message, or zero for an account snapshot.
 void hold_file(write_txn& txn, const digest& id, const event_key& holder, const carrier_row& between);
 /// Deletes the file if this was its last holder.
-void release_file(write_txn& txn, const digest& id, const event_key& holder);
+void release_file(applying& at, const digest& id, const event_key& holder);
 
 /// A message from or to `who` that carries this. Of `what` the message does not count.
 std::optional<event_key> find_carrier(const read_txn& txn, const carrier_key& what, const permalink& who);

@@ -14,6 +14,15 @@ constexpr const char* claim_time_name = "file-bucket-claimed"; // time u64
 using object_state = file_object_row::state;
 using bucket_step = file_bucket_change::kind;
 
+file_object with_secret(const read_txn& txn, const file_object_key& key, const file_object_row& row) {
+  return {key, row, get<table::file_keys>(txn, key).value_or(file_key_row{}).secret};
+}
+
+void forget_object(applying& at, const file_object_key& key) {
+  erase<table::file_objects>(at.txn, key);
+  at.ended_file_keys.push_back(key);
+}
+
 ec set_bucket(applying& at, file_bucket_row bucket) {
   bucket.changed = at.index;
   put_named<table::state>(at.txn, file_bucket_name, bucket);
@@ -46,12 +55,8 @@ ec abandon_location(applying& at, const file_bucket_row& bucket) {
   if (bucket.is_in_use || !std::ranges::all_of(objects, [&](const auto& each) { return is_garbage(at.txn, each); }))
     return ec::locked;
   for (const auto& each : objects)
-    erase<table::file_objects>(at.txn, each.key);
+    forget_object(at, each.key);
   return objects.size() < forgotten_at_once ? set_bucket(at, {}) : ec::ok;
-}
-
-bool abandons_location(const file_bucket_change& what) {
-  return what.what == bucket_step::abandoned && what.file.is_zero();
 }
 
 ec begin_object(applying& at, const file_bucket_row& bucket, const file_bucket_change& what) {
@@ -60,7 +65,8 @@ ec begin_object(applying& at, const file_bucket_row& bucket, const file_bucket_c
     return ec::not_found;
   if (!bucket.is_in_use || bucket.epoch == 0)
     return ec::version_conflict;
-  put<table::file_objects>(at.txn, {what.file, at.index}, {file->name.size_bytes, bucket.epoch, what.secret});
+  put<table::file_objects>(at.txn, {what.file, at.index}, {file->name.size_bytes, bucket.epoch, what.name});
+  put<table::file_keys>(at.txn, {what.file, at.index}, {what.secret});
   return ec::ok;
 }
 
@@ -96,15 +102,13 @@ ec change_object(applying& at, const file_bucket_change& what) {
     case bucket_step::abandoned: return change_if(row->is == object_state::uploading, object_state::obsolete);
     case bucket_step::damaged: return change_if(row->is == object_state::stored, object_state::damaged);
     case bucket_step::released: return change_if(!read_file_bucket(at.txn).is_in_use, object_state::obsolete);
-    default: erase<table::file_objects>(at.txn, key); return ec::ok;
+    default: forget_object(at, key); return ec::ok;
   }
 }
 
 ec change_file_bucket(applying& at, const file_bucket_change& what) {
   const auto bucket = read_file_bucket(at.txn);
   const bool is_current = what.setting == bucket.changed;
-  if (abandons_location(what))
-    return is_current ? abandon_location(at, bucket) : ec::version_conflict;
   switch (what.what) {
     case bucket_step::configured:
       return value(bucket.changed) == 0 ? move_files(at, bucket, what.location) : ec::already_exists;
@@ -112,6 +116,7 @@ ec change_file_bucket(applying& at, const file_bucket_change& what) {
     case bucket_step::claimed: return is_current ? claim_prefix(at, bucket, what.epoch) : ec::version_conflict;
     case bucket_step::begun: return is_current ? begin_object(at, bucket, what) : ec::version_conflict;
     case bucket_step::released: return is_current ? change_object(at, what) : ec::version_conflict;
+    case bucket_step::location_abandoned: return is_current ? abandon_location(at, bucket) : ec::version_conflict;
     default: return change_object(at, what);
   }
 }
@@ -128,7 +133,7 @@ std::vector<file_object> read_file_objects(const read_txn& txn, const std::optio
   scan<table::file_objects>(txn, encode_key(after.value_or(file_object_key{})),
                             [&](const file_object_key& key, const file_object_row& row) {
                               if (key != after)
-                                out.push_back({key, row});
+                                out.push_back(with_secret(txn, key, row));
                               return out.size() < max;
                             });
   return out;
@@ -138,7 +143,7 @@ std::vector<file_object> objects_of_file(const read_txn& txn, const digest& file
   std::vector<file_object> out;
   scan<table::file_objects>(txn, file.view(), [&](const file_object_key& key, const file_object_row& row) {
     if (key.file == file)
-      out.push_back({key, row});
+      out.push_back(with_secret(txn, key, row));
     return key.file == file;
   });
   return out;
@@ -163,11 +168,11 @@ bool is_garbage(const read_txn& txn, const file_object& object) {
          (object.row.is == object_state::uploading && object.key.begun < read_file_bucket(txn).changed);
 }
 
-bool keeps_older_epochs(const read_txn& txn) {
+bool keeps_older_epochs(const read_txn& txn, wall_ms now) {
   constexpr std::uint64_t day_ms = 86'400'000;
   const auto claimed = get<table::state>(txn, {claim_time_name});
   return claimed && claimed->raw.size() == 8 &&
-         value(read_applied(txn).last_time) < read_u64(claimed->raw.data()) + takeover_keep_days * day_ms;
+         value(now) < read_u64(claimed->raw.data()) + takeover_keep_days * day_ms;
 }
 
 void apply_file_bucket_changed(applying& at, const file_bucket_change& what, entry_result& out) {
@@ -175,10 +180,10 @@ void apply_file_bucket_changed(applying& at, const file_bucket_change& what, ent
 }
 
 void describe_file_bucket_changed(nlohmann::json& out, const file_bucket_change& what, const describe_context&) {
-  constexpr std::array names{"configured", "moved",   "claimed",  "begun",  "stored",
-                             "abandoned",  "damaged", "released", "deleted"};
+  constexpr std::array names{"configured", "moved",   "claimed",  "begun",   "stored",
+                             "abandoned",  "damaged", "released", "deleted", "location_abandoned"};
   out["what"] = names.at(static_cast<std::size_t>(what.what));
-  if (abandons_location(what))
+  if (what.what == bucket_step::location_abandoned)
     return;
   if (what.what <= bucket_step::moved)
     out["location"] = what.location.empty() ? "local" : what.location;

@@ -7,8 +7,6 @@
 // An object that could not be read is not garbage before another one replaces it, because the fault may be the
 // reader's. A takeover leaves the older objects readable, but the fenced owner may still delete them, so they are
 // replaced too. They are then kept for some days, because the previous owner needs them if the takeover was a mistake.
-//
-// An `abandoned` entry without a file gives up the location itself: its garbage is forgotten instead of deleted.
 
 #include "storage/views/read.hpp"
 
@@ -19,6 +17,7 @@ inline constexpr std::uint64_t takeover_keep_days = 7;
 struct file_object {
   file_object_key key;
   file_object_row row;
+  digest secret{}; ///< zero: the key has been deleted
 };
 
 file_bucket_row read_file_bucket(const read_txn& txn);
@@ -33,7 +32,7 @@ std::optional<file_object> find_file_object(const read_txn& txn, const file_row&
 /// Whether the file for which this object was written has been erased or has expired.
 bool is_file_deleted(const read_txn& txn, const file_object_key& object);
 bool is_garbage(const read_txn& txn, const file_object& object);
-/// Whether takeover_keep_days have not yet passed, by the log's time, since the prefix was last claimed.
-bool keeps_older_epochs(const read_txn& txn);
+/// Whether takeover_keep_days have not yet passed, at `now`, since the prefix was last claimed.
+bool keeps_older_epochs(const read_txn& txn, wall_ms now);
 
 } // namespace signet::storage

@@ -1,5 +1,6 @@
 #include "storage/views/files.hpp"
 
+#include "storage/views/applying.hpp"
 #include "storage/views/attachments.hpp"
 #include "storage/views/erased.hpp"
 #include "storage/views/file_bucket.hpp"
@@ -39,19 +40,27 @@ ec judge_file_change(const read_txn& txn, wall_ms now, const file_change& what) 
   return may.is_banned() ? ec::banned : may.used_up().empty() || find_bot(txn, owner) ? ec::ok : ec::quota;
 }
 
-ec change_file(write_txn& txn, log_index index, wall_ms now, const file_change& what) {
+void delete_file(applying& at, const digest& id) {
+  erase<table::files>(at.txn, {id});
+  for (const auto& each : objects_of_file(at.txn, id))
+    at.ended_file_keys.push_back(each.key);
+}
+
+ec change_file(applying& at, const file_change& what) {
+  auto& txn = at.txn;
+  const auto now = at.now;
   constexpr std::uint64_t counted_bytes_min = 4'096; // what the smallest takes on a disk
   if (const auto may = judge_file_change(txn, now, what); may != ec::ok)
     return may;
   const auto id = what.file.id();
   if (what.what == file_change::kind::dropped) {
-    erase<table::files>(txn, {id});
+    delete_file(at, id);
     return ec::ok;
   }
   const auto before = find_file(txn, id);
   if (!before)
     count_sent(txn, what.file.owner, now, {0, std::max(what.file.size_bytes, counted_bytes_min)});
-  auto row = before.value_or(file_row{what.file, index});
+  auto row = before.value_or(file_row{what.file, at.index});
   row.stored = what.what == file_change::kind::stored || (row.stored && what.what != file_change::kind::lost);
   if (!before || value(row.until) != 0)
     row.until = end_of_wait(now, what.life_s);

@@ -2,6 +2,7 @@
 #include "storage/retention/pruned_runs.hpp"
 #include "storage/seals/proofs.hpp"
 #include "storage/snapshot/cleanup.hpp"
+#include "storage/views/file_bucket.hpp"
 #include "storage/views/quota.hpp"
 #include "tests/support/bot_turns.hpp"
 #include "tests/support/retention_fixture.hpp"
@@ -89,6 +90,41 @@ struct pruning_fixture : retention_fixture {
     turn.timers.push_back({"later", wall_ms{value(now) + day_ms}, to_bytes(as_bytes("timer " + text))});
     take(turn);
   }
+};
+
+struct bucket_fixture : pruning_fixture {
+  using step = file_bucket_change::kind;
+  bucket_fixture() {
+    apply(level_raised_entry(3));
+    const auto moved = apply(file_bucket_entry({.what = step::moved, .location = "s3://bucket/"})).index;
+    apply(file_bucket_entry({.what = step::claimed, .setting = moved, .epoch = 1}));
+  }
+
+  struct stored_file {
+    file_name name;
+    digest secret;
+    log_index begun{}, message{};
+  };
+  stored_file upload() {
+    stored_file out{{alice.id(), random_id<digest>(random), 5}, random_id<digest>(random)};
+    const auto id = out.name.id();
+    const auto setting = read_file_bucket(txn()).changed;
+    apply(file_changed_entry({file_change::kind::announced, out.name, 60}));
+    out.begun =
+        apply(file_bucket_entry({.what = step::begun, .setting = setting, .file = id, .secret = out.secret})).index;
+    apply(file_bucket_entry({.what = step::stored, .file = id, .object = out.begun, .life_s = 60}));
+    return out;
+  }
+  stored_file send_file() {
+    auto out = upload();
+    auto message = draft(alice, bob.id());
+    message.file = out.name.id();
+    const auto sent = apply(batch_entry(must(make_batch(alice.sign, std::array{message}, alice.tails)).serialised));
+    BOOST_TEST(sent.all_good());
+    out.message = sent.index;
+    return out;
+  }
+  bool holds_key_of(const stored_file& file) { return holds(as_text(file.secret.view())); }
 };
 
 } // namespace
@@ -277,6 +313,43 @@ BOOST_AUTO_TEST_CASE(the_beginning_keeps_no_contents_that_were_let_go) {
   rounds(1);
   BOOST_TEST((!holds("memory two") && !holds("timer two") && !holds("hello")));
   BOOST_TEST(verified() == "clean");
+}
+
+BOOST_FIXTURE_TEST_CASE(the_key_of_an_object_is_deleted_with_its_file_although_the_object_remains, bucket_fixture) {
+  rule({.records = 1});
+  const auto early = send_file(), late = send_file(), kept = send_file(), unsent = upload();
+  BOOST_TEST(erase_as(alice, early.message) == "ok");
+  BOOST_TEST((!holds_key_of(early) && holds_key_of(late) && holds_key_of(unsent)));
+  age(61);
+  apply(file_changed_entry({file_change::kind::dropped, unsent.name}));
+  BOOST_TEST(!holds_key_of(unsent));
+  rounds(3);
+  BOOST_TEST((!stands(early.begun) && stands(late.begun)));
+  BOOST_TEST(erase_as(alice, late.message) == "ok"); // its key is in the snapshot too
+  BOOST_TEST(!holds_key_of(late));
+  BOOST_TEST(txn().count(table::file_objects::ref) == 4U);
+  BOOST_TEST((objects_of_file(txn(), kept.name.id()).at(0).secret == kept.secret));
+  BOOST_TEST(verified() == "clean");
+}
+
+BOOST_FIXTURE_TEST_CASE(no_key_outlives_a_deleted_object_or_an_abandoned_location, bucket_fixture) {
+  const auto deleted = send_file(), forgotten = send_file();
+  const auto setting = apply(file_bucket_entry({.what = step::moved})).index;
+  for (const auto& each : {deleted, forgotten})
+    apply(
+        file_bucket_entry({.what = step::released, .setting = setting, .file = each.name.id(), .object = each.begun}));
+  apply(file_bucket_entry({.what = step::deleted, .file = deleted.name.id(), .object = deleted.begun}));
+  BOOST_TEST(name(apply(file_bucket_entry({.what = step::abandoned, .setting = setting})).code) == "not_found");
+  BOOST_TEST((!holds_key_of(deleted) && holds_key_of(forgotten)));
+  apply(file_bucket_entry({.what = step::location_abandoned, .setting = setting}));
+  BOOST_TEST((!holds_key_of(forgotten) && read_file_bucket(txn()).location.empty()));
+  BOOST_TEST(verified() == "clean");
+}
+
+BOOST_FIXTURE_TEST_CASE(older_epochs_are_kept_for_a_week_although_the_log_does_not_grow, bucket_fixture) {
+  const auto end = value(now) + std::uint64_t{7'000} * day_s;
+  BOOST_TEST(keeps_older_epochs(txn(), wall_ms{end - 1'000}));
+  BOOST_TEST(!keeps_older_epochs(txn(), wall_ms{end + 1'000}));
 }
 
 BOOST_AUTO_TEST_CASE(verify_finds_what_was_changed_before_the_beginning) {

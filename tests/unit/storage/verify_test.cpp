@@ -164,7 +164,7 @@ struct sample {
     using step = file_bucket_change::kind;
     const auto moved = world.apply(file_bucket_entry({.what = step::moved, .location = "s3://bucket/"})).index;
     const auto claimed = world.apply(file_bucket_entry({.what = step::claimed, .setting = moved, .epoch = 1})).index;
-    world.apply(file_bucket_entry({.what = step::begun, .setting = claimed, .file = snapshot.id()}));
+    world.apply(file_bucket_entry({.what = step::begun, .setting = claimed, .file = snapshot.id(), .secret = snapshot.root}));
     const auto two = world.batch(alice, bob.id(), 2);
     const auto at = world.apply(batch_entry(two.serialised)).index;
     world.apply(copies_found_entry({at, {{.index = at, .original = at, .link = two.links[1], .author = alice.id()}}}));
