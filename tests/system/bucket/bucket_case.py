@@ -10,6 +10,7 @@ from typing import Any
 from unittest import mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from cluster import AdminConnection
 from commands import temporary_directory
 from fake_s3 import FakeS3
 from node import Node
@@ -18,6 +19,7 @@ from processes import wait_for
 from s3_protocol import KEY_ID, SECRET, Bucket
 
 Finished = subprocess.CompletedProcess[str]
+MARKER = "plaintext-marker"
 
 
 class BucketCase(Operating):
@@ -73,6 +75,12 @@ class BucketCase(Operating):
         self.assertIn(words, done.stderr)
         self.assertEqual(done.returncode, code, done.stderr)
 
+    def metrics(self) -> str:
+        connection = AdminConnection(self.node.data / "admin.sock")
+        self.addCleanup(connection.close)
+        connection.request("GET", "/metrics")
+        return connection.getresponse().read().decode()
+
     def listed(self) -> list[str]:
         lines = self.signet("bucket", "list", self.location, "--json").stdout.splitlines()
         return [json.loads(line)["file"] for line in lines]
@@ -92,3 +100,38 @@ class BucketCase(Operating):
         copy = self.new_node()
         self.signet("restore", location or self.location, "--data", copy.data, "--passphrase-file", self.key)
         return copy
+
+    def restore_every_node(self, backup: object, keys_of: Any = None) -> list[Finished]:
+        """Deletes all disks of the cluster, and restores them. Only the node `keys_of` gets no new keys."""
+        for node in self.cluster.members:
+            node.kill()
+            shutil.rmtree(node.data)
+        results = []
+        for node in self.cluster.members:
+            words = ["--data", node.data, "--name", node.name, "--passphrase-file", self.key, "--json"]
+            results.append(self.signet("restore", backup, *words, *([] if node is keys_of else ["--new-keys"])))
+            node.link_key = json.loads(results[-1].stdout)["link_key"]
+            self.assertIn("verify OK", self.signet("verify", node.data).stdout)
+        self.cluster.write()
+        self.serving(*self.cluster.members)
+        return results
+
+    def fill_with_markers(self, large_bytes: int) -> tuple[int, bytes, bytes]:
+        """A message, a bot's state and two files. Returns the large file's log index, and the contents of both."""
+        self.deploy_diary(self.here)
+        self.send("alice", "bob", MARKER, "--privacy", "off")
+        self.send("alice", "diary", "before")
+        wait_for("the bot's reply", lambda: self.inbox("alice"))
+        large, small = MARKER.encode() + os.urandom(large_bytes), MARKER.encode() * 100
+        index = self.attach(large, MARKER + ".txt")["index"]
+        self.attach(small)
+        return index, large, small
+
+    def assert_markers_survive_a_disaster(self, files: list[bytes]) -> None:
+        """The newest backup holds the keys of self.node."""
+        self.assertFalse(any(MARKER.encode() in name.encode() + content for name, content in self.stored().items()))
+        self.restore_every_node(self.location, keys_of=self.node)
+        self.assertEqual(self.inbox("bob")[0], MARKER)
+        self.assertTrue(self.saved("bob") == sorted(files))
+        self.send("alice", "diary", "later")
+        wait_for("the bot's state", lambda: "later after before" in self.inbox("alice"))

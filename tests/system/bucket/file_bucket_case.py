@@ -48,12 +48,12 @@ class FileBucketCase(BucketCase, Filing):
     def wait_for_eviction(self, *nodes: Any) -> None:
         wait_for("empty caches", lambda: not any(map(on_disk, nodes or [self.node])))
 
-    def objects(self) -> dict[str, bytes]:
+    def objects(self, directory: str = "files/") -> dict[str, bytes]:
         """The test's own reads fail while the node deletes, so they are repeated."""
 
         def read() -> list[dict[str, bytes]]:
             try:
-                return [self.stored("files/")]
+                return [self.stored(directory)]
             except OSError:
                 return []
 

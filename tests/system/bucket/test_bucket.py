@@ -4,10 +4,8 @@ import os
 import shutil
 import unittest
 
-from bucket_case import BucketCase, wait_for
+from bucket_case import MARKER, BucketCase, wait_for
 from s3_protocol import KEY_ID, SECRET
-
-MARKER = "plaintext-marker"
 
 
 class Disaster(BucketCase):
@@ -15,42 +13,22 @@ class Disaster(BucketCase):
         self.open_bucket("nightly copies/ü+&=%20", versioned=True)
         self.key.write_text("a passphrase that is kept elsewhere\n")
         nodes = self.found("abc")
-        self.deploy_diary(self.here)
-        self.send("alice", "bob", MARKER, "--privacy", "off")
-        self.send("alice", "diary", "before")
-        wait_for("the bot's reply", lambda: self.inbox("alice"))
-        large, small = MARKER.encode() + os.urandom(9 << 20), MARKER.encode() * 100
-        erased = self.attach(large, MARKER + ".txt")
-        self.attach(small)
+        erased, large, small = self.fill_with_markers(9 << 20)
         head = self.backup("--with-keys")
 
         everything = b"".join(name.encode() + content for name, content in self.stored().items())
         file_ids = [each.name for each in self.node.data.glob("files/*")]
         alice = self.talk("id", "show", "alice")[0]["permalink"]
         self.assertEqual(len(file_ids), 2)
-        self.assertNotIn(MARKER.encode(), everything)
         for secret in (*file_ids, alice, self.cluster.id, head["head"]):
             self.assertFalse(secret.encode() in everything or bytes.fromhex(secret) in everything, secret)
 
-        for node in nodes:
-            node.kill()
-            shutil.rmtree(node.data)
-        for node in nodes:
-            words = ["--data", node.data, "--name", node.name, "--passphrase-file", self.key, "--json"]
-            done = self.signet("restore", self.location, *words, *([] if node is self.node else ["--new-keys"]))
-            node.link_key = json.loads(done.stdout)["link_key"]
-            self.assertIn("verify OK", self.signet("verify", node.data).stdout)
-        self.cluster.write()
-        self.serving(*nodes)
-        self.assertEqual(self.inbox("bob")[0], MARKER)
-        self.assertTrue(self.saved("bob") == sorted([large, small]))
-        self.send("alice", "diary", "later")
-        wait_for("the bot's state", lambda: "later after before" in self.inbox("alice"))
+        self.assert_markers_survive_a_disaster([large, small])
 
         self.key.write_text(f"signet-key-v1 {os.urandom(32).hex()}\n")
         self.assert_refused(self.try_backup(), 73, "signet bucket take-over")
         self.order("bucket", "take-over", self.location, "--yes")
-        self.talk("erase", "--as", "bob", "--index", erased["index"])
+        self.talk("erase", "--as", "bob", "--index", erased)
         wait_for("the erasure", lambda: len(list(self.node.data.glob("files/*"))) == 1)
         self.expire_existing_backups()
         done = self.try_backup("--json", node=nodes[1])
@@ -191,8 +169,11 @@ class Schedule(BucketCase):
         wait_for("the failure", lambda: "check the credentials" in problems())
         self.send("alice", "bob", "messages continue")
         self.assertIsNone(self.node.status().get("backup"))
+        wait_for("an overdue backup", lambda: self.node.status()["backup_overdue_s"] > 0)
+        self.order("backup", self.here / "local")
+        self.assertRegex(self.metrics(), "\nsignet_backup_overdue_seconds [1-9]")
         credentials.write_text(profile % SECRET)
-        wait_for("a backup", lambda: self.node.status().get("backup") and "backup" not in problems())
+        wait_for("a backup", lambda: self.node.status()["backup_overdue_s"] == 0 and "backup" not in problems())
         self.node.stop()
         self.assertNotIn("wrong-secret", self.node.words())
         os.environ["AWS_ENDPOINT_URL"] = self.endpoint

@@ -9,19 +9,6 @@ from file_bucket_case import FileBucketCase, wait_for
 
 
 class ClusterSecret(FileBucketCase):
-    def restore_all_with_new_keys(self, backup: object) -> str:
-        """Starts the restored nodes, and returns the warnings of the last restore."""
-        for node in self.cluster.members:
-            node.kill()
-            shutil.rmtree(node.data)
-        for node in self.cluster.members:
-            words = ["--data", node.data, "--name", node.name, "--passphrase-file", self.key, "--new-keys", "--json"]
-            done = self.signet("restore", backup, *words)
-            node.link_key = json.loads(done.stdout)["link_key"]
-        self.cluster.write()
-        self.serving(*self.cluster.members)
-        return done.stderr
-
     def urgent_problems(self) -> str:
         return "\n".join(each["what"] for each in self.node.status()["problems"] if each["urgent"])
 
@@ -32,7 +19,7 @@ class ClusterSecret(FileBucketCase):
         with_secret = self.backup("--with-keys")["file"]
         without_keys = self.backup()["file"]
 
-        self.assertIn("cluster.seed", self.restore_all_with_new_keys(without_keys))
+        self.assertIn("cluster.seed", self.restore_every_node(without_keys)[-1].stderr)
         wait_for("the problem", lambda: "lacks the cluster secret" in self.urgent_problems())
         wait_for("the restore event", lambda: "restore" in json.dumps(self.node.log()))
         self.order("bucket", "take-over", self.location, "--yes")
@@ -42,7 +29,7 @@ class ClusterSecret(FileBucketCase):
         self.assertTrue(json.loads(done.stdout)["cluster_secret_missing"])
         self.assertIn(with_secret, self.listed())
 
-        self.assertNotIn("cluster.seed", self.restore_all_with_new_keys(with_secret))
+        self.assertNotIn("cluster.seed", self.restore_every_node(with_secret)[-1].stderr)
         (self.cluster.home / "clusters.json").unlink()  # the node keys are new
         self.send("alice", "diary", "again")
         wait_for("the bot's reply", lambda: self.inbox("alice"))
@@ -53,11 +40,17 @@ class ClusterSecret(FileBucketCase):
         self.start_node()
         self.deploy_diary(self.node.directory)
         self.backup()
+        saved_keys = self.node.data / "keys"
         self.node = self.new_node()
         self.order("restore", self.location, "--passphrase-file", self.key, "--new-keys")
         self.node.start()
         done = self.try_order("backup", self.here, "--with-keys", "--passphrase-file", self.key)
         self.assert_refused(done, 0, "lacks their cluster secret")
+        self.assertIn("bot diary cannot run, because this node has another cluster secret", self.urgent_problems())
+        self.node.stop()
+        shutil.copy(saved_keys / "cluster.seed", self.node.data / "keys")
+        self.node.start()
+        self.assertNotIn("cluster secret", self.urgent_problems())
 
 
 class Doctor(FileBucketCase):

@@ -1,12 +1,14 @@
 """Files in a bucket whose server fails, or watches what the nodes do."""
 import http.client
 import shutil
+import subprocess
 import threading
 import unittest
+from subprocess import PIPE
 
 from fake_s3 import Answer, Request, document, error
 from file_bucket_case import FileBucketCase, on_disk, wait_for
-from cluster import AdminConnection
+from commands import binary
 from operating import whole_files
 from signet_client.client import FILE
 
@@ -18,12 +20,6 @@ def is_of_file(request: Request, method: str) -> bool:
 class Faults(FileBucketCase):
     def setUp(self) -> None:
         self.open_bucket()
-
-    def metrics(self) -> str:
-        connection = AdminConnection(self.node.data / "admin.sock")
-        self.addCleanup(connection.close)
-        connection.request("GET", "/metrics")
-        return connection.getresponse().read().decode()
 
     def test_a_file_is_acknowledged_only_once_it_is_in_the_bucket_and_a_range_fetches_one_segment(self) -> None:
         alice, bob = self.start_with_people()
@@ -71,8 +67,15 @@ class Faults(FileBucketCase):
         self.assertEqual((cached.fetch(alice), cached.send(alice, alice.who)), ("whole", "accepted"))
         self.assert_refused(self.try_order("backup", self.here / "partial"), 1, "AccessDenied")
         self.assertEqual(self.check_files().returncode, 1)
+        self.meet()
+        words = ["send", "--as", "alice", "--to", "bob", "--file", self.key, "--node", self.node.url]
+        sender = subprocess.Popen([binary(), *words], env=self.node.environment(), stdout=PIPE, stderr=PIPE, text=True)
+        self.enterContext(sender)
+        self.addCleanup(sender.kill)
+        self.assertRegex(sender.stderr.readline(), "the upload is waiting: .* cannot use its bucket")
 
         self.server.intercept = lambda request: None
+        self.assertEqual((sender.stderr.read(), sender.wait()), ("", 0))
         self.wait_for_bucket(cause="")
         self.assertEqual(refused.upload(alice).fetch(alice), "whole")
         self.assertEqual(evicted.fetch(bob), "whole")
@@ -82,7 +85,7 @@ class Faults(FileBucketCase):
         self.server.intercept = lambda request: error(403, "AccessDenied")
         self.assertIn("--without-files", self.signet("verify", self.node.data, check=False).stderr)
         self.restore(self.here / "whole")
-        self.assertEqual((len(on_disk(self.node)), self.node.verify()), (3, "verify OK"))
+        self.assertEqual((len(on_disk(self.node)), self.node.verify()), (4, "verify OK"))
 
     def test_orphans_are_deleted_only_after_complete_listings(self) -> None:
         alice, bob = self.start_with_people()

@@ -1,7 +1,6 @@
 """Files in a bucket after damage or a disaster, and beyond the size of the caches. Only `tools/test s3` runs these tests."""
 import contextlib
 import filecmp
-import json
 import os
 import pathlib
 import shutil
@@ -12,7 +11,7 @@ from typing import Any
 
 from file_bucket_case import FileBucketCase, on_disk, wait_for
 
-MARKER, MB = "plaintext-marker", 1_000_000
+MB = 1_000_000
 
 SIZE_BOT = """
 import os, signet_bot
@@ -83,6 +82,22 @@ class OneNode(FileBucketCase):
         wait_for("the end of the move", lambda: not self.bucket_status())
         self.assertEqual((lost.fetch(bob), kept.fetch(alice), self.objects()), ("not_found", "whole", {}))
 
+    def test_an_idle_owner_renews_its_mark_so_that_a_takeover_is_refused(self) -> None:
+        self.open_bucket(versioned=True)
+        self.start_in_bucket()
+        self.backup("--with-keys")
+        trial = self.restored_copy().start()
+        marks: set[str] = set()
+
+        def has_renewed_a_mark() -> bool:
+            marks.update(self.objects("heads/"))
+            return len({name.partition(".")[0] for name in marks}) < len(marks)
+
+        wait_for("a second mark of the same log record", has_renewed_a_mark, 120)
+        wait_for("the deletion of the older mark", lambda: len(self.objects("heads/")) == 1)
+        refusal = self.signet("bucket", "take-over", self.location, "--data", trial.data, check=False)
+        self.assert_refused(refusal, 73, "may still be running")
+
 
 class ThreeNodes(FileBucketCase):
     def found_in_bucket(self, cache_bytes: int, **storage: int) -> list[Any]:
@@ -94,37 +109,16 @@ class ThreeNodes(FileBucketCase):
     def test_after_losing_every_disk_the_cluster_is_restored_takes_over_and_erases_a_file(self) -> None:
         self.open_bucket(versioned=True)
         nodes = self.found_in_bucket(0)
-        self.deploy_diary(self.here)
-        self.send("alice", "bob", MARKER, "--privacy", "off")
-        self.send("alice", "diary", "before")
-        wait_for("the bot's reply", lambda: self.inbox("alice"))
-        large, small = MARKER.encode() + os.urandom(20 * MB), MARKER.encode() * 100
-        erased = self.attach(large, MARKER + ".txt")
-        self.attach(small)
+        erased, large, small = self.fill_with_markers(20 * MB)
         self.wait_for_eviction(*nodes)
         self.backup("--with-keys")
-        self.assertFalse(any(MARKER.encode() in name.encode() + content for name, content in self.stored().items()))
-
-        for node in nodes:
-            node.kill()
-            shutil.rmtree(node.data)
-        for node in nodes:
-            words = ["--data", node.data, "--name", node.name, "--passphrase-file", self.key, "--json"]
-            done = self.signet("restore", self.location, *words, *([] if node is self.node else ["--new-keys"]))
-            node.link_key = json.loads(done.stdout)["link_key"]
-            self.assertIn("verify OK", self.signet("verify", node.data).stdout)
-        self.cluster.write()
-        self.serving(*nodes)
-        self.assertEqual(self.inbox("bob")[0], MARKER)
-        self.assertTrue(self.saved("bob") == sorted([large, small]))
-        self.send("alice", "diary", "later")
-        wait_for("the bot's state", lambda: "later after before" in self.inbox("alice"))
+        self.assert_markers_survive_a_disaster([large, small])
 
         self.wait_for_bucket(cause="not_owner")
         self.order("bucket", "take-over", self.location, "--yes")
         self.wait_for_bucket(cause="", stored=2, pending_deletions=0)
         self.wait_for_eviction(*nodes)
-        self.talk("erase", "--as", "bob", "--index", erased["index"])
+        self.talk("erase", "--as", "bob", "--index", erased)
         self.wait_for_bucket(stored=1, pending_deletions=0)
         versions = [content for (key, _), content in self.bucket.contents().items() if "/files/" in key]
         self.assertEqual([len(each) < MB for each in versions], [True, True])
@@ -144,6 +138,22 @@ class ThreeNodes(FileBucketCase):
         nodes[2].kill()
         self.order("cluster", "remove", "c")
         self.assertEqual((self.check_files().returncode, len(self.saved("bob"))), (0, 1))
+
+    def test_a_node_catches_up_with_a_log_from_which_a_key_has_been_deleted(self) -> None:
+        self.open_bucket()
+        self.found_in_bucket(0)
+        late = next(node for node in self.cluster.followers() if node is not self.node)
+        late.stop()
+        erased, kept = self.attach(b"erased"), b"kept"
+        self.attach(kept)
+        self.talk("erase", "--as", "bob", "--index", erased["index"])
+        self.wait_for_bucket(stored=1, pending_deletions=0)
+        self.serving(late)
+        self.wait_for_bucket(late, stored=1, pending_deletions=0)
+        self.node = late
+        self.assertEqual(self.saved("bob"), [kept])
+        late.stop()
+        self.assertIn("verify OK", self.signet("verify", late.data).stdout)
 
     def transfer(self, source: pathlib.Path, size_bytes: int, through: Any, readers: list[Any]) -> None:
         with source.open("wb") as out:

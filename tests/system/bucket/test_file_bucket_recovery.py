@@ -42,7 +42,6 @@ class Recovery(FileBucketCase):
         self.node.start()
         del self.node.environment
         self.signet("clock", "accept", "--data", self.node.data, check=False)
-        self.order("retention", "set", "--events", f"{100 + days}d", "--yes")  # any entry advances the log's time
         self.wait_for_bucket(cause="")
 
     def test_a_mistaken_takeover_is_undone_without_loss_and_old_objects_are_deleted_after_a_week(self) -> None:
@@ -89,6 +88,7 @@ class Recovery(FileBucketCase):
         done = self.try_order("member", "erase", carol.who.hex())
         self.assertIn("but deleted files are still in the bucket", done.stdout)
         self.assertIn("AccessDenied", done.stderr)
+        self.assertEqual([self.node.status()["rows"][table] for table in ("file_objects", "file_keys")], [1, 0])
         self.assertRegex(self.try_order("status").stdout, "deleted files may remain in the bucket: .*AccessDenied")
         self.server.intercept = lambda request: None
         self.wait_for_bucket(pending_deletions=0, deletion_problem="")

@@ -1,37 +1,15 @@
 """signet send --file when the file changes between its hashing and its upload."""
 import pathlib
 import random
-import select
-import socket
-import socketserver
 import sys
-import threading
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from altering_relay import AlteringRelay  # noqa: E402
 from node import Node  # noqa: E402
 from talking import Talking  # noqa: E402
 
 CHUNK_BYTES = 16_384
-
-
-class ChangingForwarder(socketserver.BaseRequestHandler):
-    """Relays a connection. It changes the last byte of the file before the node gets the first block."""
-
-    def handle(self) -> None:
-        with socket.create_connection(self.server.node) as node:
-            while True:
-                source = select.select([self.request, node], [], [])[0][0]
-                if not (data := source.recv(65536)):
-                    return
-                if source is self.request:
-                    self.server.uploaded += data
-                    if b'"put":' in self.server.uploaded and not self.server.has_changed:
-                        with open(self.server.file, "r+b") as file:
-                            file.seek(-1, 2)
-                            file.write(b"B")
-                        self.server.has_changed = True
-                (node if source is self.request else self.request).sendall(data)
 
 
 class ChangingFile(Talking):
@@ -45,12 +23,18 @@ class ChangingFile(Talking):
 
     def send_while_it_changes(self, privacy: str) -> int:
         """Returns how many bytes the client has sent. The changed chunk is the last of three."""
-        relay = self.enterContext(socketserver.ThreadingTCPServer(("127.0.0.1", 0), ChangingForwarder))
-        relay.node, relay.file, relay.uploaded, relay.has_changed = self.node.address, self.file, b"", False
-        threading.Thread(target=relay.serve_forever, daemon=True).start()
-        self.addCleanup(relay.shutdown)
+        uploaded = bytearray()
+
+        def change_before_the_first_block(data: bytes) -> None:
+            uploaded.extend(data)
+            if b'"put":' in uploaded:
+                with open(self.file, "r+b") as file:
+                    file.seek(-1, 2)
+                    file.write(b"B")
+
+        relay = self.enterContext(AlteringRelay(self.node.address, watch=change_before_the_first_block))
         words = ("send", "--as", "alice", "--to", "alice", "--file", self.file, "--privacy", privacy)
-        failed = self.signet(*words, "--node", f"mqtt://127.0.0.1:{relay.server_address[1]}", check=False)
+        failed = self.signet(*words, "--node", relay.url, check=False)
         self.assertNotEqual(failed.returncode, 0)
         self.assertIn("the file has changed while it was sent; send it again", failed.stderr)
         self.assertEqual(self.inbox("alice"), [])
@@ -58,7 +42,7 @@ class ChangingFile(Talking):
         self.talk(*words)
         self.talk("inbox", "--as", "alice", "--save", "saved", "--limit", 1)
         self.assertEqual((self.node.directory / "saved/report").read_bytes(), self.file.read_bytes())
-        return len(relay.uploaded)
+        return len(uploaded)
 
     def test_the_node_refuses_a_changed_plaintext_chunk(self) -> None:
         self.assertGreater(self.send_while_it_changes("off"), 2.5 * CHUNK_BYTES)

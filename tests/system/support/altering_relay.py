@@ -1,8 +1,9 @@
-"""A TCP relay on loopback that replaces some bytes in what a test's node sends."""
+"""A TCP relay on loopback that replaces some bytes in what a test's node sends, or watches what a client sends."""
 import select
 import socket
 import socketserver
 import threading
+from collections.abc import Callable
 
 
 class Forwarder(socketserver.BaseRequestHandler):
@@ -15,15 +16,19 @@ class Forwarder(socketserver.BaseRequestHandler):
                 if source is node:
                     self.request.sendall(data.replace(*self.server.replacement))
                 else:
+                    self.server.watch(data)
                     node.sendall(data)
 
 
 class AlteringRelay(socketserver.ThreadingTCPServer):
     daemon_threads = True
 
-    def __init__(self, node: tuple[str, int], old: bytes, new: bytes) -> None:
+    def __init__(
+        self, node: tuple[str, int], old: bytes = b"", new: bytes = b"", watch: Callable[[bytes], None] = lambda _: None
+    ) -> None:
+        """`watch` gets what a client sends before the node does."""
         super().__init__(("127.0.0.1", 0), Forwarder)
-        self.node, self.replacement = node, (old, new)
+        self.node, self.replacement, self.watch = node, (old, new), watch
         self.url = f"mqtt://127.0.0.1:{self.server_address[1]}"
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
