@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <map>
 #include <mutex>
+#include <stdexcept>
 #include <string>
 #include <thread>
 #include <unistd.h>
@@ -18,7 +19,7 @@ namespace signet::failpoints {
 
 namespace {
 
-enum class action : std::uint8_t { kill, panic, sleep, count };
+enum class action : std::uint8_t { kill, panic, sleep, count, exception };
 struct order {
   action what = action::count;
   unsigned sleep_ms = 0;
@@ -55,6 +56,8 @@ std::map<std::string, order, std::less<>> read_orders() {
       each.what = action::kill;
     else if (what == "panic")
       each.what = action::panic;
+    else if (what == "throw")
+      each.what = action::exception;
     else if (what.starts_with("sleep:")) {
       each.what = action::sleep;
       each.sleep_ms = static_cast<unsigned>(std::strtoul(std::string(what.substr(6)).c_str(), nullptr, 10));
@@ -113,6 +116,8 @@ void reached(std::string_view name) {
     case action::sleep:
       std::this_thread::sleep_for(std::chrono::milliseconds(sleep_ms));
       return;
+    case action::exception:
+      throw std::runtime_error{"failpoint " + std::string{name}};
     case action::count:
       return;
   }

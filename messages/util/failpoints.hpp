@@ -4,6 +4,7 @@
 // Environment SIGNET_FAILPOINTS, a list separated by commas: NAME=ACTION[@COUNT]
 //   kill     SIGKILL                       panic    abort()
 //   sleep:MS the thread sleeps             count    nothing; for SIGNET_FAILPOINTS_LOG
+//   throw    std::runtime_error
 //   @COUNT   at the COUNT-th time and never again; without it, each time
 // SIGNET_FAILPOINTS_LOG names a file to which every action that is taken appends a line: name, number of the time.
 //
