@@ -49,6 +49,7 @@ signet_unit_tests(testing signet_test_things signet_testing signet_bot_echo jugg
 signet_unit_tests(actors signet_actors)
 signet_unit_tests(links signet_actors)
 signet_unit_tests(cli signet_cli)
+signet_unit_tests(gateway signet_gateway)
 
 # signet_compile_together(MODULE NAME...): compiles these NAME_test.cpp as one file, so the templates that they share are instantiated once.
 # Their private names must differ. A test that is in no group is compiled alone.

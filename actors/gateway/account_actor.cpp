@@ -72,7 +72,6 @@ supervision::child_spec account_child(services& shared, const account_handle_ptr
           throw std::runtime_error{"the work of the account's last actor has not ended yet"};
         if (std::exchange(earlier->has_started, true)) {
           ++shared.counts.account_restarts;
-          ++handle->restarts;
           shared.disk->flush();
         }
         const std::shared_ptr<void> lifetime = std::make_shared<bool>();

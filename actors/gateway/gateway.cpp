@@ -91,7 +91,8 @@ struct running_gateway::state {
          caf::anon_send(root, supervision::remove_child{child_id_of(removed)});
        }}};
   login_checker logins{accounts, shared.counts};
-  readiness ready{shared};
+  cluster_watch cluster{shared, accounts};
+  readiness ready{shared, cluster};
   std::atomic<std::shared_ptr<const tls_context>> certificate;
   bridge_settings for_mqtt;
   std::optional<bridge> mqtt;
@@ -110,9 +111,11 @@ void running_gateway::state::start_actors() {
     accounts.scan();
     shared.disk->measure_space();
     erase_expired_keys(*shared.disk, system_clock().wall());
+    shared.disk->destroy_deleted_contents();
     return std::chrono::microseconds{1s};
   });
   caf::anon_send(root, supervision::add_child{std::make_shared<const supervision::child_spec>(upkeep)});
+  cluster.start();
 }
 
 status running_gateway::state::load_certificate() {
@@ -170,9 +173,10 @@ running_gateway::state::~state() {
   do
     std::this_thread::sleep_for(50ms);
   while ((shared.counts.messages_queued > 0 || shared.counts.acknowledgements_queued > 0) && in({}) < until);
-  shared.has_stopped = true;
+  shared.stopped.request_stop();
   if (http)
     http->stop();
+  cluster.stop();
   if (root) {
     const auto ended = std::make_shared<std::promise<void>>();
     const auto over = ended->get_future();

@@ -10,6 +10,12 @@ status readiness::check() {
     return fail(ec::unavailable, "the gateway is stopping");
   if (shared_.counts.accounts_stalled > 0)
     return fail(ec::unavailable, "messages have been waiting for the cluster for more than 10 s; the log says why");
+  if (!reaches_node())
+    return fail(ec::unavailable, "no node accepts a connection; check --node and the nodes");
+  return cluster_.check_quorum();
+}
+
+bool readiness::reaches_node() {
   const std::lock_guard lock{mutex_};
   if (in({}) > valid_until_) {
     reaches_node_ = std::ranges::any_of(shared_.access.urls, [&](const std::string& url) {
@@ -20,7 +26,7 @@ status readiness::check() {
     });
     valid_until_ = in(std::chrono::seconds{1});
   }
-  return reaches_node_ ? status{} : fail(ec::unavailable, "no node accepts a connection; check --node and the nodes");
+  return reaches_node_;
 }
 
 std::string metrics_text(const metrics& counts, const listener_figures& listeners) {

@@ -1,19 +1,22 @@
 #pragma once
 // What /readyz and /metrics say.
 
-#include "actors/gateway/broker/context.hpp"
+#include "actors/gateway/cluster_watch.hpp"
 
 namespace signet::gateway {
 
 /// Thread-safe. It may block for a few seconds, and reuses its answer for one.
 class readiness {
 public:
-  explicit readiness(const services& shared) : shared_{shared} {}
+  readiness(const services& shared, cluster_watch& cluster) : shared_{shared}, cluster_{cluster} {}
   /// unavailable: says why.
   status check();
 
 private:
+  bool reaches_node();
+
   const services& shared_;
+  cluster_watch& cluster_;
   std::mutex mutex_;
   deadline valid_until_{};
   bool reaches_node_ = false;

@@ -51,7 +51,7 @@ inbox::entry_key inbox::key_of_returned(const clients::message& message) {
 }
 
 void inbox::rewind() {
-  for (const auto& [key, index] : unacknowledged_keys_)
+  for (const auto& [key, expires] : unacknowledged_keys_)
     to_repeat_.insert(key);
   if (!to_repeat_.empty())
     connection_.drop();
@@ -143,9 +143,7 @@ status inbox::take_delivery(bytes_view delivery, std::vector<clients::message>& 
         message->body = bytes{};
       out.push_back(std::move(*contents[i]));
       to_repeat_.erase(key);
-      const auto index = std::visit([](const auto& each) { return each.index; }, entry);
-      if (unacknowledged_keys_.insert_or_assign(key, details{index, message ? message->header.expires : wall_ms{}})
-              .second)
+      if (unacknowledged_keys_.insert_or_assign(key, message ? message->header.expires : wall_ms{}).second)
         unacknowledged_.push_back(std::move(entry));
     }
     if (unacknowledged_keys_.contains(key))

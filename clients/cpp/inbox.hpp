@@ -34,12 +34,8 @@ public:
   bool has_reached(inbox_position end, inbox_position cursor) const {
     return std::max(delivered_up_to_, cursor) >= end;
   }
-  struct details {
-    log_index index{};
-    wall_ms expires{};
-  };
-  /// Of an unacknowledged message.
-  const details& details_of(const entry_key& key) const { return unacknowledged_keys_.at(key); }
+  /// Of an unacknowledged message. 0: it does not expire.
+  wall_ms expiry_of(const entry_key& key) const { return unacknowledged_keys_.at(key); }
   /// Reads without waiting. False: receive() has nothing to do until the socket of the connection is readable.
   bool needs_receive();
 
@@ -63,8 +59,8 @@ private:
 
   // What the application has received and not acknowledged, oldest first and without bodies.
   std::deque<inbox_entry> unacknowledged_;
-  std::map<entry_key, details> unacknowledged_keys_;
-  std::set<entry_key> to_repeat_; // those of them that receive() has not returned since rewind()
+  std::map<entry_key, wall_ms> unacknowledged_keys_; // with their expiry
+  std::set<entry_key> to_repeat_;                    // those of them that receive() has not returned since rewind()
 
   // Of the last connection that subscribed. Once it is closed, only the history of `reader_` may be used.
   std::uint64_t subscribed_generation_ = 0;

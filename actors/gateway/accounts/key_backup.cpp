@@ -2,12 +2,14 @@
 
 #include "messages/envelope/secret_file.hpp"
 
+#include <charconv>
+
 namespace signet::gateway {
 namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::string_view backup_heading = "signet-gateway-backup-v1\n";
+constexpr std::string_view backup_heading = "signet-gateway-backup-v1\n", any_heading = "signet-gateway-backup-v";
 constexpr std::size_t backup_bytes_max = std::size_t{1} << 30;
 
 struct backup_contents {
@@ -58,6 +60,10 @@ result<backup_contents> open_backup(const fs::path& file, const operator_key& wi
   if (!raw)
     return tl::make_unexpected(raw.error());
   const auto text = as_text(*raw);
+  const auto version = text.starts_with(any_heading) ? text.substr(any_heading.size()) : "";
+  if (unsigned number = 0;
+      std::from_chars(version.data(), version.data() + version.size(), number).ec == std::errc{} && number > 1)
+    return fail(ec::wrong_format, file.string() + " was written by a newer release; restore it with that release");
   const auto lock_end =
       text.starts_with(backup_heading) ? text.find('\n', backup_heading.size()) : std::string_view::npos;
   if (lock_end == std::string_view::npos)

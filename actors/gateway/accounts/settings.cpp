@@ -83,8 +83,6 @@ bool is_account_name(std::string_view name) {
 }
 
 result<account_config_ptr> check_account(const std::string& name, account_settings settings) {
-  if (settings.format != 1)
-    return fail(ec::wrong_format, "the account " + name + " was written by a newer release; use that release");
   const auto own_id = account_id::parse(settings.id);
   const auto secret = digest::parse(settings.secret), password_hash = digest::parse(settings.password_hash);
   if (!own_id || !secret || !password_hash || !permalink::parse(settings.permalink))
@@ -108,8 +106,10 @@ result<account_config_ptr> parse_account(const std::string& name, std::string_vi
     return fail(ec::configuration, "the file is not a valid JSON object; look for a missing or extra comma or quote");
   nlohmann::json known;
   write_json(known, account_settings{});
+  if (parsed.value("format", known["format"]) != known["format"])
+    return fail(ec::wrong_format, "the account " + name + " was written by a newer release; use that release");
   for (const auto& [key, setting] : parsed.items())
-    if (!known.contains(key) && parsed.value("format", known["format"]) == known["format"])
+    if (!known.contains(key))
       return fail(ec::configuration, "there is no setting \"" + key + "\"");
   return read_json_strictly<account_settings>(parsed).and_then(
       [&](account_settings settings) { return check_account(name, std::move(settings)); });

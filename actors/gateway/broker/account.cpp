@@ -38,26 +38,6 @@ void account::erase_expired() {
   context.post([this] { erase_expired(); }, std::chrono::minutes{1});
 }
 
-void account::add_reply_waiter(const std::shared_ptr<reply_waiter>& waiter) {
-  // The waiters of one recipient are all marked once there are two, so only one other needs to be told.
-  if (const auto other = reply_waiters_.find(waiter->from()); other != reply_waiters_.end()) {
-    other->second->note_other_request();
-    waiter->note_other_request();
-  }
-  reply_waiters_.emplace(waiter->from(), waiter.get());
-  inbox.add(waiter);
-}
-
-void account::remove_reply_waiter(const std::shared_ptr<reply_waiter>& waiter) {
-  const auto [first, last] = reply_waiters_.equal_range(waiter->from());
-  if (const auto found = std::find_if(first, last, [&](const auto& each) { return each.second == waiter.get(); });
-      found != last)
-    reply_waiters_.erase(found);
-  if (waiter->is_unanswered())
-    outbox.note_unawaited(waiter->from());
-  inbox.remove(waiter.get());
-}
-
 void account_handle::post(account_task what) {
   const std::lock_guard lock{mutex_};
   if (send_)
@@ -69,9 +49,12 @@ void account_handle::post(account_task what) {
 void account_handle::set_actor(std::function<void(account_task)> send) {
   const std::lock_guard lock{mutex_};
   send_ = std::move(send);
-  if (send_)
-    for (auto& each : std::exchange(waiting_, {}))
-      send_(std::move(each));
+  if (!send_) {
+    ++actors_ended;
+    return;
+  }
+  for (auto& each : std::exchange(waiting_, {}))
+    send_(std::move(each));
 }
 
 } // namespace signet::gateway

@@ -2,7 +2,6 @@
 // Everything that the actor of one account holds. It is rebuilt from the store when the actor restarts.
 
 #include "actors/gateway/broker/mqtt_broker.hpp"
-#include "actors/gateway/broker/reply_waiter.hpp"
 #include "actors/gateway/broker/webhook_delivery.hpp"
 
 namespace signet::gateway {
@@ -15,9 +14,6 @@ public:
   /// Call it after every task. It starts the work that the task has made due.
   void advance();
 
-  void add_reply_waiter(const std::shared_ptr<reply_waiter>& waiter);
-  void remove_reply_waiter(const std::shared_ptr<reply_waiter>& waiter);
-
   account_context context;
   send_queue outbox;
   inbox_window inbox;
@@ -27,7 +23,6 @@ private:
   void erase_expired();
 
   std::shared_ptr<webhook_delivery> webhook_;
-  std::multimap<permalink, reply_waiter*> reply_waiters_;
   bool is_tick_scheduled_ = false;
 };
 
@@ -48,7 +43,7 @@ public:
   void set_actor(std::function<void(account_task)> send);
 
   std::atomic<std::size_t> http_requests{0};
-  std::atomic<std::uint64_t> restarts{0}; ///< a new actor does not know the consumers of the last one
+  std::atomic<std::uint64_t> actors_ended{0}; ///< a new actor does not know the requests of the last one
 
 private:
   std::atomic<account_config_ptr> config_;

@@ -37,6 +37,8 @@ void account_directory::follow_file(const std::string& name) {
     forget(known);
   if (!known.handle) {
     known.handle = std::make_shared<account_handle>(*config);
+    removed_.erase((*config)->id);
+    count_.set(++active_);
     return tell_.on_added(known.handle);
   }
   known.handle->set_config(*config);
@@ -51,11 +53,43 @@ void account_directory::forget(entry& removed) {
   const auto config = handle->config();
   handle->set_config(nullptr);
   tell_.on_removed(*config);
-  has_removed_ = true;
+  removed_[config->id] = {config->name, in(std::chrono::minutes{5})};
+  count_.set(--active_);
   spdlog::info("account_removed{}", log_field("account", config->name));
 }
 
+std::vector<account_handle_ptr> account_directory::list() {
+  const std::lock_guard lock{mutex_};
+  std::vector<account_handle_ptr> out;
+  for (const auto& [name, known] : entries_)
+    if (known.handle)
+      out.push_back(known.handle);
+  return out;
+}
+
+void account_directory::retire(const account_config& which) {
+  const std::lock_guard lock{mutex_};
+  const auto found = entries_.find(which.name);
+  if (found != entries_.end() && found->second.handle && found->second.handle->config()->id == which.id)
+    forget(found->second);
+}
+
 void account_directory::scan() {
+  follow_files();
+  erase_removed();
+}
+
+void account_directory::erase_removed() {
+  const std::lock_guard lock{mutex_};
+  for (const auto& each : removed_)
+    if (has_account(shared_.disk->read(), each.first))
+      shared_.disk->write(
+          [id = each.first](storage::write_txn& txn) { erase_account(txn, id); },
+          [name = each.second.name] { spdlog::info("account_data_deleted{}", log_field("account", name)); });
+  std::erase_if(removed_, [](const auto& each) { return in({}) > each.second.until; });
+}
+
+void account_directory::follow_files() {
   // File times are coarse, so a recent change may be followed by another one with the same time.
   std::error_code absent;
   const auto version = std::filesystem::last_write_time(shared_.access.home.accounts(), absent);
@@ -72,14 +106,13 @@ void account_directory::scan() {
     find(each);
 
   const std::lock_guard lock{mutex_};
+  // The state of an account whose file is invalid must stay, and its id is not known.
+  if (active_ != entries_.size() || std::exchange(has_swept_, true))
+    return;
   std::set<account_id> ids;
   for (const auto& [name, known] : entries_)
-    if (known.handle)
-      ids.insert(known.handle->config()->id);
-  count_.set(ids.size());
-  // The state of an account whose file is invalid must stay, and its id is not known.
-  if (ids.size() == entries_.size() && std::exchange(has_removed_, false))
-    shared_.disk->write([ids](storage::write_txn& txn) { keep_only_accounts(txn, ids); });
+    ids.insert(known.handle->config()->id);
+  shared_.disk->write([ids](storage::write_txn& txn) { keep_only_accounts(txn, ids); });
 }
 
 } // namespace signet::gateway

@@ -9,6 +9,8 @@
 #include "actors/gateway/relay/socket_watcher.hpp"
 #include "actors/gateway/relay/store.hpp"
 
+#include <stop_token>
+
 namespace signet::gateway {
 
 using client_core::deadline;
@@ -22,7 +24,7 @@ struct services {
   const node_access access;
   metrics counts;
   std::atomic<bool> is_stopping{false}; ///< no new work is taken
-  std::atomic<bool> has_stopped{false}; ///< nobody waits for the work in progress any longer
+  std::stop_source stopped;             ///< nobody waits for the work in progress any longer
   std::unique_ptr<store> disk;
   peer_names names;
   socket_watcher sockets;

@@ -8,6 +8,7 @@ namespace {
 constexpr std::size_t cache_bytes_max = 4 << 20;
 /// A message may be erased or expire at the node, so a copy must not be handed out much later.
 constexpr std::chrono::seconds cache_lifetime{5};
+constexpr std::uint64_t queue_age_ms_max = 30'000;
 constexpr std::chrono::seconds receiver_keep_alive_period{10}, receiver_idle_max{60};
 
 } // namespace
@@ -28,6 +29,10 @@ void inbox_window::add_from_start(const consumer_ptr& consumer) {
     drop_cache();
   if (is_cache_complete_)
     return give(consumer.get(), {cache_.begin(), cache_.end()});
+  read_again();
+}
+
+void inbox_window::read_again() {
   drop_cache();
   is_cache_complete_ = must_rewind_ = true;
 }
@@ -59,6 +64,8 @@ void inbox_window::give(const inbox_consumer* to, const std::vector<received_ptr
       matching.push_back(each);
   if (matching.empty())
     return;
+  if (!behind_since_)
+    behind_since_ = system_clock().wall();
   consumer_ptr { found->second.consumer } -> take(std::move(matching));
 }
 
@@ -229,7 +236,26 @@ void inbox_window::forget_socket() {
     context_.shared.sockets.forget(std::exchange(socket_, -1));
 }
 
+/// Messages grow old in the queue of a slow consumer, and in the connection while that consumer is full. The wall clock
+/// also counts the time for which the machine was suspended, and a step backwards only causes an early repeat.
+void inbox_window::limit_queue_age() {
+  if (std::ranges::none_of(members_,
+                           [](const auto& each) { return each.first->has_queued() || each.first->is_full(); }))
+    return behind_since_.reset();
+  const auto now = system_clock().wall();
+  behind_since_ = behind_since_.value_or(now);
+  if (value(now) - value(*behind_since_) < queue_age_ms_max)
+    return;
+  behind_since_.reset();
+  log_warning("inbox_read_again", context_.subject(), log_field("reason", "a reader has been behind for 30 s"));
+  for (auto& [consumer, state] : members_)
+    for (const auto& each : state.consumer->give_back())
+      state.given.erase(each);
+  read_again();
+}
+
 void inbox_window::tick() {
+  limit_queue_age();
   if (in({}) > cache_expires_)
     drop_cache();
   if (!receiver_ || is_running_ || is_backing_off_)

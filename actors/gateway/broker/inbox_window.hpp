@@ -22,6 +22,10 @@ public:
   virtual void take(std::vector<received_ptr> messages) = 0;
   /// The inbox is not read while a consumer is full.
   virtual bool is_full() const = 0;
+  /// Whether it has taken messages that it has not passed on yet.
+  virtual bool has_queued() const { return false; }
+  /// Discards those messages, and returns their ids. It must not call the window.
+  virtual std::vector<message_id> give_back() { return {}; }
   /// The answer to find_end().
   virtual void on_end(const status&) {}
 };
@@ -64,6 +68,8 @@ private:
   void give(const inbox_consumer* to, const std::vector<received_ptr>& messages);
   void settle(const message_id& id);
   void drop_cache();
+  void read_again();
+  void limit_queue_age();
   bool wants_messages() const;
   void start_step(bool wants);
   void finish_step(read_result done, const std::set<message_id>& acknowledged);
@@ -81,6 +87,7 @@ private:
   std::size_t cache_bytes_ = 0;
   deadline cache_expires_{};
   bool is_cache_complete_ = true, must_rewind_ = false;
+  std::optional<wall_ms> behind_since_; // no tick since then has found that all consumers have caught up
 
   std::vector<message_id> to_settle_;
   std::set<message_id> to_save_, sought_, sought_in_step_;

@@ -43,6 +43,8 @@ public:
   bool matches(const received& message) const override;
   void take(std::vector<received_ptr> messages) override;
   bool is_full() const override { return output_.is_full(); }
+  bool has_queued() const override { return output_.has_inbox_messages(); }
+  std::vector<message_id> give_back() override { return output_.discard_inbox_messages(); }
 
   const peer_ptr peer;
   const session_ptr session;

@@ -40,6 +40,22 @@ bool mqtt_output::push(delivery what) {
   return true;
 }
 
+bool mqtt_output::has_inbox_messages() const {
+  return std::ranges::any_of(queued_, [](const delivery& each) { return each.from_inbox.has_value(); });
+}
+
+std::vector<message_id> mqtt_output::discard_inbox_messages() {
+  std::vector<message_id> out;
+  std::erase_if(queued_, [&](const delivery& each) {
+    if (!each.from_inbox)
+      return false;
+    queued_bytes_ -= each.message->size_bytes();
+    out.push_back(*each.from_inbox);
+    return true;
+  });
+  return out;
+}
+
 std::optional<message_id> mqtt_output::take_puback(mqtt::packet_id id) {
   const auto found = in_flight_.extract(id);
   return found ? found.mapped() : std::nullopt;

@@ -33,6 +33,9 @@ public:
   /// again soon.
   [[nodiscard]] bool flush(std::size_t packet_bytes_max, const handlers& tell);
   bool is_full() const { return queued_bytes_ > (256 << 10); }
+  /// These concern the messages that are not written yet.
+  bool has_inbox_messages() const;
+  std::vector<message_id> discard_inbox_messages();
 
 private:
   client_link& link_;

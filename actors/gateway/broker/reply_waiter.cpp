@@ -2,18 +2,15 @@
 
 namespace signet::gateway {
 
-void reply_waiter::expect(const send_outcome& sent) {
-  link_ = sent.link.hex();
-  index_ = sent.is_repeat ? log_index{} : sent.index;
+void reply_waiter::expect(const link& sent) {
+  link_ = sent.hex();
   const auto early = std::exchange(early_, {});
   take({early.begin(), early.end()});
 }
 
 bool reply_waiter::matches(const received& message) const {
-  if (message.author != from_)
-    return false;
   const auto& answered = message.message.reply_to;
-  return link_.empty() || answered == link_ || (answered.empty() && value(index_) != 0 && message.index > index_);
+  return message.author == from_ && !answered.empty() && (link_.empty() || answered == link_);
 }
 
 void reply_waiter::take(std::vector<received_ptr> messages) {
@@ -23,15 +20,8 @@ void reply_waiter::take(std::vector<received_ptr> messages) {
     early_.erase(early_.begin(), early_.end() - static_cast<std::ptrdiff_t>(std::min(early_.size(), early_max)));
     return;
   }
-  auto found = std::ranges::find_if(
-      messages, [&](const received_ptr& each) { return each->message.reply_to == link_ && matches(*each); });
-  if (found == messages.end())
-    found = std::ranges::find_if(messages, [&](const received_ptr& each) { return matches(*each); });
-  if (found == messages.end() || !on_reply_)
-    return;
-  if ((*found)->message.reply_to.empty() && (!is_alone_ || outbox_.has_unawaited(from_)))
-    has_left_answer_ = true;
-  else
+  const auto found = std::ranges::find_if(messages, [&](const received_ptr& each) { return matches(*each); });
+  if (found != messages.end() && on_reply_)
     std::exchange(on_reply_, nullptr)(*found);
 }
 

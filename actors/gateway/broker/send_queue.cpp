@@ -40,7 +40,7 @@ std::optional<std::uint64_t> send_queue::repeat(const deduplication_key& key, co
   }
   ++context_.shared.counts.messages_repeated;
   if (accepted) {
-    on_outcome({0, std::nullopt, accepted->link, {}, accepted->is_private, true, accepted->reply});
+    on_outcome({0, std::nullopt, accepted->link, accepted->is_private, true, accepted->reply});
     return 0;
   }
   // A client that keeps reconnecting while the cluster is away repeats its messages each time.
@@ -56,6 +56,10 @@ std::optional<std::uint64_t> send_queue::repeat(const deduplication_key& key, co
   return id;
 }
 
+bool send_queue::knows_key(const std::string& name) const {
+  return pending_keys_.contains(name) || find_key(context_.shared.disk->read(), context_.config->id, name);
+}
+
 std::uint64_t send_queue::submit(submission message, const std::optional<deduplication_key>& key, callback on_outcome) {
   if (const auto known = key ? repeat(*key, on_outcome) : std::nullopt)
     return *known;
@@ -64,8 +68,6 @@ std::uint64_t send_queue::submit(submission message, const std::optional<dedupli
     on_outcome({0, usable.error()});
     return 0;
   }
-  if (!message.awaits_reply)
-    note_unawaited(message.to);
   message.message.tag = make_tag(++last_id_, key);
   pending_[last_id_] = {key ? key->name : std::string{}, std::move(on_outcome)};
   if (key)
@@ -89,15 +91,6 @@ void send_queue::refuse_queued(const std::function<bool(std::uint64_t)>& selects
   });
   for (const auto id : refused)
     settle({id, why});
-}
-
-void send_queue::note_unawaited(const permalink& recipient) {
-  unawaited_until_[recipient] = in(std::chrono::minutes{1});
-}
-
-bool send_queue::has_unawaited(const permalink& recipient) const {
-  const auto found = unawaited_until_.find(recipient);
-  return found != unawaited_until_.end() && in({}) < found->second;
 }
 
 void send_queue::advance() {
@@ -147,10 +140,13 @@ void send_queue::note_stall(const error& why) {
   if (failures_++ == 0)
     stalled_since_ = in({});
   log_warning("sending_stalled", context_.subject(), log_field("reason", render(why)));
+  stall_reason_ = reason_of(why);
   exclusion_.reset();
   if (why.code == ec::banned || why.code == ec::not_invited) {
     exclusion_ = {why.code, "the cluster does not admit this account: " + render(why)};
     refuse_queued([](std::uint64_t) { return true; }, *exclusion_);
+  } else if (why.code == ec::disk_full) {
+    refuse_queued([](std::uint64_t) { return true; }, cluster_disk_full());
   }
   stalled_gauge_.set(!exclusion_ && in({}) > stalled_since_ + stall_tolerance ? 1 : 0);
   is_backing_off_ = true;
@@ -175,7 +171,6 @@ void send_queue::settle(send_outcome outcome) {
 }
 
 void send_queue::tick() {
-  std::erase_if(unawaited_until_, [](const auto& each) { return in({}) > each.second; });
   if (!is_connected_ || is_running_ || has_unfinished_ || in({}) < next_keep_alive_)
     return;
   is_running_ = true;

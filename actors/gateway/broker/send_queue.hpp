@@ -20,13 +20,13 @@ public:
   std::uint64_t submit(submission message, const std::optional<deduplication_key>& key, callback on_outcome);
   /// Calls `on_outcome` as submit() would, and returns the id or 0, if the key is known.
   std::optional<std::uint64_t> repeat(const deduplication_key& key, const callback& on_outcome);
+  /// Whether a message with this key is accepted or in progress.
+  bool knows_key(const std::string& name) const;
   /// Refuses those of these messages that are not signed yet.
   void withdraw(const std::set<std::uint64_t>& ids, const error& why);
   bool is_stalled() const { return failures_ > 0; }
-
-  /// For the next minute, this recipient may answer a message for which no request waits.
-  void note_unawaited(const permalink& recipient);
-  bool has_unawaited(const permalink& recipient) const;
+  /// The last failure, for the end of an error's text. It is empty unless is_stalled().
+  std::string stall_cause() const { return is_stalled() ? ". The cause: " + stall_reason_ : ""; }
 
   /// Starts a round if one is due.
   void advance();
@@ -52,10 +52,10 @@ private:
   std::deque<submission> queued_;
   std::unordered_map<std::uint64_t, pending> pending_;
   std::map<std::string, std::pair<std::uint64_t, digest>> pending_keys_;
-  std::map<permalink, deadline> unawaited_until_;
   bool is_running_ = false, is_backing_off_ = false, is_connected_ = false;
   bool has_unfinished_ = false; // signed messages wait in a lane, or the last attempt to connect has failed
   std::uint64_t failures_ = 0;
+  std::string stall_reason_;
   std::optional<error> exclusion_; // the cluster does not admit the account
   deadline last_round_{}, next_keep_alive_{}, stalled_since_{};
   gauge_share queued_gauge_, stalled_gauge_;

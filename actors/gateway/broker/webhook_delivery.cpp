@@ -23,6 +23,13 @@ void webhook_delivery::take(std::vector<received_ptr> messages) {
   post_next();
 }
 
+std::vector<message_id> webhook_delivery::give_back() {
+  std::vector<message_id> out;
+  for (; queued_.size() > 1; queued_.pop_back()) // the first one is being posted
+    out.push_back(queued_.back()->id);
+  return out;
+}
+
 void webhook_delivery::post_next() {
   if (is_running_ || queued_.empty() || context_.shared.is_stopping)
     return;

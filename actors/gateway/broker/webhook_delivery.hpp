@@ -17,6 +17,7 @@ public:
   bool matches(const received&) const override { return true; }
   void take(std::vector<received_ptr> messages) override;
   bool is_full() const override { return queued_.size() > 1; }
+  std::vector<message_id> give_back() override;
 
 private:
   void post_next();

@@ -18,10 +18,13 @@ struct exchange {
   const http_request& request;
   const login& user;
   services& shared;
+  const std::uint64_t actors_ended = user.handle->actors_ended;
 
   void post(account_handle::account_task what) const { user.handle->post(std::move(what)); }
+  /// False once the actor that got the request's tasks has ended, so that no answer will come.
+  bool has_actor() const { return user.handle->actors_ended == actors_ended; }
   /// Whether there is still somebody to whom messages may be shown.
-  bool is_wanted() const { return user.is_valid() && !connection.has_ended(); }
+  bool is_wanted() const { return user.is_valid() && has_actor() && !connection.has_ended(); }
   /// The parameter `wait`: 0 if it is absent, and 30 s if it is empty.
   result<std::chrono::seconds> wait_time() const {
     if (request.query.contains("wait") && request.parameter("wait").empty())
@@ -50,17 +53,19 @@ public:
   }
   /// Nothing: the time has passed, or `goes_on`, which is asked a few times a second, has said no.
   std::optional<T> take(deadline until, const std::function<bool()>& goes_on) {
-    for (std::unique_lock lock{mutex_};;) {
-      if (has_item_.wait_until(lock, std::min(until, in(std::chrono::milliseconds{250})),
-                               [&] { return !items_.empty(); }))
-        break;
+    std::unique_lock lock{mutex_};
+    while (!has_item_.wait_until(lock, std::min(until, in(std::chrono::milliseconds{250})),
+                                 [&] { return !items_.empty(); }))
       if (in({}) >= until || !goes_on())
         return std::nullopt;
-    }
-    const std::lock_guard lock{mutex_};
     auto out = std::move(items_.front());
     items_.pop_front();
     return out;
+  }
+  /// Removes the items for which `selects` returns true.
+  void erase_if(const std::function<bool(const T&)>& selects) {
+    const std::lock_guard lock{mutex_};
+    std::erase_if(items_, selects);
   }
 
 private:

@@ -20,6 +20,19 @@ public:
       on_end({});
   }
   bool is_full() const override { return count_ >= capacity_ || size_bytes_ > (2 << 20); }
+  bool has_queued() const override { return count_ > 0; }
+  std::vector<message_id> give_back() override {
+    std::vector<message_id> out;
+    lists.erase_if([&](const result<std::vector<received_ptr>>& list) {
+      if (!list)
+        return false;
+      release(*list);
+      for (const auto& each : *list)
+        out.push_back(each->id);
+      return !list->empty();
+    });
+    return out;
+  }
   void on_end(const status& how) override {
     lists.put(how.map([] { return std::vector<received_ptr>{}; }));
   }
@@ -83,8 +96,7 @@ void stream_inbox(const exchange& at, const feed_ptr& feed) {
       at.connection.is_head())
     return;
   at.post([feed](account& in) { in.inbox.add_from_start(feed); });
-  const auto restarts = at.user.handle->restarts.load();
-  const auto is_wanted = [&] { return at.is_wanted() && at.user.handle->restarts == restarts; };
+  const auto is_wanted = [&] { return at.is_wanted(); };
   for (std::string events = "retry: 1000\n\n"; is_wanted() && at.connection.write_body(as_bytes(events));) {
     const auto messages = feed->lists.take(in(comment_period), is_wanted);
     events = messages ? "" : ":\n\n";

@@ -10,6 +10,8 @@ namespace {
 constexpr std::string_view spooled_name = "body";
 
 error upload_failure(const error& cause) {
+  if (cause.code == ec::disk_full)
+    return cluster_disk_full();
   const bool is_decided = cause.code == ec::not_private || cause.code == ec::quota || cause.code == ec::too_large;
   return is_decided ? error{cause.code, render(cause)} : cluster_unavailable(cause);
 }
@@ -21,10 +23,11 @@ tl::unexpected<error> file_too_large(std::uint64_t limit) {
 
 } // namespace
 
-result<request_body> request_body::read(const exchange& at, bool must_be_file) {
+result<request_body> request_body::read(const exchange& at, bool must_be_file, const std::function<bool()>& is_repeat) {
   request_body out;
   hmac_sha256 hash{keyed_hash(*at.user.config, "body", {}).view()};
-  auto done = must_be_file || at.request.content_length > payload_bytes_max ? out.begin_file(at) : status{};
+  auto done =
+      must_be_file || at.request.content_length > payload_bytes_max ? out.begin_file(at, is_repeat()) : status{};
   while (done) {
     const auto part = at.connection.read_body();
     if (!part)
@@ -35,14 +38,18 @@ result<request_body> request_body::read(const exchange& at, bool must_be_file) {
     if (out.is_file())
       done = out.append_to_file(at, *part);
     else if (out.text_.append(as_text(*part)).size() > payload_bytes_max)
-      done =
-          out.begin_file(at).and_then([&] { return out.append_to_file(at, as_bytes(std::exchange(out.text_, {}))); });
+      done = out.begin_file(at, is_repeat()).and_then([&] {
+        return out.append_to_file(at, as_bytes(std::exchange(out.text_, {})));
+      });
   }
   out.hash_ = hash.finish();
   return done.map([&] { return std::move(out); });
 }
 
-status request_body::begin_file(const exchange& at) {
+status request_body::begin_file(const exchange& at, bool is_repeat) {
+  is_file_ = true;
+  if (is_repeat)
+    return {};
   auto opened =
       at.shared.disk->check_space().and_then([&] { return spooled_transfer::open(at.shared, at.user.config->name); });
   if (!opened)
@@ -61,12 +68,13 @@ status request_body::begin_file(const exchange& at) {
 }
 
 status request_body::append_to_file(const exchange& at, bytes_view part) {
-  if (file_bytes_ + part.size() > file_bytes_max_)
+  const auto offset = std::exchange(file_bytes_, file_bytes_ + part.size());
+  if (file_bytes_ > file_bytes_max_)
     return file_too_large(file_bytes_max_);
+  if (!spool_)
+    return {};
   at.shared.disk->measure_space();
-  return at.shared.disk->check_space(part.size()).and_then([&] {
-    return write_exactly(file_, std::exchange(file_bytes_, file_bytes_ + part.size()), part);
-  });
+  return at.shared.disk->check_space(part.size()).and_then([&] { return write_exactly(file_, offset, part); });
 }
 
 status request_body::put_into(submission& to, const std::string& file_name, const account_config& account) {
@@ -75,6 +83,9 @@ status request_body::put_into(submission& to, const std::string& file_name, cons
     return complete_message(to.message);
   }
   const auto spool = std::exchange(spool_, nullptr);
+  if (!spool)
+    return fail(ec::unavailable,
+                "the Idempotency-Key has become free during this request, which sent nothing; repeat it");
   auto uploaded = spool->is_private_to(to.to, account.settings.privacy).and_then([&](bool is_private) {
     to.holds_file_key = is_private;
     return spool->files().upload(spool->directory() / spooled_name, is_private);

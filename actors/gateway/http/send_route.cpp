@@ -1,5 +1,6 @@
 // POST /v1/messages/{recipient}
 #include "actors/gateway/accounts/credentials.hpp"
+#include "actors/gateway/broker/reply_waiter.hpp"
 #include "actors/gateway/http/request_body.hpp"
 #include "messages/mqtt/topics.hpp"
 
@@ -36,7 +37,6 @@ result<send_request> read_send_request(const exchange& at, const std::string& re
                    file_name,
                    {},
                    *wait};
-  out.message.awaits_reply = wait->count() > 0;
   auto without_body = out.message.message;
   if (auto valid = complete_message(without_body); !valid)
     return tl::make_unexpected(valid.error());
@@ -66,15 +66,15 @@ public:
   handoff<bool> is_key_known;
   handoff<send_outcome> outcome;
   handoff<received_ptr> reply;
-  handoff<bool> has_left_answer; ///< from finish()
+  handoff<std::string> stall_cause; ///< from withdraw()
 
   // These run in the actor.
   void await_reply(account& in, const permalink& from) {
-    waiter_ = std::make_shared<reply_waiter>(in.outbox, from, [weak = weak_from_this()](received_ptr message) {
+    waiter_ = std::make_shared<reply_waiter>(from, [weak = weak_from_this()](received_ptr message) {
       if (const auto self = weak.lock())
         self->reply.put(std::move(message));
     });
-    in.add_reply_waiter(waiter_);
+    in.inbox.add(waiter_);
   }
   void repeat(account& in, const deduplication_key& key) {
     const auto known = in.outbox.repeat(key, on_outcome(in));
@@ -85,24 +85,22 @@ public:
     submission_ = in.outbox.submit(std::move(message), key, on_outcome(in));
   }
   void withdraw(account& in) {
-    if (waiter_) // the message may still be sent, and its answer must not pass for that of a later one
-      in.outbox.note_unawaited(waiter_->from());
+    const auto cause = in.outbox.stall_cause();
+    stall_cause.put(cause);
     in.outbox.withdraw(
         {submission_},
-        {ec::unavailable, "the cluster cannot be used now, and the message was not sent; try again later"});
+        {ec::unavailable, "the cluster cannot be used now, and the message was not sent; try again later" + cause});
   }
   void finish(account& in) {
-    if (!waiter_)
-      return;
-    has_left_answer.put(waiter_->has_left_answer());
-    in.remove_reply_waiter(std::exchange(waiter_, nullptr));
+    if (waiter_)
+      in.inbox.remove(std::exchange(waiter_, nullptr).get());
   }
 
 private:
   send_queue::callback on_outcome(account& in) {
     return [self = shared_from_this(), &in](const send_outcome& sent) {
       if (self->waiter_ && !sent.refusal && sent.reply.empty()) {
-        self->waiter_->expect(sent);
+        self->waiter_->expect(sent.link);
         if (sent.is_repeat)
           in.inbox.add_from_start(self->waiter_);
       }
@@ -116,28 +114,38 @@ private:
 using pending_send_ptr = std::shared_ptr<pending_send>;
 
 result<send_outcome> await_outcome(const exchange& at, const pending_send_ptr& pending) {
-  const auto account_exists = [&] { return at.user.handle->config() && !at.shared.has_stopped; };
-  auto sent = pending->outcome.take(in(cluster_timeout), account_exists);
+  const auto may_come = [&] {
+    return at.has_actor() && at.user.handle->config() && !at.shared.stopped.stop_requested();
+  };
+  auto sent = pending->outcome.take(in(cluster_timeout), may_come);
   if (!sent) {
     at.post([pending](account& in) { pending->withdraw(in); });
-    sent = pending->outcome.take(in(std::chrono::seconds{1}), account_exists);
+    sent = pending->outcome.take(in(std::chrono::seconds{1}), may_come);
   }
   if (!sent)
     return fail(ec::unknown_outcome,
                 "the cluster has not confirmed the message, which may still arrive; repeat the request "
-                "with the same Idempotency-Key to learn its outcome");
+                "with the same Idempotency-Key to learn its outcome" +
+                    pending->stall_cause.take(in({}), may_come).value_or(""));
   if (sent->refusal)
     return tl::make_unexpected(*sent->refusal);
   return std::move(*sent);
 }
 
+bool has_known_key(const exchange& at, const send_request& request) {
+  if (!request.key)
+    return false;
+  const auto answer = std::make_shared<handoff<bool>>();
+  at.post([answer, name = idempotency_key(*at.user.config, *request.key, {}).name](account& in) {
+    answer->put(in.outbox.knows_key(name));
+  });
+  return answer->take(in(cluster_timeout), [&] { return at.is_wanted(); }).value_or(false);
+}
+
 /// A repeat of the request gets the same reply, although it is acknowledged.
-void keep_reply(const exchange& at, const deduplication_key& key, const std::string& reply) {
+void keep_reply(const exchange& at, const deduplication_key& key, const received& reply, const std::string& json) {
   at.shared.disk->write_and_wait([&](storage::write_txn& txn) {
-    if (auto accepted = find_key(txn, at.user.config->id, key.name)) {
-      accepted->reply = reply;
-      put_key(txn, at.user.config->id, key.name, *accepted);
-    }
+    put_reply(txn, at.user.config->id, key.name, {id_text(reply.id), reply.author, reply.expires, json});
   });
 }
 
@@ -146,21 +154,16 @@ void answer_accepted(const exchange& at, const send_request& request, const std:
   const bool waits = request.wait.count() > 0;
   const auto reply =
       waits && sent.reply.empty() ? pending.reply.take(in(request.wait), [&] { return at.is_wanted(); }) : std::nullopt;
-  // The client's next request must not find this one still waiting.
-  if (waits)
-    at.post([self = pending.shared_from_this()](account& in) { self->finish(in); });
   if (reply)
     sent.reply = message_json(*at.user.config, **reply);
   if (reply && key)
-    keep_reply(at, *key, sent.reply);
+    keep_reply(at, *key, **reply, sent.reply);
   nlohmann::json body{{"id", sent.link.hex()}, {"recipient", request.message.to.hex()}, {"private", sent.is_private}};
   if (waits && !sent.reply.empty())
     write_json(body["reply"], raw_json{sent.reply});
   else if (waits)
-    body["detail"] =
-        pending.has_left_answer.take(in(std::chrono::seconds{1}), [] { return true; }).value_or(false)
-            ? "the recipient has sent a message without reply_to, which may answer another request; it is in the inbox"
-            : "no reply has come in time; a later one stays in the inbox";
+    body["detail"] = "no reply has come in time; a later one stays in the inbox, as does a message whose reply_to does "
+                     "not name this one";
   auto headers = json_headers;
   if (sent.is_repeat)
     headers.emplace_back("Idempotent-Replayed", "true");
@@ -173,8 +176,9 @@ void answer_accepted(const exchange& at, const send_request& request, const std:
 
 status send_message(const exchange& at, const std::string& recipient) {
   auto request = read_send_request(at, recipient);
-  auto body =
-      request.and_then([&](const send_request&) { return request_body::read(at, at.request.query.contains("name")); });
+  auto body = request.and_then([&](const send_request&) {
+    return request_body::read(at, at.request.query.contains("name"), [&] { return has_known_key(at, *request); });
+  });
   if (!body)
     return tl::make_unexpected(body.error());
   if (body->is_file() && at.request.query.contains("type"))

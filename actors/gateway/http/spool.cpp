@@ -2,18 +2,23 @@
 
 #include "clients/cpp/recipient_keys.hpp"
 
+#include <fcntl.h>
+#include <sys/socket.h>
+
 namespace signet::gateway {
 
 result<std::unique_ptr<spooled_transfer>> spooled_transfer::open(const services& shared, const std::string& account) {
   const auto directory = shared.access.home.spool() / random_id<token_nonce>(system_random()).hex();
   return account_connection::open(shared.access, account).and_then([&](std::unique_ptr<account_connection> connection) {
-    return make_owner_directory(directory).map(
-        [&] { return std::make_unique<spooled_transfer>(std::move(connection), directory); });
+    return make_owner_directory(directory).map([&] {
+      return std::make_unique<spooled_transfer>(std::move(connection), directory, shared.stopped.get_token());
+    });
   });
 }
 
-spooled_transfer::spooled_transfer(std::unique_ptr<account_connection> connection, std::filesystem::path directory)
-    : connection_{std::move(connection)}, directory_{std::move(directory)} {}
+spooled_transfer::spooled_transfer(std::unique_ptr<account_connection> connection, std::filesystem::path directory,
+                                   std::stop_token stopped)
+    : connection_{std::move(connection)}, directory_{std::move(directory)}, stopped_{std::move(stopped)} {}
 
 spooled_transfer::~spooled_transfer() {
   std::error_code removed_at_next_start;
@@ -40,8 +45,21 @@ result<bool> spooled_transfer::is_private_to(const permalink& recipient, const s
   return asked.map([&] { return is_private; });
 }
 
+void spooled_transfer::socket_closer::operator()() const { ::shutdown(socket.get(), SHUT_RDWR); }
+
+result<std::unique_ptr<client_core::client>> spooled_transfer::connect() {
+  on_stop_.reset();
+  if (stopped_.stop_requested())
+    return fail(ec::unavailable, "the gateway is stopping");
+  auto node = connection_->nodes.connect_any();
+  // The transfer may close its descriptor at any time, so the callback needs its own.
+  if (node)
+    on_stop_.emplace(stopped_, socket_closer{descriptor{::fcntl((*node)->socket(), F_DUPFD_CLOEXEC, 0)}});
+  return node;
+}
+
 client_core::file_transfer spooled_transfer::files() {
-  return {connection_->who, [this] { return connection_->nodes.connect_any(); }, connection_->nodes.timeout(),
+  return {connection_->who, [this] { return connect(); }, connection_->nodes.timeout(),
           [](const file_name&, std::uint32_t) {}};
 }
 

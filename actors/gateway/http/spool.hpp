@@ -10,7 +10,8 @@ namespace signet::gateway {
 class spooled_transfer {
 public:
   static result<std::unique_ptr<spooled_transfer>> open(const services& shared, const std::string& account);
-  spooled_transfer(std::unique_ptr<account_connection> connection, std::filesystem::path directory);
+  spooled_transfer(std::unique_ptr<account_connection> connection, std::filesystem::path directory,
+                   std::stop_token stopped);
   ~spooled_transfer();
 
   const std::filesystem::path& directory() const { return directory_; }
@@ -18,11 +19,20 @@ public:
   result<std::uint64_t> find_limit();
   /// Whether a message to this recipient will be encrypted. not_private: it must be, and cannot.
   result<bool> is_private_to(const permalink& recipient, const std::string& privacy);
+  /// Its transfers fail when the gateway stops.
   client_core::file_transfer files();
 
 private:
+  struct socket_closer {
+    descriptor socket;
+    void operator()() const;
+  };
+  result<std::unique_ptr<client_core::client>> connect();
+
   std::unique_ptr<account_connection> connection_;
   std::filesystem::path directory_;
+  std::stop_token stopped_;
+  std::optional<std::stop_callback<socket_closer>> on_stop_;
 };
 
 } // namespace signet::gateway

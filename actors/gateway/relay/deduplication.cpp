@@ -4,11 +4,14 @@
 #include "messages/envelope/labels.hpp"
 #include "messages/seams.hpp"
 
+#include <nlohmann/json.hpp>
+
 namespace signet::gateway {
 namespace {
 
 constexpr char header_kind = 'i', packet_kind = 'q';
-constexpr std::size_t submission_bytes = 8;
+constexpr std::size_t submission_bytes = 8, accepted_key_bytes = digest::size + link::size + 1;
+constexpr std::string_view only_reply = "r";
 
 bytes packet_key_prefix(std::uint64_t session, std::optional<std::uint16_t> packet) {
   bytes out{packet_kind};
@@ -21,6 +24,27 @@ bytes packet_key_prefix(std::uint64_t session, std::optional<std::uint16_t> pack
 std::optional<bytes> find_expired_key(const storage::read_txn& txn, wall_ms now) {
   const auto first = txn.at_or_after(table::key_expiry, bytes{0});
   return first && row_reader{first->key}.number() <= value(now) ? std::optional{to_bytes(first->key)} : std::nullopt;
+}
+
+std::uint64_t end_of_new_key() {
+  return value(system_clock().wall()) + std::chrono::milliseconds{idempotency_key_lifetime}.count();
+}
+
+bytes expiry_key(std::uint64_t time_ms, bytes_view key) {
+  auto out = to_bytes(big_endian(time_ms));
+  append(out, key);
+  return out;
+}
+
+/// Nothing: it was erased, or has expired.
+std::optional<std::string> find_reply(const storage::read_txn& txn, bytes_view key, wall_ms now) {
+  const auto found = txn.get(table::replies, key);
+  if (!found)
+    return std::nullopt;
+  row_reader fields{*found};
+  fields.take(permalink::size);
+  const auto expires = fields.number();
+  return expires == 0 || value(now) < expires ? std::optional{std::string{as_text(fields.rest())}} : std::nullopt;
 }
 
 } // namespace
@@ -51,27 +75,53 @@ std::optional<deduplication_key> key_in(std::string_view tag) {
 }
 
 std::optional<accepted_key> find_key(const storage::read_txn& txn, const account_id& account, const std::string& name) {
-  const auto found = txn.get(table::keys, row_key(account, as_bytes(name)));
+  const auto key = row_key(account, as_bytes(name));
+  const auto found = txn.get(table::keys, key);
   if (!found)
     return std::nullopt;
   row_reader fields{*found};
-  return accepted_key{fields.fixed<digest>(), fields.fixed<link>(), fields.take(1)[0] != 0,
-                      std::string{as_text(fields.rest())}};
+  accepted_key out{fields.fixed<digest>(), fields.fixed<link>(), fields.take(1)[0] != 0};
+  if (const auto reply_id = as_text(fields.rest()); !reply_id.empty())
+    out.reply = find_reply(txn, key, system_clock().wall())
+                    .value_or(nlohmann::json{{"id", reply_id}, {"unreadable", "gone"}}.dump());
+  return out;
 }
 
 void put_key(storage::write_txn& txn, const account_id& account, const std::string& name, const accepted_key& what) {
   const auto key = row_key(account, as_bytes(name));
-  if (name.front() == header_kind && !txn.get(table::keys, key)) {
-    bytes expiry;
-    append_u64(expiry, value(system_clock().wall()) + std::chrono::milliseconds{idempotency_key_lifetime}.count());
-    append(expiry, key);
-    txn.put(table::key_expiry, expiry, {});
-  }
+  if (name.front() == header_kind && !txn.get(table::keys, key))
+    txn.put(table::key_expiry, expiry_key(end_of_new_key(), key), {});
   auto row = to_bytes(what.fingerprint.view());
   append(row, what.link.view());
   row.push_back(what.is_private ? 1 : 0);
-  append(row, as_bytes(what.reply));
   txn.put(table::keys, key, row);
+}
+
+void put_reply(storage::write_txn& txn, const account_id& account, const std::string& name, const stored_reply& reply) {
+  const auto key = row_key(account, as_bytes(name));
+  const auto found = txn.get(table::keys, key);
+  if (!found)
+    return;
+  auto accepted = to_bytes(row_reader{*found}.take(accepted_key_bytes));
+  append(accepted, as_bytes(reply.id));
+  txn.put(table::keys, key, accepted);
+  auto row = to_bytes(reply.author.view());
+  append_u64(row, value(reply.expires));
+  append(row, as_bytes(reply.json));
+  txn.put(table::replies, key, row);
+  const auto expiry = expiry_key(value(reply.expires), key);
+  if (value(reply.expires) != 0 && value(reply.expires) < end_of_new_key() && !txn.get(table::key_expiry, expiry))
+    txn.put(table::key_expiry, expiry, as_bytes(only_reply));
+}
+
+void erase_replies(storage::write_txn& txn, const account_id& account, const permalink& author) {
+  std::vector<bytes> keys;
+  scan_prefix(txn, table::replies, account.view(), [&](const storage::row& each) {
+    if (row_reader{each.value}.fixed<permalink>() == author)
+      keys.push_back(to_bytes(each.key));
+  });
+  for (const auto& each : keys)
+    txn.erase(table::replies, each);
 }
 
 void erase_packet_keys(storage::write_txn& txn, const account_id& account, std::uint64_t session,
@@ -98,7 +148,12 @@ void erase_expired_keys(store& from, wall_ms now) {
       const auto expired = find_expired_key(txn, now);
       if (!expired)
         return;
-      txn.erase(table::keys, bytes_view{*expired}.subspan(sizeof(wall_ms)));
+      const auto key = bytes_view{*expired}.subspan(sizeof(wall_ms));
+      const bool ends_key = as_text(txn.get(table::key_expiry, *expired).value()) != only_reply;
+      if (ends_key)
+        txn.erase(table::keys, key);
+      if (ends_key || !find_reply(txn, key, now))
+        txn.erase(table::replies, key);
       txn.erase(table::key_expiry, *expired);
     }
   });

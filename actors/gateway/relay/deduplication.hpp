@@ -7,8 +7,9 @@
 //
 //   tag         submission id 8 ‖ [fingerprint 32 ‖ name]
 //   name        'i' ‖ keyed hash of the header 32  |  'q' ‖ session token 8 ‖ packet id 2 ‖ fingerprint 32
-//   keys        account ‖ name → fingerprint 32 ‖ link 32 ‖ private u8 ‖ reply as JSON
-//   key_expiry  time u64 ‖ account ‖ name → nothing
+//   keys        account ‖ name → fingerprint 32 ‖ link 32 ‖ private u8 ‖ [id of the reply, as text]
+//   replies     account ‖ name → author 32 ‖ expiry u64 ‖ the reply as JSON
+//   key_expiry  time u64 ‖ account ‖ name → nothing, or 'r' if only the reply expires
 
 #include "actors/gateway/relay/store.hpp"
 
@@ -32,16 +33,27 @@ struct accepted_key {
   digest fingerprint;
   signet::link link;
   bool is_private = false;
-  std::string reply{};
+  std::string reply{}; ///< as JSON, which says so if it was deleted; only find_key() sets it
 };
 std::optional<accepted_key> find_key(const storage::read_txn& txn, const account_id& account, const std::string& name);
 void put_key(storage::write_txn& txn, const account_id& account, const std::string& name, const accepted_key& what);
+
+struct stored_reply {
+  std::string id;
+  permalink author;
+  wall_ms expires{}; ///< 0: with its key
+  std::string json;
+};
+/// It does nothing unless the key is accepted.
+void put_reply(storage::write_txn& txn, const account_id& account, const std::string& name, const stored_reply& reply);
+void erase_replies(storage::write_txn& txn, const account_id& account, const permalink& author);
+
 /// Without `packet`: all keys of the session.
 void erase_packet_keys(storage::write_txn& txn, const account_id& account, std::uint64_t session,
                        std::optional<std::uint16_t> packet = std::nullopt);
 /// Erases the packet keys of all other sessions.
 void keep_only_sessions(storage::write_txn& txn, const account_id& account, const std::set<std::uint64_t>& sessions);
-/// Submits a change that erases a bounded number of them, if there are any.
+/// Submits a change that erases a bounded number of keys and replies, if there are any.
 void erase_expired_keys(store& from, wall_ms now);
 
 } // namespace signet::gateway

@@ -11,7 +11,7 @@ account_connection::account_connection(const node_access& access, client_core::o
                                                                                        const std::string& text) {
         log_warning("client_warning", account + log_field("text", text));
       }},
-      nodes{where, who, access.urls, access.options, warn} {
+      nodes{where, who, access.urls, access.options, warn}, node_count{access.urls.size()} {
   nodes.retry_only_once();
 }
 
@@ -21,12 +21,15 @@ result<std::unique_ptr<account_connection>> account_connection::open(const node_
       [&](client_core::own_identity who) { return std::make_unique<account_connection>(access, std::move(who)); });
 }
 
+bool is_account_refused(const error& problem) {
+  return client_core::is_login_denied(problem) || problem.code == ec::banned || problem.code == ec::not_invited;
+}
+
 std::chrono::milliseconds retry_delay(const error& problem, std::uint64_t failures) {
   using namespace std::chrono_literals;
   // Nodes limit the failed logins of an address, which all accounts share.
-  const bool is_refused =
-      client_core::is_login_denied(problem) || problem.code == ec::banned || problem.code == ec::not_invited;
-  const auto rule = is_refused ? supervision::backoff_rule{2s, 60s, 1s} : supervision::backoff_rule{100ms, 2s, 20ms};
+  const auto rule =
+      is_account_refused(problem) ? supervision::backoff_rule{2s, 60s, 1s} : supervision::backoff_rule{100ms, 2s, 20ms};
   return supervision::backoff_delay(rule, failures, system_random());
 }
 

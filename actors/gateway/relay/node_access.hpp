@@ -21,8 +21,11 @@ struct account_connection {
   client_core::own_identity who;
   client_core::warning_handler warn;
   client_core::failover_connection nodes;
+  const std::size_t node_count;
 };
 
+/// Whether the cluster has refused the account's login, as opposed to being unavailable.
+bool is_account_refused(const error& problem);
 /// The pause after this many failures in a row, with jitter.
 std::chrono::milliseconds retry_delay(const error& problem, std::uint64_t failures);
 

@@ -96,8 +96,10 @@ status outgoing_lane::send_waiting(client& node) {
   }
   SIGNET_FAILPOINT("gateway_recorded");
   report_refused();
-  if (done)
+  if (done) {
     uncertain_until_ = {};
+    full_nodes_ = 0;
+  }
   return done;
 }
 
@@ -109,12 +111,15 @@ void outgoing_lane::on_outcome(const message_outcome& said) {
     return;
   SIGNET_FAILPOINT("gateway_accepted");
   const bool was_private = is_private(message);
-  outcomes_.push_back({submission_in(message.tag), std::nullopt, message.link, outcome.index, was_private});
+  outcomes_.push_back({submission_in(message.tag), std::nullopt, message.link, was_private});
   if (auto key = key_in(message.tag))
     stored_.note_accepted(std::move(key->name), {key->fingerprint, message.link, was_private});
 }
 
 status outgoing_lane::resolve(client& node, const delivery_stop& stop) {
+  if (const auto* not_taken = std::get_if<batch_not_taken>(&stop);
+      not_taken && not_taken->reason == name(ec::disk_full))
+    return resolve_full_disk();
   const auto reason = classify_stop(stop);
   if (!reason && reason.error().code == ec::not_private)
     return refuse_waiting(reason.error());
@@ -135,6 +140,14 @@ status outgoing_lane::resolve(client& node, const delivery_stop& stop) {
   if (blocked->code == outcome_code::fork)
     return continue_at_node(node, "lane_used_elsewhere");
   return refuse_waiting(refusal_for(blocked->code));
+}
+
+/// Another node may have space, so each is tried first. A full node does not say whether it has taken an earlier
+/// attempt.
+status outgoing_lane::resolve_full_disk() {
+  if (++full_nodes_ < connection_.node_count || uncertain_until_ != deadline{})
+    return fail(ec::overloaded, cluster_disk_full().context);
+  return refuse_waiting(cluster_disk_full());
 }
 
 status outgoing_lane::refuse_waiting(error why) {

@@ -31,6 +31,7 @@ private:
   void on_outcome(const client_core::message_outcome& said);
   /// What to do about a lane that has stopped. Success: try again at once.
   status resolve(client_core::client& node, const client_core::delivery_stop& stop);
+  status resolve_full_disk();
   status refuse_waiting(error why);
   status continue_at_node(client_core::client& node, const char* event);
   /// Reports the messages that have left the lane without being accepted.
@@ -45,6 +46,7 @@ private:
   std::optional<error> cannot_encrypt_;
   std::set<std::uint64_t> undecided_;
   error last_refusal_;
+  std::size_t full_nodes_ = 0;              // refusals of the waiting messages because of a full disk
   client_core::deadline uncertain_until_{}; // an unanswered batch may still be committed before then
 };
 

@@ -14,9 +14,8 @@ std::optional<message_id> parse_message_id(std::string_view text);
 struct received {
   message_id id;
   clients::message message;
-  permalink author; ///< zero for a reference
-  std::string from; ///< the author's name, or else its permalink
-  log_index index{};
+  permalink author;  ///< zero for a reference
+  std::string from;  ///< the author's name, or else its permalink
   wall_ms expires{}; ///< 0: never
 
   /// Of memory, roughly.

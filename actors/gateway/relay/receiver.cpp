@@ -15,9 +15,9 @@ struct inbox_extent {
 status message_receiver::open(const account_config& account) {
   return inbox_ ? status{} : account_connection::open(access_, account.name).map([&](auto opened) {
     connection_ = std::move(opened);
-    auto& [where, who, warn, nodes] = *connection_;
-    inbox_.emplace(where, who, nodes, account.settings.privacy != "off", warn);
-    may_repeat_ = who.versions.size() > 1;
+    auto& to = *connection_;
+    inbox_.emplace(to.where, to.who, to.nodes, account.settings.privacy != "off", to.warn);
+    may_repeat_ = to.who.versions.size() > 1;
   });
 }
 
@@ -44,9 +44,8 @@ read_result message_receiver::run(const account_config& account, const read_requ
     for (auto& each : *messages) {
       const auto id = client_core::inbox::key_of_returned(each);
       const auto author = permalink::parse(each.author).value_or(permalink{});
-      const auto [index, expires] = inbox_->details_of(id);
       out.messages.push_back(std::make_shared<const received>(
-          received{id, std::move(each), author, names_.name_of(account, author), index, expires}));
+          received{id, std::move(each), author, names_.name_of(account, author), inbox_->expiry_of(id)}));
     }
   }
   if (!inbox_->needs_receive())

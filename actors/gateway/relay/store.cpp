@@ -10,14 +10,18 @@
 namespace signet::gateway {
 namespace {
 
-constexpr std::array all_tables{table::lanes,    table::taken,    table::keys,  table::key_expiry,
-                                table::sessions, table::retained, table::format};
+constexpr std::array all_tables{table::lanes,    table::taken,    table::keys,   table::key_expiry,
+                                table::sessions, table::retained, table::format, table::replies};
+constexpr std::array account_tables{table::lanes,    table::taken,    table::keys,
+                                    table::sessions, table::retained, table::replies};
 
-status check_format(storage::environment& of) {
+status check_format(storage::environment& of, const std::filesystem::path& directory) {
   constexpr std::string_view version_key = "version", version = "1";
   auto txn = of.write();
   if (const auto found = txn.get(table::format, as_bytes(version_key)))
-    return as_text(*found) == version ? status{} : fail(ec::wrong_format, "a newer release wrote the gateway's store");
+    return as_text(*found) == version ? status{}
+                                      : fail(ec::wrong_format, "a newer release has written " + directory.string() +
+                                                                   "; run the gateway with that release");
   txn.put(table::format, as_bytes(version_key), as_bytes(version));
   txn.commit();
   return {};
@@ -32,7 +36,7 @@ result<std::unique_ptr<store>> store::open(const std::filesystem::path& director
       [&] { return storage::environment::open({.directory = directory, .readers_max = readers_max}, all_tables); });
   if (!opened && opened.error().code == ec::locked)
     return fail(ec::locked, "a gateway is already running in " + directory.parent_path().string() + "; stop it first");
-  if (const auto checked = opened.and_then([](const auto& each) { return check_format(*each); }); !checked)
+  if (const auto checked = opened.and_then([&](const auto& each) { return check_format(*each, directory); }); !checked)
     return tl::make_unexpected(checked.error());
   return std::unique_ptr<store>{new store{std::move(*opened)}};
 }
@@ -71,6 +75,11 @@ void store::flush() {
   if (const std::lock_guard lock{mutex_}; changes_.empty() && !is_committing_)
     return;
   write_and_wait([](storage::write_txn&) {});
+}
+
+void store::destroy_deleted_contents() {
+  if (environment_->has_ended_keys(true))
+    write([this](storage::write_txn& txn) { environment_->destroy_ended_keys(txn); });
 }
 
 void store::commit_changes() try {
@@ -130,10 +139,12 @@ bytes row_key(const account_id& account, bytes_view rest) {
 
 void scan_prefix(const storage::read_txn& txn, storage::table_ref where, bytes_view prefix,
                  const std::function<void(const storage::row&)>& visit) {
+  const auto earlier_rows = txn.rows_so_far();
   txn.scan(where, prefix, [&](const storage::row& each) {
     if (!as_text(each.key).starts_with(as_text(prefix)))
       return false;
     visit(each);
+    txn.forget_rows(earlier_rows);
     return true;
   });
 }
@@ -145,8 +156,18 @@ void erase_prefix(storage::write_txn& txn, storage::table_ref where, bytes_view 
     txn.erase(where, each);
 }
 
+bool has_account(const storage::read_txn& txn, const account_id& account) {
+  return std::ranges::any_of(
+      account_tables, [&](const auto& where) { return txn.last_with_prefix(where, account.view()).has_value(); });
+}
+
+void erase_account(storage::write_txn& txn, const account_id& account) {
+  for (const auto& where : account_tables)
+    erase_prefix(txn, where, account.view());
+}
+
 void keep_only_accounts(storage::write_txn& txn, const std::set<account_id>& accounts) {
-  for (const auto& where : {table::lanes, table::taken, table::keys, table::sessions, table::retained})
+  for (const auto& where : account_tables)
     for (bytes from{0}; const auto found = txn.at_or_after(where, from);) {
       const auto account = row_reader{found->key}.fixed<account_id>();
       from = to_bytes(txn.last_with_prefix(where, account.view()).value().key);

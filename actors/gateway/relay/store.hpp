@@ -11,15 +11,16 @@
 
 namespace signet::gateway {
 
-/// Except in `key_expiry` and `format`, a key starts with the account's id.
+/// Except in `key_expiry` and `format`, a key starts with the account's id. The tables with contents are perishable.
 namespace table {
-inline constexpr storage::table_ref lanes{0, "lanes"};           ///< see stored_lane.hpp
-inline constexpr storage::table_ref taken{1, "taken"};           ///< see stored_lane.hpp
-inline constexpr storage::table_ref keys{2, "keys"};             ///< see deduplication.hpp
-inline constexpr storage::table_ref key_expiry{3, "key_expiry"}; ///< see deduplication.hpp
-inline constexpr storage::table_ref sessions{4, "sessions"};     ///< see session_table.hpp
-inline constexpr storage::table_ref retained{5, "retained"};     ///< see retained_messages.hpp
-inline constexpr storage::table_ref format{6, "format"};         ///< "version" → "1"
+inline constexpr storage::table_ref lanes{0, "lanes", true};       ///< see stored_lane.hpp
+inline constexpr storage::table_ref taken{1, "taken", true};       ///< see stored_lane.hpp
+inline constexpr storage::table_ref keys{2, "keys"};               ///< see deduplication.hpp
+inline constexpr storage::table_ref key_expiry{3, "key_expiry"};   ///< see deduplication.hpp
+inline constexpr storage::table_ref sessions{4, "sessions", true}; ///< see session_table.hpp
+inline constexpr storage::table_ref retained{5, "retained", true}; ///< see retained_messages.hpp
+inline constexpr storage::table_ref format{6, "format"};           ///< "version" → "1"
+inline constexpr storage::table_ref replies{7, "replies", true};   ///< see deduplication.hpp
 } // namespace table
 
 /// Thread-safe.
@@ -39,6 +40,8 @@ public:
   void write_and_wait(change what);
   /// Waits until all earlier changes are durable.
   void flush();
+  /// Submits a change that makes deleted contents unreadable in the free pages of the file, if there are any.
+  void destroy_deleted_contents();
 
   /// Measures the disk. New data is refused while it is nearly full, so that the work in progress can still be
   /// recorded.
@@ -63,9 +66,12 @@ private:
 };
 
 bytes row_key(const account_id& account, bytes_view rest = {});
+/// A row is valid only during its call of `visit`.
 void scan_prefix(const storage::read_txn& txn, storage::table_ref where, bytes_view prefix,
                  const std::function<void(const storage::row&)>& visit);
 void erase_prefix(storage::write_txn& txn, storage::table_ref where, bytes_view prefix);
+bool has_account(const storage::read_txn& txn, const account_id& account);
+void erase_account(storage::write_txn& txn, const account_id& account);
 /// Erases the rows of all other accounts.
 void keep_only_accounts(storage::write_txn& txn, const std::set<account_id>& accounts);
 

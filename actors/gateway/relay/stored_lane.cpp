@@ -61,6 +61,32 @@ void erase_taken_before(storage::write_txn& txn, bytes_view lane, std::uint64_t 
   }
 }
 
+lane_address address_in(bytes_view key) {
+  row_reader fields{key};
+  return {fields.fixed<account_id>(), fields.fixed<public_key>(), fields.fixed<cluster_id>(),
+          fields.fixed<permalink>()};
+}
+
+std::uint64_t end_of_copy(const message_header& header) {
+  return value(header.time) + std::chrono::milliseconds{copy_lifetime}.count();
+}
+
+bool expires_before_its_copy(const lane_file::pending& message) {
+  const auto header = read_header(message.body);
+  return header && value(header->expires) != 0 && value(header->expires) < end_of_copy(*header);
+}
+
+/// The key of the lane's first row in `taken`, if its time has come.
+std::optional<bytes> find_old_copies(const storage::read_txn& txn, bytes_view lane, wall_ms now) {
+  const auto oldest = txn.at_or_after(table::taken, lane);
+  if (!oldest || !as_text(oldest->key).starts_with(as_text(lane)))
+    return std::nullopt;
+  std::vector<lane_file::pending> messages;
+  decode_messages(oldest->value, messages);
+  const auto header = read_header(messages.at(0).body);
+  return header && value(now) < end_of_copy(*header) ? std::nullopt : std::optional{to_bytes(oldest->key)};
+}
+
 } // namespace
 
 bytes lane_address::key() const {
@@ -73,9 +99,7 @@ bytes lane_address::key() const {
 std::vector<waiting_lane> find_waiting_lanes(const storage::read_txn& txn, const account_id& account) {
   std::vector<waiting_lane> out;
   scan_prefix(txn, table::lanes, account.view(), [&](const storage::row& row) {
-    row_reader key{row.key};
-    waiting_lane lane{
-        {key.fixed<account_id>(), key.fixed<public_key>(), key.fixed<cluster_id>(), key.fixed<permalink>()}, {}};
+    waiting_lane lane{address_in(row.key), {}};
     for (const auto& each : decode_lane(row.value).waiting)
       lane.tags.push_back(each.tag);
     if (!lane.tags.empty())
@@ -87,6 +111,32 @@ std::vector<waiting_lane> find_waiting_lanes(const storage::read_txn& txn, const
 void erase_lane(storage::write_txn& txn, const lane_address& which) {
   txn.erase(table::lanes, which.key());
   erase_prefix(txn, table::taken, which.key());
+}
+
+std::vector<lane_address> find_lanes(const storage::read_txn& txn) {
+  std::vector<lane_address> out;
+  txn.scan(table::lanes, bytes{0}, [&](const storage::row& each) {
+    out.push_back(address_in(each.key));
+    return true;
+  });
+  return out;
+}
+
+void erase_copies(storage::write_txn& txn, const lane_address& which) {
+  erase_replies(txn, which.account, which.recipient);
+  erase_prefix(txn, table::taken, which.key());
+  if (const auto row = txn.get(table::lanes, which.key()); row && decode_lane(*row).waiting.empty())
+    txn.erase(table::lanes, which.key());
+}
+
+void erase_old_copies(store& from, wall_ms now) {
+  const auto lanes = find_lanes(from.read());
+  for (const auto& each : lanes)
+    if (find_old_copies(from.read(), each.key(), now))
+      from.write([lane = each.key(), now](storage::write_txn& txn) {
+        while (const auto old = find_old_copies(txn, lane, now))
+          txn.erase(table::taken, *old);
+      });
 }
 
 result<lane_file> stored_lane::load() {
@@ -105,14 +155,18 @@ status stored_lane::save(const lane_file& lane) {
   const auto stored_end = std::find_if(lane.taken.rbegin(), lane.taken.rend(), [&](const lane_file::pending& each) {
                             return each.link == last_taken_;
                           }).base();
-  const auto first_kept = stored_end == lane.taken.begin() ? UINT64_MAX : value(lane.taken.front().n);
+  // A message that expires early is not stored. Those before it could not be sent again without it.
+  const auto first_added =
+      std::find_if(lane.taken.rbegin(), std::make_reverse_iterator(stored_end), expires_before_its_copy).base();
+  const bool keeps_stored = stored_end != lane.taken.begin() && first_added == stored_end;
+  const auto first_kept = keeps_stored ? value(lane.taken.front().n) : UINT64_MAX;
   const auto last = lane.taken.empty() ? 0 : value(lane.taken.back().n);
   last_taken_ = lane.taken.empty() ? link{} : lane.taken.back().link;
   const bool is_unused = value(lane.tail.n) == 0 && lane.refused.empty();
   const bool must_wait = !lane.waiting.empty() || !lane.refused.empty() || !accepted_.empty();
 
   auto change = [address = address_, head = is_unused ? bytes{} : encode_lane(lane),
-                 added = encode_messages({stored_end, lane.taken.end()}), accepted = std::exchange(accepted_, {}),
+                 added = encode_messages({first_added, lane.taken.end()}), accepted = std::exchange(accepted_, {}),
                  first_kept, last](storage::write_txn& txn) {
     auto key = address.key();
     head.empty() ? void(txn.erase(table::lanes, key)) : txn.put(table::lanes, key, head);

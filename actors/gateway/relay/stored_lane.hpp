@@ -11,6 +11,9 @@
 
 namespace signet::gateway {
 
+/// Of an accepted message in `taken`, from when it was signed: a day between two backups, and a day for the restore.
+inline constexpr std::chrono::hours copy_lifetime{48};
+
 struct lane_address {
   account_id account;
   public_key signer;
@@ -25,6 +28,12 @@ struct waiting_lane {
 };
 std::vector<waiting_lane> find_waiting_lanes(const storage::read_txn& txn, const account_id& account);
 void erase_lane(storage::write_txn& txn, const lane_address& which);
+std::vector<lane_address> find_lanes(const storage::read_txn& txn);
+/// Erases the accepted messages to the lane's recipient and the stored replies from it, and the lane unless messages
+/// wait.
+void erase_copies(storage::write_txn& txn, const lane_address& which);
+/// Submits changes that erase the accepted messages that are older than copy_lifetime.
+void erase_old_copies(store& from, wall_ms now);
 
 /// Its functions block.
 class stored_lane final : public client_core::lane_owner {

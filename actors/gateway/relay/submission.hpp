@@ -12,18 +12,20 @@ struct submission {
   permalink to;
   client_core::unsigned_message message;
   bool holds_file_key = false; ///< it must not be sent unencrypted
-  bool awaits_reply = false;
 };
 
 struct send_outcome {
   std::uint64_t submission = 0;
   std::optional<error> refusal{}; ///< nothing: the message is durable on a majority of the nodes
   signet::link link{};
-  log_index index{}; ///< 0: unknown
   bool is_private = false;
   bool is_repeat = false; ///< an earlier request with the same key has sent it
   std::string reply{};    ///< of that request, as JSON
 };
+
+inline error cluster_disk_full() {
+  return {ec::disk_full, "the disks of the cluster are nearly full; its operator must free space there"};
+}
 
 /// Gives a message without a type the type "text" or "data". Errors: too_large, configuration.
 status complete_message(client_core::unsigned_message& message);

@@ -169,6 +169,20 @@ class Delivery(MqttTest):
         line = self.gateway.wait_for_log("delivery_too_large", account.name)
         self.assertIn(f"topic={json.dumps('from/bob/' + kind)} ", line)
 
+    def test_a_message_behind_too_many_unacknowledged_ones_waits_until_they_are_discarded(self) -> None:
+        account = self.add_account()
+        self.gateway.add_person("mallory")
+        self.gateway.send(account.name, "x", "--count", 68_000, "--privacy", "off", author="mallory")
+        self.gateway.send(account.name, "wanted")
+        reader = self.subscriber(account, "from/bob")
+        self.gateway.wait_for_log("too_many_unacknowledged", account.name, "--ignore")
+        self.assertGreaterEqual(self.gateway.metrics()["messages_unacknowledged"], 65_536)
+        reader.ping()
+        self.assertEqual(reader.deliveries, [])
+        self.gateway.command("gateway", "set", account.name, "--ignore", "from/mallory/#")
+        wait_for("the discarding", lambda: self.gateway.metrics()["messages_ignored_total"] >= 68_000, 120)
+        self.assertEqual(reader.read(), [("from/bob", b"wanted")])
+
     def test_the_contents_of_an_expired_message_are_not_delivered(self) -> None:
         read_last = ("inbox", "--as", "bob", "--from", 1, "--limit", 1, "--wait", 30)  # no other test writes to bob
         wait_for("the expiry", lambda: self.gateway.talk(*read_last)[0].get("gone"))

@@ -6,12 +6,16 @@ import pathlib
 import select
 import shutil
 import signal
+import socket
 import subprocess
 import sys
+import tempfile
 import unittest
 
 from described_http import Client, EventStream, texts
 from gateway_fixture import Account, Gateway, GatewayTest
+from cluster import Cluster
+from mqtt_device import Device
 from node import Node
 from processes import wait_for
 from signet_client import mqtt
@@ -54,6 +58,19 @@ class GatewayFaults(FaultTest):
                 self.assertEqual(repeat.headers["Idempotent-Replayed"], "true", key)
                 sent.append(repeat.json["id"])
         self.assertEqual([each["link"] for each in self.gateway.inbox()], sent)
+
+    def test_an_account_is_restarted_alone_after_an_exception(self) -> None:
+        client, other = self.client(), self.client()
+        self.gateway.restart(SIGNET_FAILPOINTS="gateway_signed=throw@1")
+        closed, kept = self.log_in(client.account), self.log_in(other.account)
+        self.assertEqual(client.post("bob", b"signed", key="k", status=504).json["code"], "unknown_outcome")
+        self.assertEqual(closed.receive()["kind"], mqtt.DISCONNECT)
+        self.assertEqual(client.post("bob", b"signed", key="k").headers["Idempotent-Replayed"], "true")
+        client.post("bob", b"next")
+        self.publish_all(kept, [b"other"])
+        self.expect_pubacks(kept, 1)
+        self.assertEqual(self.gateway.bodies(), [b"signed", b"next", b"other"])
+        self.assertEqual(self.gateway.metrics()["account_restarts_total"], 1)
 
     def test_an_older_or_a_deleted_store_forgets_only_keys(self) -> None:
         client, store, copy = self.client(), self.node.home / "gateway/store", self.node.directory / "older-store"
@@ -131,6 +148,7 @@ class ClusterFaults(FaultTest):
     def test_publishers_wait_while_the_node_is_away(self) -> None:
         client, payloads = self.client(), [b"%04d" % number * 1_000 for number in range(600)]
         reader = self.client()
+        file = reader.post(reader.account.name, b"contents", key="file", name="note.txt").json
         publisher, stream = self.log_in(client.account), self.enterContext(EventStream(client))
         client.post(client.account.name, b"before")
         self.assertEqual(stream.next_message()["text"], "before")
@@ -145,6 +163,9 @@ class ClusterFaults(FaultTest):
                     "a gateway that is not ready", lambda: client.request("GET", "/readyz", status=None).status == 503
                 )
                 reader.request("GET", "/v1/inbox", status=503)
+                self.assertEqual(reader.post(reader.account.name, b"contents", key="file", name="note.txt").json, file)
+                reader.post(reader.account.name, b"others", key="file", name="note.txt", status=422)
+                reader.post(reader.account.name, b"contents", key="new", name="note.txt", status=503)
                 self.assertRaises(mqtt.Timeout, publisher.receive, 0.2)
                 self.assertFalse(posted.done())
                 self.assertIn(self.gateway.metrics()["messages_queued"], range(1, len(payloads) // 3))
@@ -228,6 +249,147 @@ class ClusterFaults(FaultTest):
         self.assertEqual(client.post("bob", b"old key", key="k").json, first)
         self.assertEqual(self.gateway.bodies(), [b"old key", b"new key"])
         self.assertEqual(texts(client.drain()), ["unread", "to the new key"])
+
+
+class Erasure(FaultTest):
+    def retained(self, account: Account) -> list[bytes]:
+        device = Device(self.gateway.ports["mqtt"], account)
+        self.addCleanup(device.close)
+        device.subscribe("state")
+        device.ping()
+        return [each["payload"] for each in device.deliveries]
+
+    def test_erasure_reaches_the_store(self) -> None:
+        client, erased, banned = (self.client("--ignore", "state") for _ in range(3))
+        for each in (erased, banned):
+            device = Device(self.gateway.ports["mqtt"], each.account)
+            device.publish("state", b"retained contents", retain=True)
+            device.disconnect()
+        receipt = client.post(erased.account.name, b"question", key="q").json
+        erased.post(client.account.name, b"secret answer", reply_to=receipt["id"])
+        reply = client.post(erased.account.name, b"question", key="q", wait=30).json["reply"]
+        self.assertEqual(reply["text"], "secret answer")
+        stored = (self.node.home / "gateway/store/data.mdb").read_bytes()
+        self.assertFalse(b"secret answer" in stored or b"retained contents" in stored, "readable after deletion")
+
+        self.administer("member", "erase", erased.account.permalink)
+        self.administer("member", "ban", banned.account.permalink)
+        self.gateway.restart()  # it checks at its start, and then every minute
+        self.gateway.wait_for_log("account_erased", erased.account.name)
+        self.gateway.wait_for_log("account_data_deleted", erased.account.name)
+        erased.request("GET", "/v1/inbox", status=401)
+        gone = {"id": reply["id"], "unreadable": "gone"}
+        wait_for(
+            "the deletion of the reply",
+            lambda: client.post(erased.account.name, b"question", key="q", wait=30).json["reply"] == gone,
+        )
+        self.assertEqual(self.retained(banned.account), [b"retained contents"])
+        self.gateway.command("gateway", "set", erased.account.name, "--at-most-once")  # it can log in again
+        self.assertEqual(self.retained(erased.account), [])
+
+    def test_a_slow_reader_does_not_get_what_was_erased_meanwhile(self) -> None:
+        clock = self.node.directory / "clock"
+        clock.write_text("+0")
+        self.addCleanup(self.gateway.restart)
+        self.gateway.restart(
+            LD_PRELOAD=str(next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))),
+            FAKETIME_TIMESTAMP_FILE=str(clock),
+            FAKETIME_CACHE_DURATION="1",
+            NO_FAKE_STAT="1",  # or the account files would seem to change
+            FAKETIME_DONT_FAKE_MONOTONIC="1",
+            FAKETIME_FORCE_MONOTONIC_FIX="0",
+        )
+        endpoint, author = self.enterContext(WebhookEndpoint()), self.gateway.add_person("grace")
+        subscribed, hooked = self.client(), self.client()
+        for each in (subscribed, hooked):
+            self.gateway.send(each.account.name, "first")
+            self.gateway.send(each.account.name, "to be erased", author="grace")
+            self.gateway.send(each.account.name, "last")
+        device = Device(self.gateway.ports["mqtt"], subscribed.account, props={"receive_maximum": 1})
+        self.addCleanup(device.close)
+        device.subscribe("from/#")
+        (in_flight,) = device.take(acknowledge=False)
+        self.gateway.command("gateway", "set", hooked.account.name, "--webhook", endpoint.url())
+        posted = endpoint.next_delivery()
+        self.administer("member", "erase", author)
+        clock.write_text("+40")
+        for each in (subscribed, hooked):
+            self.gateway.wait_for_log("inbox_read_again", each.account.name)
+
+        device.send(mqtt.puback(in_flight["id"]))
+        self.assertEqual([in_flight["payload"], device.take()[0]["payload"]], [b"first", b"last"])
+        received = [posted.message]
+        for _ in range(2):
+            posted.answer(200)
+            posted = endpoint.next_delivery()
+            received.append(posted.message)
+        posted.answer(200)
+        self.assertEqual([each.get("text") or each["unreadable"] for each in received], ["first", "gone", "last"])
+
+
+class OwnCluster(unittest.TestCase):
+    def start_gateway(self, at: Node | Cluster, urls: list[str]) -> Client:
+        gateway = Gateway(at, urls, ("http",))
+        self.addCleanup(gateway.shut_down)
+        client = Client(gateway, gateway.add_account("device", "--allow", "*"))
+        gateway.start()
+        return client
+
+    def test_readiness_follows_the_quorum_while_no_account_sends(self) -> None:
+        cluster = self.enterContext(Cluster("ab"))
+        cluster.leader()
+        client = self.start_gateway(cluster, [each.url for each in cluster.members])
+
+        def wait_for_status(status: int) -> None:
+            wait_for(f"status {status}", lambda: client.request("GET", "/readyz", status=None).status == status, 60)
+
+        wait_for_status(200)
+        cluster["b"].kill()
+        wait_for_status(503)
+        self.assertIn("quorum", client.request("GET", "/readyz", status=503).json["detail"])
+        cluster["b"].start()
+        wait_for_status(200)
+
+    def test_a_ban_is_reported_although_a_listed_node_is_down(self) -> None:
+        node, closed = self.enterContext(Node()), self.enterContext(socket.socket())
+        closed.bind(("127.0.0.1", 0))
+        client = self.start_gateway(node, [node.url, f"mqtt://127.0.0.1:{closed.getsockname()[1]}"])
+        node.signet("member", "ban", client.account.permalink, "--data", node.data)
+        self.assertEqual(client.request("GET", "/v1/inbox", status=403).json["code"], "banned")
+        self.assertEqual(client.post("device", b"refused", status=403).json["code"], "banned")
+        client.gateway.wait_for_log("account_banned", "signet gateway remove device")
+
+    def test_a_full_cluster_refuses_a_message_and_says_why(self) -> None:
+        node = self.enterContext(Node())
+        client = self.start_gateway(node, [node.url])
+        client.post("device", b"before")
+        client.gateway.stop()
+        node.stop()
+        node.settings = {"storage.free_bytes_min": min(4 * shutil.disk_usage(node.data).free, 1 << 40)}
+        node.start()
+        client.gateway.start()
+        for query in ({}, {"name": "note.txt"}):
+            refusal = client.post("device", b"refused", key="k", status=507, **query).json
+            self.assertEqual(refusal["code"], "disk_full")
+            self.assertIn("disks of the cluster", refusal["detail"])
+        node.stop()
+        node.settings = {}
+        node.start()
+        client.post("device", b"after", key="k")
+        self.assertEqual(texts(client.drain()), ["before", "after"])
+
+    def test_sigterm_interrupts_a_file_transfer(self) -> None:
+        reached = self.enterContext(tempfile.NamedTemporaryFile())
+        node = self.enterContext(Node({"failpoints": "file_block_written=sleep:1000", "failpoints_log": reached.name}))
+        client = self.start_gateway(node, [node.url])
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            posted = pool.submit(client.post, "device", bytes(16 << 20), status=503)
+            wait_for("the upload", reached.read)
+            try:
+                self.assertEqual(client.gateway.stop(), 0)
+            finally:
+                client.gateway.shut_down()
+        self.assertIn("stopping", posted.result().json["detail"])
 
 
 class FullDisk(unittest.TestCase):

@@ -7,6 +7,7 @@ import json
 import os
 import random
 import re
+import resource
 import subprocess
 import unittest
 import urllib.parse
@@ -14,7 +15,7 @@ import urllib.parse
 import jsonschema
 from described_http import DESCRIPTION, Client, EventStream, payload_of, texts
 from gateway_fixture import GatewayTest, Json, body_of
-from node import SOURCE
+from node import SOURCE, make_certificate
 from processes import wait_for
 from webhook_endpoint import WebhookEndpoint
 
@@ -327,11 +328,23 @@ class Replies(HttpTest):
         # The reply to impersonal mail does not name the message.
         (self.node.directory / "poll.py").write_text(program.replace('"vote")', '"vote", personal=False)'))
         self.node.signet("bot", "deploy", "poll.py", "--data", self.node.data)
-        client.post("poll", b"milk")
-        unsure = client.post("poll", b"water", wait=1, status=202).json
-        self.assertNotIn("reply", unsure)
-        unawaited = [f"Votes for {option}: 1" for option in ("juice", "milk", "water")]
-        self.assertEqual(sorted(texts(client.wait_for_inbox(3))), unawaited)
+        self.assertNotIn("reply", client.post("poll", b"water", wait=1, status=202).json)
+        unawaited = [f"Votes for {option}: 1" for option in ("juice", "water")]
+        self.assertEqual(sorted(texts(client.wait_for_inbox(2))), unawaited)
+
+    def test_only_a_message_that_names_the_request_is_its_reply(self) -> None:
+        client, other = self.client(), self.client()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            posted = pool.submit(client.post, "bob", b"question", key="q", wait=60)
+            (question,) = self.gateway.inbox(count=1)
+            self.fill_inbox(client, "tick")
+            self.gateway.send(client.account.name, "for another question", "--reply-to", "ab" * 32)
+            other.post(client.account.name, b"from another author", reply_to=question["link"])
+            self.gateway.send(client.account.name, "answer", "--reply-to", question["link"])
+        self.assertEqual(posted.result().json["reply"]["text"], "answer")
+        self.assertEqual(client.post("bob", b"question", key="q", wait=60).json, posted.result().json)
+        left = ["tick", "for another question", "from another author"]
+        wait_for("the acknowledgement of the reply", lambda: texts(client.inbox()) == left)
 
     def test_without_a_reply_the_message_is_accepted_and_a_repeat_finds_a_later_reply(self) -> None:
         client = self.client(allow="bob")
@@ -364,6 +377,19 @@ class Webhooks(HttpTest):
         self.assertTrue(all(each.is_signed_with(client.account.webhook_secret) for each in deliveries))
         wait_for("the acknowledgements", lambda: not client.inbox())
 
+    def test_https_needs_a_trusted_certificate(self) -> None:
+        tls = make_certificate(self.node.directory)
+        endpoint = self.enterContext(WebhookEndpoint(tls))
+        client = self.client("--webhook", endpoint.url(scheme="https"))
+        self.fill_inbox(client, "over TLS")
+        self.gateway.wait_for_log("webhook_failed", client.account.name, "certificate")
+        self.assertTrue(endpoint.deliveries.empty())
+        self.gateway.restart(SSL_CERT_FILE=tls["certificate"])
+        delivery = endpoint.next_delivery()
+        delivery.answer(200)
+        self.assertEqual(delivery.message["text"], "over TLS")
+        wait_for("the acknowledgement", lambda: not client.inbox())
+
     def test_410_disables_the_webhook_until_it_is_set_again(self) -> None:
         client = self.client("--webhook", self.endpoint.url("/secret-path"))
         self.fill_inbox(client, "kept")
@@ -386,6 +412,47 @@ class Webhooks(HttpTest):
         delivery = self.endpoint.next_delivery()
         delivery.answer(200)
         self.assertEqual(delivery.message["text"], "waits")
+
+
+class Limits(HttpTest):
+    @classmethod
+    def setUpClass(cls) -> None:
+        allowed = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+        resource.setrlimit(resource.RLIMIT_NOFILE, (allowed, allowed))
+        super().setUpClass()
+
+    def test_an_account_has_512_requests_at_a_time(self) -> None:
+        client, other = self.client(), self.client()
+        streams = [self.enterContext(EventStream(client)) for _ in range(512)]
+        self.assertEqual(client.post("bob", b"refused", status=429).json["code"], "overloaded")
+        other.post(client.account.name, b"for all")
+        self.assertEqual({each.next_message()["text"] for each in streams}, {"for all"})
+        streams[0].__exit__()
+        wait_for("a free place", lambda: client.post("bob", b"accepted", status=None).status == 200)
+        self.assertEqual(self.gateway.bodies(), [b"accepted"])
+
+    def test_the_gateway_has_4096_connections_at_a_time(self) -> None:
+        if resource.getrlimit(resource.RLIMIT_NOFILE)[0] < 4_200:
+            self.skipTest("this user may not open enough descriptors")
+        client = self.client()
+        self.gateway.restart()
+        connections = [client.connect() for _ in range(4_096)]
+        for each in connections:
+            self.addCleanup(each.close)
+            each.request("DELETE", "/v1/inbox/invalid", headers=client.login)  # logs in, and needs no node
+            each.getresponse().read()
+        self.assertRaises(ConnectionError, client.request, "GET", "/healthz")
+        self.gateway.wait_for_log("connection_refused", "http_connections")
+        connections[-1].request("GET", "/metrics")
+        self.assertIn(b"signet_gateway_http_connections 4096", connections[-1].getresponse().read())
+        connections[0].close()
+
+        def has_a_free_place() -> bool:
+            connections[-1].request("GET", "/metrics")
+            return b"signet_gateway_http_connections 4095" in connections[-1].getresponse().read()
+
+        wait_for("a free place", has_a_free_place)
+        client.post(client.account.name, b"accepted")
 
 
 class Interface(HttpTest):

@@ -7,6 +7,7 @@ import hmac
 import http.server
 import json
 import queue
+import ssl
 import threading
 
 from described_http import DESCRIPTION, check_headers, validate
@@ -51,10 +52,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class WebhookEndpoint(http.server.ThreadingHTTPServer):
-    """A request hangs until the test has answered its Delivery."""
+    """A request hangs until the test has answered its Delivery. `tls` is a result of make_certificate."""
 
-    def __init__(self) -> None:
+    def __init__(self, tls: dict[str, str] | None = None) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
+        if tls:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(tls["certificate"], tls["key"])
+            self.socket = context.wrap_socket(self.socket, server_side=True)
         self.deliveries: queue.Queue[Delivery] = queue.Queue()
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 

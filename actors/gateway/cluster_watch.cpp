@@ -1,0 +1,125 @@
+#include "actors/gateway/cluster_watch.hpp"
+
+#include "actors/gateway/relay/stored_lane.hpp"
+#include "actors/supervision/guard.hpp"
+#include "clients/cpp/inbox_reader.hpp"
+
+namespace signet::gateway {
+namespace {
+
+constexpr std::chrono::seconds poll_period{1}, cleanup_period{60}, watch_timeout{5};
+
+} // namespace
+
+cluster_watch::cluster_watch(services& shared, account_directory& accounts)
+    : shared_{shared}, accounts_{accounts}, access_{shared.access}, erasures_{shared, accounts} {
+  access_.options.patience = watch_timeout;
+}
+
+void cluster_watch::start() {
+  thread_ = std::jthread{[this](const std::stop_token& stopped) { run(stopped); }};
+}
+
+void cluster_watch::stop() { thread_ = {}; }
+
+status cluster_watch::check_quorum() {
+  std::unique_lock lock{mutex_};
+  changed_.wait_for(lock, watch_timeout, [&] { return quorum_.has_value(); });
+  return quorum_.value_or(fail(ec::unavailable, "no node has answered a login yet"));
+}
+
+void cluster_watch::publish(status result) {
+  const std::lock_guard lock{mutex_};
+  quorum_ = std::move(result);
+  changed_.notify_all();
+}
+
+void cluster_watch::run(const std::stop_token& stopped) {
+  while (!stopped.stop_requested()) {
+    std::chrono::milliseconds pause = poll_period;
+    try {
+      pause = step();
+    } catch (...) {
+      log_warning("cluster_check_failed", {}, log_field("reason", supervision::describe(std::current_exception())));
+      connection_.reset();
+    }
+    std::unique_lock lock{mutex_};
+    changed_.wait_for(lock, stopped, pause, [] { return false; });
+  }
+  connection_.reset();
+}
+
+std::chrono::milliseconds cluster_watch::step() {
+  if (in({}) >= next_sweep_) {
+    next_sweep_ = in(cleanup_period);
+    erase_old_copies(*shared_.disk, system_clock().wall());
+  }
+  const auto polled = log_in_and_poll();
+  if (!polled && (!connection_ || is_account_refused(polled.error()))) {
+    publish({});
+    note_refusal(polled.error());
+    return retry_delay(polled.error(), refusals_);
+  }
+  publish(polled.map_error([](const error& why) {
+    return error{ec::unavailable, "no node with a quorum can be used: " + reason_of(why)};
+  }));
+  if (polled && connection_) {
+    refusals_ = 0;
+    check_erasures();
+  }
+  return poll_period;
+}
+
+status cluster_watch::log_in_and_poll() {
+  if (!connection_ || !account_->config()) {
+    connection_.reset();
+    const auto all = accounts_.list();
+    account_ = all.empty() ? nullptr : all.at(account_number_ % all.size());
+    const auto config = account_ ? account_->config() : nullptr;
+    if (!config)
+      return {};
+    auto opened = account_connection::open(access_, config->name);
+    if (!opened)
+      return tl::make_unexpected(opened.error());
+    connection_ = std::move(*opened);
+    subscribed_generation_ = 0;
+    next_erasure_check_ = {};
+  }
+  return connection_->nodes.run([this](client_core::client& node) { return poll(node); });
+}
+
+status cluster_watch::poll(client_core::client& node) {
+  // A node without a quorum says so right after the subscription.
+  constexpr std::chrono::milliseconds notice_delay{200};
+  const auto generation = connection_->nodes.generation();
+  const bool is_new = std::exchange(subscribed_generation_, generation) != generation;
+  const auto notice = (is_new ? node.subscribe({client_core::session_topic}) : node.poll()).and_then([&] {
+    return node.next(in(is_new ? notice_delay : std::chrono::milliseconds{}), client_core::session_topic);
+  });
+  if (!notice || !*notice)
+    return notice.map([](const auto&) {});
+  return node.ack(**notice).and_then([&] { return client_core::check_notice((*notice)->payload); });
+}
+
+void cluster_watch::check_erasures() {
+  if (in({}) < next_erasure_check_)
+    return;
+  next_erasure_check_ = in(cleanup_period);
+  // wrong_format: the cluster has a node of 0.1.0, and cannot erase anybody.
+  if (const auto checked = erasures_.run(*connection_->nodes.current());
+      !checked && checked.error().code != ec::wrong_format) {
+    log_warning("cluster_check_failed", {}, log_field("reason", render(checked.error())));
+    connection_->nodes.drop();
+  }
+}
+
+/// The next step tries the next account.
+void cluster_watch::note_refusal(const error& why) {
+  connection_.reset();
+  ++account_number_;
+  const bool all_are_refused = ++refusals_ >= accounts_.list().size();
+  if (const auto config = account_->config(); config && all_are_refused && why.code == ec::banned)
+    erasures_.erase_copies_of(*config);
+}
+
+} // namespace signet::gateway

@@ -1,0 +1,95 @@
+#include "actors/gateway/erasure_check.hpp"
+
+#include "actors/gateway/relay/stored_lane.hpp"
+
+namespace signet::gateway {
+namespace {
+
+struct person_answer {
+  std::string who{};
+  std::vector<std::string> versions{};
+  bool bot = false;
+  SIGNET_JSON_FIELDS(who, versions, bot)
+};
+
+result<std::set<permalink>> find_unknown(client_core::client& node, std::set<permalink> people,
+                                         const services& shared) {
+  constexpr std::size_t people_max = 100;
+  std::set<permalink> out;
+  while (!people.empty() && !shared.is_stopping) {
+    std::vector<std::string> asked;
+    for (auto each = people.begin(); each != people.end() && asked.size() < people_max; ++each)
+      asked.push_back(each->hex());
+    auto answer = node.ask_json("readers", {{"people", asked}});
+    if (!answer)
+      return tl::make_unexpected(answer.error());
+    const auto before = people.size();
+    for (const auto& each : read_json<std::vector<person_answer>>(answer->fields["people"]))
+      if (const auto who = permalink::parse(each.who);
+          who && people.erase(*who) > 0 && each.versions.empty() && !each.bot)
+        out.insert(*who);
+    if (people.size() == before)
+      return fail(ec::malformed, "the node does not answer about the identities that it was asked for");
+  }
+  return out;
+}
+
+permalink permalink_of(const account_config& account) { return permalink::parse(account.settings.permalink).value(); }
+
+} // namespace
+
+status erasure_check::run(client_core::client& node) {
+  auto lanes = find_lanes(shared_.disk->read());
+  std::erase_if(lanes, [&](const lane_address& each) { return each.cluster != node.node().cluster; });
+  std::set<permalink> people;
+  for (const auto& each : lanes)
+    people.insert(each.recipient);
+  std::vector<account_config_ptr> accounts;
+  for (const auto& each : accounts_.list())
+    if (const auto config = each->config())
+      people.insert(permalink_of(*accounts.emplace_back(config)));
+
+  return find_unknown(node, std::move(people), shared_).map([&](const std::set<permalink>& unknown) {
+    for (const auto& each : lanes)
+      if (unknown.contains(each.recipient))
+        shared_.disk->write([each](storage::write_txn& txn) { erase_copies(txn, each); });
+    std::erase_if(accounts, [&](const account_config_ptr& each) { return !unknown.contains(permalink_of(*each)); });
+    retire_erased(accounts);
+  });
+}
+
+void erasure_check::retire_erased(const std::vector<account_config_ptr>& unknown) {
+  // Nodes limit the logins of an address, which all accounts share.
+  constexpr int logins_max = 16;
+  const auto checked_before = std::exchange(not_banned_, {});
+  for (int logins = 0; const auto& each : unknown) {
+    if (checked_before.contains(each->id)) {
+      not_banned_.insert(each->id);
+      continue;
+    }
+    if (++logins > logins_max || shared_.is_stopping)
+      continue;
+    const auto connection = account_connection::open(shared_.access, each->name);
+    const auto login = connection.and_then(
+        [](const auto& opened) { return opened->nodes.run([](client_core::client&) { return status{}; }); });
+    if (!login && login.error().code == ec::banned) {
+      log_warning("account_erased", log_field("account", each->name),
+                  log_field("next", "run signet gateway remove " + each->name + ", and delete " +
+                                        (*connection)->who.directory.string()));
+      accounts_.retire(*each);
+    } else if (!login && is_account_refused(login.error())) {
+      not_banned_.insert(each->id);
+    }
+  }
+}
+
+void erasure_check::erase_copies_of(const account_config& banned) {
+  log_warning("account_banned", log_field("account", banned.name),
+              log_field("next", "if it was erased, run signet gateway remove " + banned.name));
+  const auto lanes = find_lanes(shared_.disk->read());
+  for (const auto& each : lanes)
+    if (each.account == banned.id)
+      shared_.disk->write([each](storage::write_txn& txn) { erase_copies(txn, each); });
+}
+
+} // namespace signet::gateway

@@ -1,0 +1,164 @@
+// How long the gateway keeps contents, and that it refuses the files of a newer release.
+#include "actors/gateway/accounts/key_backup.hpp"
+#include "actors/gateway/relay/stored_lane.hpp"
+#include "tests/support/scratch_directory.hpp"
+
+#include <boost/test/unit_test.hpp>
+#include <fstream>
+
+using namespace signet;
+using namespace signet::gateway;
+using namespace std::chrono_literals;
+
+namespace {
+
+template <class Id>
+Id any() {
+  return random_id<Id>(system_random());
+}
+
+struct gateway_store {
+  wall_ms after(std::chrono::milliseconds time) const {
+    return wall_ms{value(start) + static_cast<std::uint64_t>(time.count())};
+  }
+  /// Signs a message, and stores it as accepted.
+  void accept(wall_ms time, wall_ms expires = {}) {
+    message_draft draft;
+    draft.cluster = address.cluster;
+    draft.author = author;
+    draft.recipient = address.recipient;
+    draft.time = time;
+    draft.expires = expires;
+    auto made = make_message(draft, lane.tail).value();
+    lane.taken.push_back({lane.tail.n, made.link, std::move(made.body)});
+    BOOST_REQUIRE(stored.save(lane));
+  }
+  /// The numbers of the accepted messages that a new process finds.
+  std::string kept() const {
+    const auto found = stored_lane{*disk, address}.load().value();
+    std::string out;
+    for (const auto& each : found.taken)
+      out += to_string(each.n);
+    return out;
+  }
+  void keep_reply(const std::string& name, const permalink& from, wall_ms expires = {}) const {
+    disk->write_and_wait([&](storage::write_txn& txn) {
+      put_key(txn, address.account, name, {});
+      put_reply(txn, address.account, name, {"ab", from, expires, "contents"});
+    });
+  }
+  std::string reply(const std::string& name) const {
+    disk->flush();
+    return find_key(disk->read(), address.account, name).value().reply;
+  }
+
+  const wall_ms start = system_clock().wall();
+  const testing::scratch_directory directory;
+  const std::unique_ptr<store> disk = store::open(directory.path() / "store").value();
+  const permalink author = any<permalink>();
+  const lane_address address{any<account_id>(), any<public_key>(), any<cluster_id>(), any<permalink>()};
+  stored_lane stored{*disk, address};
+  client_core::lane_file lane;
+  const std::string gone = R"({"id":"ab","unreadable":"gone"})";
+};
+
+template <class T>
+void check_refused_as_newer(const result<T>& outcome) {
+  BOOST_REQUIRE(!outcome);
+  BOOST_CHECK(outcome.error().code == ec::wrong_format);
+  BOOST_TEST(outcome.error().context.find("a newer release") != std::string::npos);
+}
+
+} // namespace
+
+BOOST_FIXTURE_TEST_SUITE(kept_contents, gateway_store)
+
+BOOST_AUTO_TEST_CASE(an_accepted_message_is_kept_for_48_hours) {
+  accept(after(0h));
+  accept(after(1h));
+  erase_old_copies(*disk, after(48h - 1ms));
+  BOOST_TEST(kept() == "12");
+  erase_old_copies(*disk, after(48h));
+  BOOST_TEST(kept() == "2");
+  erase_old_copies(*disk, after(49h));
+  BOOST_TEST(kept() == "");
+  BOOST_TEST(value(stored_lane(*disk, address).load().value().tail.n) == 2U);
+}
+
+BOOST_AUTO_TEST_CASE(a_message_that_expires_earlier_is_not_kept_and_leaves_no_gap) {
+  accept(start);
+  accept(start, after(48h));
+  BOOST_TEST(kept() == "12");
+  accept(start, after(47h));
+  BOOST_TEST(kept() == "");
+  accept(start);
+  accept(start);
+  BOOST_TEST(kept() == "45");
+}
+
+BOOST_AUTO_TEST_CASE(a_reply_ends_with_its_ttl_or_its_key) {
+  keep_reply("i-short", author, after(1h));
+  keep_reply("i-long", author);
+  erase_expired_keys(*disk, after(1h - 1ms));
+  BOOST_TEST(reply("i-short") == "contents");
+  erase_expired_keys(*disk, after(1h));
+  BOOST_TEST(reply("i-short") == gone);
+  BOOST_TEST(reply("i-long") == "contents");
+  erase_expired_keys(*disk, after(25h));
+  disk->flush();
+  BOOST_TEST(!has_account(disk->read(), address.account));
+}
+
+BOOST_AUTO_TEST_CASE(erasing_a_recipient_spares_other_replies_and_waiting_messages) {
+  accept(start);
+  accept(start);
+  lane.take_back(lane_number{2});
+  BOOST_REQUIRE(stored.save(lane));
+  keep_reply("i-erased", address.recipient);
+  keep_reply("i-other", author);
+  disk->write([&](storage::write_txn& txn) { erase_copies(txn, address); });
+  BOOST_TEST(kept() == "");
+  BOOST_TEST(reply("i-erased") == gone);
+  BOOST_TEST(reply("i-other") == "contents");
+  BOOST_TEST(stored_lane(*disk, address).load().value().waiting.size() == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(the_keys_of_deleted_rows_are_destroyed) {
+  const auto path = directory.path() / "second";
+  const auto has_keys_of_deleted_rows = [&] {
+    return storage::environment::open({.directory = path}, std::array{table::retained}).value()->has_ended_keys();
+  };
+  {
+    const auto second = store::open(path).value();
+    second->write_and_wait([&](storage::write_txn& txn) { txn.put(table::retained, row_key(address.account), {}); });
+    second->write_and_wait([&](storage::write_txn& txn) { erase_account(txn, address.account); });
+  }
+  BOOST_TEST(has_keys_of_deleted_rows());
+  store::open(path).value()->destroy_deleted_contents();
+  BOOST_TEST(!has_keys_of_deleted_rows());
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+BOOST_AUTO_TEST_SUITE(newer_formats)
+
+BOOST_AUTO_TEST_CASE(a_newer_store_is_refused) {
+  const testing::scratch_directory directory;
+  store::open(directory.path()).value()->write_and_wait([](storage::write_txn& txn) {
+    txn.put(table::format, as_bytes("version"), as_bytes("2"));
+  });
+  check_refused_as_newer(store::open(directory.path()));
+}
+
+BOOST_AUTO_TEST_CASE(a_newer_account_file_is_refused_whatever_its_settings_are) {
+  check_refused_as_newer(parse_account("lamp", R"({"format": 2, "allow": {"bob": true}, "colour": "red"})"));
+}
+
+BOOST_AUTO_TEST_CASE(a_newer_backup_is_refused) {
+  const testing::scratch_directory directory;
+  std::ofstream{directory.path() / "backup"} << "signet-gateway-backup-v2\nlock\ncontents";
+  const auto key = operator_key::from_text(as_bytes("a passphrase that is never tried")).value();
+  check_refused_as_newer(restore_key_backup(gateway_home{directory.path()}, key, directory.path() / "backup"));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
