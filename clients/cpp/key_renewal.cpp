@@ -26,6 +26,13 @@ bool is_encrypted_to(const box_key& key, std::span<const reading_key> readers) {
   return key.head.size() == slots_at + readers.size() * slot_bytes && std::ranges::all_of(readers, has_slot);
 }
 
+std::size_t body_bytes_of(std::span<const lane_file::pending> messages) {
+  std::size_t out = 0;
+  for (const auto& each : messages)
+    out += each.body.size();
+  return out;
+}
+
 } // namespace
 
 result<std::vector<reading_key>> find_changed_readers(const lane_file& lane, const own_lane& of, client& node,
@@ -56,14 +63,41 @@ result<std::vector<reading_key>> find_changed_readers(const lane_file& lane, con
 }
 
 bool is_renewed(const lane_file& lane, const own_lane& of) {
-  if (lane.waiting.empty() || lane.refused.empty())
+  const auto first_private = std::ranges::find_if(lane.waiting, is_private);
+  if (first_private == lane.waiting.end() || lane.refused.empty())
     return false;
-  const auto &now = lane.waiting.front(), &before = lane.refused.front();
+  const auto &now = *first_private, &before = lane.refused.front();
   const auto header = read_header(now.body), earlier_header = read_header(before.body);
   if (now.n != before.n || !header || !earlier_header || header->time != earlier_header->time)
     return false;
   const auto box = open_own_box(now, of), earlier_box = open_own_box(before, of);
   return box && earlier_box && box->contents == earlier_box->contents;
+}
+
+std::vector<lane_file::pending> set_aside_outdated(lane_file& lane, const own_lane& of) {
+  // A lane must stay below the size that a home reads.
+  constexpr std::size_t kept_bytes_max = 64 << 20;
+  // Plaintext at the front keeps its bytes, so the first message that is replaced is a private one.
+  std::vector outdated(std::ranges::find_if(lane.waiting, is_private), lane.waiting.end());
+  if (outdated.empty())
+    return outdated;
+  const auto earlier = is_renewed(lane, of) ? std::move(lane.refused) : std::vector<lane_file::pending>{};
+  lane.refuse(outdated.size());
+  if (body_bytes_of(earlier) + body_bytes_of(outdated) <= kept_bytes_max)
+    lane.refused.insert(lane.refused.begin(), earlier.begin(), earlier.end());
+  return outdated;
+}
+
+std::vector<lane_file::pending> find_accepted_versions(const lane_file& lane, const lane_tail& end) {
+  std::vector<lane_file::pending> out;
+  auto wanted = end.link;
+  for (auto each = lane.refused.rbegin(); each != lane.refused.rend(); ++each)
+    if (const auto header = read_header(each->body); header && each->link == wanted) {
+      out.push_back(*each);
+      wanted = header->previous;
+    }
+  std::ranges::reverse(out);
+  return out;
 }
 
 } // namespace signet::client_core

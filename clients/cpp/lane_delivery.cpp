@@ -143,19 +143,17 @@ status lane_delivery::renew_keys(client& node) {
     if (const auto restored = restore_accepted_versions(end); !restored)
       return tl::make_unexpected(restored.error());
   take_accepted(end);
-  // Plaintext at the front keeps its bytes, so the first message that is replaced is a private one.
-  const std::vector outdated(std::ranges::find_if(lane_.waiting, is_private), lane_.waiting.end());
-  lane_.refuse(outdated.size());
-  return sign_or_undo(outdated, *readers);
+  return sign_or_undo(set_aside_outdated(lane_, place_), *readers);
 }
 
 result<bool> lane_delivery::restore_accepted_versions(const std::optional<lane_tail>& end) {
-  const auto last = std::ranges::find(lane_.refused, end->link, &lane_file::pending::link);
-  const auto count = last - lane_.refused.begin() + 1;
-  if (last == lane_.refused.end() || count > std::ssize(lane_.waiting))
+  const auto accepted = find_accepted_versions(lane_, *end);
+  const auto first = std::ranges::find_if(lane_.waiting, is_private);
+  if (accepted.empty() || std::ssize(accepted) > lane_.waiting.end() - first)
     return false;
-  const std::vector behind(lane_.waiting.begin() + count, lane_.waiting.end());
-  lane_.waiting.assign(lane_.refused.begin(), last + 1);
+  const std::vector behind(first + std::ssize(accepted), lane_.waiting.end());
+  lane_.waiting.erase(first, lane_.waiting.end());
+  lane_.waiting.insert(lane_.waiting.end(), accepted.begin(), accepted.end());
   lane_.refused.clear();
   lane_.tail = {lane_.waiting.back().n, lane_.waiting.back().link};
   return sign_or_undo(behind).map([] { return true; });
@@ -167,8 +165,13 @@ result<bool> lane_delivery::repair_lane(client& node, const outcome& said) {
   const auto end = said.code == outcome_code::fork ? ask_lane_end(node, place_.between.recipient) : std::nullopt;
   if (take_accepted(end))
     return true;
-  if (end && is_renewed(lane_, place_))
+  if (said.code == outcome_code::fork && is_renewed(lane_, place_)) {
+    // Any guess here could send a message twice.
+    if (!end || end->n < lane_.waiting.front().n)
+      return fail(ec::unknown_outcome,
+                  "the node does not say which version of a queued message the cluster has accepted");
     return restore_accepted_versions(end);
+  }
   if (went_back_)
     return false;
   if (const auto count = said.code == outcome_code::gap ? lane_.take_back(said.expected) : 0; count > 0) {

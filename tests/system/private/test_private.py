@@ -9,6 +9,7 @@ import sys
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from altering_relay import AlteringRelay  # noqa: E402
 from cluster import Cluster, wait_for  # noqa: E402
 from forensics import count_marks  # noqa: E402
 from node import SOURCE, Node, binary, javascript  # noqa: E402
@@ -171,6 +172,24 @@ class Private(Talking):
         self.signet("member", "quota", "--messages-per-day", "100", "--data", self.node.data)
         self.send("alice", "bob", "last")
         self.assertEqual(self.inbox("bob"), ["signet.private", "queued", "last"])
+
+    def test_a_message_counts_once_although_it_was_encrypted_again_twice_after_its_acceptance(self):
+        self.alone()
+
+        def send_through_relay(text, old, new):
+            with AlteringRelay(self.node.address, old, new) as relay:
+                words = ("send", "--as", "alice", "--to", "bob", text, "--node", relay.url, "--timeout", 2)
+                self.assertNotEqual(self.signet(*words, check=False).returncode, 0)
+
+        send_through_relay("first", b"signet/v1/receipts", b"signet/v1/nowhere!")
+        (first,) = wait_for("the first version", lambda: self.talk("inbox", "--as", "bob", "--wait", 0))
+        for text in "second", "third":
+            shutil.rmtree(self.node.home / "identities/bob/reading")
+            self.talk("id", "publish", "bob")
+            # A lagging node still shows an empty lane.
+            send_through_relay(text, f'"n":1,"link":"{first["link"]}'.encode(), b'"n":0,"link":"' + b"0" * 64)
+        self.send("alice", "bob", "last")
+        self.assertEqual(self.inbox("bob"), ["signet.private", "second", "third", "last"])
 
     def test_the_command_renews_and_forgets_its_keys(self):
         self.alone()
