@@ -18,7 +18,7 @@ class Messenger(App):
 
     def __init__(self, env: Environment, name: str, **settings: object) -> None:
         super().__init__(env, name)
-        self.settings |= {"messenger": True, **settings}
+        self.settings.update(settings, messenger=True)
         self.inherited: set[str] = set()  # the tokens that lost devices were given
         self.start()
 
@@ -108,7 +108,7 @@ class PrivateGroup:
             if self.may_change and not self.changing and rng.random() < 0.4:
                 # Below feature level 3 there is no account snapshot, and a restore may lose a device that nobody has seen.
                 may_recover = not self.env.newer and self.env.operation != "restore"
-                self.lose_device() if may_recover and rng.random() < 0.4 else self.move_visitor(rng)
+                self.lose_device() if may_recover and rng.random() < 0.25 else self.move_visitor(rng)
             is_acknowledged = self.post(rng.choice([each for each in self.members() if each is not self.changing]))
             self.advance()
             return is_acknowledged
