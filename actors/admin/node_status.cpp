@@ -172,16 +172,16 @@ void add_listeners(const running_node& at, admin::node_status& out) {
                      .gate_refusals = counters.gate_refusals.load()};
 }
 
-/// A single node makes a new cluster secret when it starts without one. Deploying a bot again ends its problem.
+/// A single node makes a new cluster secret when it starts without one.
 void add_bots_of_another_secret(const running_node& at, admin::node_status& out) {
   const auto txn = at.store.read();
   for (const auto& each : storage::read_bots(txn)) {
     const auto derived = find_bot_identity(at.settings.keys(), each.row.name);
-    if (value(each.row.release) != 0 && derived && !storage::find_bot(txn, derived->who))
+    if (value(each.row.release) != 0 && derived && derived->who != each.bot)
       out.problems.push_back(
           {true,
            "bot " + each.row.name + " cannot run, because this node has another cluster secret (keys/cluster.seed)",
-           "restore the saved secret, or deploy the bot again without its state; see Keys in docs/backup.md"});
+           "restore the saved secret; if it is lost, remove the bot. See Keys in docs/backup.md"});
   }
 }
 
