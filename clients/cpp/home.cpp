@@ -39,6 +39,15 @@ std::string key_file(key_purpose purpose, std::uint32_t version) {
   return std::string(signet::name(purpose)) + "-" + std::to_string(version) + ".seed";
 }
 
+/// A release that changes the files of a home incompatibly writes HOME/format. A home without it has format 1.
+status check_home_format(const fs::path& directory) {
+  const auto raw = read_file(directory / "format", 64);
+  if (raw ? as_text(*raw) == "1\n" || as_text(*raw) == "1" : raw.error().code == ec::not_found)
+    return {};
+  return fail(ec::wrong_format, "the identity home " + directory.string() + " is not in format 1, according to its file \"format\"; " +
+                                  "use the later release that has written it, or another home");
+}
+
 /// The three keys that a version brings. Made where they are not there yet: a crash between them leaves some behind, and
 /// the next try uses those.
 struct key_set {
@@ -142,6 +151,8 @@ home home::find(const std::string& flag) {
 result<own_identity> home::make_identity(const std::string& name) const {
   if (!good_name(name))
     return fail(ec::configuration, "\"" + name + "\": a name has 1 to 64 of A-Z a-z 0-9 - _ . (write oe for ö, e for é)");
+  if (auto known = check_home_format(directory_); !known)
+    return tl::make_unexpected(known.error());
   const auto directory = identity_directory(name);
   if (fs::exists(directory / "v1"))
     return fail(ec::already_exists, "identity " + name + " in " + directory.string() + "; choose another name, or see it with: signet id show " + name);
@@ -188,6 +199,8 @@ status home::forget_newest(const own_identity& from) const {
 }
 
 result<own_identity> home::load(const std::string& name) const {
+  if (auto known = check_home_format(directory_); !known)
+    return tl::make_unexpected(known.error());
   const auto directory = identity_directory(name);
   auto versions = good_name(name) ? read_versions(directory) : result<std::vector<bytes>>{};
   if (!versions)
@@ -253,6 +266,8 @@ result<permalink> home::resolve(const std::string& who) const {
   auto own = load(who);
   if (own)
     return own->who();
+  if (own.error().code == ec::wrong_format)
+    return tl::make_unexpected(own.error());
   const auto named = aliases();
   if (auto found = named.find(who); found != named.end())
     return found->second;
@@ -310,7 +325,7 @@ status home::set_alias(const std::string& name, const permalink& who) const {
 }
 
 status home::save_contact(const permalink& who, std::span<const bytes> chain) const {
-  auto checked = verify_chain(chain, who);
+  auto checked = check_home_format(directory_).and_then([&] { return verify_chain(chain, who); });
   if (!checked)
     return tl::make_unexpected(checked.error());
   const auto directory = directory_ / "contacts" / who.hex();
@@ -498,7 +513,9 @@ home::lock::~lock() {
 result<home::lock> home::lock_lanes(const own_identity& whose) const { return lock_file(whose.directory / "lock"); }
 
 result<home::lock> home::lock_json_file(const std::string& name) const {
-  auto held = make_directory(directory_).and_then([&] { return lock_file(directory_ / "lock"); });
+  auto held = check_home_format(directory_).and_then([&] { return make_directory(directory_); }).and_then([&] {
+    return lock_file(directory_ / "lock");
+  });
   const auto raw = read_saved_text(directory_ / name, 1 << 20);
   if (held && (raw ? !parse_json(as_text(*raw)).is_object() : raw.error().code != ec::not_found))
     return fail(ec::configuration, "cannot read " + (directory_ / name).string() + " as a JSON object, so it is not changed; correct or remove it");

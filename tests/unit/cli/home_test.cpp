@@ -35,6 +35,21 @@ BOOST_AUTO_TEST_CASE(an_identity_is_made_once_and_never_overwritten) {
   BOOST_TEST((loaded->who() == made->who()));
 }
 
+BOOST_AUTO_TEST_CASE(a_home_of_a_later_format_is_neither_read_nor_written) {
+  const auto alice = where.make_identity("alice");
+  BOOST_REQUIRE(alice);
+  const auto is_refused = [](const auto& outcome) { return !outcome && outcome.error().code == ec::wrong_format; };
+  std::ofstream(where.directory() / "format") << "2\n";
+  BOOST_TEST(is_refused(where.load("alice")));
+  BOOST_TEST(is_refused(where.resolve("alice")));
+  BOOST_TEST(is_refused(where.make_identity("bob")));
+  BOOST_TEST(is_refused(where.set_alias("friend", alice->who())));
+  BOOST_TEST(is_refused(where.save_contact(alice->who(), {})));
+  BOOST_TEST(is_refused(where.pin("mqtt://node", {cluster(), {}})));
+  std::ofstream(where.directory() / "format") << "1\n";
+  BOOST_TEST(where.load("alice").has_value());
+}
+
 BOOST_AUTO_TEST_CASE(keys_are_for_their_owner_alone) {
   auto made = where.make_identity("alice");
   BOOST_REQUIRE(made);
