@@ -57,7 +57,8 @@ struct fetching_node {
                        {*world.env,
                         clock,
                         [this](bytes_view frame, const std::string& to) { said.emplace_back(to, to_bytes(frame)); },
-                        {}}};
+                        {},
+                        [this] { return clock.wall(); }}};
 };
 
 } // namespace

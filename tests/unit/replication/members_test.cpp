@@ -145,7 +145,7 @@ BOOST_AUTO_TEST_CASE(a_removed_node_knows_it_whatever_its_role_was_and_again_aft
   replicator_world w(20, {"a", "b", "c", "d", "e"});
   const auto former_leader = w.wait_for_leader(), down = w.another(former_leader);
   w.start_blank("standby");
-  w.run(100);
+  w.run(10'000);  // a leader reports removals once its clock has run for that long
   BOOST_REQUIRE(w.order({kind::add, "standby", false}).has_value());
   w.kill(down);
   const auto next = w.another(former_leader);
@@ -191,6 +191,7 @@ BOOST_AUTO_TEST_CASE(a_pending_removal_survives_a_short_outage_and_not_a_long_on
   for (const bool is_long : {false, true}) {
     replicator_world w(22);
     const auto leader = w.wait_for_leader(), down = w.another(leader);
+    w.run(500);  // until the feature level lets the log hold the removal
     w.kill(down);
     w.run(1'000);
     const auto mistaken = w.another(leader);
