@@ -185,6 +185,8 @@ class ThreeNodes(QueryTest):
         self.node = follower
         self.assertEqual(self.inspect(f"user/{client.identity.permalink.hex()}", "state")["text"], "19")
         self.assertEqual(self.ask(client, "state"), {"text": "19"})
+        shown = self.try_order("actor", "query", "inquirer", f"user/{client.identity.permalink.hex()}", "state")
+        self.assertIn("the reply may be out of date", shown.stderr)
 
 
 if __name__ == "__main__":
