@@ -140,15 +140,25 @@ bool row_keys::unwrap(MDB_txn* txn, bytes_view stored, std::uint8_t* out) const 
 void row_keys::begin() {
   unsure_ = std::exchange(used_, false) || unsure_;
   ending_.clear();
+  new_blocks_.clear();
 }
 
-void row_keys::committed() { used_ = false; }
+void row_keys::committed() {
+  used_ = false;
+  // LMDB keeps the buffers of single pages until the environment is closed, and reuses them without clearing them. The
+  // keys would reach the file a second time, in the unused part of another page, where destroy() does not find them.
+  for (void* keys : std::exchange(new_blocks_, {}))
+    sodium_memzero(keys, keys_a_block_ * key_bytes);
+}
 
 void row_keys::add_blocks(MDB_txn* txn, std::uint64_t up_to_slot) {
   for (; blocks_end_ <= up_to_slot / keys_a_block_; ++blocks_end_) {
-    bytes keys(keys_a_block_ * key_bytes);
-    randombytes_buf(keys.data(), keys.size());
-    put_raw(txn, blocks_, big_endian(blocks_end_), keys);
+    const auto number = big_endian(blocks_end_);
+    auto name = to_val(number);
+    MDB_val keys{keys_a_block_ * key_bytes, nullptr};
+    must(mdb_put(txn, blocks_, &name, &keys, MDB_RESERVE), "write the keys of rows");
+    randombytes_buf(keys.mv_data, keys.mv_size);
+    new_blocks_.push_back(keys.mv_data);
   }
 }
 

@@ -16,6 +16,7 @@
 #include "messages/bytes.hpp"
 
 #include <functional>
+#include <vector>
 
 #include <lmdb.h>
 
@@ -58,6 +59,7 @@ private:
   bool used_ = false;  // by this transaction
   bool unsure_ = true; // keys from next_ on may have encrypted something
   bytes ending_, wrapped_;
+  std::vector<void*> new_blocks_; // of this transaction, in LMDB's page buffers
 };
 
 } // namespace signet::storage
