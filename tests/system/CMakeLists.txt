@@ -130,8 +130,11 @@ target_link_libraries(cpp_client_driver PRIVATE signet_client signet_flags)
 set_tests_properties(system_lies PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
 # What earlier releases have stored.
-signet_python_test(released released 120)
-set_tests_properties(system_released PROPERTIES FIXTURES_REQUIRED javascript_packages)
+signet_python_test(released released 240)
+foreach(name IN ITEMS bots bucket clients formats gateway stores)
+  signet_python_test(released released_${name} 120)
+endforeach()
+set_tests_properties(system_released system_released_clients PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
 # Bytes before login, on raw sockets.
 signet_python_test(wire wire 240)
@@ -192,6 +195,7 @@ signet_python_test(operation command_guidance 240)
 set_property(TEST system_command_guidance APPEND PROPERTY ENVIRONMENT "SIGNET_BUILD=${PROJECT_BINARY_DIR}")
 signet_python_test(operation reference 120)
 signet_python_test(operation room 400)
+signet_python_test(operation row_keys 120)
 signet_python_test(operation runbook 200)
 signet_python_test(operation around 240)
 signet_python_test(operation machines 200)

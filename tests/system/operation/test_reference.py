@@ -11,32 +11,19 @@ import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "gateway"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "released"))
 from commands import Workspace, binary
 from gateway_fixture import Gateway
 from node import SOURCE, Node
+from public_names import current_names, names, released_names, rows
 
 UNKNOWN_FLAG = "-Z"  # a long one would be reported before any other mistake
-
-
-def rows(text):
-    """The cells of all table rows that begin with a name."""
-    lines = re.findall(r"^\| (`.*) \|$", text, re.M)
-    return [[cell.strip() for cell in re.split(r"(?<!\\)\|", line)] for line in lines]
-
-
-def names(text):
-    return {name for row in rows(text) for name in re.findall(r"`(.*?)`", row[0])}
 
 
 def invocations(section):
     """The words of each signet command in the examples, including those in pipelines and substitutions."""
     script = "".join(re.findall(r"```sh\n(.*?)```", section, re.S))
     return [shlex.split(command) for command in re.findall(r"(?:^|[(|&] ?)(signet [^\n|&<>)]*)", script, re.M)]
-
-
-def released_names():
-    lines = (SOURCE / "tests/system/released/names.txt").read_text().splitlines()
-    return [(owner, rest.split()) for owner, _, rest in (line.partition(":") for line in lines if line[0] != "#")]
 
 
 class Reference(unittest.TestCase, Workspace):
@@ -118,11 +105,12 @@ class Reference(unittest.TestCase, Workspace):
             self.assertEqual(exit_code_of[json.loads(failed.stdout)["error"]], failed.returncode)
 
     def test_every_released_name_is_still_listed(self):
-        for owner, released in released_names():
+        current = current_names(self.directory / "pages")
+        for owner, released in released_names().items():
             with self.subTest(owner):
-                listed = names(self.pages["configuration"] if owner == "cluster.conf" else self.commands[owner])
-                spellings = {spelling for name in listed for spelling in name.split()[0].split(",")}
-                self.assertEqual(set(released) - spellings, set())
+                advice = "a released name must keep working; add the new name as an alias"
+                self.assertIn(owner, list(current), advice)
+                self.assertEqual(set(released) - set(current[owner]), set(), advice)
 
 
 if __name__ == "__main__":

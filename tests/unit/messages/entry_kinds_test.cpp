@@ -5,6 +5,7 @@
 #include <capnp/schema.h>
 
 #include <cctype>
+#include <span>
 
 using namespace signet;
 
@@ -25,15 +26,19 @@ BOOST_AUTO_TEST_CASE(the_table_lists_every_member_of_the_schema_in_its_order) {
 }
 
 BOOST_AUTO_TEST_CASE(the_kinds_of_released_feature_levels_are_frozen) {
-  for (std::size_t number = 0; number < std::size(known_entry_kinds); ++number) {
-    const std::uint32_t level = known_entry_kinds[number].level;
-    BOOST_TEST_CONTEXT(known_entry_kinds[number].name) {
-      if (number <= 24)
-        BOOST_TEST(level == (number <= 17 ? 1U : 2U));
-      else
-        BOOST_TEST((level > 2 && level <= level_newest));
+  constexpr std::size_t kinds_up_to_level[] = {18, 25, 29};
+  constexpr std::size_t released_level = std::size(kinds_up_to_level);
+  std::size_t number = 0;
+  for (std::size_t level = 1; level <= released_level; ++level)
+    for (; number < kinds_up_to_level[level - 1]; ++number) {
+      const auto kind = properties_of(static_cast<entry_kind>(number));
+      BOOST_TEST(kind.level == level, kind.name << " was released at feature level " << level
+                                                << ". Restore that level, and add a new kind for the new behaviour");
     }
-  }
+  for (const auto& kind : std::span{known_entry_kinds}.subspan(number))
+    BOOST_TEST((kind.level > released_level && kind.level <= level_newest),
+               "feature level " << released_level << " is frozen. Give " << kind.name
+                                << " the next level, and raise level_newest (docs/extending.md, Frozen formats)");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

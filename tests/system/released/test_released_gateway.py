@@ -1,0 +1,62 @@
+"""The store, the account and the backup of each release's gateway open."""
+import contextlib
+import shutil
+import unittest
+from collections.abc import Iterator
+
+from installation import Installation, Release, releases
+from described_http import Client, texts
+from gateway_fixture import Account, Gateway
+from mqtt_device import Device
+from write_gateway import REQUEST_WITH_KEY, SESSION
+
+
+@contextlib.contextmanager
+def running_gateway(node: Installation) -> Iterator[Gateway]:
+    node.start()
+    gateway = Gateway(node, [node.url])
+    gateway.start()
+    try:
+        yield gateway
+    finally:
+        gateway.shut_down()
+
+
+def account_of(release: Release) -> Account:
+    return Account(**release.record["gateway_account"])
+
+
+class ReleasedGateway(unittest.TestCase):
+    def test_the_store_continues(self) -> None:
+        for release in releases(from_level=3):
+            with self.subTest(release.name), Installation().unpack(release) as node:
+                node.set_clock(release.record["time_s"])  # sessions and idempotency keys expire
+                with running_gateway(node) as gateway:
+                    self.repeat_requests(gateway, account_of(release))
+                    self.assertEqual(node.inbox("frank", 3), ["not released", "not confirmed", "new"])
+
+    def repeat_requests(self, gateway: Gateway, account: Account) -> None:
+        repeat = Client(gateway, account).request(*REQUEST_WITH_KEY)
+        self.assertEqual((repeat.headers["Idempotent-Replayed"], repeat.json["reply"]["text"]), ("true", "1 5"))
+        with contextlib.closing(Device(gateway.ports["mqtt"], account, **SESSION)) as device:
+            self.assertEqual(device.read(), [("from/frank", b"for the device")])
+            device.publish("to/frank", b"not released", qos=2, packet_id=100, dup=True)
+            device.subscribe("status")
+            self.assertEqual(device.read(), [("status", b"retained")])
+            device.publish("to/frank", b"new")
+
+    def test_the_backup_restores_the_account(self) -> None:
+        for release in releases(from_level=3):
+            with self.subTest(release.name), Installation().unpack(release) as node:
+                shutil.rmtree(node.home / "gateway")
+                node.signet("gateway", "restore", "gateway-backup", "--passphrase-file", "words")
+                with running_gateway(node) as gateway:
+                    client = Client(gateway, account_of(release))
+                    inbox = client.request("GET", "/v1/inbox?wait=30").json["messages"]
+                    self.assertEqual(texts(inbox), ["for the device"])
+                    client.request("POST", "/v1/messages/frank", b"new")
+                    self.assertEqual(node.inbox("frank", 2), ["not released", "new"])
+
+
+if __name__ == "__main__":
+    unittest.main()
