@@ -24,7 +24,7 @@ def check_upload_is_refused(env: Environment, rng: random.Random, fault: str) ->
     if cause != ("refused" if fault == "denied" else "unreachable"):
         raise Finding("wrong-cause", f"node {node.name} reports {cause} while the bucket is {fault}")
     done = env.alice.run_as_self("send", "--to", env.bob.permalink, "--file", __file__, node=node)
-    if done.returncode == 0 or "retry the same request" not in done.stderr:
+    if done.returncode == 0 or '"error":"overloaded"' not in done.stdout:
         raise Finding("not-refused-retryably", f"an upload exits with {done.returncode}: {done.stderr}")
 
 
