@@ -356,6 +356,12 @@ result<std::vector<identity_version>> home::load_chain(const permalink& who) con
   return verify_chain(*versions, who);
 }
 
+bool home::has_version(const permalink& who, std::size_t number) const {
+  const auto file = "v" + std::to_string(number);
+  std::error_code problem;
+  return fs::exists(directory_ / "contacts" / who.hex() / file, problem) || fs::exists(identity_directory(name_of(who)) / file, problem);
+}
+
 namespace {
 nlohmann::json read_pins(const fs::path& home) {
   const auto raw = read_saved_text(home / "clusters.json", 1 << 20);

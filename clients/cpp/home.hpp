@@ -91,6 +91,8 @@ public:
   status save_contact(const permalink& who, std::span<const bytes> chain) const;
   /// Own identities too. not_found.
   result<std::vector<identity_version>> load_chain(const permalink& who) const;
+  /// Whether this version of the identity is stored. It is not read or checked.
+  bool has_version(const permalink& who, std::size_t number) const;
 
   std::optional<pinned_node> find_pin(const std::string& url) const;
   /// All nodes that an identity of this home has logged in to.

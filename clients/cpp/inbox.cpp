@@ -25,6 +25,7 @@ clients::message to_public(const delivered_message& from, const opened_message& 
   out.author = from.header.author.hex();
   out.time += std::chrono::milliseconds{std::min(value(from.header.time), time_ms_max)};
   out.is_private = opened.is_private;
+  out.from_removed_device = opened.from_removed_device;
   out.unreadable = opened.unreadable;
   if (!out.unreadable.empty())
     return out;

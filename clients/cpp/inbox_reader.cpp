@@ -54,6 +54,7 @@ tl::expected<std::vector<inbox_entry>, std::string> inbox_reader::verify(bytes_v
   auto entries = open_entries(delivery);
   if (!entries)
     return tl::make_unexpected(render(entries.error()));
+  authors_.begin_delivery();
   for (const auto& entry : *entries) {
     if (auto violation = history_.follow(entry))
       return tl::make_unexpected(std::move(*violation));

@@ -29,7 +29,10 @@ public:
   tl::expected<std::vector<inbox_entry>, std::string> verify(bytes_view delivery);
   /// A failure here means that verify() failed because of the connection.
   const status& last_lookup() const { return authors_.last_lookup(); }
-  result<opened_message> open(const delivered_message& message) { return opener_.open(message); }
+  /// Takes a message that verify() has returned.
+  result<opened_message> open(const delivered_message& message) {
+    return opener_.open(message, authors_.status_of_signer(message));
+  }
   read_history& history() { return history_; }
 
   /// Moves the cursor. Save the history first.

@@ -13,7 +13,7 @@ status message_opener::load_keys(const message_header& of) {
   return {};
 }
 
-result<opened_message> message_opener::open(const delivered_message& message) {
+result<opened_message> message_opener::open(const delivered_message& message, device_status signer) {
   const auto& header = message.header;
   const auto object = read_object(message.body);
   if (!object)
@@ -21,6 +21,12 @@ result<opened_message> message_opener::open(const delivered_message& message) {
   opened_message out{{std::string{object->type}, std::string{object->content_type}, header.thread, header.reply_to,
                       to_bytes(object->body)},
                      object->type == private_type};
+  out.from_removed_device = signer != device_status::not_removed;
+  if (signer == device_status::excluded) {
+    out.contents = {};
+    out.unreadable = sent_after_removal;
+    return out;
+  }
   if (!out.is_private)
     return out;
   auto box = open_box(object->body, header, message.signer, keys_);

@@ -2,16 +2,21 @@
 // The contents of a delivered message, decrypted if it is private.
 
 #include "clients/cpp/attachment_metadata.hpp"
+#include "clients/cpp/author_verifier.hpp"
 #include "clients/cpp/home.hpp"
 #include "messages/envelope/box.hpp"
 #include "messages/envelope/delivery.hpp"
 
 namespace signet::client_core {
 
+/// Why a message is unreadable if the cutoff of its device excludes it.
+inline constexpr std::string_view sent_after_removal = "sent_after_removal";
+
 struct opened_message {
   box_contents contents;
   bool is_private = false;
-  std::string_view unreadable{}; ///< why; then the contents are the box
+  std::string_view unreadable{}; ///< why; then the contents are the box, or empty after a removal
+  bool from_removed_device = false;
   std::optional<attachment_metadata> attachment() const {
     return contents.type == file_type ? parse_attachment_metadata(contents.body) : std::nullopt;
   }
@@ -24,7 +29,7 @@ class message_opener {
 public:
   explicit message_opener(const home& where) : where_{where} {}
   /// An error: a key of the home cannot be loaded.
-  result<opened_message> open(const delivered_message& message);
+  result<opened_message> open(const delivered_message& message, device_status signer);
 
 private:
   status load_keys(const message_header& of);

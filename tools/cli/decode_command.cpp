@@ -22,6 +22,7 @@ struct payload_printer {
   bool operator()(const std::vector<inbox_entry>& entries) {
     bool good = true;
     message_opener opener{where};
+    authors.begin_delivery();
     for (const auto& entry : entries) {
       if (const auto* reference = std::get_if<delivered_reference>(&entry)) {
         print_reference(*reference, common);
@@ -29,12 +30,13 @@ struct payload_printer {
       }
       const auto& message = std::get<delivered_message>(entry);
       const auto verdict = authors.verify(message);
-      const auto opened = opener.open(message);
+      const auto signer = authors.status_of_signer(message);
+      const auto opened = opener.open(message, signer);
       if (opened)
         print_message(message, *opened, {}, verdict, true, where, common);
       else
         report(opened.error(), common);
-      good = good && opened && verdict != authorship::foreign_key;
+      good = good && opened && verdict != authorship::foreign_key && signer != device_status::excluded;
     }
     return good;
   }

@@ -9,7 +9,9 @@
 namespace signet::cli {
 namespace {
 
-const char* word(authorship verdict) {
+const char* word(authorship verdict, const opened_message& opened) {
+  if (opened.unreadable == sent_after_removal)
+    return "NOT by its author: signed after the removal";
   switch (verdict) {
     case authorship::verified: return "verified";
     case authorship::unknown_author: return "signed, author not known here";
@@ -68,6 +70,7 @@ void print_message(const delivered_message& message, const opened_message& opene
   const auto& header = message.header;
   const auto& object = opened.contents;
   const bool text = object.type == "text";
+  const bool is_verified = verdict == authorship::verified && opened.unreadable != sent_after_removal;
   if (common.json) {
     nlohmann::json line{{"position", value(message.position)},
                         {"index", value(message.index)},
@@ -78,14 +81,16 @@ void print_message(const delivered_message& message, const opened_message& opene
                         {"link", message.link.hex()},
                         {"time_ms", value(header.time)},
                         {"type", object.type},
-                        {"verified", verdict == authorship::verified}};
+                        {"verified", is_verified}};
     line["private"] = opened.is_private;
     if (!opened.unreadable.empty())
       line["unreadable"] = opened.unreadable;
     if (with_recipient)
       line["recipient_name"] = where.name_of(header.recipient);
-    if (verdict != authorship::verified)
-      line["problem"] = word(verdict);
+    if (opened.from_removed_device)
+      line["from_removed_device"] = true;
+    if (!is_verified)
+      line["problem"] = word(verdict, opened);
     if (!object.reply_to.is_zero())
       line["reply_to"] = object.reply_to.hex();
     if (value(header.expires) != 0)
@@ -107,13 +112,13 @@ void print_message(const delivered_message& message, const opened_message& opene
     print(line);
     return;
   }
-  const auto mark =
-      verdict == authorship::verified ? paint(colour::green, "verified") : paint(colour::yellow, word(verdict));
+  const auto removal = opened.from_removed_device ? paint(colour::yellow, "from a removed device") + ", " : "";
+  const auto mark = paint(is_verified ? colour::green : colour::yellow, word(verdict, opened));
   std::cout << value(message.position) << "  " << where.name_of(header.author).substr(0, 16)
             << (header.recipient == to_many ? " to many"
                 : with_recipient            ? " to " + where.name_of(header.recipient).substr(0, 16)
                                             : "")
-            << "  n " << value(header.n) << (opened.is_private ? "  private, " : "  ") << mark << "  "
+            << "  n " << value(header.n) << "  " << removal << (opened.is_private ? "private, " : "") << mark << "  "
             << body_text(opened, saved, message.position) << "\n";
   if (object.type == erase_type)
     std::cout << "   asks you to erase a message. If it is theirs and you agree: signet erase --as NAME --index "

@@ -27,6 +27,8 @@ local_message_ptr publish_for(const account_config& account, const received& wha
   packet.props.add_user("signet-id", id_text(what.id));
   if (!message.reply_to.empty())
     packet.props.add_user("signet-reply-to", message.reply_to);
+  if (message.from_removed_device)
+    packet.props.add_user("signet-from-removed-device", "true");
   return std::make_shared<const local_message>(std::move(out));
 }
 
@@ -203,7 +205,7 @@ void mqtt_connection::take(std::vector<received_ptr> messages) {
     log_warning("message_unreadable", context_.subject(),
                 " message=" + id_text(each->id) + log_field("reason", each->message.unreadable));
     // Firmware would never acknowledge it. A message that cannot be decrypted stays, since its key may be restored.
-    if (each->message.unreadable == "gone")
+    if (each->message.unreadable == "gone" || each->message.unreadable == client_core::sent_after_removal)
       inbox_.acknowledge(each->id);
   }
 }

@@ -41,6 +41,8 @@ std::string message_json(const account_config& account, const received& what) {
     out["time_ms"] = std::chrono::duration_cast<std::chrono::milliseconds>(message.time.time_since_epoch()).count();
     out["private"] = message.is_private;
   }
+  if (message.from_removed_device)
+    out["from_removed_device"] = true;
   if (!message.unreadable.empty()) {
     out["unreadable"] = message.unreadable;
     return out.dump();

@@ -96,8 +96,11 @@ struct message {
   std::chrono::system_clock::time_point time;
   bool is_private = false;
   std::optional<attachment> file;
-  /// If not empty, there are no contents: "gone" (expired or erased), "too_large", or why decryption failed.
+  /// If not empty, there are no contents: "gone" (expired or erased), "too_large", "sent_after_removal", or why
+  /// decryption failed.
   std::string unreadable;
+  /// The author has since removed or rotated the key that signed it, so it may have been signed with a stolen key.
+  bool from_removed_device = false;
 };
 
 /// One identity with its connection. It starts no thread. Use each client from one thread at a time.
