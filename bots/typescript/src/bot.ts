@@ -3,7 +3,8 @@ import { Context } from './context.js'
 import { BotError } from './errors.js'
 import { Execution } from './execution.js'
 import { readJournal } from './journal.js'
-import { Kind, type KindOptions, type RetryOptions } from './kind.js'
+import { Kind, RETRY_OPTIONS, type KindOptions, type RetryOptions } from './kind.js'
+import { checkOptions } from './options.js'
 import { CONTRACT, isAnswer, type Manifest, type TurnRequest, type TurnResult } from './protocol.js'
 import { resultOfQuery, resultOfTurn } from './results.js'
 import { serve } from './serve.js'
@@ -23,6 +24,8 @@ export interface BotOptions extends RetryOptions {
   signatures?: boolean
 }
 
+const BOT_OPTIONS = ['version', 'parallel', 'timeout', 'memoryMib', 'network', 'signatures', ...RETRY_OPTIONS]
+
 /** What a node or the test environment needs of a bot, whatever the type of its state. */
 export interface Program {
   readonly name: string
@@ -41,6 +44,7 @@ export class Bot<State = unknown> extends Kind<State> implements Program {
   ) {
     super({})
     checkName(name, 'a bot')
+    checkOptions(options, BOT_OPTIONS, 'a bot')
     this.#options = options
   }
 

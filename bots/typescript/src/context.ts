@@ -6,6 +6,7 @@ import { Member } from './group.js'
 import { decodeKey, type Key } from './keys.js'
 import { addressMail, composeMail, composeMessage, composeObject, reply, sendMessage } from './messages.js'
 import type { MailOptions, MessageOptions } from './messages.js'
+import { checkOptions } from './options.js'
 import { effect, query, requestAll, requestFirst } from './outside.js'
 import type { HttpRequest, HttpResponse, NamedRequest } from './outside.js'
 import type { Mail, Message, Sealed, Timer, TimerChange, Version } from './protocol.js'
@@ -161,7 +162,9 @@ export class Context<State = unknown> {
   /** Stores one message, and adds it to the inbox of each person. */
   sendToMany(people: Iterable<string>, body: Body): void
   sendToMany(people: Iterable<string>, value: unknown, options: { type: string }): void
-  sendToMany(people: Iterable<string>, what: unknown, { type = 'text' } = {}): void {
+  sendToMany(people: Iterable<string>, what: unknown, options: { type?: string } = {}): void {
+    checkOptions(options, ['type'], 'c.sendToMany')
+    const { type = 'text' } = options
     const message = type === 'text' ? writeContent(what as Body) : composeObject(type, what)
     const audience = [...new Set(people)].sort()
     if (audience.length > 0) this.#execution.changes.sent.push({ audience, ...message })
@@ -183,7 +186,12 @@ export class Context<State = unknown> {
     this.#execution.end({ kind: 'refused', sentence })
   }
 
+  /** Refuses the input unless the condition holds. */
   validate(holds: unknown, sentence: string): void {
+    // Each of these mistakes would pass every check.
+    if (typeof (holds as Partial<PromiseLike<unknown>> | undefined)?.then === 'function')
+      throw new BotError('the condition of c.validate is a promise; await it')
+    if (typeof sentence === 'boolean') throw new BotError('c.validate takes the condition first, and then the sentence')
     if (!holds) this.refuse(sentence)
   }
 
@@ -261,6 +269,7 @@ export class Context<State = unknown> {
   tell(kind: string, key: Key, body: Body, options?: TellOptions): void
   tell(kind: string, key: Key, value: unknown, options: TellOptions & { type: string }): void
   tell(kind: string, key: Key, what: unknown, options: TellOptions = {}): void {
+    checkOptions(options, ['type', 'personal', 'after'], 'c.tell')
     const delay = toMilliseconds(options.after ?? 0)
     const mail = { ...addressMail(this.#execution, kind, key), ...composeMail(this.#execution, what, options) }
     this.#execution.changes.mail.push({ kind: 'tell', ...mail, due_ms: delay > 0 ? this.now + delay : undefined })
@@ -270,6 +279,7 @@ export class Context<State = unknown> {
   call<Reply = string>(kind: string, key: Key, body: Body, options?: CallOptions): Call<Reply>
   call<Reply = string>(kind: string, key: Key, value: unknown, options: CallOptions & { type: string }): Call<Reply>
   call(kind: string, key: Key, what: unknown, options: CallOptions = {}): Call<unknown> {
+    checkOptions(options, ['type', 'personal', 'within'], 'c.call')
     const within = Math.max(1, toMilliseconds(options.within ?? DAY))
     const mail = { ...addressMail(this.#execution, kind, key), ...composeMail(this.#execution, what, options) }
     return new Call(this.#execution, new Member(within, { kind: 'call', ...mail }))
@@ -283,7 +293,9 @@ export class Context<State = unknown> {
   /** Sends a question to the person at once. Awaiting it gives their next text, or their next object of this type. */
   ask(question: string): Wait<string>
   ask<T = unknown>(question: string, form: { type: string; fields?: FormField[] }): Wait<T>
-  ask(question: string, { type = 'text', fields = [] as FormField[] } = {}): Wait<unknown> {
+  ask(question: string, form: { type?: string; fields?: FormField[] } = {}): Wait<unknown> {
+    checkOptions(form, ['type', 'fields'], 'c.ask')
+    const { type = 'text', fields = [] } = form
     if (this.#execution.now.actor) throw new BotError('an actor cannot wait for a person; ask in the conversation')
     if (type === 'text') this.reply(question)
     else this.replyObject('Ask', { type, question, fields })

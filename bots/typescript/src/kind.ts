@@ -1,5 +1,7 @@
+import { isGeneratorFunction } from 'node:util/types'
 import type { Context, QueryContext } from './context.js'
 import { BotError } from './errors.js'
+import { checkOptions } from './options.js'
 import { LATE_SENTENCE, type FailureRule, type Mail, type TurnRequest } from './protocol.js'
 import { checkName } from './table.js'
 
@@ -16,6 +18,8 @@ export interface RetryOptions {
   /** Whether a dead letter stops the actor or conversation. The default is true. */
   pause?: boolean
 }
+
+export const RETRY_OPTIONS = ['attempts', 'retryFor', 'pause']
 
 export interface KindOptions extends RetryOptions {
   /** The other bots that may tell and call these actors. */
@@ -37,6 +41,11 @@ function failWith(message: string): { handler: () => never } {
   }
 }
 
+function checkHandler(handler: unknown): void {
+  if (typeof handler !== 'function' || isGeneratorFunction(handler))
+    throw new BotError('a handler must be a function or an async function, and not a generator')
+}
+
 /** The handlers of one kind of actors, or of a bot's conversations. */
 export class Kind<State = unknown> {
   readonly #options: KindOptions
@@ -46,6 +55,8 @@ export class Kind<State = unknown> {
 
   /** @internal */
   constructor(options: KindOptions) {
+    checkOptions(options, ['openTo', ...RETRY_OPTIONS], 'a kind')
+    if (!Array.isArray(options.openTo ?? [])) throw new BotError('openTo must be an array of the names of bots')
     this.#options = options
   }
 
@@ -54,6 +65,8 @@ export class Kind<State = unknown> {
    * timers, "sealed", "online" or "offline".
    */
   on(what: string, handler: Handler<State>, options?: RetryOptions): this {
+    checkHandler(handler)
+    checkOptions(options ?? {}, RETRY_OPTIONS, 'a handler')
     if (this.#routes.has(what)) throw new BotError(`the handler of ${what} is declared twice`)
     this.#routes.set(what, { handler, options })
     return this
@@ -62,6 +75,7 @@ export class Kind<State = unknown> {
   /** Declares a read-only handler, which does not wait behind a suspended one. */
   onQuery(name: string, handler: QueryHandler<State>): this {
     checkName(name, 'a query')
+    checkHandler(handler)
     if (this.#queries.has(name)) throw new BotError(`the query ${name} is declared twice`)
     this.#queries.set(name, handler)
     return this
@@ -69,6 +83,7 @@ export class Kind<State = unknown> {
 
   /** The handler's messages, tells and timers are committed with the dead letter. Its state and rows are discarded. */
   onDeadLetter(handler: Handler<State>): this {
+    checkHandler(handler)
     if (this.#deadLetterHandler) throw new BotError('the dead-letter handler is declared twice')
     this.#deadLetterHandler = handler
     return this

@@ -3,6 +3,7 @@ import { writeContent, type Body } from './bytes.js'
 import { BotError } from './errors.js'
 import type { Execution } from './execution.js'
 import { encodeStoredKey, splitKind, type Key } from './keys.js'
+import { checkOptions } from './options.js'
 import type { Content, Mail, Outgoing } from './protocol.js'
 import { toJson } from './values.js'
 
@@ -21,7 +22,9 @@ export interface MailOptions {
   personal?: boolean
 }
 
-export function composeMessage(body: Body, { type, contentType, thread, replyTo }: MessageOptions): Outgoing {
+export function composeMessage(body: Body, options: MessageOptions): Outgoing {
+  checkOptions(options, ['type', 'contentType', 'thread', 'replyTo'], 'a message')
+  const { type, contentType, thread, replyTo } = options
   return { type, content_type: contentType, thread, reply_to: replyTo, ...writeContent(body) }
 }
 

@@ -3,6 +3,7 @@ import { readRecorded, sha256, splitOnce, writeContent, writeRecorded, type Body
 import { BotError, CallFailed } from './errors.js'
 import type { Execution } from './execution.js'
 import { encodeKey, type Key } from './keys.js'
+import { checkOptions } from './options.js'
 import { WAITS_MAX, isInternal, type Recorded, type TurnRequest, type WantedRequest } from './protocol.js'
 import { toJson, toMilliseconds } from './values.js'
 
@@ -91,10 +92,10 @@ function lookUp(execution: Execution, requests: readonly NamedRequest[]): [[numb
   const { step } = execution
   const responses: [number, HttpResponse][] = []
   const missing: WantedRequest[] = []
-  for (const [
-    index,
-    [name, { url, method = 'GET', headers = {}, body = '', timeout = 10_000 }]
-  ] of requests.entries()) {
+  for (const [index, [name, request]] of requests.entries()) {
+    checkOptions(request, ['url', 'method', 'headers', 'body', 'timeout'], 'an HTTP request')
+    const { url, method = 'GET', headers = {}, body = '', timeout = 10_000 } = request
+    if (typeof url !== 'string') throw new BotError('the url of an HTTP request must be a string')
     claimName(execution, name)
     const content = writeContent(body)
     step.requests.push([method, url, content])

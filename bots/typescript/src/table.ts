@@ -1,6 +1,7 @@
 import { BotError } from './errors.js'
 import type { Execution } from './execution.js'
 import { compareKeys, decodeKey, encodeKey, encodeStoredKey, isWithin, type Key } from './keys.js'
+import { checkOptions } from './options.js'
 import type { Row } from './protocol.js'
 import { toStoredJson } from './values.js'
 
@@ -28,7 +29,11 @@ export class Table<Value> {
   }
 
   /** The row is erased together with the person whom it is `about`. Name that person on every `put`. */
-  put(key: Key, value: Value, { about }: { about?: string } = {}): void {
+  put(key: Key, value: Value, options: { about?: string } = {}): void {
+    checkOptions(options, ['about'], 'put')
+    if (value === undefined || value === null)
+      throw new BotError('a row cannot be undefined or null; use erase to delete it')
+    const { about } = options
     const { now } = this.#execution
     const copy: unknown = JSON.parse(toStoredJson(value, 'a row'))
     this.#change({ key: `${this.#name}/${encodeStoredKey(key)}`, value: copy, about: now.actor ? about : now.user })

@@ -63,15 +63,15 @@ async function caught<T>(work: PromiseLike<T>, options: Options): Promise<T | st
   return options.catch ? work.then(undefined, describe) : work
 }
 
-/** Returns the arguments of c.tell and c.call. */
-function mail(key: Key, steps: Step[], options: Options = {}) {
+/** Returns the arguments of c.tell or c.call. */
+function mail(verb: 'tell' | 'call', key: Key, steps: Step[], options: Options = {}) {
   const text = JSON.stringify(steps)
   const { kind = 'box', typed, impersonal, within_ms: within = 600_000, after_ms: after } = options
   return [
     kind,
     key,
     typed ? { text } : text,
-    { type: typed ? 'Notes' : 'text', personal: !impersonal, within, after }
+    { type: typed ? 'Notes' : 'text', personal: !impersonal, ...(verb === 'call' ? { within } : { after }) }
   ] as const
 }
 
@@ -89,8 +89,8 @@ function messageVerbs(script: Script): Verbs {
     verify: (how: string) => c.verify(c.message?.link ?? '', how),
     version: async (object: string, forks: boolean) =>
       void c.sendVersion(c.user, forks ? { object, number: 0, link: '' } : await c.object(object), 'new'),
-    tell: (key: Key, steps: Step[], options?: Options) => c.tell(...mail(key, steps, options)),
-    tell_last: (key: Key) => c.tell(...mail(key, [['note', script.last]])),
+    tell: (key: Key, steps: Step[], options?: Options) => c.tell(...mail('tell', key, steps, options)),
+    tell_last: (key: Key) => c.tell(...mail('tell', key, [['note', script.last]])),
     cancel_work: (key: Key, options?: Options) => c.cancel(options?.kind ?? 'box', key),
     remind: (name: string, after: number, steps: Step[]) => c.remind(name, after, JSON.stringify(steps)),
     every: (name: string, interval: number, steps: Step[]) => c.every(name, interval, JSON.stringify(steps)),
@@ -154,14 +154,14 @@ function inputVerbs(script: Script): Verbs {
 function waitVerbs({ c }: Script): Verbs {
   let calls: Call<string>[] = []
   const call = async (key: Key, steps: Step[], options?: Options) => {
-    const answer = await c.call<string | Notes>(...mail(key, steps, options))
+    const answer = await c.call<string | Notes>(...mail('call', key, steps, options))
     return typeof answer === 'string' ? answer : answer.text
   }
   const group =
     <T>(combine: (waits: Wait<unknown>[]) => Wait<T>, show: (result: T) => string) =>
     (members: Member[], options: Options = {}) => {
       const waits = members.map((each) =>
-        each[0] === 'sleep' ? c.sleep(each[1]) : c.call(...mail(each[1], each[2], each[3]))
+        each[0] === 'sleep' ? c.sleep(each[1]) : c.call(...mail('call', each[1], each[2], each[3]))
       )
       calls = waits.filter((wait): wait is Call<string> => 'succeeded' in wait)
       const wait = options.timeout_ms === undefined ? combine(waits) : c.timeout(combine(waits), options.timeout_ms)

@@ -1,6 +1,7 @@
 // Validates the result of a turn against the cluster, and applies it.
 import { readContent, splitOnce } from '../bytes.js'
-import { isAnswer, type Mail, type Outgoing, type TimerChange, type TurnRequest, type TurnResult } from '../protocol.js'
+import { isAnswer } from '../protocol.js'
+import type { Mail, Outgoing, Row, TimerChange, TurnRequest, TurnResult } from '../protocol.js'
 import { Cluster } from './cluster.js'
 import { post } from './mail.js'
 import type { Actor, Task } from './model.js'
@@ -12,6 +13,7 @@ export function findRejection(cluster: Cluster, actor: Actor, result: TurnResult
   const problems = [
     ...(result.mail ?? []).map((mail) => findBadAddress(cluster, actor, mail)),
     ...(result.timers ?? []).map((timer) => findBadSchedule(cluster, timer)),
+    ...(result.rows ?? []).map(findBadRow),
     findBadMessage(cluster, result.send ?? [])
   ]
   return problems.find((problem) => problem !== undefined)
@@ -87,6 +89,10 @@ function findBadAddress(cluster: Cluster, sender: Actor, mail: Mail): string | u
   const followsCall = isAnswer(mail) || (mail.kind === 'cancel' && mail.call)
   if (followsCall || program.describe().actors?.includes(kind)) return undefined
   return `${mail.bot ? `bot ${mail.bot}` : 'this bot'} has no actor_kind("${kind}")`
+}
+
+function findBadRow({ about }: Row): string | undefined {
+  return about && !/^[0-9a-f]{64}$/i.test(about) ? 'rows: "about" is not 64 hexadecimal digits' : undefined
 }
 
 function findBadSchedule(cluster: Cluster, timer: TimerChange): string | undefined {

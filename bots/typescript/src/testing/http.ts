@@ -84,7 +84,8 @@ function isSafe(method: string): boolean {
   return method === 'GET' || method === 'HEAD'
 }
 
-function findProblem({ method, headers, body }: ServiceRequest): string | undefined {
+function findProblem({ url, method, headers, body }: ServiceRequest): string | undefined {
+  if (!/^https:\/\//i.test(url)) return 'a request names no URL of the form https://HOST/PATH'
   if (!TOKEN.test(method) || method === 'CONNECT' || method === 'TRACE') return 'a request has an unknown method'
   if (body.length > 0 && isSafe(method))
     return `a ${method} request has a body; use POST, or put the values into the URL`
