@@ -27,17 +27,27 @@ def _raising(why: BaseException) -> Handler:
     return handler
 
 
+def _check_rule(rule: Json) -> None:
+    for name in rule:
+        if name not in ("attempts", "retry_ms", "pause"):
+            raise TypeError(f"unknown keyword {name!r}; a retry policy has attempts, retry_ms and pause")
+
+
 class Kind:
     """The handlers of one kind of actors. `rule`: attempts, retry_ms (how long an outage is retried), pause (at a dead letter)."""
 
     def __init__(self, open_to: Iterable[str] = (), **rule: Any) -> None:
         self._handlers: dict[str | None, tuple[Handler, Json]] = {}
         self._queries: dict[str, Handler] = {}
-        self._open_to, self._rule = {"", *open_to}, rule
+        _check_rule(rule)
+        self._open_to, self._rule = {"", *([open_to] if isinstance(open_to, str) else open_to)}, rule
 
     def on(self, what: str | None, **rule: Any) -> Callable[[Declared], Declared]:
         """Declares the handler for the type of a message ("text", or that of an object), "message" for all other types,
         "timer:NAME", "timer:" for all other timers, "sealed", "online" or "offline"."""
+        if callable(what):
+            raise TypeError('say what the handler is for, as in @bot.on("text")')
+        _check_rule(rule)
 
         def declare(handler: Declared) -> Declared:
             if what in self._handlers:
@@ -100,7 +110,11 @@ class Bot(Kind):
 
     def actor_kind(self, name: str, open_to: Iterable[str] = (), **rule: Any) -> Kind:
         """Each key of a kind is an actor. `open_to` names the other bots that may tell and call them."""
-        return self._kinds.setdefault(name, Kind(open_to, **rule))
+        wanted = Kind(open_to, **rule)
+        kind = self._kinds.setdefault(name, wanted)
+        if (open_to and wanted._open_to != kind._open_to) or not rule.items() <= kind._rule.items():
+            raise ValueError(f"the kind {name} already has other options; give them all to its first actor_kind()")
+        return kind
 
     def describe(self) -> Json:
         of_kinds = [f"{name}/{query}" for name, kind in self._kinds.items() for query in kind._queries]
@@ -168,7 +182,9 @@ class Bot(Kind):
         elif c._lacking:
             out = c._lacking
         elif c._failed_outside:
-            rule["outage"], out = c._failed_outside[0], describe(c._failed_outside[1])
+            outage, out = c._failed_outside[0], describe(c._failed_outside[1])
+            if outage is not None:
+                rule["outage"] = outage
         if c.failure is not None and ("error" in out or c._suspension):  # the caller is refused all the same
             invocation.undo()
             out = invocation.result()

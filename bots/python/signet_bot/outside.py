@@ -18,6 +18,8 @@ READ_ONLY = "a query is read-only: it can only read, and reply or refuse once"
 def _request(
     url: str, method: str = "GET", headers: Json | None = None, body: str | bytes = "", timeout_ms: int = 10_000
 ) -> Json:
+    if not isinstance(url, str):
+        raise Error("the URL of a request must be a str; pass method, headers and body as keywords")
     return {
         "url": url,
         "method": method,
@@ -49,10 +51,19 @@ class Outside(Turn):
         if self._has_workflows and not self.request.get("begun"):
             self._ask_node(begin=True)
         try:
-            made = {"name": name, **write_bytes(call(self._key(name)), "answer")}
+            result = call(self._key(name))
         except BaseException as why:
             self._failed_outside = name, why
             raise
+        try:
+            made = {"name": name, **write_bytes(result, "answer")}
+        except (Error, UnicodeError):
+            # The service has worked, so this is no outage, for which the effect would be repeated for hours.
+            failure = Error(
+                f"an effect returned a {type(result).__name__} that cannot be recorded; return text or bytes"
+            )
+            self._failed_outside = None, failure
+            raise failure from None
         self._outside.append(made)
         return as_text(read_bytes(made, "answer"))
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 import base64
 from typing import Any
 
+from .errors import Error
+
 Json = dict[str, Any]
 
 CALL_TIMER = "signet:call"
@@ -22,7 +24,12 @@ def write_bytes(value: str | bytes, text_field: str) -> Json:
     if isinstance(value, str):
         value.encode()  # raises for what no line can carry
         return {text_field: value}
-    return {"base64": base64.urlsafe_b64encode(value).rstrip(b"=").decode()}
+    try:
+        return {"base64": base64.urlsafe_b64encode(value).rstrip(b"=").decode()}
+    except TypeError:
+        raise Error(
+            f"expected str or bytes, not {type(value).__name__}; use json.dumps, c.reply_object, or type= in a tell or call"
+        ) from None
 
 
 def as_text(body: bytes) -> str | bytes:

@@ -53,7 +53,7 @@ class Table:
         return next((value for _, value in self._read(encode_key(key), encode_key(key) + "\1", 1)), None)
 
     def put(self, key: Any, value: Any, about: str | None = None) -> None:
-        """The row is erased with the person whom it is `about`. Name the person each time."""
+        """The row is erased with the person whom it is `about`. Name the person each time. A value of None deletes it."""
         check_stored(value, "a row")
         key, about = f"{self._name}/{encode_key(key, value is not None)}", about if self._c.actor else self._c.user
         self._c._changed[key] = {"key": key, "value": copy_value(value), **({"about": about} if about else {})}

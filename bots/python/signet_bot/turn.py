@@ -41,7 +41,8 @@ class Turn:
         self._outside: list[Json] = list(request.get("outside", []))
         self._asked: set[str] = set()
         self._requests: list[Any] = []
-        self._failed_outside: tuple[str, BaseException] | None = None
+        # The name of the effect if its failure is an outage, and the exception.
+        self._failed_outside: tuple[str | None, BaseException] | None = None
         self._lacking: Json | None = None
         has_state = request.get("has_state", True)
         self._state_before = json.dumps(split_state(request)[0]) if has_state else self._known_state or "null"
@@ -95,6 +96,8 @@ class Turn:
         raise Refused(sentence)
 
     def validate(self, holds: Any, sentence: str) -> None:
+        if isinstance(holds, str) and isinstance(sentence, bool):
+            raise Error("c.validate takes the condition first, and then the sentence")
         if not holds:
             self.refuse(sentence)
 

@@ -78,6 +78,8 @@ def find_excess(request: Json, result: Json) -> str | None:
 
 def check_request(asked: Json) -> str | None:
     token = "[!#$%&'*+.^_`|~0-9A-Z-]+"
+    if not asked["url"].lower().startswith("https://"):
+        return "a request names no URL of the form https://HOST/PATH"
     if not re.fullmatch(token, asked["method"]) or asked["method"] in ("CONNECT", "TRACE"):
         return "a request has an unknown method"
     if _size(asked) and asked["method"] in ("GET", "HEAD"):

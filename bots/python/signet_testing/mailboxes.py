@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import collections
 import itertools
+import re
 from typing import Any
 
 import signet_bot
@@ -12,6 +13,7 @@ from .records import Conversation, Invocation, Json, Letter, Task, id_of
 from .schedules import next_run
 
 CANCELLATION: Json = {"kind": "refusal", "cancelled": True, "type": "text", "text": "The invocation was cancelled."}
+MESSAGE_FIELDS = {"to", "audience", "type", "content_type", "thread", "reply_to", "text", "base64", "file", "version"}
 SCHEDULE_FIELDS = ("every_ms", "cron", "zone")
 
 
@@ -56,12 +58,17 @@ class Mailboxes:
                     next_run(timer, self.now_ms, self.now_ms)
                 except ValueError as why:
                     return str(why)
+        for row in result.get("rows", ()):
+            if "about" in row and not re.fullmatch("[0-9a-fA-F]{64}", str(row["about"])):
+                return 'rows: "about" is not 64 hexadecimal digits'
         return self._validate_messages(result.get("send", ()))
 
     def _validate_messages(self, messages: list[Json]) -> str | None:
         newest = {name: version for name, (version, _) in self._objects.items()}
         known = {person for person, _ in self._inboxes} | set(map(id_of, self._bots))
         for message in messages:
+            if unknown := message.keys() - MESSAGE_FIELDS:
+                return f'send: "{min(unknown)}" is not known here'
             if "to" in message and message["to"] not in known:
                 return "a message was refused: not_for_here"
             if version := message.get("version"):

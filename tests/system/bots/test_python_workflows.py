@@ -1,5 +1,6 @@
 """What the conformance suite cannot express about workflows in Python: handles, misuse, old nodes and the schedule vectors."""
 import asyncio
+import contextlib
 import datetime
 import json
 import pathlib
@@ -101,12 +102,70 @@ class Handles(unittest.TestCase):
             (lambda c: c.timeout("a reply", 1), "without await"),
             (lambda c: c.call("box", "a", "x").result(), "no result before"),
             (lambda c: c.http_first([]), "at least one"),
+            (lambda c: c.http("pay", {"url": "https://a.invalid"}), "must be a str"),
+            (lambda c: c.reply({"total": 1}), "not dict; use json.dumps"),
+            (lambda c: c.tell("box", "a", {"total": 1}), "type= in a tell"),
+            (lambda c: c.reply("x", typ="Order"), '"typ" is not known'),
+            (lambda c: c.validate("Only for staff.", False), "the condition first"),
             (lambda c: c.http_all((str(number), "https://a.invalid") for number in range(101)), "more than 100"),
         ):
             with self.subTest(error):
                 world, _ = start(handler)
                 self.assertIn(error, world.dead_letters()[0]["error"])
                 self.assertIsNone(world.state("box", "a"))
+
+    def test_a_declaration_that_would_be_ignored_raises(self):
+        bot = signet_bot.Bot("flows")
+        kind = bot.actor_kind("box", attempts=2)
+        self.assertIs(bot.actor_kind("box"), kind)
+        self.assertIs(bot.actor_kind("box", attempts=2), kind)
+        for declare, error in (
+            (lambda: bot.on(print), "say what the handler is for"),
+            (lambda: bot.on("text", retries=1), "unknown keyword 'retries'"),
+            (lambda: bot.actor_kind("other", openTo=["shop"]), "unknown keyword 'openTo'"),
+            (lambda: bot.actor_kind("box", open_to=["shop"]), "already has other options"),
+            (lambda: bot.actor_kind("box", pause=False), "already has other options"),
+        ):
+            with self.subTest(error), self.assertRaisesRegex((TypeError, ValueError), error):
+                declare()
+
+    def test_open_to_takes_a_text_as_one_name(self):
+        bank, callers = signet_bot.Bot("bank"), [signet_bot.Bot("shop"), signet_bot.Bot("s")]
+        bank.actor_kind("account", open_to="shop").on("text")(lambda c: c.table("callers").put(c.text, 1))
+        for caller in callers:
+            caller.on("text")(lambda c: c.tell("bank/account", "a", c.text))
+        world = World(bank, *callers)
+        for name in ("shop", "s"):
+            world.user("alice", name).sends(name)
+        self.assertEqual(world.rows("account", "a", "callers"), {"shop": 1})
+
+    def test_an_effect_whose_result_cannot_be_recorded_is_not_an_outage(self):
+        keys = []
+        bot = signet_bot.Bot("flows")
+
+        @bot.on("text")
+        def pay(c):
+            with contextlib.suppress(Exception):
+                c.effect("pay", keys.append)
+
+        world = World(bot)
+        world.user("alice").sends("go")
+        world.advance(60_000)
+        self.assertIn("an effect returned a NoneType", world.dead_letters()[0]["error"])
+        self.assertEqual(len(keys), 5)
+
+    def test_the_test_environment_refuses_what_a_node_refuses(self):
+        for handler, error in (
+            (lambda c: c.http("pay", "http://a.invalid/"), "https://HOST/PATH"),
+            (lambda c: c.table("rows").put("key", 1, about="alice"), '"about" is not 64 hexadecimal digits'),
+        ):
+            with self.subTest(error):
+                bot = make_bot(lambda c: c.tell("subject", "a", "x"))
+                bot.actor_kind("subject").on("text")(handler)
+                world = World(bot)
+                world.services["pay"] = lambda request: (200, b"", {})
+                world.user("alice").sends("go")
+                self.assertIn(error, world.dead_letters()[0]["error"])
 
     def test_an_async_function_without_await_fails_the_turn_whatever_the_warning_filters(self):
         async def helper(c):
