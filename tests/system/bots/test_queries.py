@@ -165,7 +165,8 @@ class OneNode(QueryTest):
         self.cluster.settings["storage"]["free_bytes_min"] = min(4 * shutil.disk_usage(self.here).free, 1 << 40)
         self.cluster.write()
         self.node.start()
-        wait_for("the full disk", lambda: "disk_full" in self.try_order("bot", "pause", "inquirer", "--json").stdout)
+        message = ("send", "--as", "alice", "--to", "bob", "refused", "--json")
+        wait_for("the full disk", lambda: "disk_full" in self.try_talk(*message).stdout)
         self.assertEqual(self.inspect("user/alice", "state")["text"], '"kept"')
         self.assertEqual(self.talk("query", "inquirer", "state", "--as", "alice")[0]["text"], '"kept"')
 

@@ -72,9 +72,10 @@ class Private(Talking):
         self.inbox("bob")
         forms = [mark, mark.hex().encode(), *(base64.urlsafe_b64encode(mark[at : at + 12]) for at in range(3))]
         controls = dict.fromkeys(("memory", "files", "backup", "log"), 0)
-        for each in cluster.members:
-            backup = cluster.directory / f"{each.name}.backup"
+        backups = {each: cluster.directory / f"{each.name}.backup" for each in cluster.members}
+        for each, backup in backups.items():
             self.signet("backup", backup, "--data", each.data)
+        for each, backup in backups.items():
             places = {"memory": list(memory_of(each.process)), "backup": [backup.read_bytes()]}
             each.stop()
             places["files"] = [path.read_bytes() for path in (each.logfile, *each.data.rglob("*")) if path.is_file()]

@@ -155,8 +155,11 @@ BOOST_AUTO_TEST_CASE(a_patrol_reads_every_row_and_names_the_one_that_is_damaged)
   std::fstream file{scratch.path() / "data.mdb", std::ios::binary | std::ios::in | std::ios::out};
   const std::string raw{std::istreambuf_iterator<char>{file}, {}};
   file.clear();
-  file.seekp(static_cast<std::streamoff>(raw.find("easy to find")));
-  file.put('E');
+  const auto key_at = raw.find("victim"); // the value follows, and may be encrypted
+  BOOST_REQUIRE(key_at != std::string::npos);
+  const auto in_value = key_at + 16;
+  file.seekp(static_cast<std::streamoff>(in_value));
+  file.put(static_cast<char>(raw[in_value] ^ 1));
   file.close();
   auto env = environment::open(how, tables);
   BOOST_REQUIRE(env.has_value());
