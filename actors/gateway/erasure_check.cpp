@@ -1,9 +1,10 @@
 #include "actors/gateway/erasure_check.hpp"
 
-#include "actors/gateway/relay/stored_lane.hpp"
-
 namespace signet::gateway {
 namespace {
+
+/// In one check. Nodes limit the logins of an address, which all accounts share.
+constexpr int logins_max = 16;
 
 struct person_answer {
   std::string who{};
@@ -36,6 +37,24 @@ result<std::set<permalink>> find_unknown(client_core::client& node, std::set<per
 
 permalink permalink_of(const account_config& account) { return permalink::parse(account.settings.permalink).value(); }
 
+enum class lane_state { accepted, rolled_back, unusable, undecided };
+
+/// Only the device that has signed a lane can ask where it ends.
+lane_state ask_about(const lane_address& lane, const node_access& access, const account_config& account) {
+  auto out = lane_state::undecided;
+  const auto connection = account_connection::open(access, account.name);
+  if (!connection)
+    return lane_state::unusable;
+  const auto login = (*connection)->nodes.run([&](client_core::client& node) {
+    if (node.device() != lane.signer)
+      out = lane_state::unusable;
+    else if (const auto end = client_core::ask_lane_end(node, lane.recipient))
+      out = value(end->n) == 0 ? lane_state::rolled_back : lane_state::accepted;
+    return status{};
+  });
+  return !login && is_account_refused(login.error()) ? lane_state::unusable : out;
+}
+
 } // namespace
 
 status erasure_check::run(client_core::client& node) {
@@ -50,17 +69,40 @@ status erasure_check::run(client_core::client& node) {
       people.insert(permalink_of(*accounts.emplace_back(config)));
 
   return find_unknown(node, std::move(people), shared_).map([&](const std::set<permalink>& unknown) {
-    for (const auto& each : lanes)
-      if (unknown.contains(each.recipient))
-        shared_.disk->write([each](storage::write_txn& txn) { erase_copies(txn, each); });
+    std::erase_if(lanes, [&](const lane_address& each) { return !unknown.contains(each.recipient); });
+    erase_recipients(lanes, accounts);
     std::erase_if(accounts, [&](const account_config_ptr& each) { return !unknown.contains(permalink_of(*each)); });
     retire_erased(accounts);
   });
 }
 
+void erasure_check::erase_recipients(const std::vector<lane_address>& to_unknown,
+                                     const std::vector<account_config_ptr>& accounts) {
+  const auto checked_before = std::exchange(rolled_back_, {});
+  std::set<permalink> erased;
+  std::set<bytes> unusable;
+  for (int logins = 0; const auto& each : to_unknown) {
+    const auto account = std::ranges::find(accounts, each.account, &account_config::id);
+    auto state = lane_state::undecided;
+    if (account == accounts.end())
+      state = lane_state::unusable;
+    else if (checked_before.contains(each.key()))
+      state = lane_state::rolled_back;
+    else if (!erased.contains(each.recipient) && ++logins <= logins_max && !shared_.is_stopping)
+      state = ask_about(each, shared_.access, **account);
+    if (state == lane_state::accepted)
+      erased.insert(each.recipient);
+    else if (state == lane_state::rolled_back)
+      rolled_back_.insert(each.key());
+    else if (state == lane_state::unusable)
+      unusable.insert(each.key());
+  }
+  for (const auto& each : to_unknown)
+    if (erased.contains(each.recipient) || unusable.contains(each.key()))
+      shared_.disk->write([each](storage::write_txn& txn) { erase_recipient(txn, each); });
+}
+
 void erasure_check::retire_erased(const std::vector<account_config_ptr>& unknown) {
-  // Nodes limit the logins of an address, which all accounts share.
-  constexpr int logins_max = 16;
   const auto checked_before = std::exchange(not_banned_, {});
   for (int logins = 0; const auto& each : unknown) {
     if (checked_before.contains(each->id)) {

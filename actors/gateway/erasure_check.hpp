@@ -1,8 +1,10 @@
 #pragma once
 // Makes erasure in the cluster reach the gateway's store. A node tells nobody of an erasure, but an erased person is
-// unknown to others and banned to themselves.
+// unknown to others and banned to themselves. A person who is newer than a restored backup is unknown too, but then the
+// cluster has no message to them.
 
 #include "actors/gateway/broker/account_directory.hpp"
+#include "actors/gateway/relay/stored_lane.hpp"
 
 namespace signet::gateway {
 
@@ -11,17 +13,19 @@ class erasure_check {
 public:
   erasure_check(services& shared, account_directory& accounts) : shared_{shared}, accounts_{accounts} {}
 
-  /// Erases the copies that concern unknown recipients, and retires the erased accounts.
+  /// Erases the copies that concern erased recipients, and retires the erased accounts.
   status run(client_core::client& node);
   /// For a banned account while no other one can log in, so that nobody can ask whether it was erased.
   void erase_copies_of(const account_config& banned);
 
 private:
+  void erase_recipients(const std::vector<lane_address>& to_unknown, const std::vector<account_config_ptr>& accounts);
   void retire_erased(const std::vector<account_config_ptr>& unknown);
 
   services& shared_;
   account_directory& accounts_;
   std::set<account_id> not_banned_; // unknown for another reason, such as a restore of the cluster
+  std::set<bytes> rolled_back_;     // the keys of the lanes whose recipient a restore has made unknown
 };
 
 } // namespace signet::gateway

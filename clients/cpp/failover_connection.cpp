@@ -49,7 +49,7 @@ result<std::unique_ptr<client>> failover_connection::connect_any() {
     auto failure = node.error();
     if (failure.code == ec::not_authorized && !is_login_denied(failure))
       failure.code = ec::not_leader;
-    if (urls_.size() > 1)
+    if (urls_.size() > 1 && !is_exclusion(failure))
       skipped.push_back(options_.url + ": " + without_advice(cause_of(failure), options_.advice.unreachable));
     // One misconfigured node must not end the retries while another one may recover.
     // A ban or a missing invitation holds at every node, so no other failure replaces it.

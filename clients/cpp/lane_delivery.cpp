@@ -212,7 +212,8 @@ lane_delivery::stop lane_delivery::refuse_first(const receipt::line& line) {
   return std::nullopt;
 }
 
-status lane_delivery::refuse_waiting() {
+status lane_delivery::refuse_waiting(std::size_t resent) {
+  lane_.take(resent);
   lane_.refuse(lane_.waiting.size());
   return sign_or_undo({}).map([&] { count_off(0, counted_.refused); });
 }

@@ -66,8 +66,9 @@ public:
   /// Sends all waiting messages. `node` is subscribed to receipts. It may be called again with another connection.
   delivery_result deliver(client& node);
 
-  /// Takes all waiting messages out of the lane, as refused.
-  status refuse_waiting();
+  /// Takes the waiting messages out of the lane, as refused. The first `resent` ones were accepted before a restore of
+  /// the cluster. They become accepted ones again, so that the next message sends them once more.
+  status refuse_waiting(std::size_t resent = 0);
   /// For a caller that has told others of a refusal: the refused messages are never put back into the lane.
   status forget_refused();
   /// Gives up the lane's history, and signs the waiting messages again as the successors of `end`. Call it only if the

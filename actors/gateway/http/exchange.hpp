@@ -35,9 +35,9 @@ struct exchange {
 
 /// The error for a request that has had no effect because the cluster cannot be used.
 inline error cluster_unavailable(const error& cause) {
-  const bool is_excluded = cause.code == ec::banned || cause.code == ec::not_invited;
-  return {is_excluded ? cause.code : ec::unavailable,
-          "the cluster cannot be used now; try again later. The cause: " + render(cause)};
+  if (cause.code == ec::banned || cause.code == ec::not_invited)
+    return {cause.code, "the cluster does not admit this account: " + render(cause)};
+  return {ec::unavailable, "the cluster cannot be used now; try again later. The cause: " + render(cause)};
 }
 
 /// Carries values from the actor to the thread of a request. Thread-safe.

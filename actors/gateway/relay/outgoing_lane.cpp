@@ -25,6 +25,9 @@ error refusal_for(outcome_code code) {
   }
 }
 
+/// A message loses its tag when it is accepted, so one without a tag waits only because a restore has lost it.
+bool is_resent(const lane_file::pending& message) { return message.tag.empty(); }
+
 } // namespace
 
 outgoing_lane::outgoing_lane(store& in, const lane_address& address, account_connection& connection, signing_key key,
@@ -107,6 +110,9 @@ void outgoing_lane::on_outcome(const message_outcome& said) {
   const auto& [message, outcome] = std::tie(said.message, said.line.outcome);
   if (!outcome.good())
     last_refusal_ = refusal_for(outcome.code);
+  if (is_resent(message) && is_about_contents(outcome.code))
+    log_warning("cluster_lost_messages", subject() + " message=" + message.link.hex(),
+                log_field("reason", reason_of(last_refusal_)));
   if (!outcome.good() || message.tag.empty() || undecided_.erase(submission_in(message.tag)) == 0)
     return;
   SIGNET_FAILPOINT("gateway_accepted");
@@ -152,14 +158,20 @@ status outgoing_lane::resolve_full_disk() {
 
 status outgoing_lane::refuse_waiting(error why) {
   last_refusal_ = std::move(why);
-  return delivery_.waiting().empty() ? status{} : delivery_.refuse_waiting();
+  const auto waiting = delivery_.waiting();
+  const auto resent = static_cast<std::size_t>(std::ranges::find_if_not(waiting, is_resent) - waiting.begin());
+  return waiting.empty() ? status{} : delivery_.refuse_waiting(resent);
+}
+
+std::string outgoing_lane::subject() const {
+  return log_field("account", between_.who.name) + " recipient=" + between_.recipient.hex();
 }
 
 status outgoing_lane::continue_at_node(client& node, const char* event) {
   const auto end = ask_lane_end(node, between_.recipient);
   if (!end)
     return fail(ec::unknown_outcome, "the node does not say where the lane ends");
-  log_warning(event, log_field("account", between_.who.name) + " recipient=" + between_.recipient.hex(),
+  log_warning(event, subject(),
               " cluster_has=" + to_string(end->n) +
                   " gateway_had=" + std::to_string(value(delivery_.waiting().front().n) - 1));
   const auto continued = delivery_.continue_after(*end);

@@ -32,7 +32,9 @@ private:
   /// What to do about a lane that has stopped. Success: try again at once.
   status resolve(client_core::client& node, const client_core::delivery_stop& stop);
   status resolve_full_disk();
+  /// Messages that are being resent after a restore are kept for the next attempt.
   status refuse_waiting(error why);
+  std::string subject() const;
   status continue_at_node(client_core::client& node, const char* event);
   /// Reports the messages that have left the lane without being accepted.
   void report_refused();

@@ -3,6 +3,7 @@
 #include "actors/gateway/accounts/credentials.hpp"
 #include "messages/envelope/data_key.hpp"
 #include "messages/mqtt/topics.hpp"
+#include "messages/seams.hpp"
 #include "messages/util/safe_file_name.hpp"
 
 #include <charconv>
@@ -43,8 +44,10 @@ std::string message_json(const account_config& account, const received& what) {
   }
   if (message.from_removed_device)
     out["from_removed_device"] = true;
-  if (!message.unreadable.empty()) {
-    out["unreadable"] = message.unreadable;
+  // The cluster deletes an expired message only after some seconds, and the gateway may have read it earlier.
+  const bool has_expired = value(what.expires) != 0 && system_clock().wall() >= what.expires;
+  if (has_expired || !message.unreadable.empty()) {
+    out["unreadable"] = has_expired ? "gone" : message.unreadable;
     return out.dump();
   }
   out["type"] = message.type;

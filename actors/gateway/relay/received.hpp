@@ -23,7 +23,7 @@ struct received {
 };
 using received_ptr = std::shared_ptr<const received>;
 
-/// One line.
+/// One line. A message that has expired by now has no contents.
 std::string message_json(const account_config& account, const received& what);
 
 /// The last part of the URL of a file: its attachment metadata, encrypted for the account because it may hold a key.

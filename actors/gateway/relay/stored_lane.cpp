@@ -125,6 +125,10 @@ std::vector<lane_address> find_lanes(const storage::read_txn& txn) {
 void erase_copies(storage::write_txn& txn, const lane_address& which) {
   erase_replies(txn, which.account, which.recipient);
   erase_prefix(txn, table::taken, which.key());
+}
+
+void erase_recipient(storage::write_txn& txn, const lane_address& which) {
+  erase_copies(txn, which);
   if (const auto row = txn.get(table::lanes, which.key()); row && decode_lane(*row).waiting.empty())
     txn.erase(table::lanes, which.key());
 }

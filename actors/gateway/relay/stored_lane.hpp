@@ -29,9 +29,11 @@ struct waiting_lane {
 std::vector<waiting_lane> find_waiting_lanes(const storage::read_txn& txn, const account_id& account);
 void erase_lane(storage::write_txn& txn, const lane_address& which);
 std::vector<lane_address> find_lanes(const storage::read_txn& txn);
-/// Erases the accepted messages to the lane's recipient and the stored replies from it, and the lane unless messages
-/// wait.
+/// Erases the accepted messages to the lane's recipient and the stored replies from it. The end of the lane remains, so
+/// that a later loss of those messages is noticed.
 void erase_copies(storage::write_txn& txn, const lane_address& which);
+/// Erases the copies, and the lane unless messages wait.
+void erase_recipient(storage::write_txn& txn, const lane_address& which);
 /// Submits changes that erase the accepted messages that are older than copy_lifetime.
 void erase_old_copies(store& from, wall_ms now);
 

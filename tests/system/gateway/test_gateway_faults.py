@@ -205,6 +205,49 @@ class ClusterFaults(FaultTest):
         self.gateway.wait_for_log("cluster_lost_messages", many.account.name, "cluster_has=1 gateway_had=301")
         self.assertEqual(self.gateway.log_lines("cluster_lost_messages", few.account.name), [])
 
+    def test_a_file_that_a_restore_has_lost_is_reported(self) -> None:
+        client, reader = self.client(), self.client()
+        backup = self.back_up("without-file.backup")
+        lost = client.post(reader.account.name, b"contents", name="note.txt").json
+        client.post(reader.account.name, b"behind the file")
+        self.restore(backup)
+        client.post(reader.account.name, b"after the restore")
+        self.assertEqual(texts(reader.drain()), ["behind the file", "after the restore"])
+        (line,) = self.gateway.log_lines("cluster_lost_messages", client.account.name)
+        self.assertIn(f"message={lost['id']}", line)
+
+    def test_a_quota_postpones_the_messages_that_a_restore_has_lost(self) -> None:
+        client, reader = self.client(), self.client()
+        self.administer("member", "quota", client.account.permalink, "--messages-per-day", 1)
+        backup = self.back_up("with-quota.backup")
+        self.administer("member", "quota", client.account.permalink, "--messages-per-day", "default")
+        lost = [f"lost {number}" for number in range(4)]
+        for text in lost:
+            client.post(reader.account.name, text.encode())
+        self.gateway.stop()
+        self.restore(backup)
+        self.gateway.start()
+        client.post(reader.account.name, b"refused", status=429)
+        self.administer("member", "quota", client.account.permalink, "--messages-per-day", "default")
+        self.gateway.restart()
+        client.post(reader.account.name, b"after the restore")
+        self.assertEqual(texts(reader.drain()), [*lost, "after the restore"])
+
+    def test_messages_to_a_recipient_who_is_newer_than_the_backup_are_resent(self) -> None:
+        client, erased = self.client(), self.client()
+        backup = self.back_up("without-recipient.backup")
+        self.gateway.add_person("heidi")
+        client.post("heidi", b"lost")
+        self.gateway.stop()
+        self.restore(backup)
+        self.administer("member", "erase", erased.account.permalink)
+        self.gateway.start()
+        self.gateway.wait_for_log("account_erased", erased.account.name)  # the last step of the check for erasures
+        client.post("heidi", b"refused", status=404)
+        self.gateway.talk("id", "publish", "heidi", "--privacy", "required")
+        client.post("heidi", b"after the restore")
+        self.assertEqual(self.gateway.bodies("heidi"), [b"lost", b"after the restore"])
+
     def test_an_erased_recipient_is_refused_and_others_are_not(self) -> None:
         client, erased = self.client(), self.gateway.add_person("erin")
         client.post("erin", b"before")
@@ -229,7 +272,9 @@ class ClusterFaults(FaultTest):
         client.post("bob", b"before")
         self.administer("member", "ban", client.account.permalink)
         self.assertEqual(client.post("bob", b"refused", status=403).json["code"], "banned")
-        self.assertEqual(client.request("GET", "/v1/inbox", status=403).json["code"], "banned")
+        refusal = client.request("GET", "/v1/inbox", status=403).json
+        self.assertEqual(refusal["code"], "banned")
+        self.assertIn("does not admit this account", refusal["detail"])
         other.post("bob", b"from another account")
         other.request("GET", "/readyz")
         self.administer("member", "unban", client.account.permalink)

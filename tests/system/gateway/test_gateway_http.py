@@ -9,6 +9,7 @@ import random
 import re
 import resource
 import subprocess
+import time
 import unittest
 import urllib.parse
 
@@ -376,6 +377,19 @@ class Webhooks(HttpTest):
         self.assertEqual({each.path for each in deliveries}, {"/hook"})
         self.assertTrue(all(each.is_signed_with(client.account.webhook_secret) for each in deliveries))
         wait_for("the acknowledgements", lambda: not client.inbox())
+
+    def test_the_contents_of_an_expired_message_are_neither_posted_nor_listed(self) -> None:
+        client = self.client()
+        client.post(client.account.name, b"stale", ttl=1)
+        expiry = time.time() + 1
+        wait_for("the expiry", lambda: time.time() > expiry)
+        (listed,) = client.inbox()
+        self.gateway.command("gateway", "set", client.account.name, "--webhook", self.endpoint.url())
+        posted = self.endpoint.next_delivery()
+        posted.answer(200)
+        for each in (listed, posted.message):
+            self.assertEqual((each.get("unreadable"), each.get("text")), ("gone", None))
+        wait_for("the acknowledgement", lambda: not client.inbox())
 
     def test_https_needs_a_trusted_certificate(self) -> None:
         tls = make_certificate(self.node.directory)

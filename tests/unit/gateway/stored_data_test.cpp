@@ -116,7 +116,7 @@ BOOST_AUTO_TEST_CASE(erasing_a_recipient_spares_other_replies_and_waiting_messag
   BOOST_REQUIRE(stored.save(lane));
   keep_reply("i-erased", address.recipient);
   keep_reply("i-other", author);
-  disk->write([&](storage::write_txn& txn) { erase_copies(txn, address); });
+  disk->write([&](storage::write_txn& txn) { erase_recipient(txn, address); });
   BOOST_TEST(kept() == "");
   BOOST_TEST(reply("i-erased") == gone);
   BOOST_TEST(reply("i-other") == "contents");
