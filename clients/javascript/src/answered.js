@@ -54,7 +54,7 @@ export class Answered {
 
   /** A message has come to its end. Returns what to store. */
   add(message, { error, index }) {
-    const { id, notBefore, isSecondTry, askAt, pauseMs, asks, ...rest } = message
+    const { id, notBefore, isSecondTry, isOfEarlierRun, askAt, pauseMs, asks, ...rest } = message
     // What a node refuses twice is refused.
     const changes = error && message.outcome ? this.#drop([message]) : {}
     if (!error)

@@ -157,7 +157,23 @@ export class Signet {
 
   // ---- messages -----------------------------------------------------------------------------------------------------
 
-  async send (to, content, options = {}) {
+  send (to, content, options = {}) {
+    const device = this.#device
+    let queued
+    try {
+      queued = this.#queue(to, content, options)
+    } catch (error) {
+      return Promise.reject(error)
+    }
+    const sending = queued.catch((error) => {
+      // A send need not be awaited, so an error that an event also reports must not end the process as an unhandled rejection.
+      if (error === device.closed || (!device.closed && this.#events.has('outcome'))) sending.catch(() => {})
+      throw error
+    })
+    return sending
+  }
+
+  #queue (to, content, options) {
     const device = this.#open
     const group = isGroup(to) ? to : undefined
     if (group && options.version) throw wrong('Versions can be sent to people and bots, but not to groups')

@@ -79,7 +79,10 @@ export class Device {
         this.messenger?.noteGone()
         this.#forget()
       },
-      tellReadAgain: () => this.readers.distrustIndex(),
+      tellReadAgain: () => {
+        this.readers.distrustIndex()
+        this.messenger?.groups.keys.retire()
+      },
       acknowledgeMax: () => this.messenger?.heldFiles.acknowledgeMax ?? Infinity,
       report: (error) => this.report(error),
       isFirstDevice: this.self.isFirstDevice,
@@ -107,10 +110,10 @@ export class Device {
     this.events.report(error)
   }
 
-  /** @param {import('./message.js').Draft} draft */
-  send(draft) {
+  /** @param {import('./message.js').Draft} draft @param {boolean} [isOfEarlierRun] */
+  send(draft, isOfEarlierRun) {
     this.receiver.noteCall()
-    return draft.group ? this.messenger.groups.post(draft) : this.sender.send(draft)
+    return draft.group ? this.messenger.groups.post(draft, isOfEarlierRun) : this.sender.send(draft, isOfEarlierRun)
   }
 
   /** For work that the next connection does again. @param {Connection} connection @param {Promise<unknown>} work */

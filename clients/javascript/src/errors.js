@@ -1,7 +1,7 @@
 /** What to do about each error. Codes that the protocol has keep the protocol's name. */
 const advice = {
   // A message was refused, and is not sent again.
-  not_for_here: 'The recipient is not published in this cluster: check the permalink, or have the recipient log in once.',
+  not_for_here: 'The recipient is not published in this cluster: check the permalink, or have the recipient log in once. An erased identity cannot be written to.',
   too_large: 'A message can have about 196,000 bytes, and its type 128. Send larger content as a file, up to the storage.file_bytes_max of the node.',
   malformed: 'The data does not follow the protocol. Please report this as a bug.',
   bad_signature: 'The signature is invalid. Please report this as a bug.',
@@ -20,7 +20,7 @@ const advice = {
   gap: 'The cluster was probably restored from a backup. Send those messages again if they matter; later messages are not affected.',
   // The client has stopped. Messages that were not accepted yet stay in the store.
   unreachable: 'Check the URL and that a node is listening there. For a web page, its origin must be in listen.origins in cluster.conf.',
-  login_refused: 'The node does not know this device, or the device was removed. If the cluster was created again, use a new store.',
+  login_refused: 'The node does not know this device, or the device was removed. An invitation works for one device only. If the cluster was created again, use a new store.',
   not_invited: 'Pass a word or link from the operator as `invitation`. If you did, it is mistyped, used up or expired, or the cluster is closed.',
   banned: 'The operator has banned or erased this identity. The inbox of a banned identity is kept.',
   node_key: 'Another server may be answering. If you trust the new key, pass it as nodeKey. If the cluster was created again, use a new store.',
@@ -37,7 +37,7 @@ const advice = {
   delayed: 'No action is needed. The client tries again.',
   quota: 'Messages wait and are sent when the quota allows it, but a file must be sent again. The operator can raise the quota.',
   acknowledged: 'The recipient already has the message. You can ask them to erase it with askToErase().',
-  not_found: 'For erase(), there is no such message of yours. For a file, it was deleted with its message. For a query, check the names. Otherwise this node is behind another one, and the client asks again.',
+  not_found: 'For erase(), there is no such message of yours. For a file, it was deleted with its message. Otherwise this node is behind another one, and the client asks again.',
   handler_failed: 'The handler is called again with the same message, and later messages wait. To skip it, call setAside() on this error, or set the option `attempts`.',
   set_aside: 'The message is kept in me.setAside, and later messages are delivered.',
   unreadable: 'Later messages are not affected. Ask the author to send it again.',
@@ -65,8 +65,8 @@ const advice = {
 /** Every error of this library. `code` is stable; `message` says what happened, which is in `what`, too, and what to do. */
 export class SignetError extends Error {
   constructor (code, what, facts = {}) {
-    const { cause, ...others } = facts
-    super(`${what}. ${advice[code] ?? 'See docs/protocol.md, section 11, for this error code.'}`, cause && { cause })
+    const { cause, advice: nextStep = advice[code], ...others } = facts
+    super(`${what}. ${nextStep ?? 'See docs/protocol.md, section 11, for this error code.'}`, cause && { cause })
     this.name = 'SignetError'
     this.code = code
     this.what = what

@@ -98,6 +98,11 @@ export class Inbox {
     return this.#begun ?? 0
   }
 
+  /** Whether this connection has yet to show that the inbox still holds what was read. */
+  get isUnconfirmed () {
+    return this.#isUnconfirmed
+  }
+
   /** Reads on this connection from now on. */
   async attach (connection) {
     this.#connection = connection

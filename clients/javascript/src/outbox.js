@@ -18,6 +18,9 @@ export const keysMsMax = 5000
 
 export const hasOldKeys = ({ sealed, outcome }, now) => Boolean(sealed) && !outcome && !(Math.abs(now - sealed.at) < keysMsMax)
 
+/** What a message that was waiting in a restored store is refused with. */
+export const mayHaveBeenSent = ({ to, tag }) => new SignetError('fork', `The message to ${to} was in a backup, and may have been sent since`, { to, tag })
+
 /**
  * Messages on their way, and the lanes on which they leave. Decides; the caller stores, publishes and reads the clock.
  *
@@ -144,9 +147,9 @@ export class Outbox {
   }
 
   /** message: {to, type, contentType, body, thread, replyTo, time, expires, tag}, bytes in base64. Returns its id and what to store. */
-  add (message) {
+  add (message, isOfEarlierRun = false) {
     const id = String(++this.#lastId).padStart(15, '0')
-    this.#messages.set(id, merged(message, { id, notBefore: 0, isSecondTry: false }))
+    this.#messages.set(id, merged(message, { id, notBefore: 0, isSecondTry: false, isOfEarlierRun }))
     return { id, changes: { [`out/${id}`]: message } }
   }
 

@@ -1,9 +1,9 @@
 import { noteType } from './box.js'
-import { join, unhex } from './crypto.js'
+import { hex, join, unhex } from './crypto.js'
 import { isAbout, readReceipt } from './envelope.js'
 import { SignetError } from './errors.js'
 import { draftOf } from './message.js'
-import { Outbox, hasOldKeys, keysMsMax } from './outbox.js'
+import { Outbox, hasOldKeys, keysMsMax, mayHaveBeenSent } from './outbox.js'
 import { Prover } from './prover.js'
 import { merged } from './values.js'
 
@@ -66,13 +66,14 @@ export class Sender {
 
   /**
    * It is stored together with all else that is set before the next `await`. Nobody has to wait for the outcome.
-   * @param {import('./message.js').Draft} draft @returns {Promise<any>}
+   * @param {import('./message.js').Draft} draft @param {boolean} [isOfEarlierRun] @returns {Promise<any>}
    */
-  send(draft) {
+  send(draft, isOfEarlierRun) {
     if (this.#device.closed) throw this.#device.closed
     this.#outbox.check(draft)
     const { id, changes } = this.#outbox.add(
-      merged(draft, { privacy: draft.privacy ?? this.#device.options.privacy, isOpen: true })
+      merged(draft, { privacy: draft.privacy ?? this.#device.options.privacy, isOpen: true }),
+      isOfEarlierRun
     )
     const outcome = new Promise((resolve, reject) => this.#waiters.set(id, { resolve, reject }))
     outcome.catch(() => {})
@@ -229,22 +230,21 @@ export class Sender {
 
   /** A store that was restored from a backup goes on where the cluster stands. */
   #meet(to, tail) {
-    const { state } = this.#device
+    const { state, uploads, messenger } = this.#device
     const floor = state.get(`healed/${to}`)
     const found = tail ? this.#outbox.meet(to, tail, floor) : {}
     if (found) this.#met.add(to)
     if (found?.from === undefined) return
     state.set({ [`lane/${to}`]: tail, [`healed/${to}`]: floor ?? found.from })
     this.#device.emit('healed', { to })
-    for (const message of found.doubtful) {
-      this.#refuse(
-        message,
-        new SignetError('fork', `The message to ${to} was in a backup, and may have been sent since`, {
-          to,
-          tag: message.tag
-        })
-      )
-    }
+    for (const message of found.doubtful) this.#refuse(message, mayHaveBeenSent(message))
+    if (tail.n < found.from) return
+    // Files and posts wait outside the outbox. They are dropped in the write that moves the lane, or a restart would send them.
+    const drafts = [...uploads.dropEarlier(to), ...(messenger?.groups.dropEarlier(to) ?? [])]
+    state.save({}).then(
+      () => drafts.forEach((draft) => this.#finish(draft, mayHaveBeenSent(draft))),
+      () => {}
+    )
   }
 
   #refuse(message, error) {
@@ -289,6 +289,7 @@ export class Sender {
           if (!error) this.#device.encryption.accepted(message)
           if (!error && this.#device.messenger) await this.#device.messenger.accepted(message, outcome)
         }
+        this.#noteResentPosts(batch, receipt)
         await this.#device.state.save(changes)
         for (const error of untrue) this.#device.report(error)
         for (const { message, error, ...outcome } of ended) this.#finish(message, error, outcome)
@@ -305,6 +306,14 @@ export class Sender {
     if (wakeAt && !this.#device.closed) this.#wake = setTimeout(() => this.flush(), Math.max(0, wakeAt - Date.now()))
     if (this.#isWanted || connection !== this.#device.attachment.connection) this.flush()
     this.prover.ask(this.#device.attachment.connection)
+  }
+
+  /** A post that is accepted again after a restore of the cluster has no second outcome, but its room may refuse it. */
+  #noteResentPosts({ messages }, { outcomes }) {
+    for (const [i, { message, link }] of messages.entries()) {
+      if (message.group && message.outcome === 'accepted' && outcomes[i]?.code === 'accepted')
+        this.#device.messenger?.unconfirmed.addResent(message, { link: hex(link), index: outcomes[i].index })
+    }
   }
 
   /** These lanes go on where they end at the node. */

@@ -1,11 +1,14 @@
-// Groups and account snapshots when the cluster loses its newest state.
+// Groups, queues and account snapshots when the cluster or a device loses its newest state.
 import assert from 'node:assert/strict'
-import { mkdirSync, renameSync } from 'node:fs'
+import { once } from 'node:events'
+import { copyFileSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { test } from 'node:test'
-import { memoryStore } from 'signet-client'
+import { fileAt, memoryStore } from 'signet-client'
 import { Connection } from '../src/connection.js'
 import { SignetError } from '../src/errors.js'
 import { Unconfirmed } from '../src/messenger/unconfirmed.js'
+import { Prover } from '../src/prover.js'
 import { has, rowsOf, texts } from './messengers.js'
 import { Node, peopleAt, until } from './support.js'
 
@@ -32,6 +35,14 @@ async function start(t) {
       await node.start()
     }
   }
+}
+
+/** The URL of a server that ends every connection. */
+async function silentUrl(t) {
+  const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1')
+  t.after(() => server.close())
+  await once(server, 'listening')
+  return `ws://127.0.0.1:${server.address().port}`
 }
 
 /** Closes clients once the cluster has proved their messages, so that they send none of them again. */
@@ -64,6 +75,93 @@ test('after a restore, new posts arrive and later changes of groups hold', async
   await owner.send(old.id, 'new')
   await Promise.all([has(owner, 'to the young group'), has(anna, 'from the late member'), has(anna, 'new')])
   assert.deepEqual(texts(anna).sort(), ['from the late member', 'new', 'one', 'three', 'to the young group', 'two'])
+})
+
+test('the refusal of a post that is resent after a restore is reported, and is not a message', async (t) => {
+  const { open, errors, backUp, restore } = await start(t)
+  const stores = [memoryStore(), memoryStore()]
+  const [owner, anna] = await Promise.all(stores.map((store) => open({ store, marks: false })))
+  backUp()
+  const { id } = await owner.createGroup('Young', [anna.permalink])
+  await until(() => anna.groups.length === 1)
+  await until(async () => (await rowsOf(stores[0], 'answered/')).length === 0)
+  const unproven = t.mock.method(Prover.prototype, 'ask', () => {}).mock
+  await anna.send(id, 'rolled back', { tag: 'lost' })
+  await Promise.all([has(anna, 'rolled back'), has(owner, 'rolled back')])
+  await Promise.all([owner.close(), anna.close()])
+  unproven.restore()
+  await restore()
+  const again = await open({ store: stores[1], marks: false })
+  await until(() => texts(again).length > 1 || errors.some(({ code, group }) => code === 'delayed' && group === id))
+  assert.deepEqual(texts(again), ['rolled back'])
+  await open({ store: stores[0], marks: false })
+  await until(() => errors.some(({ code, tag }) => code === 'gap' && tag === 'lost'))
+})
+
+test('a recovery with history reads the posts that follow a restore', async (t) => {
+  const { open, backUp, restore } = await start(t)
+  const stores = [memoryStore(), memoryStore()]
+  const [owner, anna] = await Promise.all(stores.map((store) => open({ store, marks: false })))
+  const { id } = await owner.createGroup('Care', [anna.permalink])
+  const recoveryKey = await anna.makeRecoveryKey({ history: true })
+  backUp()
+  // The recovery key has changed the audience, so the key of this post is newer than the backup.
+  await owner.send(id, 'rolled back')
+  await Promise.all([has(anna, 'rolled back'), has(owner, 'rolled back')])
+  await closeWhenProved([owner, anna], stores)
+  await restore()
+  const again = await open({ store: stores[0], marks: false })
+  await again.send(id, 'after the restore')
+  await has(again, 'after the restore')
+  const found = await open({ recoveryKey })
+  await until(() => texts(found).length > 0 || found.missing.length > 0)
+  assert.deepEqual([texts(found), found.missing], [['after the restore'], []])
+})
+
+test('a restored store refuses the posts and files that it had queued, and does not send them twice', async (t) => {
+  const { node, open } = await start(t)
+  const [store, backup, file] = ['store', 'store.backup', 'file'].map((name) => node.path(name))
+  writeFileSync(file, 'contents')
+  let author = await open({ store })
+  const reader = await open()
+  const { id } = await author.createGroup('Care', [reader.permalink])
+  await author.close()
+
+  // Nobody awaits these sends, so the test also fails if close() makes them unhandled rejections.
+  author = await open({ store, url: await silentUrl(t), timeoutMs: 0 })
+  author.send(id, 'post', { tag: 'post' })
+  author.send(id, await fileAt(file), { text: 'posted file', tag: 'posted file' })
+  author.send(reader.permalink, await fileAt(file), { text: 'file', tag: 'file' })
+  await until(() => author.pending === 3)
+  await author.close()
+  copyFileSync(store, backup)
+  author = await open({ store })
+  await until(() => texts(reader).length === 3 && author.pending === 0)
+  await author.close()
+
+  // In the second run, a new message to each recipient moves the lanes while the old ones may still be waiting.
+  for (const fresh of [[], ['new message', 'new post']]) {
+    copyFileSync(backup, store)
+    const outcomes = []
+    author = await open({ store, timeoutMs: 0 })
+    author.on('outcome', ({ tag, error }) => tag && outcomes.push(`${tag}: ${error?.code}`))
+    await Promise.all(fresh.map((text, i) => author.send([reader.permalink, id][i], text)))
+    await until(() => outcomes.length === 3)
+    assert.deepEqual(outcomes.sort(), ['file: fork', 'post: fork', 'posted file: fork'])
+    assert.equal(author.pending, 0)
+    await author.close()
+  }
+  await Promise.all([has(reader, 'new message'), has(reader, 'new post')])
+  assert.deepEqual(texts(reader).sort(), ['file', 'new message', 'new post', 'post', 'posted file'])
+})
+
+test('a refused send that nobody awaits is reported as an outcome', async (t) => {
+  const { open } = await start(t)
+  const author = await open()
+  const outcome = new Promise((resolve) => author.on('outcome', resolve))
+  author.send('ab'.repeat(32), 'to nobody')
+  assert.equal((await outcome).error.code, 'not_for_here')
+  await new Promise(setImmediate) // An unhandled rejection would fail the test by now.
 })
 
 test('devices that were added after the backup work again, and do not block the inbox of a contact', async (t) => {

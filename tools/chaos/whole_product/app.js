@@ -33,6 +33,9 @@ const commands = {
       : me.send(to, text, options))
     return { index, link }
   },
+  async queue({ to, text }) {
+    me.send(to, text, { tag: text })
+  },
   async write({ to, text, object }) {
     const latest = object && (await me.latest(object))
     const { index, link, version } = await me.send(to, text, { version: me.nextVersion(latest?.newest) })

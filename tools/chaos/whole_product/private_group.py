@@ -2,7 +2,9 @@
 import collections.abc
 import functools
 import math
+import pathlib
 import random
+import socket
 import threading
 import time
 
@@ -19,7 +21,7 @@ class Messenger(App):
     def __init__(self, env: Environment, name: str, **settings: object) -> None:
         super().__init__(env, name)
         self.settings.update(settings, messenger=True)
-        self.inherited: set[str] = set()  # the tokens that lost devices were given
+        self.inherited: set[str] = set()  # the tokens that lost devices or stores were given
         self.start()
 
     def attach(self) -> bool:
@@ -41,6 +43,24 @@ class Messenger(App):
             "store": f"{self.env.cluster.directory}/{self.name}-{self.env.now()}.store",
             "recoveryKey": recovery_key,
         }
+        self.start()
+
+    def queue_offline(self, to: str, token: str) -> bytes:
+        """Returns a backup of the store in which the message is waiting."""
+        with socket.socket() as not_listening:
+            not_listening.bind(("127.0.0.1", 0))
+            self.settings["url"] = f"ws://127.0.0.1:{not_listening.getsockname()[1]}"
+            self.start()
+            if not self.ask("queue", timeout_s=60, to=to, text=token):
+                raise Finding("messenger-fails", f"queue of {self.name}: {self.last_error}")
+            self.close()
+        del self.settings["url"]
+        return pathlib.Path(self.settings["store"]).read_bytes()
+
+    def restore(self, backup: bytes) -> None:
+        self.close()
+        self.inherited = {each.token for each in self.env.model.all() if self.name in each.delivered}
+        pathlib.Path(self.settings["store"]).write_bytes(backup)
         self.start()
 
     def take_message(self, event: Json) -> None:
@@ -187,6 +207,20 @@ class PrivateGroup:
 
     # --- in a quiet cluster
 
+    def restore_laptop(self) -> None:
+        """The backup holds a waiting post that has been sent since, so it must not arrive again."""
+        self.env.counts["store restores"] += 1
+        message = self.env.model.begin(
+            "groups", self.laptop.name, sorted(each.name for each in self.members()), CHANNEL
+        )
+        message.is_pipelined = True
+        backup = self.laptop.queue_offline(self.id, message.token)
+        self.connect(self.laptop)
+        self.env.until(f"{message} is acknowledged", lambda: message.location, 90)
+        self.laptop.restore(backup)
+        self.connect(self.laptop)
+        self.env.until("the restored device posts", lambda: self.post(self.laptop), 90)
+
     def resume(self) -> None:
         self.may_change = False
         self.connect(self.phone)
@@ -204,3 +238,5 @@ class PrivateGroup:
             self.env.people.pop(self.visitor.name).close()
             self.visitor, self.is_visitor_erased = self.new_visitor(), False
         self.connect(self.laptop, self.anna, self.visitor)
+        if self.env.operation == "backup" and not self.env.newer:
+            self.restore_laptop()

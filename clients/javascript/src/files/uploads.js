@@ -22,6 +22,8 @@ const givesWayMs = 200
 export class Uploads {
   #device
   #left = []
+  /** The uploads of earlier runs that have not reached the outbox, by id. @type {Map<string, { upload: Upload, stop: AbortController }>} */
+  #earlier = new Map()
   #trees = new Map() // print → the last one that is being made of it
 
   /** @param {import('../device.js').Device} device */
@@ -35,13 +37,26 @@ export class Uploads {
 
   load() {
     this.#left = this.#device.state.under('upload/')
+    for (const [id, upload] of this.#left) this.#earlier.set(id, { upload, stop: new AbortController() })
+  }
+
+  /** Gives up the files to this recipient that an earlier run has left. Returns their drafts. @param {string} to */
+  dropEarlier(to) {
+    const dropped = [...this.#earlier].filter(([, { upload, stop }]) => upload.draft.to === to && !stop.signal.aborted)
+    for (const [id, { stop }] of dropped) {
+      stop.abort()
+      this.#device.state.set({ [`upload/${id}`]: null })
+    }
+    return dropped.map(([, { upload }]) => upload.draft)
   }
 
   /** Goes on with what an earlier run has left. */
   resume() {
     const { store } = this.#device
-    for (const [id, upload] of this.#left.splice(0))
-      this.#run(id, upload, upload.place && store.findFile(upload.place), {}, false).catch(() => {})
+    for (const [id, upload] of this.#left.splice(0)) {
+      const { signal } = this.#earlier.get(id).stop
+      this.#run(id, upload, upload.place && store.findFile(upload.place), { signal }, false).catch(() => {})
+    }
   }
 
   forgetKeys() {
@@ -93,16 +108,19 @@ export class Uploads {
       const isPrivate = await this.#persist(how, (connection) => this.#judge(connection, upload))
       const tree = await this.#treeOf(upload, source, isPrivate, how)
       await this.#persist(how, (connection) => this.#put(connection, tree, source, how))
+      this.#check(how)
+      this.#earlier.delete(id)
       end()
-      return this.#device.send({
-        ...upload.draft,
-        body: base64(join(JSON.stringify(tree.card))),
-        file: tree.id,
-        privacy: isPrivate ? 'required' : 'off'
-      })
+      const body = base64(join(JSON.stringify(tree.card)))
+      const draft = { ...upload.draft, body, file: tree.id, privacy: isPrivate ? 'required' : 'off' }
+      const sending = this.#device.send(draft, !isAwaited)
+      if (!isAwaited) sending.catch((error) => this.#device.closed || events.has('outcome') || events.report(error))
+      return sending
     } catch (error) {
       if (this.#device.closed) throw this.#device.closed
+      this.#earlier.delete(id)
       await end()
+      if (!isAwaited && how.signal.aborted) throw error // the caller of dropEarlier reports it
       if (!isAwaited && !events.has('outcome')) events.report(error)
       events.emit('outcome', { to: upload.draft.to, tag: upload.draft.tag, status: 'refused', error })
       throw error

@@ -84,6 +84,15 @@ export class GroupKeys {
     return secret
   }
 
+  /**
+   * A restore of the cluster may have lost the notes that hold these keys, and a later recovery could then not read the posts that use
+   * them. So they still open posts, but the next post gets a new key. Their positions no longer compare with those of newer keys.
+   */
+  retire() {
+    for (const [, key] of this.#device.state.under('groupkey/'))
+      if (key.made > 0) this.#put({ ...key, made: 0, position: 0 })
+  }
+
   /** @param {any} note @param {Uint8Array} secret @param {Facts} facts */
   take({ group, audience, announced, changes, isResent }, secret, { device, time }) {
     if (secret.length !== 32 || this.find(nameOfKey(secret))) return

@@ -35,6 +35,8 @@ export class Groups {
   #device
   #waiters = new Map()
   #lastDraft
+  /** The names of the waiting posts that an earlier run has left. @type {Set<string>} */
+  #earlier
   #inTurn = inTurn()
   #asked = new Set()
   rosters
@@ -44,6 +46,7 @@ export class Groups {
   constructor(device) {
     this.#device = device
     this.#lastDraft = Number(device.state.under('wish/').at(-1)?.[0] ?? 0)
+    this.#earlier = new Set(device.state.under('wish/').map(([name]) => name))
     this.rosters = new Rosters(device)
     this.keys = new GroupKeys(device)
   }
@@ -104,7 +107,8 @@ export class Groups {
     const unable = add.find((who) => !readers.of(who).readsNotes || readers.of(who).isAbsent)
     if (unable)
       throw new SignetError('not_private', `${unable} has no device that supports groups; nothing was changed`, {
-        to: unable
+        to: unable,
+        advice: 'Check the permalink. Each member must have logged in once with a client that can decrypt.'
       })
     /** @type {[string, number][]} */
     const changed = [...add, ...remove].map((who) => [
@@ -191,8 +195,8 @@ export class Groups {
     })
   }
 
-  /** @param {import('../message.js').Draft} draft */
-  post(draft) {
+  /** @param {import('../message.js').Draft} draft @param {boolean} [isOfEarlierRun] */
+  post(draft, isOfEarlierRun) {
     if (this.#device.closed) throw this.#device.closed
     if (unbase64(draft.body).length > postBytesMax || [draft.type, draft.contentType].some(isTooLong)) {
       throw new SignetError('too_large', `A message to a group can have at most ${postBytesMax} bytes`)
@@ -201,9 +205,23 @@ export class Groups {
     const name = sortable(++this.#lastDraft)
     const outcome = new Promise((resolve, reject) => this.#waiters.set(name, { resolve, reject }))
     outcome.catch(() => {})
+    if (isOfEarlierRun) this.#earlier.add(name)
     this.#device.state.set({ [`wish/${name}`]: draft })
     this.flush()
     return outcome
+  }
+
+  /** Gives up the posts to this bot that an earlier run has left, except notes, which may be repeated. Returns them. @param {string} bot */
+  dropEarlier(bot) {
+    const { state } = this.#device
+    const dropped = state
+      .under('wish/')
+      .filter(([name, { to, isQuiet }]) => this.#earlier.has(name) && to === bot && !isQuiet)
+    for (const [name] of dropped) {
+      this.#waiters.delete(name)
+      state.set({ [`wish/${name}`]: null })
+    }
+    return dropped.map(([, draft]) => draft)
   }
 
   /** For a post that the room has refused. Nobody waits for its outcome. @param {import('../message.js').Draft} draft */
@@ -237,10 +255,11 @@ export class Groups {
       await this.refresh(connection, [...new Set(drafts.map(([, { group }]) => group))])
       if (this.#device.closed) return
       for (const [name, draft] of drafts) {
+        if (!state.get(`wish/${name}`)) continue // dropped meanwhile
         const waiter = this.#waiters.get(name)
         this.#waiters.delete(name)
         state.set({ [`wish/${name}`]: null })
-        this.#send(draft, waiter)
+        this.#send(draft, waiter, this.#earlier.delete(name) && !draft.isQuiet)
       }
     })
     this.#device.onTheSide(connection, flushing)
@@ -249,17 +268,18 @@ export class Groups {
   /**
    * A post of an earlier run has no waiter.
    * @param {any} draft @param {{ resolve: (outcome: unknown) => void, reject: (error: SignetError) => void }} [waiter]
+   * @param {boolean} [isOfEarlierRun]
    */
-  #send(draft, waiter) {
+  #send(draft, waiter, isOfEarlierRun) {
     const { encryption, sender, self } = this.#device
     const { group: id, to, tag, isQuiet } = draft
     const reject = waiter?.reject ?? ((error) => error === this.#device.closed || this.#device.report(error))
     try {
-      sender.send({ ...draft, ...encryption.choose(draft) }).then(waiter?.resolve, reject)
+      sender.send({ ...draft, ...encryption.choose(draft) }, isOfEarlierRun).then(waiter?.resolve, reject)
     } catch (error) {
       reject(error)
       // The sender emits the outcome of every post that has reached the outbox.
-      if (!waiter && !isQuiet) this.#device.emit('outcome', { to, tag, status: 'refused', error })
+      if (!isQuiet) this.#device.emit('outcome', { to, tag, status: 'refused', error })
       return
     }
     if (!draft.isLast) return

@@ -91,7 +91,8 @@ export class Messenger {
   async catchUp(connection) {
     const { readers, inbox, receiver, attachment } = this.#device
     await readers.refresh(connection, [])
-    const isBehind = (/** @type {number} */ end) => (receiver.isHolding ? inbox.begun : inbox.handled) < end
+    const isBehind = (/** @type {number} */ end) =>
+      receiver.isHolding ? inbox.begun < end : inbox.handled < end || inbox.isUnconfirmed
     for (const end = readers.inboxEnd; isBehind(end) && !receiver.mayBeWaiting && !connection.isOver; )
       await attachment.pause(10)
   }

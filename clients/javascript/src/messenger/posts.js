@@ -133,8 +133,9 @@ export class Posts {
     } catch (cause) {
       if (!connection || connection.isOver || temporary.includes(cause.code)) throw cause
       const reason = cause.reason ?? cause.code ?? 'malformed'
+      const advice = reason === 'replayed' ? 'It was delivered before, so nothing is lost.' : undefined
       this.#device.report(
-        new SignetError('unreadable', `A post of a group is invalid (${reason})`, { cause, group: id, reason })
+        new SignetError('unreadable', `A post of a group is invalid (${reason})`, { cause, group: id, reason, advice })
       )
     }
   }

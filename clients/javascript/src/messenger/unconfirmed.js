@@ -16,6 +16,8 @@ export class Unconfirmed {
   #device
   /** The groups whose repair is under way. */
   #repairing = new Set()
+  /** The rows of resent posts that had already come back, with their tags. @type {Map<string, string>} */
+  #resent = new Map()
 
   /** @param {import('../device.js').Device} device */
   constructor(device) {
@@ -47,6 +49,19 @@ export class Unconfirmed {
       ? undefined
       : { to, type, contentType, body, thread, replyTo, time, expires, tag, group, file, isQuiet }
     state.set({ [`unconfirmed/${group}/${sortable(index)} ${link}`]: { draft, expires } })
+  }
+
+  /**
+   * For a post that the outbox has sent again. The row has no draft: if the post has not come back, its first row has one; if it has,
+   * a new post would be a duplicate for every member who has read it.
+   * @param {any} message of the outbox, with its earlier link @param {{ link: string, index: number }} outcome
+   */
+  addResent(message, { link, index }) {
+    const { state, messenger } = this.#device
+    const { group, tag, isQuiet } = message
+    const key = `unconfirmed/${group}/${sortable(index)} ${link}`
+    if (!state.get(key)) state.set({ [key]: {} })
+    if (!isQuiet && messenger.posts.hasArrived(group, message.link)) this.#resent.set(key, tag)
   }
 
   /** One of this device's posts has come back. Earlier ones without a refusal came back too, but were deleted first. @param {Facts} post */
@@ -92,7 +107,12 @@ export class Unconfirmed {
     this.#repairing.delete(id)
     for (const [name, { draft, isRefused }] of state.under(`unconfirmed/${id}/`)) {
       if (!isRefused) continue
-      state.set({ [`unconfirmed/${id}/${name}`]: null })
+      const key = `unconfirmed/${id}/${name}`
+      state.set({ [key]: null })
+      if (this.#resent.has(key)) {
+        const what = 'The cluster has lost a post, and the room has refused it when it was sent again'
+        this.#device.report(new SignetError('gap', what, { group: id, tag: this.#resent.get(key) }))
+      }
       // If this identity is no longer a member, this reports the refusal.
       if (draft && !(draft.expires <= clock.reached)) groups.postAgain(draft)
     }
