@@ -6,6 +6,7 @@
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/bot_asking.hpp"
 #include "tools/cli/bot_commands.hpp"
+#include "tools/cli/bot_directory.hpp"
 #include "tools/cli/bot_program.hpp"
 #include "tools/cli/client_library.hpp"
 #include "tools/cli/unlocking.hpp"
@@ -276,6 +277,9 @@ int deploy(bot_flags flags, const common_flags& common) {
   if (!done)
     return report(done.error(), common);
   warn_of_missing_kinds(flags, *done);
+  if (const auto source = find_uncompiled_source(flags.file))
+    std::cerr << "signet: warning: " << harmless(source->string()) << " has changed since the last build, so this release lacks that change. "
+                 "Run npm run build, and deploy again\n";
   const auto release = done->release.value_or(0);
   const auto identity = harmless(done->bot.value_or(""));
   const auto trouble = find_trouble(flags, release);

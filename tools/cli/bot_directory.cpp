@@ -193,6 +193,29 @@ result<bytes> pack_bot_directory(const fs::path& directory) {
   }
 }
 
+std::optional<fs::path> find_uncompiled_source(const fs::path& directory) {
+  std::error_code unreadable;
+  if (!fs::exists(directory / "tsconfig.json", unreadable))
+    return std::nullopt;
+  std::optional<fs::path> source;
+  auto edited = fs::file_time_type::min(), compiled = edited;
+  // Ignored files count too: a build that changes no output only writes its .tsbuildinfo.
+  for (fs::recursive_directory_iterator each{directory, unreadable}, end; each != end; each.increment(unreadable)) {
+    const auto name = each->path().filename().string();
+    const auto type = each->path().extension();
+    const auto written = each->last_write_time(unreadable);
+    if (name == "node_modules" || name.starts_with('.')) {
+      each.disable_recursion_pending();
+    } else if (type == ".js" || type == ".mjs" || type == ".cjs" || type == ".tsbuildinfo") {
+      compiled = std::max(compiled, written);
+    } else if (type == ".ts" && !name.ends_with(".d.ts") && written > edited) {
+      edited = written;
+      source = each->path();
+    }
+  }
+  return edited > compiled ? source : std::nullopt;
+}
+
 bytes pack_javascript_file(bytes_view source, const std::string& file_name) {
   archive_entries entries{{file_name, {entry_type::file, std::string{as_text(source)}}}};
   set_bot_command(entries, {"/usr/bin/env", "node", "./" + file_name});

@@ -172,8 +172,10 @@ result<bots::program_manifest> describe_program(const std::filesystem::path& fil
   const auto content = read_program_file(path);
   if (!content)
     return tl::make_unexpected(content.error());
-  if (file.extension() != ".py" && !is_program_archive(*content) && ::access(path.c_str(), X_OK) != 0)
-    return fail(ec::configuration, path + " cannot be executed: " + std::strerror(errno));
+  if (file.extension() != ".py" && !is_program_archive(*content) && ::access(path.c_str(), X_OK) != 0) {
+    const auto* hint = file.extension() == ".ts" ? "; for TypeScript, run npm run build and deploy the project's directory" : "";
+    return fail(ec::configuration, path + " cannot be executed: " + std::strerror(errno) + hint);
+  }
   const auto done = ask_program(*content, "--describe");
   if (!done)
     return refuse("did not answer (" + done.error().context + ")");
@@ -182,8 +184,11 @@ result<bots::program_manifest> describe_program(const std::filesystem::path& fil
   if (done->status == command_not_found)
     return fail(ec::configuration, path + " needs an interpreter or a library that the sandbox does not find; install it under /usr, here and on "
         "every node (see docs/sandbox.md)");
-  if (done->status != 0)
-    return refuse("exited with status " + std::to_string(done->status));
+  if (done->status != 0) {
+    const bool is_script = file.extension() == ".py" || needs_file_name(file, {});
+    const auto* hint = is_script ? " (if it imports other files of yours, deploy the project's directory instead)" : "";
+    return refuse("exited with status " + std::to_string(done->status) + hint);
+  }
   if (done->output.empty() && file.extension() == ".py")
     return refuse("printed no manifest (a Python bot must end by calling bot.run())");
   try {

@@ -82,6 +82,7 @@ class OneNode(Juggling):
         rows = self.order("actor", "state", "juggler", r"box/a\,b", "--table", "notes", "--after", "#27")[0]["rows"]
         self.assertEqual([each["key"] for each in rows], ["#28", "#29"])
         self.assertIn("no message has been sent to actor box/z", self.shown("actor", "stop", "juggler", "box/z"))
+        self.assertIn("signet bot state juggler --user ada", self.shown("actor", "state", "juggler", "user/ada"))
         self.order("actor", "stop", "juggler", r"box/a\,b")
         self.assertIn("no answer in time", says("hurry a,b add 100", "call a,b add 1")[0])
         self.order("actor", "resume", "juggler", r"box/a\,b")

@@ -96,6 +96,8 @@ class Packing(WithProject):
 
         self.assertIn("has no entry point", refusal(self.write({"main.py": ""}, "nameless")))
         self.assertIn("build the bot first", refusal(self.write({"package.json": '{"main": "a.js"}'}, "unbuilt")))
+        for name, source in (("one.py", "import helper"), ("one.ts", "")):
+            self.assertIn("deploy the project's directory", refusal(self.write({name: source}, "single") / name))
         for start, cause in (("#!/bin/sh\r\n", "CRLF"), ("\ufeff#!/bin/sh\n", "byte order mark")):
             script = self.write({"bot": start}, cause.split()[0]) / "bot"
             script.chmod(0o755)
@@ -112,6 +114,14 @@ class Packing(WithProject):
         with extra.open("w") as sparse:
             sparse.truncate(65 << 20)
         self.assertIn("more than 64 MiB", refusal(project))
+
+    def test_a_typescript_source_that_is_newer_than_the_build_causes_a_warning(self) -> None:
+        names = ("dist/bot.js", "src/bot.ts", "dist/tsconfig.tsbuildinfo", "dist/bot.d.ts", "node_modules/a/a.ts")
+        project = self.write({"bot.py": EVALUATOR, "tsconfig.json": "{}"})
+        for seconds, name in enumerate(names):
+            os.utime(self.write({name: ""}) / name, (seconds, seconds))
+            warnings = self.signet("bot", "deploy", project, "--data", self.node.data).stderr
+            self.assertEqual("src/bot.ts has changed since the last build" in warnings, name == "src/bot.ts", name)
 
     def test_bot_run_deploys_again_when_any_file_changes(self) -> None:
         command = [binary(), "bot", "run", self.write_greeter(), "--data", self.node.data]
