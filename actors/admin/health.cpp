@@ -114,6 +114,15 @@ std::string span(auto seconds) {
 std::string away(auto seconds) { return span(seconds) + (seconds < 0 ? " behind" : " ahead"); }
 std::string away_from(double seconds) { return away(seconds) + (seconds < 0 ? " " : " of "); }
 
+/// Whether the system clocks of a majority of the voters, including this node's, show the same time.
+bool majority_shares_clock(const admin::node_status& status, const admin::clock::state& clock) {
+  const auto voters = std::ranges::count(status.replica.values.members, true, &admin::replica_member::voter);
+  const auto agreeing = std::ranges::count_if(clock.others, [&](const auto& other) {
+    return std::abs(other.machine_ahead_s - clock.machine_ahead_s) <= other_clock_s_max;
+  });
+  return agreeing > 0 && agreeing + 1 > voters / 2;
+}
+
 void judge_clock(const admin::node_status& status, problems& out) {
   const auto clock = status.clock.value_or(admin::clock::state{});
   const auto node = status.node;
@@ -123,14 +132,18 @@ void judge_clock(const admin::node_status& status, problems& out) {
     out.urgent("the clock of " + node + " is " + away_from(by) + "cluster time: expiry and timers ignore the system clock until you "
                                                                  "confirm or correct it",
                "if `date` is correct on this machine, run signet clock accept; otherwise set the clock with timedatectl");
+  else if (by != 0 && majority_shares_clock(status, clock))
+    out.notice("the clock of " + node + " is " + away(by) + ", since a jump " + span(clock.since_s.value_or(0)) +
+                 " ago; a majority of the nodes has the same jump, so the cluster follows it once it has lasted 10 min",
+               "if `date` is wrong, correct the clocks with timedatectl before then, or data may expire early; otherwise wait");
   else if (by != 0)
     out.notice("the clock of " + node + " is " + away(by) + ", since a jump " + span(clock.since_s.value_or(0)) + " ago; the node does not follow it" +
                  (clock.alone ? " until it has been stable for 10 min" : ", because the clocks of the other nodes disagree"),
                "correct the system clock: timedatectl");
   else if (past && past->ended_s_ago < jump_told_s)
     out.notice("the clock of " + node + " was " + away(past->by_s) + " for " + span(past->for_s) + ", until " +
-                 span(past->ended_s_ago) + " ago; expiry and timers were not affected",
-               "find out what changed the clock (timedatectl); further jumps are ignored in the same way");
+                 span(past->ended_s_ago) + " ago",
+               "find out what changed the clock (timedatectl); expiry and timers were affected only if the node has logged clock_moved");
   for (const auto& other : clock.others)
     if (const auto ahead = other.machine_ahead_s; std::abs(ahead) > other_clock_s_max)
       out.notice("the clock of " + other.node + " is " + away_from(ahead) + "this cluster's time",
@@ -165,7 +178,9 @@ void judge_file_bucket(const admin::file_bucket_status& bucket, problems& out) {
     report_unusable_bucket(bucket, out);
   if (bucket.to_move > 0)
     out.notice(files_are(bucket.to_move) + " still to be moved " + (is_in_use ? "into " : "out of ") + bucket.location,
-               "wait. A lost file cannot be moved, so if the number does not fall, run: signet cluster files");
+               is_in_use && bucket.cause == "not_owner"
+                 ? "they move once this cluster owns the prefix; see Ownership and takeover in docs/object-storage.md"
+                 : "wait. A lost file cannot be moved, so if the number does not fall, run: signet cluster files");
   if (!bucket.deletion_problem.empty())
     out.notice("deleted files may remain in the bucket: " + bucket.deletion_problem,
                "the cluster keeps trying. If the cause cannot be removed, see If the bucket is lost in docs/object-storage.md");

@@ -45,7 +45,8 @@ result<std::string> choose_member(const raft::configuration& members, const std:
   if (known)
     return node;
   if (!node.empty())
-    return fail(ec::configuration, "node " + node + " is not in this backup's cluster; its nodes are: " + node_names(members));
+    return fail(ec::configuration, "node " + node + " is not in this backup's cluster; its nodes are: " + node_names(members) +
+                                     ". If it joined after the backup, restore those nodes, and then add it again (docs/backup.md)");
   if (members.size() == 1)
     return members.front().address;
   return fail(ec::configuration,

@@ -22,8 +22,10 @@ int show(const std::string& data, const common_flags& common) {
   std::cout << "cluster time   " << utc_text(clock.time_ms) << "\n"
             << "machine clock  " << utc_text(clock.machine_ms) << (clock.synchronised ? "" : "  (not synchronised)")
             << "\n";
-  for (const auto& other : clock.others)
-    std::cout << harmless(other.node) << " is " << std::lround(other.machine_ahead_s) << " s ahead\n";
+  for (const auto& other : clock.others) {
+    const auto ahead_s = std::lround(other.machine_ahead_s);
+    std::cout << harmless(other.node) << " is " << std::abs(ahead_s) << (ahead_s < 0 ? " s behind\n" : " s ahead\n");
+  }
   if (clock.asks)
     std::cout << paint(colour::red, "the two times differ.")
               << "  If the machine clock is correct, run: signet clock accept. Otherwise correct it with timedatectl\n";

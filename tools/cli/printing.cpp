@@ -22,6 +22,9 @@ const char* word(authorship verdict, const opened_message& opened) {
 
 std::string body_text(const opened_message& opened, const saved_file& saved, inbox_position position) {
   const auto metadata = opened.attachment();
+  if (opened.unreadable == "not_for_this_device")
+    return "(cannot be read: not_for_this_device; this device never had its key or has deleted it, so ask the author "
+           "to send it again)";
   if (!opened.unreadable.empty())
     return "(cannot be read: " + std::string{opened.unreadable} + ")";
   const auto& contents = opened.contents;

@@ -142,6 +142,17 @@ void warn_of_erasures(const restore_flags& flags, const storage::erasure_list& l
         << utc_text(value(list.since)) << ". Add an older list with another --erasures\n";
 }
 
+/// A device deletes an encryption key seven days after it has replaced it, and an older backup may still announce that
+/// key.
+void warn_of_deleted_encryption_keys(wall_ms backup_time) {
+  constexpr std::uint64_t key_grace_ms = 7 * 86'400'000ULL;
+  if (value(system_clock().wall()) > value(backup_time) + key_grace_ms)
+    std::cerr << "signet: warning: this backup is more than 7 days old, so it may announce encryption keys that "
+                 "devices have since deleted. A private message that is sent to such a device before it reconnects is "
+                 "accepted, but cannot be decrypted. Ask all users to connect each of their devices before they send "
+                 "anything (docs/backup.md)\n";
+}
+
 void warn_of_missing_secret(const fs::path& data, const key_folder& keys, bool has_peers) {
   auto loaded = load_cluster_secret(keys);
   const auto secret = loaded ? std::optional{std::move(*loaded)} : std::nullopt;
@@ -241,6 +252,7 @@ int restore(const restore_flags& flags, const common_flags& common) {
     return report(published.error(), common);
   const bool has_peers = manifest.members.size() > 1;
   warn_of_erasures(flags, *erased, manifest.time);
+  warn_of_deleted_encryption_keys(manifest.time);
   warn_of_missing_secret(flags.data, folder, has_peers);
 
   const auto data = fs::absolute(flags.data).string();

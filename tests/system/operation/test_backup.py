@@ -235,6 +235,10 @@ class BackupOfACluster(unittest.TestCase):
         self.assertEqual(refused.returncode, 73)
         self.assertIn("signet recover", refused.stderr)
 
+        refused = cluster.signet("restore", file, "--data", lost.data, "--name", "d", "--new-keys", check=False)
+        self.assertEqual(refused.returncode, 73)
+        self.assertIn("its nodes are: a, b, c. If it joined after the backup, restore those nodes", refused.stderr)
+
         # The keys of one node are not accepted for another.
         mixed = cluster.directory / "mixed"
         mixed.mkdir(0o700)

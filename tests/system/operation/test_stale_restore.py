@@ -4,6 +4,7 @@ import pathlib
 import socket
 import sys
 import unittest
+from unittest import mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from cluster import wait_for
@@ -110,6 +111,17 @@ class Deletions(Operating):
 class Clients(Operating):
     def app(self, to="", text="", count=0):
         return json.loads(javascript(APP, self.node.url, str(self.here / "app.store"), to, text, str(count)))
+
+    def test_a_restore_warns_if_the_backup_may_announce_deleted_encryption_keys(self) -> None:
+        (a,) = self.found("a")
+        self.order("backup", self.here / "old")
+        a.stop()
+        faketime = str(next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1")))
+        for age, warns in ("+6d", False), ("+8d", True):
+            later = ("env", f"LD_PRELOAD={faketime}", f"FAKETIME={age}", "FAKETIME_DONT_FAKE_MONOTONIC=1")
+            with mock.patch.object(self.cluster, "command_prefix", later):
+                restored = self.restore(self.here / "old")
+            self.assertEqual((restored.returncode, "encryption keys" in restored.stderr), (0, warns), restored.stderr)
 
     def test_a_lost_file_drops_no_text_behind_it_and_a_reader_sees_reused_numbers(self):
         (a,) = self.found("a")

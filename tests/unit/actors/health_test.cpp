@@ -148,5 +148,18 @@ BOOST_AUTO_TEST_CASE(a_clock_that_jumps_is_named_with_its_node_and_its_jump) {
   BOOST_TEST(problems_of(status).empty());
 }
 
+BOOST_AUTO_TEST_CASE(a_jump_of_a_majority_of_the_clocks_is_announced_before_the_cluster_follows_it) {
+  const auto with_voters = [](int voters) {
+    auto status = healthy();
+    for (int each = 0; each < voters; ++each)
+      status["replica"]["members"].push_back({{"voter", true}, {"linked", true}, {"self", each == 0}});
+    status["clock"] = {{"machine_ahead_s", 7'200.0}, {"since_s", 6}, {"asks", false}, {"alone", false},
+                       {"others", {{{"node", "b"}, {"machine_ahead_s", 7'199.0}}, {{"node", "c"}, {"machine_ahead_s", 0.4}}}}};
+    return problems_of(status).dump();
+  };
+  BOOST_TEST(with_voters(3).find("the cluster follows it once it has lasted 10 min") != std::string::npos);
+  BOOST_TEST(with_voters(5).find("the node does not follow it") != std::string::npos);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 } // namespace signet
