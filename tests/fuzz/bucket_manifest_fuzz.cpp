@@ -2,18 +2,12 @@
 // also read as the fields of a manifest that has a valid checksum and a valid box.
 #include "messages/envelope/labels.hpp"
 #include "storage/backup/bucket_manifest.hpp"
-
-#include <cstdlib>
+#include "tests/fuzz/must.hpp"
 
 using namespace signet;
 using namespace signet::storage;
 
 namespace {
-
-void insist(bool holds) {
-  if (!holds)
-    std::abort();
-}
 
 const operator_key& known_key() {
   static const auto key = operator_key::from_text(as_bytes("signet-key-v1 " + std::string(64, 'a')));
@@ -45,22 +39,24 @@ result<bucket_contents> read_with_checksum(bytes unchecked, const std::string& n
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const bytes_view input{data, size};
   if (const auto entry = parse_entry(as_text(input)))
-    insist(new_run_name(sequence_of(entry->run), start_of(entry->run)).starts_with(entry->run.substr(0, 9)));
-  insist(!read_with_checksum(to_bytes(input), "name"));
+    must(new_run_name(sequence_of(entry->run), start_of(entry->run)).starts_with(entry->run.substr(0, 9)),
+         "a run keeps its name");
+  must(!read_with_checksum(to_bytes(input), "name"), "random bytes are no manifest");
 
   static const auto key = data_key::generate(system_random());
   static const auto lock = known_key().lock(key, system_random());
   const auto manifest = manifest_of(as_text(input), key, *lock);
-  insist(!read_with_checksum(manifest, "another name"));
+  must(!read_with_checksum(manifest, "another name"), "a manifest belongs to its name");
   const auto contents = read_with_checksum(manifest, "name");
   if (!contents)
     return 0;
   std::vector<backup_part> parts;
   for (const auto& each : contents->objects)
     parts.insert(parts.end(), each.parts.begin(), each.parts.end());
-  insist(parts == contents->manifest.parts);
+  must(parts == contents->manifest.parts, "the objects hold all parts");
   const auto encoded = encode_manifest("name", {*lock, 1, {}}, *contents, key);
   const auto again = stored_manifest::decode(encoded, "name", "name").value().decrypt(known_key());
-  insist(again && again->manifest == contents->manifest && again->objects.size() == contents->objects.size());
+  must(again && again->manifest == contents->manifest && again->objects.size() == contents->objects.size(),
+       "a manifest reads as it was written");
   return 0;
 }
