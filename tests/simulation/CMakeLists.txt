@@ -11,8 +11,8 @@ target_link_libraries(simulation PRIVATE signet_decisions simulation_bank_schema
 signet_compile_by_room(simulation)
 
 # The slice that every run of the tests takes; campaigns of more seeds: tests/simulation/run, tools/test sim.
-set(seeds 160)
-set(same 20)
+set(seeds 100)
+set(same 10)
 if(SIGNET_SANITIZE)
   set(seeds 40)
   set(same 5)

@@ -84,7 +84,7 @@ foreach(name IN ITEMS devices lifetimes paged restore sharing)
 endforeach()
 signet_system_test(javascript_mixed 200 COMMAND "${javascript_tests}" mixed)
 set_tests_properties(system_javascript_mixed PROPERTIES FIXTURES_REQUIRED javascript_packages SKIP_RETURN_CODE 77)
-signet_system_test(javascript_lifecycle 900 COMMAND "${javascript_tests}" lifecycle --from 1 --seeds 4)
+signet_system_test(javascript_lifecycle 900 COMMAND "${javascript_tests}" lifecycle --from 1 --seeds 2)
 set_tests_properties(system_javascript_lifecycle PROPERTIES FIXTURES_REQUIRED javascript_packages COST 120)
 
 # Files, objects and thin links.

@@ -24,7 +24,7 @@ await me.close()
 """
 
 
-class Installing(unittest.TestCase):
+class OutsideTheCheckout(unittest.TestCase):
     def setUp(self):
         self.work = pathlib.Path(tempfile.mkdtemp(prefix="signet-install-"))
         self.addCleanup(shutil.rmtree, self.work)
@@ -55,6 +55,8 @@ class Installing(unittest.TestCase):
                 "an answer", lambda: "verified" in node.signet("inbox", "--as", "alice", "--node", node.url).stdout
             )
 
+
+class Installing(OutsideTheCheckout):
     def test_cmake_install(self):
         prefix = self.work / "prefix"
         self.do("cmake", "--install", os.environ["SIGNET_BUILD"], "--prefix", prefix)
@@ -79,12 +81,6 @@ class Installing(unittest.TestCase):
         self.do("signet", "new", "bot", "greeter")
         self.bot_answers()
 
-    def test_fetch_content(self):
-        project = shutil.copytree(SOURCE / "bots/template", self.work / "greeter") / "CMakeLists.txt"
-        fetch = f"include(FetchContent)\nFetchContent_Declare(Signet GIT_REPOSITORY {self.git_url()} GIT_TAG main OVERRIDE_FIND_PACKAGE)\n"
-        project.write_text(project.read_text().replace("find_package(", fetch + "find_package("))
-        self.bot_answers()
-
     def test_npm(self):
         root, client = (
             json.loads((SOURCE / folder / "package.json").read_text()) for folder in (".", "clients/javascript")
@@ -99,5 +95,15 @@ class Installing(unittest.TestCase):
             self.assertEqual(self.do("node", "app.mjs", node.url, node.bot().hex()), "installed\n")
 
 
+class FromSource(OutsideTheCheckout):
+    """This compiles the SDK again, so only `tools/test package` runs it."""
+
+    def test_fetch_content(self):
+        project = shutil.copytree(SOURCE / "bots/template", self.work / "greeter") / "CMakeLists.txt"
+        fetch = f"include(FetchContent)\nFetchContent_Declare(Signet GIT_REPOSITORY {self.git_url()} GIT_TAG main OVERRIDE_FIND_PACKAGE)\n"
+        project.write_text(project.read_text().replace("find_package(", fetch + "find_package("))
+        self.bot_answers()
+
+
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(defaultTest="Installing")
