@@ -93,6 +93,8 @@ status cluster_watch::poll(client_core::client& node) {
   constexpr std::chrono::milliseconds notice_delay{200};
   const auto generation = connection_->nodes.generation();
   const bool is_new = std::exchange(subscribed_generation_, generation) != generation;
+  if (const auto config = account_->config(); config && is_new)
+    connection_->announce_key(*config, node);
   const auto notice = (is_new ? node.subscribe({client_core::session_topic}) : node.poll()).and_then([&] {
     return node.next(in(is_new ? notice_delay : std::chrono::milliseconds{}), client_core::session_topic);
   });

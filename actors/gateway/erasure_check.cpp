@@ -46,12 +46,16 @@ lane_state ask_about(const lane_address& lane, const node_access& access, const 
   if (!connection)
     return lane_state::unusable;
   const auto login = (*connection)->nodes.run([&](client_core::client& node) {
+    (*connection)->announce_key(account, node);
     if (node.device() != lane.signer)
       out = lane_state::unusable;
     else if (const auto end = client_core::ask_lane_end(node, lane.recipient))
       out = value(end->n) == 0 ? lane_state::rolled_back : lane_state::accepted;
     return status{};
   });
+  // A published identity is always admitted, so the cluster has no message from this one.
+  if (!login && login.error().code == ec::not_invited)
+    return lane_state::rolled_back;
   return !login && is_account_refused(login.error()) ? lane_state::unusable : out;
 }
 
@@ -112,8 +116,12 @@ void erasure_check::retire_erased(const std::vector<account_config_ptr>& unknown
     if (++logins > logins_max || shared_.is_stopping)
       continue;
     const auto connection = account_connection::open(shared_.access, each->name);
-    const auto login = connection.and_then(
-        [](const auto& opened) { return opened->nodes.run([](client_core::client&) { return status{}; }); });
+    const auto login = connection.and_then([&](const auto& opened) {
+      return opened->nodes.run([&](client_core::client& node) {
+        opened->announce_key(*each, node);
+        return status{};
+      });
+    });
     if (!login && login.error().code == ec::banned) {
       log_warning("account_erased", log_field("account", each->name),
                   log_field("next", "run signet gateway remove " + each->name + ", and delete " +

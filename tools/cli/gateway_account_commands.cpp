@@ -94,10 +94,7 @@ result<account_settings> draft_account(const account_command_flags& flags, const
 status publish_account(const gateway::node_access& access, const own_identity& who, const std::string& privacy,
                        const common_flags& common) {
   const home where{access.home.identities(who.name)};
-  auto options = access.options;
-  options.advice.uninvited +=
-      "; if the cluster is closed, its operator must run signet member add " + who.who().hex() + " first";
-  const auto node = connect_to_any(where, who, options, common);
+  const auto node = connect_to_any(where, who, access.options, common);
   if (!node)
     return tl::make_unexpected(node.error());
   const auto done = publish_missing(**node, who)
@@ -130,6 +127,10 @@ status add_account(const account_command_flags& flags, const common_flags& commo
   if (!who)
     return tl::make_unexpected(who.error());
   settings->permalink = who->who().hex();
+  access->options.advice.uninvited =
+      "ask its operator for an invitation, and give it to signet gateway add with --invitation WORD; "
+      "if the cluster is closed, its operator must run signet member add " +
+      settings->permalink + " first";
   nlohmann::json outcome{{"name", flags.name}, {"permalink", settings->permalink}, {"password", password}};
   if (!settings->webhook_secret.empty())
     outcome["webhook_secret"] = settings->webhook_secret;
@@ -147,8 +148,9 @@ status add_account(const account_command_flags& flags, const common_flags& commo
 }
 
 status apply_account_privacy(const account_command_flags& flags, const common_flags& common) {
-  return find_node_access(flags.trust, common).and_then([&](const gateway::node_access& access) {
+  return find_node_access(flags.trust, common).and_then([&](gateway::node_access access) {
     return access.home.identities(flags.name).load(flags.name).and_then([&](const own_identity& who) {
+      access.options.advice.uninvited = gateway::readmission_advice(who.who());
       return publish_account(access, who, flags.account.privacy, common);
     });
   });

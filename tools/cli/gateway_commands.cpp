@@ -11,8 +11,6 @@ gateway::gateway_home find_gateway_home(const common_flags& common) {
 result<gateway::node_access> find_node_access(const tls_trust& trust, const common_flags& common) {
   gateway::node_access out{find_gateway_home(common), node_urls(common), options_for(trust, common)};
   out.options.packet_bytes_max = 384 * 1024;
-  out.options.advice.uninvited =
-      "ask its operator for an invitation, and give it to signet gateway add with --invitation WORD";
   for (const auto& url : out.urls)
     if (const auto parsed = parse_node_url(url); !parsed)
       return tl::make_unexpected(parsed.error());

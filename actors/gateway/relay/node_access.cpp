@@ -2,8 +2,17 @@
 
 #include "actors/gateway/relay/monitoring.hpp"
 #include "actors/supervision/backoff.hpp"
+#include "clients/cpp/encryption_keys.hpp"
 
 namespace signet::gateway {
+namespace {
+
+client_core::client_options options_for_account(client_core::client_options options, const permalink& account) {
+  options.advice.uninvited = readmission_advice(account);
+  return options;
+}
+
+} // namespace
 
 account_connection::account_connection(const node_access& access, client_core::own_identity identity)
     : where{access.home.identities(identity.name)}, who{std::move(identity)}, warn{[account =
@@ -11,7 +20,8 @@ account_connection::account_connection(const node_access& access, client_core::o
                                                                                        const std::string& text) {
         log_warning("client_warning", account + log_field("text", text));
       }},
-      nodes{where, who, access.urls, access.options, warn}, node_count{access.urls.size()} {
+      nodes{where, who, access.urls, options_for_account(access.options, who.who()), warn}, node_count{
+                                                                                                access.urls.size()} {
   nodes.retry_only_once();
 }
 
@@ -19,6 +29,15 @@ result<std::unique_ptr<account_connection>> account_connection::open(const node_
                                                                      const std::string& account) {
   return access.home.identities(account).load(account).map(
       [&](client_core::own_identity who) { return std::make_unique<account_connection>(access, std::move(who)); });
+}
+
+void account_connection::announce_key(const account_config& account, client_core::client& node) const {
+  if (account.settings.privacy != "off")
+    client_core::try_announce_reading_key(where, who, node, warn);
+}
+
+std::string readmission_advice(const permalink& account) {
+  return "ask the cluster's operator to run: signet member add " + account.hex();
 }
 
 bool is_account_refused(const error& problem) {

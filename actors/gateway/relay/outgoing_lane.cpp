@@ -14,9 +14,9 @@ constexpr std::chrono::seconds uncertainty{30};
 error refusal_for(outcome_code code) {
   switch (code) {
     case outcome_code::not_for_here:
-      return {
-          ec::unknown_identity,
-          "the recipient is not published in this cluster, or was erased; a new one must run: signet id publish NAME"};
+      return {ec::unknown_identity,
+              "the recipient is not published in this cluster, was erased, or is a bot that is not deployed; "
+              "a new person must run: signet id publish NAME"};
     case outcome_code::rate_limited: return {ec::quota, "a quota of the account or of the recipient is used up"};
     case outcome_code::file_missing:
       return {ec::unavailable, "the cluster no longer has the uploaded file; send it again"};

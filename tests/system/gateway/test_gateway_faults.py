@@ -145,6 +145,14 @@ class ClusterFaults(FaultTest):
         self.administer("restore", backup)
         self.node.start()
 
+    def restore_and_check_erasures(self, backup: pathlib.Path, erased: Client) -> None:
+        """Returns when the check that the gateway makes at its start has reached its last step, which finds `erased`."""
+        self.gateway.stop()
+        self.restore(backup)
+        self.administer("member", "erase", erased.account.permalink)
+        self.gateway.start()
+        self.gateway.wait_for_log("account_erased", erased.account.name)
+
     def test_publishers_wait_while_the_node_is_away(self) -> None:
         client, payloads = self.client(), [b"%04d" % number * 1_000 for number in range(600)]
         reader = self.client()
@@ -238,15 +246,42 @@ class ClusterFaults(FaultTest):
         backup = self.back_up("without-recipient.backup")
         self.gateway.add_person("heidi")
         client.post("heidi", b"lost")
-        self.gateway.stop()
-        self.restore(backup)
-        self.administer("member", "erase", erased.account.permalink)
-        self.gateway.start()
-        self.gateway.wait_for_log("account_erased", erased.account.name)  # the last step of the check for erasures
+        self.restore_and_check_erasures(backup, erased)
         client.post("heidi", b"refused", status=404)
         self.gateway.talk("id", "publish", "heidi", "--privacy", "required")
         client.post("heidi", b"after the restore")
         self.assertEqual(self.gateway.bodies("heidi"), [b"lost", b"after the restore"])
+
+    def test_an_idle_account_that_is_newer_than_the_backup_gets_private_messages(self) -> None:
+        erased = self.client()
+        backup = self.back_up("without-accounts.backup")
+        # The gateway stays logged in as its first account, and logs in as the other one only to check it.
+        idle = [self.gateway.add_account(name) for name in ("a-first", "a-second")]
+        self.restore_and_check_erasures(backup, erased)
+        for account in idle:
+            self.gateway.send(account.name, "command", "--privacy", "required")
+            (message,) = Client(self.gateway, account).drain()
+            self.assertEqual((message["text"], message["private"]), ("command", True))
+
+    def test_an_account_that_a_restore_has_left_without_admission_keeps_its_messages(self) -> None:
+        erased = self.client()
+        self.gateway.add_account("a-member")  # the check for erasures needs an account that can log in
+        self.addCleanup(self.administer, "member", "admission", "open")
+        self.administer("member", "admission", "invitation")
+        backup = self.back_up("restricted.backup")
+        self.administer("member", "admission", "open")
+        client = self.client()
+        self.gateway.add_person("ivan")
+        client.post("ivan", b"lost")
+        self.restore_and_check_erasures(backup, erased)
+        refusal = client.post("ivan", b"refused", status=403).json
+        self.assertIn(f"signet member add {client.account.permalink}", refusal["detail"])
+        self.administer("member", "add", client.account.permalink)
+        self.administer("member", "admission", "open")
+        self.gateway.talk("id", "publish", "ivan", "--privacy", "required")
+        self.gateway.restart()  # ends the pause after the refused login
+        client.post("ivan", b"after the restore")
+        self.assertEqual(self.gateway.bodies("ivan"), [b"lost", b"after the restore"])
 
     def test_an_erased_recipient_is_refused_and_others_are_not(self) -> None:
         client, erased = self.client(), self.gateway.add_person("erin")
@@ -465,7 +500,17 @@ class FullDisk(unittest.TestCase):
         gateway.send("device", "delivered")
         self.assertEqual(texts(client.drain()), ["delivered"])
 
+        # An acknowledgement is written to a file only while an earlier message is unacknowledged.
+        for text in ("unread", "read"):
+            gateway.send("device", text)
+        path = "/v1/inbox/" + wait_for("both messages", lambda: client.inbox()[1:])[0]["id"]
+        with (disk / "ballast").open("ab") as ballast:
+            ballast.write(bytes(shutil.disk_usage(disk).free))
+        self.assertIn("the gateway's disk", client.request("DELETE", path, status=507).json["detail"])
+
         (disk / "ballast").unlink()
+        wait_for("a saved acknowledgement", lambda: client.request("DELETE", path, status=None).status == 204)
+        self.assertEqual(texts(client.drain()), ["unread"])
         wait_for("free space", lambda: client.post("bob", b"after", status=None).status == 200)
         self.assertEqual(gateway.bodies(), [b"after"])
 
