@@ -17,6 +17,10 @@ const final = ['store_failed', 'invalid_argument', 'closed']
 const farewells = ['taken_over', 'revoked_key']
 /** These end it only if every node says so in turn: one that lies must not keep us from the others. */
 const refusals = ['login_refused', 'not_invited', 'banned', 'node_key', 'other_cluster', 'protocol_error']
+/** The CONNACK code of a node that is running but cannot accept a login now. */
+const serverUnavailable = 0x88
+const unavailableAdvice =
+  'The node may lack a quorum, be overloaded, or have no free space for a new identity. Try again later, or ask the operator to run: signet status'
 
 /** Keeps a device attached to one of its nodes. */
 export class Attachment {
@@ -174,7 +178,8 @@ export class Attachment {
     const giveUp = () => {
       const cause = this.#lastError
       const what = `Cannot log in at ${this.#device.options.urls.join(', ')}: ${cause?.what ?? 'no answer yet'}`
-      waiter.reject(new SignetError('unreachable', what, { cause }))
+      const advice = cause?.cause?.code === serverUnavailable ? unavailableAdvice : undefined
+      waiter.reject(new SignetError('unreachable', what, { cause, advice }))
     }
     try {
       return await new Promise((resolve, reject) => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 import test from 'node:test'
+import { Signet, memoryStore } from 'signet-client'
 import { Connection } from '../src/connection.js'
 import { random, ready } from '../src/crypto.js'
 import { Watch } from '../src/watch.js'
@@ -29,6 +30,18 @@ test('a refused subscription is no success', async (t) => {
     connection.open(`mqtt://127.0.0.1:${server.address().port}`, { login, on: {} }),
     /refuses a subscription \(0x87\)/
   )
+})
+
+test('a node that answers but is unavailable is not blamed on the URL', async (t) => {
+  const server = createServer((socket) =>
+    socket.on('error', () => {}).once('data', () => socket.end(Uint8Array.from([0x20, 3, 0, 0x88, 0])))
+  ).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const me = await Signet.open({ url: `mqtt://127.0.0.1:${server.address().port}`, store: memoryStore(), timeoutMs: 0 })
+  t.after(() => me.close().then(() => server.close()))
+  await new Promise((resolve) => me.on('state', resolve))
+  t.mock.method(globalThis, 'setTimeout', (work) => queueMicrotask(work), { times: 1 })
+  await assert.rejects(me.lookup(me.permalink), { code: 'unreachable', message: /no free space.*signet status/ })
 })
 
 test('a network that dies at any moment is noticed within 30 s', (t) => {
