@@ -243,7 +243,8 @@ export class Signet {
       await this.erase(sent)
       return 'erased'
     } catch (error) {
-      if (error.code !== 'acknowledged') throw error
+      // The recipient may have a message that the cluster has pruned, or has lost in a restore.
+      if (!['acknowledged', 'not_found'].includes(error.code)) throw error
     }
     await readers.refresh(connection, [sent.to])
     if (!messenger || !readers.of(sent.to).readsNotes) await this.askToErase(sent)

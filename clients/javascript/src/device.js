@@ -79,9 +79,14 @@ export class Device {
         this.messenger?.noteGone()
         this.#forget()
       },
-      tellReadAgain: () => {
+      tellReadAgain: (hasChanged) => {
         this.readers.distrustIndex()
         this.messenger?.groups.keys.retire()
+        if (hasChanged) this.messenger?.posts.beginRecheck()
+      },
+      tellKnown: (entry) => {
+        this.receiver.noteKnown(entry)
+        this.#forget()
       },
       acknowledgeMax: () => this.messenger?.heldFiles.acknowledgeMax ?? Infinity,
       report: (error) => this.report(error),

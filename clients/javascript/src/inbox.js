@@ -39,6 +39,7 @@ export class Inbox {
   #tellGone
   #acknowledgeMax
   #tellReadAgain
+  #tellKnown
   #lanes
   #connection = null
   #payloads = []
@@ -70,9 +71,11 @@ export class Inbox {
    * isFirstDevice: nobody else can have read for this device, so its inbox begins at 1, whatever a node says.
    * hasOwnCursor: only this store has read with this key, so a cursor at the node is ahead of it only if the store was restored.
    * acknowledgeMax() is the highest position of which the node may be told.
-   * tellReadAgain() is called when the positions have changed, as after a restore of the cluster.
+   * tellReadAgain(hasChanged) is called when the inbox is read again: because its positions have changed, as after a restore of the
+   * cluster, or because pruning leaves no other way to check that. tellKnown(entry) is then called for each message that is skipped.
    */
-  constructor (state, self, directory, { handle, report, tellGone, isFirstDevice = false, hasOwnCursor = isFirstDevice, acknowledgeMax = () => Infinity, tellReadAgain = () => {} }) {
+  constructor (state, self, directory, { handle, report, tellGone, isFirstDevice = false, hasOwnCursor = isFirstDevice, acknowledgeMax = () => Infinity, tellReadAgain = (hasChanged) => {}, tellKnown = (entry) => {} }) {
+    this.#tellKnown = tellKnown
     this.#tellReadAgain = tellReadAgain
     this.#acknowledgeMax = acknowledgeMax
     this.#state = state
@@ -219,7 +222,7 @@ export class Inbox {
       : entry.position > this.#start && entry.position < last.position && !entry.isReference && !this.#lanes.isKnown(entry)
     const other = last && entries.find(differs)
     if (other) {
-      this.#readAgain()
+      this.#readAgain(!isPruned(other))
       throw isPruned(other)
         ? new SignetError('disconnected', 'The last message that was read is pruned, so the inbox is compared from its beginning')
         : new SignetError('withheld', `Position ${other.position} of the inbox holds another message than before`, { position: other.position })
@@ -262,7 +265,10 @@ export class Inbox {
         { position: entry.position, link: hex(entry.link) }))
       return this.#finish(entry, {})
     }
-    if (this.#lanes.isKnown(entry)) return this.#finish(entry, this.#lanes.follow(entry))
+    if (this.#lanes.isKnown(entry)) {
+      this.#tellKnown(entry)
+      return this.#finish(entry, this.#lanes.follow(entry))
+    }
     const reuse = this.#lanes.findReuse(entry)
     if (reuse) this.#report(reuse)
     const reading = this.#reading
@@ -295,14 +301,14 @@ export class Inbox {
   }
 
   /** From the beginning: what was handled before is skipped. */
-  #readAgain () {
+  #readAgain (hasChanged = true) {
     ++this.#reading
     this.#timesBehind = 0
     this.#begun = this.#handled = this.#start
     this.#last = undefined
     this.#lanes.begin()
     this.#state.set({ inbox: this.#start, start: this.#start, given: this.#given, gone: 0, last: null })
-    this.#tellReadAgain()
+    this.#tellReadAgain(hasChanged)
   }
 
   /** acknowledgeMax() has risen. */

@@ -13,6 +13,12 @@ const [callerMsMax, handlerMsMax] = [250, 10000]
 /** A message fails for these now, and maybe not on the next connection. */
 export const temporary = ['rate_limited', 'overloaded', 'unreachable', 'store_failed']
 
+/** The body of a message in which a room forwards a post. @param {import('./message.js').Facts} facts */
+function postIn({ toMany, type, bytes }) {
+  const said = toMany && type === 'Said' && attempt(() => JSON.parse(textOf(bytes)))
+  return isGroupId(said?.room) ? said : undefined
+}
+
 /** Takes checked entries of the inbox to the application: opens them, keeps notes from it, and tries its handler until that is done. */
 export class Receiver {
   #device
@@ -93,6 +99,12 @@ export class Receiver {
     return entry
   }
 
+  /** The inbox is being read again, and still has this entry, which was handled before. @param {any} entry */
+  noteKnown(entry) {
+    const said = postIn(factsOf(entry))
+    if (said) this.#device.messenger?.posts.noteKnown(said.room)
+  }
+
   /** Rejects only if the entry is worth another try. Anybody can send one, so its content must never block the inbox. @param {any} entry */
   async take(entry) {
     const { connection } = this.#device.attachment
@@ -121,8 +133,8 @@ export class Receiver {
       if (await messenger?.groups.takeMembership(outside.contentType, outside, standing)) return
       return this.refuse(outside, error.reason ?? 'damaged', 'A private message cannot be decrypted')
     }
-    const said = facts.toMany && facts.type === 'Said' && attempt(() => JSON.parse(textOf(facts.bytes)))
-    if (isGroupId(said?.room)) await messenger?.posts.take(said, facts)
+    const said = postIn(facts)
+    if (said) await messenger?.posts.take(said, facts)
     else if (messenger) await messenger.take(facts, standing)
     else if (!(facts.private && facts.type === noteType)) await this.hand(facts)
   }

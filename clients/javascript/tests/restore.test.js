@@ -51,13 +51,15 @@ async function closeWhenProved(clients, stores) {
   await Promise.all(clients.map((each) => each.close()))
 }
 
-test('after a restore, new posts arrive and later changes of groups hold', async (t) => {
-  const { open, backUp, restore } = await start(t)
+test('after a restore, new posts and unsends arrive, later changes of groups hold, and late members are warned', async (t) => {
+  const { open, errors, backUp, restore } = await start(t)
   const stores = [memoryStore(), memoryStore(), memoryStore()]
   const openAll = () => Promise.all(stores.map((store) => open({ store, marks: false })))
   let [owner, anna, ben] = await openAll()
   const old = await owner.createGroup('Old', [anna.permalink])
+  await until(() => anna.groups.length === 1)
   backUp()
+  const regretted = await owner.send(anna.permalink, 'regretted')
   for (const text of ['one', 'two', 'three']) await owner.send(old.id, text)
   await owner.changeGroup(old.id, { add: [ben.permalink] })
   const young = await owner.createGroup('Young', [anna.permalink])
@@ -71,9 +73,15 @@ test('after a restore, new posts arrive and later changes of groups hold', async
   await Promise.all([anna.send(young.id, 'to the young group'), ben.send(old.id, 'from the late member')])
   for (const store of stores.slice(1))
     await until(async () => (await rowsOf(store, 'unconfirmed/')).some(({ isRefused }) => isRefused))
+  // Anna has been in the old group since before the backup, so only Ben is warned about it.
+  const warned = () => errors.filter(({ what }) => /lost all earlier posts/.test(what)).map(({ group }) => group)
+  await until(() => warned().length >= 2)
+  assert.deepEqual(warned().sort(), [old.id, young.id].sort())
   owner = await open({ store: stores[0], marks: false })
   await owner.send(old.id, 'new')
   await Promise.all([has(owner, 'to the young group'), has(anna, 'from the late member'), has(anna, 'new')])
+  assert.equal(await owner.takeBack(regretted), 'asked')
+  await until(() => !texts(anna).includes('regretted'))
   assert.deepEqual(texts(anna).sort(), ['from the late member', 'new', 'one', 'three', 'to the young group', 'two'])
 })
 
@@ -86,11 +94,14 @@ test('the refusal of a post that is resent after a restore is reported, and is n
   await until(() => anna.groups.length === 1)
   await until(async () => (await rowsOf(stores[0], 'answered/')).length === 0)
   const unproven = t.mock.method(Prover.prototype, 'ask', () => {}).mock
-  await anna.send(id, 'rolled back', { tag: 'lost' })
+  const { index } = await anna.send(id, 'rolled back', { tag: 'lost' })
   await Promise.all([has(anna, 'rolled back'), has(owner, 'rolled back')])
   await Promise.all([owner.close(), anna.close()])
   unproven.restore()
   await restore()
+  // While its log is shorter than that index, the node answers that it may be behind, and the client waits for minutes.
+  const other = await open({ messenger: false })
+  await until(async () => (await other.send(other.permalink, 'filler')).index > index)
   const again = await open({ store: stores[1], marks: false })
   await until(() => texts(again).length > 1 || errors.some(({ code, group }) => code === 'delayed' && group === id))
   assert.deepEqual(texts(again), ['rolled back'])

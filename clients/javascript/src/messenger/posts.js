@@ -21,6 +21,8 @@ const recentMax = 16
 export class Posts {
   #device
   #isReleasing = false
+  /** While the inbox is read again: the groups of which it has not shown an earlier post yet. @type {Set<string>} */
+  #unseen = new Set()
 
   /** @param {import('../device.js').Device} device */
   constructor(device) {
@@ -50,6 +52,28 @@ export class Posts {
       ...Object.fromEntries(dropped.map(([key]) => [`held/${key}`, null])),
       [`held/${sortable(position)}`]: post
     })
+  }
+
+  /**
+   * A restored room does not list a member who was added after the backup, and forwards nothing to them until the owner repairs it.
+   * It also uses its numbers again, so they show no gap. The only evidence is that the inbox has lost every earlier post.
+   */
+  beginRecheck() {
+    const { state, self, messenger } = this.#device
+    const joined = messenger.groups.rosters.all.filter(({ owner }) => owner !== self.permalink)
+    this.#unseen = new Set(joined.map(({ id }) => id).filter((id) => state.get(`post/${id}`)))
+  }
+
+  /** @param {string} id */
+  noteKnown(id) {
+    this.#unseen.delete(id)
+  }
+
+  finishRecheck() {
+    const what =
+      'The inbox has lost all earlier posts of a group, so posts that are sent before its owner has been online may be missing'
+    for (const id of this.#unseen) this.#device.report(new SignetError('withheld', what, { group: id }))
+    this.#unseen.clear()
   }
 
   /** Looks again at posts that came before their key or their roster. @param {string} [id] */
