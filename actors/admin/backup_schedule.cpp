@@ -18,6 +18,13 @@
 namespace signet {
 namespace {
 
+/// A takeover happens in the bucket, so the node learns of it only by trying again.
+constexpr std::int64_t takeover_retry_s = 10;
+
+bool advises_takeover(const std::optional<admin::problem>& problem) {
+  return problem && problem->what.find("signet bucket take-over") != std::string::npos;
+}
+
 std::vector<std::string> backup_command_of(const node_settings& settings) {
   const auto& backup = settings.backup;
   std::vector<std::string> out{"signet",
@@ -54,6 +61,8 @@ void backup_schedule::poll(const running_node& at) {
       if (how == 0)
         trying_since_ = steady_ms{};
       wait(take_result(how == 0, settings));
+    } else if (advises_takeover(problem()) && at.clock.steady() >= due_ + std::uint64_t{takeover_retry_s} * 1'000) {
+      set_problem({}); // ownership is checked first, so this attempt is uploading
     }
   } else if (!query_replica(at).leads_surely) {
     set_problem({});
@@ -128,11 +137,16 @@ std::int64_t backup_schedule::take_result(bool has_succeeded, const backup_setti
 
 std::int64_t backup_schedule::take_failure(const std::string& why, const backup_settings& settings) {
   constexpr std::int64_t retry_s = 300;
-  spdlog::error("backup_failed problem=\"{}\"", why);
-  set_problem(
-      {{false, "the scheduled backup failed: " + why,
-        "the node tries again within five minutes, and shows this until then; signet doctor checks the bucket"}});
-  return std::min(retry_s, settings.interval_s);
+  admin::problem failed{
+      false, "the scheduled backup failed: " + why,
+      "the node tries again within five minutes, and shows this until then; signet doctor checks the bucket"};
+  const bool awaits_takeover = advises_takeover(failed);
+  if (awaits_takeover)
+    failed.next = "see Ownership and takeover in docs/object-storage.md; the node notices a takeover within 20 s";
+  if (!awaits_takeover || !advises_takeover(problem()))
+    spdlog::error("backup_failed problem=\"{}\"", why);
+  set_problem(std::move(failed));
+  return std::min(awaits_takeover ? takeover_retry_s : retry_s, settings.interval_s);
 }
 
 void backup_schedule::stop() {

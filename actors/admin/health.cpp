@@ -144,8 +144,11 @@ void judge_clock(const admin::node_status& status, problems& out) {
     out.notice("the clock of " + node + " was " + away(past->by_s) + " for " + span(past->for_s) + ", until " +
                  span(past->ended_s_ago) + " ago",
                "find out what changed the clock (timedatectl); expiry and timers were affected only if the node has logged clock_moved");
+  // The notice above covers the clocks that have the majority's jump, and they may well be correct.
+  const bool is_common_jump = by != 0 && !clock.asks && majority_shares_clock(status, clock);
   for (const auto& other : clock.others)
-    if (const auto ahead = other.machine_ahead_s; std::abs(ahead) > other_clock_s_max)
+    if (const auto ahead = other.machine_ahead_s;
+        std::abs(ahead) > other_clock_s_max && !(is_common_jump && std::abs(ahead - by) <= other_clock_s_max))
       out.notice("the clock of " + other.node + " is " + away_from(ahead) + "this cluster's time",
                  "correct the clock on that machine: timedatectl");
 }

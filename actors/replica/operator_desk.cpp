@@ -240,8 +240,8 @@ admin::cluster::zone_report zones_of(const admin::cluster::state& cluster, const
       const auto found = zone_of.find(node);
       const bool named = found != zone_of.end() && !found->second.empty();
       const auto zone = named ? found->second : "node " + node;
-      // A leader of the first release says only who is linked. A node whose disk is full accepts no entries.
-      const bool is_alive = each.alive.value_or(each.linked) && each.room != "full";
+      // A leader of the first release says only who is linked. Messages need a majority with space above the reserve.
+      const bool is_alive = each.alive.value_or(each.linked) && each.room != "full" && each.room != "low";
       ++voters[zone];
       alive[zone] += is_alive;
       ++all;

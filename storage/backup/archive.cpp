@@ -112,8 +112,9 @@ bytes earlier_leaves(const read_txn& txn, std::uint64_t& size, const digest& roo
     size = value(find_pruned(txn, log_index{size})->last);
   else if (size > value(read_applied(txn).index) || (size != 0 && tree.root(txn, size) != root))
     throw storage_failure(ec::version_conflict,
-                          "this log does not continue the newest archive file there: it is behind, or was "
-                          "restored; wait, or choose another directory");
+                          "cannot continue the archive, because its newest file has records that this node's log "
+                          "lacks. If the cluster was restored from a backup, keep that archive, and start another one "
+                          "in a new directory or prefix. If the node is only behind, wait");
   bytes out;
   for (unsigned level = 64; level-- > 0;)
     if ((size >> level & 1) != 0)

@@ -273,7 +273,8 @@ result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options
   const auto whose = find_identity(txn);
   const auto members = find_members(txn);
   const auto applied = read_applied(txn);
-  const auto end = is_node_running(options.data) ? applied.index : event_log::find_head(txn).index;
+  const bool is_running = is_node_running(options.data);
+  const auto end = is_running ? applied.index : event_log::find_head(txn).index;
   const auto last = applied.index == log_index{} ? std::nullopt : event_log::find_linked(txn, end);
   if (!format || !whose || !members || !last)
     return fail(ec::not_found, options.data.string() + " contains no store that has ever been started");
@@ -287,6 +288,9 @@ result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options
     if (each.id == whose->self)
       out.node = each.address;
   out.time = system_clock().wall();
+  // The cluster may have continued for months without a stopped node. A restore judges the backup's age by this time.
+  if (!is_running && may_lack_acknowledged(txn) && applied.last_time != wall_ms{})
+    out.time = std::min(out.time, applied.last_time);
   out.index = end;
   out.head = last->hash;
   out.term = last->record.term;

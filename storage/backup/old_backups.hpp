@@ -9,6 +9,7 @@ namespace signet::storage {
 result<std::uint32_t> read_backup_ttl_s(const std::filesystem::path& data,
                                         std::shared_ptr<const data_key> encrypted_by);
 /// Deletes the files signet-*.backup of this cluster in `directory` that were taken before `time`, and names them.
+/// It also deletes what killed backups left there before that time.
 result<std::vector<std::string>> delete_backups_before(const std::filesystem::path& directory,
                                                        const cluster_id& cluster, wall_ms time);
 

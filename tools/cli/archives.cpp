@@ -1,6 +1,8 @@
 #include "tools/cli/archives.hpp"
 
+#include "messages/admin/cluster.hpp"
 #include "storage/lmdb/map_fault.hpp"
+#include "tools/cli/ask_node.hpp"
 #include "tools/cli/bucket_upload.hpp"
 #include "tools/cli/unlocking.hpp"
 
@@ -144,6 +146,9 @@ status archive(const archive_flags& flags, const common_flags& common) {
         ec::configuration,
         flags.directory +
             " cannot hold archives; create a separate directory, preferably on a different disk from the node's data");
+  // A removed node would report for ever that there is nothing to archive, while the cluster prunes its log.
+  if (const auto node = ask_status(flags.data); node && node->replica.values.role == "removed")
+    return tl::make_unexpected(admin::cluster::removed_node_error());
   auto unlocked = unlock_data(flags.data, common);
   if (!unlocked)
     return tl::make_unexpected(unlocked.error());

@@ -56,7 +56,7 @@ result<log_index> ask_commit_index(const std::string& data) {
       return log_index{cluster->committed_index};
     return fail(ec::not_leader, "this node may lack acknowledged messages, because it cannot reach a quorum" +
                                   (cluster ? "" : " (" + render(cluster.error()) + ")") +
-                                  ". To back up the log that it has, stop the node first");
+                                  ". To use the log that it has, stop the node first");
   });
 }
 

@@ -105,6 +105,10 @@ int show(const cluster_flags& flags, const common_flags& common) {
               << change->step.value_or("") << "\n";
   for (const auto& each : status->orders)
     std::cout << "  pending: " << harmless(each.what) << " " << harmless(each.node) << "\n";
+  const auto all_voters = std::ranges::count(status->members, "voter", &admin::cluster::member::role);
+  const auto short_of_space = std::ranges::count_if(
+    status->members, [](const auto& each) { return each.role == "voter" && (each.room == "low" || each.room == "full"); });
+  const bool any_lacks_space = short_of_space > 0;
   const auto& zones = status->domains.zones;
   if (zones.size() > 1) {
     std::cout << "  any one " << (status->domains.zones_named ? "zone" : "node") << " may fail: "
@@ -115,9 +119,12 @@ int show(const cluster_flags& flags, const common_flags& common) {
         std::cout << "    losing " << harmless(each.zone);
         if (status->domains.zones_named)
           std::cout << ", which has " << voters << (voters == 1 ? " voter," : " voters,");
-        std::cout << " would leave the cluster without a quorum\n";
+        std::cout << " would leave the cluster without a quorum" << (any_lacks_space ? " that has free space" : "") << "\n";
       }
   }
+  if (any_lacks_space)
+    std::cout << "  " << (short_of_space * 2 >= all_voters ? paint(colour::red, "new messages are refused") + "; " : "")
+              << "next: free some space on the nodes whose disk is full or nearly full; signet status there gives the details\n";
   return exit_good;
 }
 

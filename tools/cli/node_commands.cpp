@@ -218,7 +218,8 @@ int run_recover(const node_settings& settings, const std::string& file, const co
             << "  node key " << done->node_key.hex() << "\n";
   print_lines(done->lines, file);
   std::cout << "next:  signet node --config " << file << " --name " << settings.name
-            << "   the leader then brings it up to date\n";
+            << "   the leader then brings it up to date\n"
+            << "If the node was removed from the cluster, also run on another node:  signet cluster add " << settings.name << " --data DATA\n";
   return exit_good;
 }
 

@@ -28,7 +28,8 @@ int report(const error& what, const common_flags& flags) {
   const bool is_argument = what.code == ec::configuration && !what.context.empty();
   // The general sentences of these codes add nothing to a context that says what failed.
   const bool is_vague = what.code == ec::not_found || what.code == ec::already_exists || what.code == ec::unknown_identity ||
-                        what.code == ec::unknown_outcome || what.code == ec::overloaded || what.code == ec::unavailable;
+                        what.code == ec::unknown_outcome || what.code == ec::overloaded || what.code == ec::unavailable ||
+                        what.code == ec::version_conflict;
   const auto general = is_argument || (is_vague && what.context.starts_with("cannot ")) ? std::string{} : harmless(describe(what.code));
   std::cerr << paint(colour::red, "signet: ", 2) << general;
   if (!what.context.empty())

@@ -150,6 +150,9 @@ class OneNode(Folding):
 
         self.order("retention", "set", "--records", "forever")
         self.assertGreater(self.order("archive", "archives")[0]["missing"], 0)
+        refused = self.signet("archive", "archives", "--data", "before.data", check=False)
+        self.assertEqual(refused.returncode, 1)
+        self.assertRegex(refused.stderr, "^signet: cannot continue the archive.*a new directory")
         self.assertIn("verify OK", self.signet("verify", "archives", "--checkpoint", "seal").stdout)
         self.assertIn(gone["link"], self.signet("log", "archives", "--from", gone["index"], "--limit", 1).stdout)
         self.assertRaisesRegex(RuntimeError, "signet backup", self.signet, "restore", first["file"], "--data", "none")

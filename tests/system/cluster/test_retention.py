@@ -2,6 +2,7 @@
 
 LIFE_S=60 LOAD_S=600 makes the run under load a long one.
 """
+import fcntl
 import json
 import os
 import pathlib
@@ -228,9 +229,15 @@ class OneNode(Talking):
         folder.mkdir()
         first = pathlib.Path(self.order("backup", folder)[0]["file"])
         shutil.copy(first, folder / "named by hand")
+        killed, running = (folder / f"signet-2020-01-0{day}T000000Z.backup.partial" for day in (1, 2))
+        for partial in killed, running:
+            partial.write_bytes(first.read_bytes()[:100])
+            os.utime(partial, (0, 0))
+        fcntl.flock(self.enterContext(running.open()), fcntl.LOCK_EX)
         self.order("retention", "set", "--backups", "1s")
         wait_for("it is deleted", lambda: time.sleep(1.1) or first.name in self.order("backup", folder)[0]["deleted"])
         self.assertEqual([first.exists(), (folder / "named by hand").exists()], [False, True])
+        self.assertEqual([killed.exists(), running.exists()], [False, True])
 
     def test_after_a_reboot_into_next_week_expiry_waits_for_the_operator(self):
         self.send("alice", "bob", "waits", "--expires", "1d")

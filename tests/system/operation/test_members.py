@@ -4,6 +4,7 @@ import json
 import pathlib
 import shutil
 import sys
+import tempfile
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
@@ -20,8 +21,8 @@ class Alone(Cluster):
 
 
 class Members(unittest.TestCase):
-    def cluster_of(self, names, kind=Cluster):
-        cluster = kind(names)
+    def cluster_of(self, names, kind=Cluster, **options):
+        cluster = kind(names, **options)
         self.addCleanup(lambda: cluster.__exit__(*sys.exc_info()))
         return cluster.__enter__()
 
@@ -50,6 +51,13 @@ class Members(unittest.TestCase):
         self.assertIn(f"leader {follower.name}", text)
         self.assertIn("any one node may fail: yes", text)
 
+    def test_voters_below_the_reserve_do_not_count_towards_fault_tolerance(self):
+        reserve = 2 * shutil.disk_usage(tempfile.gettempdir()).free
+        cluster = self.cluster_of("abc", settings={"storage": {"free_bytes_min": reserve}})
+        leader = cluster.leader()
+        wait_for("all are low", lambda: {each["room"] for each in self.status(cluster, leader)["members"]} == {"low"})
+        self.assertRegex(self.cluster(cluster, leader, "status").stdout, "(?s)may fail: no.*new messages are refused")
+
     def test_a_node_is_added_votes_and_is_removed_also_when_it_leads(self):
         cluster = self.cluster_of("abc")
         cluster.leader()
@@ -65,7 +73,8 @@ class Members(unittest.TestCase):
         wait_for("d knows of its removal", lambda: new.replica().get("role") == "removed")
         self.assertIn("removed from the cluster", new.status()["problems"][0]["what"])
         self.assertIn("this node was removed", self.cluster(cluster, new, "status").stdout)
-        for words in ["actor", "query", "shop", "order/1", "status"], ["cluster", "remove", "b"], ["backup", "stale"]:
+        for words in (["actor", "query", "shop", "order/1", "status"], ["cluster", "remove", "b"], ["backup", "stale"],
+                      ["retention", "erasures"], ["archive", "."]):
             refused = cluster.signet(*words, "--data", new.data, check=False)
             self.assertEqual((refused.returncode, "this node was removed" in refused.stderr), (73, True), words)
         self.assertEqual(self.roles(cluster, cluster["a"]), {"a": "voter", "b": "voter", "c": "voter"})
@@ -84,6 +93,7 @@ class Members(unittest.TestCase):
         commands = {
             "no majority of the nodes": ["member", "admission", "closed", "--data", last.data],
             "cannot reach a quorum": ["backup", "stale", "--data", last.data],
+            "To use the log that it has": ["retention", "erasures", "--data", last.data],
             "has no quorum": ["query", "alice", "status", "--as", "alice", "--node", last.url],
         }
         with concurrent.futures.ThreadPoolExecutor(len(commands)) as pool:
@@ -92,6 +102,10 @@ class Members(unittest.TestCase):
             self.assertEqual(done.returncode, 1, done.stderr)
             self.assertIn(reason, done.stderr)
         self.assertFalse((cluster.directory / "stale").exists())
+        last.stop()
+        listed = json.loads(cluster.signet("retention", "erasures", "--data", last.data).stdout)
+        backup = json.loads(cluster.signet("backup", "stopped", "--data", last.data, "--json").stdout)
+        self.assertEqual(backup["time_ms"], listed["time_ms"])  # that of the node's last entry
 
     def test_an_unknown_name_is_refused_and_a_removal_can_be_repeated(self):
         cluster = self.cluster_of("abc")

@@ -74,6 +74,7 @@ class Deletions(Operating):
         listed = self.here / "erasures.json"
         listed.write_text(self.try_order("retention", "erasures").stdout)
         self.restore(self.here / "old", "--erasures", listed, "--erasures", listed)
+        self.assertEqual(len(self.order("retention", "erasures")[0]["erasures"]), 1)  # not yet in the log
         self.serving(a)
         self.send("alice", "bob", "the restore is done")
         self.assertEqual(len(self.order("retention", "erasures")[0]["erasures"]), 1)

@@ -43,6 +43,9 @@ def run(env: Environment, rng: random.Random) -> None:
         for node in new, staying[0]:
             (node.disk / "filler").unlink()
     env.command("cluster", "remove", old.name, node=staying[1])
+    knows_of_removal = old.replica().get("role") == "removed"
+    if knows_of_removal and env.try_command("retention", "erasures", node=old).returncode == 0:
+        raise Finding("stale-erasure-list", f"node {old.name} exports an erasure list after its removal")
     env.cluster.forget(old)
 
 
