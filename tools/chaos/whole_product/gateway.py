@@ -13,6 +13,7 @@ from .gateway_clients import (
     IN_FLIGHT_MAX,
     Account,
     Client,
+    HttpClient,
     HttpReceiver,
     HttpSender,
     MqttReceiver,
@@ -55,6 +56,7 @@ class Gateway(Server):
         ]
         self.clients: list[Client] = list(self.senders)
         self.readers: list[Person] = []
+        self.idle_accounts: list[Account] = []
         for name, receiver in ("subscriber", MqttReceiver), ("poller", HttpReceiver):
             account = self.add_account(name, privacy="preferred")
             self.readers.append(env.add(GatewayReader(self, account)))
@@ -127,6 +129,22 @@ class Gateway(Server):
         self.shut_down()
         for client in self.clients:
             client.thread.join()
+
+    # --- accounts that are newer than the backup
+
+    def add_idle_account(self) -> None:
+        self.idle_accounts.append(self.add_account(f"idle{len(self.idle_accounts)}", privacy="required"))
+
+    def check_idle_account_is_restored(self) -> None:
+        """The newest idle account must be able to receive a private message, although no client has used it."""
+        path = f"/v1/messages/{self.idle_accounts[-1].permalink}"
+        self.end_with(signal.SIGTERM, 0)  # the gateway checks its accounts at its start, and then every minute
+        self.start()
+        self.add_idle_account()
+        author = HttpClient(self.env, self.idle_accounts[-1])
+        self.env.eventually(
+            lambda: self.env.until("an idle account is written to", lambda: author.request("POST", path, "command")), 90
+        )
 
     # --- its load
 

@@ -26,14 +26,20 @@ def restore_words(env: Environment, backup: str) -> list[object]:
     return [backup, "--passphrase-file", env.backup_key] if backup.startswith("s3://") else [backup]
 
 
-def check_age(env: Environment, began: float) -> None:
+def newest_backup_ms(node: Node) -> int:
+    """In cluster time, which may be behind the system clock."""
+    return int((node.status().get("backup") or {}).get("time_ms", 0))
+
+
+def check_age(env: Environment, previous_ms: int) -> None:
     for node in env.cluster.nodes:
-        if (node.status().get("backup") or {}).get("time_ms", 0) < (began - 1) * 1000:
+        if newest_backup_ms(node) <= previous_ms:
             raise Finding("backup-not-recorded", f"node {node.name} does not know the age of the newest backup")
 
 
 def run(env: Environment, rng: random.Random) -> None:
     node, began = rng.choice(env.cluster.nodes), env.now()
+    previous_ms = max(map(newest_backup_ms, env.cluster.nodes))
     file, trial = take(env, node, env.uses_bucket and rng.random() < 0.7), env.cluster.directory / "trial"
     shutil.rmtree(trial, ignore_errors=True)
     restore = ("restore", *restore_words(env, file), "--data", trial, "--name", node.name, "--new-keys")
@@ -44,5 +50,5 @@ def run(env: Environment, rng: random.Random) -> None:
                 "backup-incomplete", f"a backup exited with 0, and its {words[0]} fails: {done.stdout}{done.stderr}"
             )
     shutil.rmtree(trial)
-    env.eventually(lambda: check_age(env, began))
+    env.eventually(lambda: check_age(env, previous_ms))
     env.state.setdefault("backup", []).append((file, began, [each.name for each in env.cluster.nodes]))

@@ -19,6 +19,14 @@ def step(env: Environment, rng: random.Random) -> bool:
     return gateway.drains() and is_sent
 
 
+def resume(env: Environment) -> None:
+    gateway: Gateway = env.state["gateway"]
+    if env.operation == "restore" and gateway.idle_accounts:
+        gateway.check_idle_account_is_restored()
+    if env.operation in ("backup", "restore"):  # each ends with a backup, which lacks this account
+        gateway.add_idle_account()
+
+
 def check(env: Environment) -> None:
     gateway: Gateway = env.state["gateway"]
     gateway.check_running()
