@@ -82,7 +82,9 @@ export class Device {
       tellReadAgain: (hasChanged) => {
         this.readers.distrustIndex()
         this.messenger?.groups.keys.retire()
-        if (hasChanged) this.messenger?.posts.beginRecheck()
+        if (!hasChanged) return
+        this.messenger?.posts.beginRecheck()
+        this.messenger?.history.restores.noteChangedInbox()
       },
       tellKnown: (entry) => {
         this.receiver.noteKnown(entry)

@@ -120,6 +120,7 @@ export class Receiver {
   async #take(entry) {
     const { messenger, removals, self } = this.#device
     if (messenger && entry.position <= self.stored.joined?.handed) return
+    messenger?.history.restores.noteDelivery()
     const outside = factsOf(entry)
     if (entry.isAuthorForked) return this.refuse(outside, forkedIdentity, 'The author of a message cannot be verified')
     const standing = removals.standingOf(outside)

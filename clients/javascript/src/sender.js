@@ -266,7 +266,10 @@ export class Sender {
     try {
       for (let batch; (batch = await this.#next(connection)); ) {
         await this.#device.state.save({}) // what the batch follows from is durable before it leaves
+        const restores = this.#device.messenger?.history.restores
+        const tally = restores?.tally
         const receipt = await this.#publish(connection, batch)
+        for (const { code, index } of receipt.outcomes) if (code === 'accepted') restores?.noteAccepted(index, tally)
         const { changes, ended, untrue, behind, delayed } = this.#outbox.judge(
           batch,
           receipt,

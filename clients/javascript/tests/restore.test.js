@@ -109,6 +109,40 @@ test('the refusal of a post that is resent after a restore is reported, and is n
   await until(() => errors.some(({ code, tag }) => code === 'gap' && tag === 'lost'))
 })
 
+for (const pagedHistory of [false, true]) {
+  test(`new messages follow those that a restore has rolled back, with pagedHistory ${pagedHistory}`, async (t) => {
+    const { node, open, backUp, restore } = await start(t)
+    const openBoth = () =>
+      Promise.all(['anna', 'ben'].map((name) => open({ store: node.path(name), marks: false, pagedHistory })))
+    const page = async (device, range) => (await device.historyPage(undefined, range)).map(({ text }) => text)
+    let [anna, ben] = await openBoth()
+    const tell = async (author, reader, text) => {
+      await author.send(reader.permalink, text)
+      await until(async () => (await page(reader)).includes(text))
+    }
+    await tell(anna, ben, 'kept')
+    backUp()
+    const lost = Array.from({ length: 20 }, (_, i) => `lost ${i}`)
+    for (const text of lost) await tell(anna, ben, text)
+    await Promise.all([anna.close(), ben.close()])
+    await restore()
+    // Anna has lost only what she sent, and Ben only what he received.
+    ;[anna, ben] = await openBoth()
+    const carol = await open({ marks: false })
+    await tell(carol, ben, 'to Ben')
+    await tell(anna, carol, 'from Anna')
+    await tell(ben, anna, 'to Anna')
+    assert.deepEqual(await page(anna), ['kept', ...lost, 'from Anna', 'to Anna'])
+    assert.deepEqual(await page(ben), ['kept', ...lost, 'to Ben', 'to Anna'])
+    const [newest] = await ben.historyPage(undefined, { limit: 1 })
+    assert.deepEqual(await page(ben, { before: newest, limit: 2 }), ['lost 19', 'to Ben'])
+
+    const tablet = await open({ recoveryKey: await ben.makeRecoveryKey({ history: true }), marks: false })
+    await tell(carol, tablet, 'last')
+    assert.deepEqual(await page(tablet), ['kept', ...lost, 'to Ben', 'to Anna', 'last'])
+  })
+}
+
 test('a recovery with history reads the posts that follow a restore', async (t) => {
   const { open, backUp, restore } = await start(t)
   const stores = [memoryStore(), memoryStore()]

@@ -50,8 +50,12 @@ export class Handover {
     yield* prefixes.flatMap((prefix) =>
       state.under(prefix).map(([key, value]) => /** @type {Row} */ ([prefix, key, value]))
     )
-    for await (const stored of messenger.history.all())
-      if (!(isForPaper && stored.expires)) yield ['history/', stored.link, stored]
+    // The other device begins to count restores at zero.
+    const { count } = messenger.history.restores.tally
+    for await (const { restores = 0, ...stored } of messenger.history.all()) {
+      if (isForPaper && stored.expires) continue
+      yield ['history/', stored.link, restores === count ? stored : { ...stored, restores: restores - count }]
+    }
   }
 
   /** Resolves with the position of the inbox that it covers. @param {string} to the key of the device, or of a paper */
@@ -148,7 +152,8 @@ export class Handover {
     const { state, messenger } = this.#device
     const standing = state.get(prefix + key)
     if (prefix === 'history/') {
-      await messenger.history.add(fromStored(isProven ? value : { ...value, fromRemovedDevice: true }))
+      const { restores = 0, ...row } = value
+      await messenger.history.add(fromStored(isProven ? row : { ...row, fromRemovedDevice: true }), restores)
       this.#device.missing.remove(value)
     } else if (prefix === 'groupkey/') {
       state.set({ [prefix + key]: standing ?? (isProven ? value : { ...value, by: undefined, devices: [] }) })

@@ -4,6 +4,7 @@ import { dayMs, isHexId, wrong } from '../values.js'
 import { isExpired, orderOf } from './history-order.js'
 import { IndexedRows } from './indexed-rows.js'
 import { MemoryRows } from './memory-rows.js'
+import { Restores } from './restores.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
@@ -28,6 +29,7 @@ export class History {
   /** @param {import('../device.js').Device} device */
   constructor(device) {
     this.#device = device
+    this.restores = new Restores(device.state)
   }
 
   async load() {
@@ -76,17 +78,20 @@ export class History {
   /**
    * Returns the message as it is kept, or undefined if it has expired or was unsent. Any later write of the state makes it durable.
    * @param {Facts} facts
+   * @param {number} [restores] for a message that another device has handed over
    * @returns {Promise<Facts | undefined>}
    */
-  add(facts) {
+  add(facts, restores = this.restores.tally.count) {
     const { state, self } = this.#device
     return this.withRow(facts.link, (known) => {
       if (state.get(`back/${facts.link}${facts.from}`)) return void this.#eraseAtNodes(facts)
       if (isExpired(facts, this.#device.clock)) return undefined
       const chat = facts.group ?? (facts.from === self.permalink ? facts.to : facts.from)
       const { marks = [] } = state.get(`early/${facts.link}`) ?? {}
-      const stored = { marks: marks.filter(({ from }) => from === chat), ...toStored(facts), chat, ...known }
+      const period = restores !== 0 && !known && { restores }
+      const stored = { marks: marks.filter(({ from }) => from === chat), ...toStored(facts), chat, ...period, ...known }
       this.put(stored)
+      this.restores.noteAdded(stored)
       this.#wakeAt(facts.expires)
       return { ...stored, bytes: facts.bytes }
     })

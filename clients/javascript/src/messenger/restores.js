@@ -1,0 +1,49 @@
+/**
+ * Counts the restores of the cluster that this device has noticed. A restored cluster uses log indexes again, so the history is sorted by
+ * this count first. Counting too often is harmless: it only sorts later arrivals after earlier ones.
+ *
+ * Durable: `restores`.
+ *
+ * @typedef {{ count: number, highestIndex: number, isInboxChecked: boolean }} Tally
+ *   `highestIndex` is that of the messages that were added under this count. `isInboxChecked` is false from a restore that a receipt has
+ *   shown until the inbox has shown it too, or has delivered a message.
+ */
+export class Restores {
+  #state
+
+  /** @param {import('../device.js').Device['state']} state */
+  constructor(state) {
+    this.#state = state
+  }
+
+  /** @returns {Tally} */
+  get tally() {
+    return this.#state.get('restores') ?? { count: 0, highestIndex: 0, isInboxChecked: true }
+  }
+
+  /** A message was added to the history. @param {import('../message.js').Facts} row */
+  noteAdded({ restores = 0, index }) {
+    if (restores === this.tally.count && index > this.tally.highestIndex) this.#update({ highestIndex: index })
+  }
+
+  noteDelivery() {
+    if (!this.tally.isInboxChecked) this.#update({ isInboxChecked: true })
+  }
+
+  /** The inbox has lost messages that were read. */
+  noteChangedInbox() {
+    const { count, isInboxChecked } = this.tally
+    this.#update(isInboxChecked ? { count: count + 1, highestIndex: 0 } : { isInboxChecked: true })
+  }
+
+  /** A new message was accepted. @param {number} index @param {Tally} before the tally when it was published */
+  noteAccepted(index, before) {
+    if (index <= before.highestIndex && before.count === this.tally.count)
+      this.#update({ count: before.count + 1, highestIndex: 0, isInboxChecked: false })
+  }
+
+  /** @param {Partial<Tally>} changes */
+  #update(changes) {
+    this.#state.set({ restores: { ...this.tally, ...changes } })
+  }
+}
