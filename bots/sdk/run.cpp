@@ -97,6 +97,20 @@ turn_result ask_node(context::parts& parts) {
   return result;
 }
 
+/// The journal does not hold the file of a message, so a replayed step may need it from the node again.
+bool lacks_attachment(const context::parts& parts) {
+  const auto& wanted = parts.result.http;
+  return wanted && wanted->request.method == "GET" && wanted->request.url.starts_with(file_url);
+}
+
+/// The request is part of the current turn, and must leave the recorded effects of that turn as they are.
+turn_result ask_for_attachment(context::parts& parts) {
+  auto result = ask_node(parts);
+  result.id = parts.course.now.id;
+  result.outside = parts.course.now.outside;
+  return result;
+}
+
 /// The handler has not come to what has happened now: its program is another than the one that began the dialogue.
 turn_result lost_dialogue(const context::parts& parts, const std::exception_ptr& failed) {
   const auto& course = parts.course;
@@ -223,7 +237,7 @@ turn_result run_turn(const program& of, const turn_request& request, const outsi
   context c{parts};
   const auto failed = run_handler(parts, c);
   if (!course.is_now())
-    return lost_dialogue(parts, failed);
+    return lacks_attachment(parts) ? ask_for_attachment(parts) : lost_dialogue(parts, failed);
   if (parts.lacks_input())
     return ask_node(parts);
   try {

@@ -77,8 +77,11 @@ std::string see(context::parts& turn, const rows_wanted& wanted) {
           turn.rows.emplace(row.key, seen_row{row});
       return std::min(range.before, wanted.before);
     }
-  if (!turn.course.is_now())
-    throw error{"it reads rows that it did not read then"};
+  if (const auto& course = turn.course; !course.is_now()) {
+    const bool lacks_rows = course.has_lacked_rows || course.past[course.at].lacks_rows;
+    throw error{std::string{"it reads rows that it did not read then"} +
+                (lacks_rows ? "; rows that it read were erased" : "")};
+  }
   if (turn.lacks_input())
     throw input_lacking{};
   if (turn.course.more_rows && turn.course.more_rows(wanted))

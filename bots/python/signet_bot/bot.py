@@ -177,8 +177,11 @@ class Bot(Kind):
         except (Exception, Lacking) as why:
             out = describe(why)
         if c.request is not request:
-            out = _describe_divergence(c, invocation.steps_replayed + 1, out)
+            lacking = c._lacking
+            out = _describe_divergence(c, past[: invocation.steps_replayed + 1], out)
             c._begin(request)
+            if lacking and _asks_for_attachment(lacking):
+                out = c._lacking = lacking
         elif c._lacking:
             out = c._lacking
         elif c._failed_outside:
@@ -198,11 +201,19 @@ class Bot(Kind):
         return out
 
 
-def _describe_divergence(c: Context, step: int, out: Json) -> Json:
-    """The error for a replay that has not reached the current turn."""
+def _asks_for_attachment(lacking: Json) -> bool:
+    """The journal does not hold the file of a message, so a replayed step may need it from the node again."""
+    request = lacking.get("http")
+    return isinstance(request, dict) and request["url"].startswith("signet:file/") and "method" not in request
+
+
+def _describe_divergence(c: Context, steps: list[Json], out: Json) -> Json:
+    """The error for a replay that has stopped in the last of these steps, before the current turn."""
     why = out.get("error", "it ends")
     if c._lacking or why == Lacking.__name__:
         why = "it asks for something that it did not ask for then"
+    if c._lacking and "read" in c._lacking and any(step.get("lacks_rows") for step in steps):
+        why = "it reads rows that it did not read then; rows that it read were erased"
     trace = {"trace": out["trace"]} if "trace" in out else {}
-    where = f"at step {step} of its journal"
+    where = f"at step {len(steps)} of its journal"
     return {**trace, "error": f"this version of the bot cannot resume a suspended handler: {where}, {why}"}

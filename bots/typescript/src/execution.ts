@@ -116,6 +116,8 @@ export class Execution {
 
   /** A recorded turn has all the rows that it may read. */
   readRows(wanted: RowsWanted): Range {
+    if (this.replayed && this.#hasLackedRows())
+      this.fail('it reads rows that it did not read then; rows that it read were erased')
     return (this.replayed ? undefined : readRows(this.now, wanted)) ?? this.demand({ read: wanted })
   }
 
@@ -233,9 +235,12 @@ export class Execution {
     if (awaits !== recorded.awaits) this.fail(`it asks for ${awaits}`)
     const difference = findDifference(recorded.fingerprint, fingerprint)
     if (!difference) return
-    if (this.#past.slice(0, this.#position + 1).some((turn) => turn.lacks_rows))
-      this.fail(`${difference}; rows that it read were erased`)
+    if (this.#hasLackedRows()) this.fail(`${difference}; rows that it read were erased`)
     this.fail(difference + (this.hasReadSettings ? '; if a setting has changed, set it back and retry' : ''))
+  }
+
+  #hasLackedRows(): boolean {
+    return this.#past.slice(0, this.#position + 1).some((turn) => turn.lacks_rows)
   }
 
   #advance(): void {

@@ -3,11 +3,13 @@ import { BotError, describeError } from './errors.js'
 import type { Execution, Outcome } from './execution.js'
 import { answerCaller, composeObject, isCalled, sendMessage } from './messages.js'
 import { checkRecordedCalls } from './outside.js'
-import type { FailureRule, TurnResult } from './protocol.js'
+import type { Demand, FailureRule, TurnResult } from './protocol.js'
 import { toUnicode } from './unicode.js'
 
 export function resultOfTurn(execution: Execution, outcome: Outcome, rule: FailureRule): TurnResult {
   const { now, replayed } = execution
+  if (replayed && outcome.kind === 'demands' && asksForAttachment(outcome.demand))
+    return { ...outcome.demand, rule, outside: now.outside }
   if (replayed) return { ...describeDivergence(replayed.awaits, outcome), rule, outside: now.outside }
   const conclude = now.given_up === undefined ? concludeHandler : concludeDeadLetter
   return { ...conclude(execution, outcome, rule), outside: unlessEmpty(execution.step.outside) }
@@ -87,6 +89,11 @@ function journalOf({ now }: Execution, outcome: Outcome): TurnResult['journal'] 
   if (!now.journal) return undefined
   const awaitsAnotherAnswer = outcome.kind === 'refused' && now.message
   return awaitsAnotherAnswer ? 'keep' : 'end'
+}
+
+/** The journal does not hold the file of a message, so a replayed step may need it from the node again. */
+function asksForAttachment({ http }: Demand): boolean {
+  return http !== undefined && !Array.isArray(http) && http.url.startsWith('signet:file/') && !http.method
 }
 
 /** The handler has not reached the current turn. */

@@ -21,7 +21,11 @@ export function makeConformer(release: string): Bot<Notes> {
   bot.actorKind<Notes>('brief', { attempts: 1, retryFor: 1_000, pause: false }).on('text', run)
   return bot
     .on('Notes', runTyped)
-    .on('signet.file', async (c) => c.reply(`${c.fileName()}: ${await readFile(await c.file())}`))
+    .on('signet.file', async (c) => {
+      const content = await readFile(await c.file(), 'utf8')
+      if (content.startsWith('[[')) await runScript(c, release, content)
+      else c.reply(`${c.fileName()}: ${content}`)
+    })
     .on('message', (c) => c.reply(`other: ${c.message?.type}`))
     .on('timer:', run)
     .on('sealed', (c) => c.reply('sealed'))

@@ -207,11 +207,14 @@ void run_without_waits(context& c, script run) {
     take_step(c, step, run);
 }
 
-void answer_other_message(context& c) {
+/// Returns the script that the message's file holds, or else a script that replies with a description of the message.
+std::string script_of_other_message(context& c) {
+  const auto say = [](const std::string& text) { return json::array({json::array({"say", text})}).dump(); };
   if (c.message().type != "signet.file")
-    return c.reply("other: " + c.message().type);
+    return say("other: " + c.message().type);
   std::ifstream file{c.file(), std::ios::binary};
-  c.reply(c.file_name() + ": " + std::string{std::istreambuf_iterator<char>{file}, {}});
+  const std::string content{std::istreambuf_iterator<char>{file}, {}};
+  return content.starts_with("[[") ? content : say(c.file_name() + ": " + content);
 }
 
 void apologise(context& c, const std::string& release) {
@@ -247,7 +250,7 @@ public:
     brief.retry_for(std::chrono::seconds{1});
     brief.on_dead_letter(skip);
     on<Notes>(run_typed);
-    on_message(answer_other_message);
+    on_message([release](context& c) { return run_script(c, {release, script_of_other_message(c)}); });
     on_timer(run);
     on_sealed([](context& c) { c.reply("sealed"); });
     on_online([](context& c) { note(c, "+"); });

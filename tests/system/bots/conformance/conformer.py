@@ -10,7 +10,7 @@
 
 The release "p" is a second bot, "partner". Actors of the kind "brief" have one attempt, wait a second for an outage, and skip dead letters.
 An error that is a script is run by the dead letter handler. The bot and the kind "box" have the query "run", whose text is a script
-without waits. conformer_workflow.py lists further steps.
+without waits. A file may hold a script too. conformer_workflow.py lists further steps.
 """
 import json
 import pathlib
@@ -214,6 +214,13 @@ def make(release):
     def run_typed(c):
         return Script(c, release, c.object()["text"]).run()
 
+    async def read_file(c):
+        content = pathlib.Path(c.file()).read_text()
+        if content.startswith("[["):
+            await Script(c, release, content).run()
+        else:
+            c.reply(f"{c.file_name()}: {content}")
+
     def run_without_waits(c, text=None):
         script = Script(c, release, text or c.text)
         for step in script:
@@ -231,7 +238,7 @@ def make(release):
         return bot
     bot.actor_kind("brief", attempts=1, retry_ms=1_000, pause=False).on("text")(run)
     bot.on("Notes")(run_typed)
-    bot.on("signet.file")(lambda c: c.reply(f"{c.file_name()}: {pathlib.Path(c.file()).read_text()}"))
+    bot.on("signet.file")(read_file)
     bot.on("message")(lambda c: c.reply("other: " + c.message["type"]))
     bot.on("timer:")(run)
     bot.on("sealed")(lambda c: c.reply("sealed"))

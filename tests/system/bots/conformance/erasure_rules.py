@@ -77,6 +77,15 @@ class ErasureRules(Scenario):
         self.open_gate()
         self.letter("rows that it read were erased", self.a)
 
+    def test_a_handler_whose_full_page_has_lost_rows_to_an_erasure_fails_visibly(self):
+        self.says(["call", self.a, [["put", 1, "private"], ["put", 2, "private"]]], ["say", "stored"])
+        self.gets("stored")
+        self.says(["call", self.a, [["after", 0, 1], ["call", self.b, [GATE]]]], who="bob")
+        self.waits_at_gate()
+        self.env.erase("alice")
+        self.open_gate()
+        self.letter("rows that it read were erased", self.a)
+
     def test_a_handler_that_has_sent_a_setting_resumes_only_with_the_same_value(self):
         self.env.configure(self.a, "five")
         self.says(

@@ -1,5 +1,7 @@
 """The rules that need the processes and the network of a real node."""
-from scenario import CANCELLED, GATE, SAY, SEND, UNTIL_CANCELLED, Scenario
+import json
+
+from scenario import CANCELLED, GATE, PAY, SAY, SEND, UNTIL_CANCELLED, Scenario
 
 
 class NodeRules(Scenario):
@@ -45,3 +47,12 @@ class NodeRules(Scenario):
         self.says(["cancel_work", self.a + "s"])
         self.gets_in_any_order(CANCELLED, "one,two", "delayed", "hello")
         self.has_notes(self.b, "once")
+
+    def test_a_handler_that_has_read_a_file_resumes_after_a_crash(self):
+        """The crash deletes the node's plaintext copy of the file, so the replay has to ask for it again."""
+        self.env.send_file("alice", json.dumps([PAY, ["call", self.a, [GATE]], ["http", "r", "POST", "ok", "7"], SAY]))
+        self.waits_at_gate()
+        self.env.crash()
+        self.open_gate()
+        self.gets("200 POST7")
+        self.assertEqual(len(self.requests("ok")), 2)
