@@ -4,6 +4,7 @@
 #include "actors/bots/sandbox.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "messages/util/json_input.hpp"
+#include "storage/backup/bucket_claim.hpp"
 #include "storage/setup/bucket_variables.hpp"
 
 #include <csignal>
@@ -71,6 +72,8 @@ void backup_schedule::poll(const running_node& at) {
   } else if (at.clock.steady() >= due_ && check_ready(at)) {
     if (trying_since_.load() == steady_ms{})
       trying_since_ = at.clock.steady();
+    if (!storage::claimant_of(at.store, at.settings.data))
+      return; // a restored node is ready some seconds before its log has the restore event
     if (const auto started = start(at.settings); !started)
       wait(take_failure(started.error().context, settings));
   }

@@ -291,8 +291,10 @@ status check_restored(const node_settings& settings) {
     return {};
   return fail(ec::configuration,
               "the store in " + settings.data.string() + " is from a backup of node " + settings.name + " alone, and the file links "
-                  "other nodes. If one of them survives, the cluster continues there; rejoin it with: signet recover --config FILE "
-                  "--name " + settings.name + ". If all of them are permanently lost, remove them from the file, and start this node");
+                  "other nodes. If they have become voters and one of them survives, the cluster continues there; rejoin it with: "
+                  "signet recover --config FILE --name " + settings.name + ". If they are still standbys, stop them, and restore "
+                  "this node from a backup of the one with the newest log. Then, or if all of them are permanently lost, remove them "
+                  "from the file, and start this node");
 }
 
 result<std::vector<std::string>> grow_node(const node_settings& settings) {
