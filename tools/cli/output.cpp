@@ -39,7 +39,12 @@ int report(const error& what, const common_flags& flags) {
 }
 
 void print(const nlohmann::json& what) {
-  std::cout << what.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) << std::endl;
+  print_buffered(what);
+  std::cout.flush();
+}
+
+void print_buffered(const nlohmann::json& what) {
+  std::cout << what.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) << '\n';
 }
 
 std::string files_text(std::uint64_t count) { return std::to_string(count) + (count == 1 ? " file" : " files"); }

@@ -32,6 +32,8 @@ struct common_flags {
 int report(const error& what, const common_flags& flags);
 /// One line of JSON on stdout.
 void print(const nlohmann::json& what);
+/// For a caller that prints many lines, and flushes stdout itself.
+void print_buffered(const nlohmann::json& what);
 
 bool is_terminal(int descriptor);
 /// Null unless a person watches.

@@ -75,16 +75,17 @@ void print_message(const delivered_message& message, const opened_message& opene
   const bool text = object.type == "text";
   const bool is_verified = verdict == authorship::verified && opened.unreadable != sent_after_removal;
   if (common.json) {
-    nlohmann::json line{{"position", value(message.position)},
-                        {"index", value(message.index)},
-                        {"author", header.author.hex()},
-                        {"author_name", where.name_of(header.author)},
-                        {"recipient", header.recipient.hex()},
-                        {"n", value(header.n)},
-                        {"link", message.link.hex()},
-                        {"time_ms", value(header.time)},
-                        {"type", object.type},
-                        {"verified", is_verified}};
+    nlohmann::json line; // an initializer list would allocate an array for each field
+    line["position"] = value(message.position);
+    line["index"] = value(message.index);
+    line["author"] = header.author.hex();
+    line["author_name"] = where.name_of(header.author);
+    line["recipient"] = header.recipient.hex();
+    line["n"] = value(header.n);
+    line["link"] = message.link.hex();
+    line["time_ms"] = value(header.time);
+    line["type"] = object.type;
+    line["verified"] = is_verified;
     line["private"] = opened.is_private;
     if (!opened.unreadable.empty())
       line["unreadable"] = opened.unreadable;
@@ -112,7 +113,7 @@ void print_message(const delivered_message& message, const opened_message& opene
       line["text"] = std::string(as_text(object.body));
     else
       line["body_base64url"] = to_base64url(object.body);
-    print(line);
+    print_buffered(line);
     return;
   }
   const auto removal = opened.from_removed_device ? paint(colour::yellow, "from a removed device") + ", " : "";
