@@ -83,6 +83,12 @@ signet_compile_together(peer divergence_watch entry_proofs log_shipper member_me
 signet_compile_together(mqtt decoder encoder round_trip topics)
 signet_compile_together(links frame judge links probe)
 
+# System tests take about three times as long with sanitizers.
+set(timeout_factor 1)
+if(SIGNET_SANITIZE)
+  set(timeout_factor 3)
+endif()
+
 add_subdirectory(fuzz)
 add_subdirectory(vectors)
 add_subdirectory(simulation)

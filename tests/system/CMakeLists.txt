@@ -2,6 +2,7 @@
 # Every one takes free ports of loopback and a directory of its own, so they may run side by side.
 function(signet_system_test name seconds)
   cmake_parse_arguments(PARSE_ARGV 2 test "" "" "COMMAND")
+  math(EXPR seconds "${seconds} * ${timeout_factor}")
   add_test(NAME system_${name} COMMAND ${test_COMMAND})
   set_tests_properties(system_${name} PROPERTIES LABELS system TIMEOUT ${seconds}
     ENVIRONMENT "SIGNET_BINARY=$<TARGET_FILE:signet>;PYTHONDONTWRITEBYTECODE=1")

@@ -25,6 +25,7 @@ if(SIGNET_SANITIZE)
   set(in_one_file no)
 endif()
 function(signet_bot_test name seconds)
+  math(EXPR seconds "${seconds} * ${timeout_factor}")
   add_test(NAME system_bot_${name} COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py")
   set_tests_properties(system_bot_${name} PROPERTIES LABELS system TIMEOUT ${seconds} ENVIRONMENT
     "SIGNET_BUILD=${PROJECT_BINARY_DIR};SIGNET_BOTS=${PROJECT_BINARY_DIR}/bots;SIGNET_ROWDY_BOT=$<TARGET_FILE:rowdy_bot>;SIGNET_ONE_FILE=${in_one_file};PYTHONDONTWRITEBYTECODE=1")

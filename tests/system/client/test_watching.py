@@ -268,6 +268,8 @@ class BusyNode(Watchers):
         while "canary-content" not in self.node.signet("bot", "stats", bot["name"], "--data", self.node.data).stdout:
             self.assertLess(time.monotonic(), deadline, "the bot has not failed")
             time.sleep(0.1)
+        # Reports from before the failure may still be waiting in the socket.
+        self.until(30, lambda: any(each["failures"] for each in carol.watch()[0]["bots"]))
         status, metrics = carol.watch(2)
         self.assertGreater(status["bots"][0]["failures"], 0)
         self.assertGreaterEqual(status["security_events"]["fork"], 1)

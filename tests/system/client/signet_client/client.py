@@ -9,6 +9,7 @@ from .envelope import Refused
 from .mqtt import Closed, Timeout
 
 METHOD = "signet-ed25519"
+KEEP_ALIVE_S = 300  # the longest that a node grants; this client sends no pings while a test waits
 OUTBOX, RECEIPTS, INBOX = "signet/v1/outbox", "signet/v1/receipts", "signet/v1/inbox"
 ACK, SESSION, IDENTITY = "signet/v1/ack", "signet/v1/session", "signet/v1/identity"
 SEAL = "signet/v1/seal"
@@ -79,7 +80,7 @@ class Client:
     def login(self, hand_in=True, clean=True, tamper=None, timeout=20, **props):
         """Enhanced authentication. tamper(proof) -> proof, for tests. timeout: seconds for each answer. Returns CONNACK."""
         self.connection = mqtt.Connection(*self.address, timeout=timeout)
-        self.connection.send(mqtt.connect(5, self.client_id, clean=clean, props={
+        self.connection.send(mqtt.connect(5, self.client_id, KEEP_ALIVE_S, clean=clean, props={
             "auth_method": METHOD, "auth_data": self._hello(), **props}))
         answer = self.connection.receive(timeout)
         if answer["kind"] == mqtt.AUTH and answer["code"] == 0x18:
@@ -94,7 +95,7 @@ class Client:
 
     def login_by_token(self, token, clean=True, **props):
         self.connection = mqtt.Connection(*self.address, version=self.version)
-        self.connection.send(mqtt.connect(self.version, self.client_id, clean=clean, props=props,
+        self.connection.send(mqtt.connect(self.version, self.client_id, KEEP_ALIVE_S, clean=clean, props=props,
                                           username=self.identity.permalink.hex(), password=token))
         return self._connected(self.connection.receive())
 
