@@ -18,9 +18,12 @@ bool structs_read_alike(capnp::DynamicStruct::Reader a, capnp::DynamicStruct::Re
     if (!is_same(field))
       return false;
   const auto chosen = a.which(), other = b.which();
-  if (chosen == nullptr || other == nullptr)
-    return chosen == nullptr && other == nullptr;
-  return KJ_ASSERT_NONNULL(chosen) == KJ_ASSERT_NONNULL(other) && is_same(KJ_ASSERT_NONNULL(chosen));
+  KJ_IF_MAYBE (field, chosen) {
+    KJ_IF_MAYBE (other_field, other) {
+      return *field == *other_field && is_same(*field);
+    }
+  }
+  return chosen == nullptr && other == nullptr;
 }
 
 /// The getters of a builder fill null pointers with their defaults, so reading alone can change the bytes of a state.

@@ -19,10 +19,11 @@ std::map<std::string, file_object> objects_named(const environment& store, const
 }
 
 bool looks_intact(std::span<const s3::listed_object> listed, const std::string& name, const file_object& object) {
-  const auto versions = std::ranges::equal_range(listed, name, {}, &s3::listed_object::name);
-  return !versions.empty() && std::ranges::all_of(versions, [&](const s3::listed_object& each) {
-    return !each.is_delete_marker && each.size_bytes == stored_bytes_of(object);
-  });
+  const auto first = std::ranges::lower_bound(listed, name, {}, &s3::listed_object::name);
+  const auto last = std::ranges::upper_bound(listed, name, {}, &s3::listed_object::name);
+  return first != last && std::all_of(first, last, [&](const s3::listed_object& each) {
+           return !each.is_delete_marker && each.size_bytes == stored_bytes_of(object);
+         });
 }
 
 /// Whether this log has announced the object, for a file that has been deleted since.

@@ -29,8 +29,8 @@ std::vector<file_object> file_source::objects_to_try(const file_row& file) const
     if (each.key.file == id)
       out.push_back({each.key, {file.name.size_bytes, each.row.epoch, each.row.name}, each.secret});
   std::erase_if(out, [](const file_object& each) { return each.secret.is_zero(); });
-  std::ranges::stable_partition(out,
-                                [](const file_object& each) { return each.row.is == file_object_row::state::stored; });
+  std::stable_partition(out.begin(), out.end(),
+                        [](const file_object& each) { return each.row.is == file_object_row::state::stored; });
   return out;
 }
 

@@ -35,10 +35,11 @@ BOOST_AUTO_TEST_CASE(the_kinds_of_released_feature_levels_are_frozen) {
       BOOST_TEST(kind.level == level, kind.name << " was released at feature level " << level
                                                 << ". Restore that level, and add a new kind for the new behaviour");
     }
-  for (const auto& kind : std::span{known_entry_kinds}.subspan(number))
-    BOOST_TEST((kind.level > released_level && kind.level <= level_newest),
-               "feature level " << released_level << " is frozen. Give " << kind.name
-                                << " the next level, and raise level_newest (docs/extending.md, Frozen formats)");
+  for (const auto& kind : std::span{known_entry_kinds}.subspan(number)) {
+    BOOST_TEST(kind.level > released_level, "feature level " << released_level << " is frozen. Give " << kind.name
+                                                             << " the next level (docs/extending.md, Frozen formats)");
+    BOOST_TEST(kind.level <= level_newest, "raise level_newest to the level of " << kind.name);
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()
