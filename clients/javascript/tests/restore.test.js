@@ -309,6 +309,22 @@ test('a post is sent again if the refusal of the room arrives before its receipt
   assert.deepEqual(texts(owner), ['first', 'overtaken'])
 })
 
+test('the refusal of a post is not a message on the other devices of its author', async (t) => {
+  const { node, open } = await start(t)
+  const [owner, phone] = [await open({ marks: false }), await open({ marks: false })]
+  const laptop = await open({ identity: await phone.addDevice(), marks: false })
+  const { id } = await owner.createGroup('Care', [phone.permalink])
+  await until(() => phone.groups.length === 1 && laptop.groups.length === 1)
+  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
+  node.deployRooms()
+  const { to: bot } = await phone.send(id, 'refused at first')
+  await has(laptop, 'refused at first')
+  assert.deepEqual(texts(laptop), ['refused at first'])
+
+  await phone.send(bot, JSON.stringify({ room: 'lobby', text: 'not a post' }), { type: 'Say', privacy: 'off' })
+  await until(() => phone.history(bot).some(({ type }) => type === 'Refusal'))
+})
+
 test('a key announcement that the cluster could not store is repeated', async (t) => {
   const { open } = await start(t)
   const { ask } = Connection.prototype

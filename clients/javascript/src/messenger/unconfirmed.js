@@ -73,7 +73,7 @@ export class Unconfirmed {
     if (done.length > 0) state.set(Object.fromEntries(done.map(([name]) => [`unconfirmed/${group}/${name}`, null])))
   }
 
-  /** Returns whether the message was a room's refusal of a post of this device. @param {Facts} facts */
+  /** Returns whether the message was a room's refusal of a post of this person. @param {Facts} facts */
   async takeRefusal({ from, type, bytes, private: isPrivate }) {
     const { state, messenger, sender } = this.#device
     const { groups } = messenger
@@ -97,7 +97,8 @@ export class Unconfirmed {
       const what = 'The room has refused a post, which is sent again when the owner of the group has been online'
       this.#device.report(new SignetError('delayed', what, { group: id }))
     }
-    return rows.length > 0
+    // Every device of the author gets the refusal. It is a message only if the person also writes to that bot directly.
+    return rows.length > 0 || !(await messenger.history.chats()).some(({ chat }) => chat === from)
   }
 
   /** The owner has said who is a member. @param {string} id */
