@@ -87,8 +87,8 @@ int change_key(const encryption_flags& flags, const common_flags& common) {
   if (auto changed = change_lock(flags.data, *from, *to); !changed)
     return report(changed.error(), common);
   return done(common, "changed", flags.data,
-              "next:  " + line_for_conf(flags.new_key_file) + "; a running node needs it at its next start. Earlier copies and backups "
-              "still need the old key, so keep it for as long as you keep them");
+              "next:  " + line_for_conf(flags.new_key_file) + "; then restart the node, whose scheduled backups fail until then. "
+              "Earlier copies, backups and archives still need the old key, so keep it for as long as you keep them");
 }
 
 int make_key(const encryption_flags& flags, const common_flags& common) {
