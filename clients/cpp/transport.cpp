@@ -70,6 +70,9 @@ public:
       done = false;
       layer.async_handshake(asio::ssl::stream_base::client, [&](problem_code what) { problem = what; done = true; });
       run_until(*io_, until, done);
+      if (problem && !trust.insecure && SSL_get_verify_result(layer.native_handle()) == X509_V_ERR_CERT_HAS_EXPIRED)
+        return fail(ec::io, "TLS with " + url_text(url) + " failed: the certificate has expired; " +
+                              "ask the node's operator to renew it, or correct this machine's clock");
       if (!done || problem)
         return fail(ec::io, "TLS with " + url_text(url) + " failed: " + (done ? problem.message() : "timed out") +
                               "; " + advice.untrusted);

@@ -4,6 +4,7 @@ import pathlib
 import signal
 import socket
 import ssl
+import subprocess
 import sys
 import unicodedata
 import unittest
@@ -148,6 +149,17 @@ class Running(Visited):
         key.chmod(0o440)  # as systemd hands it over
         wait_for("the new one", lambda: served() == certificate.read_text())
         self.assertEqual((stays.cursor(), node.status()["problems"]), (0, []))
+
+    def test_a_client_reports_an_expired_certificate(self) -> None:
+        node = Node()
+        node.settings = {"listen." + key: value for key, value in make_certificate(node.directory).items()}
+        certificate, key = node.directory / "cert.pem", node.directory / "key.pem"
+        expired = subprocess.check_output(["openssl", "x509", "-in", certificate, "-key", key, "-days", "0"])
+        certificate.write_bytes(expired)
+        self.enterContext(node)
+        node.signet("id", "new", "alice")
+        publish = ["id", "publish", "alice", "--node", f"mqtts://127.0.0.1:{node.ports['mqtts']}", "--ca", certificate]
+        wait_for("the expiry", lambda: "the certificate has expired" in node.signet(*publish, check=False).stderr)
 
     def test_a_link_may_be_a_name_or_lie_behind_a_nat(self):
         cluster = self.enterContext(Cluster("a"))
