@@ -43,17 +43,22 @@ int restore_accounts(const key_backup_flags& flags, const common_flags& common) 
   const auto files = find_gateway_home(common);
   const auto key = read_operator_key(flags.passphrase_file, "passphrase of " + flags.file);
   const auto held = key.and_then([&](const operator_key&) { return files.lock_accounts(); });
-  const auto names =
+  const auto outcome =
       held.and_then([&](const home::lock&) { return gateway::restore_key_backup(files, *key, flags.file); });
-  if (!names)
-    return report(names.error(), common);
-  for (const auto& name : *names)
+  if (!outcome)
+    return report(outcome.error(), common);
+  for (const auto& file : outcome->kept)
+    print_warning(
+        file +
+        " differs from the backup and was not replaced; to get the backup's version, restore into another --home");
+  const auto& names = outcome->restored;
+  for (const auto& name : names)
     if (const auto named = restore_account_alias(files, name); !named)
       return report(named.error(), common);
   if (common.json)
-    print({{"restored", *names}});
+    print({{"restored", names}, {"kept", outcome->kept}});
   else
-    std::cout << "restored " << names->size() << (names->size() == 1 ? " account" : " accounts") << " in "
+    std::cout << "restored " << names.size() << (names.size() == 1 ? " account" : " accounts") << " in "
               << files.directory().string() << "\n  stop the earlier gateway before you run this one\n";
   return exit_good;
 }

@@ -122,24 +122,25 @@ result<std::size_t> write_key_backup(const gateway_home& from, const operator_ke
       .map([&] { return names->size(); });
 }
 
-result<std::vector<std::string>> restore_key_backup(const gateway_home& into, const operator_key& with,
-                                                    const fs::path& file) {
+result<restore_outcome> restore_key_backup(const gateway_home& into, const operator_key& with, const fs::path& file) {
   const auto backup = open_backup(file, with);
   if (const auto checked = backup.and_then([&](const auto& each) { return check_restorable(into, each); }); !checked)
     return tl::make_unexpected(checked.error());
-  std::vector<std::string> names;
+  restore_outcome outcome;
   // In reverse order, so that an account appears after its identity.
   for (auto each = backup->files.rbegin(); each != backup->files.rend(); ++each) {
     const auto path = into.directory() / each->first;
-    const auto written = make_owner_directory(path.parent_path()).and_then([&] {
-      return write_secret_file(path, from_base64url(each->second).value());
-    });
+    const auto content = from_base64url(each->second).value();
+    const auto written =
+        make_owner_directory(path.parent_path()).and_then([&] { return write_secret_file(path, content); });
     if (!written && written.error().code != ec::already_exists)
       return tl::make_unexpected(written.error());
-    if (path.parent_path() == into.accounts())
-      names.insert(names.begin(), path.stem().string());
+    if (const auto here = client_core::read_file(path, backup_bytes_max); !here || *here != content)
+      outcome.kept.push_back(path.string());
+    else if (path.parent_path() == into.accounts())
+      outcome.restored.insert(outcome.restored.begin(), path.stem().string());
   }
-  return restore_names(into.owner(), *backup).map([&] { return names; });
+  return restore_names(into.owner(), *backup).map([&] { return outcome; });
 }
 
 } // namespace signet::gateway

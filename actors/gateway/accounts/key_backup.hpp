@@ -9,12 +9,17 @@
 
 namespace signet::gateway {
 
+struct restore_outcome {
+  std::vector<std::string> restored{}; ///< The accounts that now have the password and the settings of the backup.
+  std::vector<std::string> kept{};     ///< The paths of the existing files that differ from the backup.
+};
+
 /// Returns the number of accounts. already_exists: `file` is not replaced.
 result<std::size_t> write_key_backup(const gateway_home& from, const operator_key& with,
                                      const std::filesystem::path& file);
-/// Returns the names of the accounts. It replaces no file, so it can be repeated after an interruption.
+/// It replaces no file, so it can be repeated after an interruption.
 /// already_exists: the home has another identity under one of the names, and nothing was written.
-result<std::vector<std::string>> restore_key_backup(const gateway_home& into, const operator_key& with,
-                                                    const std::filesystem::path& file);
+result<restore_outcome> restore_key_backup(const gateway_home& into, const operator_key& with,
+                                           const std::filesystem::path& file);
 
 } // namespace signet::gateway

@@ -252,7 +252,8 @@ class Commands(GatewayTest):
         restored = ConfinedGateway(elsewhere, [self.node.url])
         self.addCleanup(restored.shut_down)
         self.assertEqual(
-            restored.command("gateway", "restore", backup, "--passphrase-file", right), [{"restored": ["lamp"]}]
+            restored.command("gateway", "restore", backup, "--passphrase-file", right),
+            [{"restored": ["lamp"], "kept": []}],
         )
         self.assertEqual(elsewhere.signet("id", "show", "lamp", "--permalink").stdout.strip(), lamp.permalink)
         self.assertEqual(elsewhere.signet("id", "show", "bob", "--permalink").stdout.strip(), self.bob)
@@ -261,6 +262,11 @@ class Commands(GatewayTest):
         self.assertEqual(self.gateway.bodies(), [b"before", b"after"])
         _, inbox = call(restored.url("/v1/inbox?wait=30"), lamp)
         self.assertEqual([(each["text"], each["private"]) for each in inbox["messages"]], [("waiting", True)])
+
+        restored.command("gateway", "password", "lamp")
+        (again,) = restored.command("gateway", "restore", backup, "--passphrase-file", right)
+        self.assertEqual(again["restored"], [])
+        self.assertTrue(any(path.endswith("accounts/lamp.json") for path in again["kept"]), again)
 
     def test_run_refuses_invalid_options(self) -> None:
         for words, expected in (
