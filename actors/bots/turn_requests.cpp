@@ -1,6 +1,7 @@
 #include "actors/bots/turn_requests.hpp"
 
 #include "actors/bots/actor_turns.hpp"
+#include "actors/bots/turn_inputs.hpp"
 #include "actors/bots/turn_judge.hpp"
 #include "invocation_rules.hpp"
 
@@ -10,6 +11,20 @@ namespace signet {
 namespace {
 
 constexpr std::uint64_t retry_after_ms_max = 600'000;
+
+/// Whether an erasure has deleted the cause or the journal since the turn read them, so that no handler may run now.
+bool is_ended_by_erasure(bot_scene& scene, const conversation_queue& queue,
+                         const conversation_queue::conversation& where, const turn_so_far& what) {
+  if (!what.inputs)
+    return false;
+  const auto is_erased = [&](const permalink& person) { return !person.is_zero() && scene.reads.is_erased(person); };
+  const auto* mail = std::get_if<bots::actor_mail>(&what.inputs->content.what);
+  if (!is_erased(what.turn.user) && !is_erased(what.inputs->journal.about) && !(mail && is_erased(mail->about)))
+    return false;
+  turn_so_far reloaded{what.turn}; // impersonal work continues
+  const auto start = load_inputs(scene, queue, where, reloaded).what;
+  return start != bots::turn_start::kind::runs && start != bots::turn_start::kind::resumes;
+}
 
 } // namespace
 
@@ -53,6 +68,8 @@ void turn_requests::on(bot_fetched&& event) {
   if (where == nullptr || where->running != turn.what.id)
     return;
   where->running = 0;
+  if (is_ended_by_erasure(scene_, queue_, *where, turn.what))
+    return queue_.list(turn.what.turn.user, *where); // it begins again without the erased inputs, as after a failover
   if (has_won || !turn.failed)
     return queue_.run_again(std::move(turn.what));
   where->retry_at = scene_.now.steady + std::min(turn.retry_after_ms, retry_after_ms_max);

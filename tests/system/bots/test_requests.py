@@ -33,6 +33,32 @@ def job(c):
 
 bot.run()
 """
+COURIER = """
+import signet_bot
+bot = signet_bot.Bot("courier")
+
+def post_twice(c):
+    for name in "first", "second":
+        c.http(name, c.text, method="POST", headers={"Step": name}, timeout_ms=100_000)
+
+@bot.on("text")
+def text(c):
+    if c.state:
+        return post_twice(c)
+    c.state = "told"
+    c.tell("job", "personal", c.text)
+    c.tell("job", "impersonal", c.text, personal=False)
+    c.tell("sleeper", "personal", c.text)
+
+bot.actor_kind("job").on("text")(post_twice)
+
+@bot.actor_kind("sleeper").on("text")
+async def sleeper(c):
+    await c.sleep(1)
+    post_twice(c)
+
+bot.run()
+"""
 
 
 class Service(http.server.BaseHTTPRequestHandler):
@@ -41,6 +67,8 @@ class Service(http.server.BaseHTTPRequestHandler):
         self.server.asked.append(self.headers)
         if self.server.silent:
             return self.rfile.read()
+        if self.path == "/held":
+            self.server.released.wait()
         what, _, to = self.path[1:].partition("?")
         body = {"large": bytes(70_000), "quote": self.headers.get("Authorization", "nobody").encode()}.get(
             what, self.command.encode() + body
@@ -57,7 +85,7 @@ class Service(http.server.BaseHTTPRequestHandler):
         pass
 
 
-class Requests(Juggling):
+class Serving(Juggling):
     def certify(self):
         return make_certificate(pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())))
 
@@ -67,10 +95,37 @@ class Requests(Juggling):
         tls.load_cert_chain(files["certificate"], files["key"])
         server.socket = tls.wrap_socket(server.socket, server_side=True)
         server.asked, server.status, server.silent, server.host = [], None, False, f"127.0.0.1:{server.server_port}"
+        server.released = threading.Event()
+        self.addCleanup(server.released.set)
         threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
         self.addCleanup(server.shutdown)
         return server
 
+
+class Erasure(Serving):
+    def test_erasure_ends_the_turns_that_wait_for_a_response(self) -> None:
+        files = self.certify()
+        self.service = self.serve(files)
+        self.enterContext(unittest.mock.patch.dict(os.environ, SSL_CERT_FILE=files["certificate"]))
+        self.node = self.enterContext(Node())
+        self.signet = self.node.signet
+        program = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "courier.py"
+        program.write_text(COURIER)
+        self.bots = {"courier": bytes.fromhex(self.order("bot", "deploy", program)[-1]["identity"])}
+        self.order("bot", "config", "courier", "--allow-host", self.service.host, "--allow-address", "127.0.0.1")
+        says = self.person("courier")
+        says(*[f"https://{self.service.host}/held"] * 2, answers=0)
+        wait_for("the first requests", lambda: len(self.service.asked) == 4)
+        self.order("member", "erase", says.who)
+        self.service.released.set()
+        wait_for("the dead letters", lambda: len(self.order("bot", "dead-letters", "courier")[0]) == 2)
+        wait_for("the impersonal request", lambda: len(self.service.asked) >= 5)
+        self.node.stop()
+        self.node.verify()
+        self.assertEqual([each["Step"] for each in self.service.asked], ["first"] * 4 + ["second"])
+
+
+class Requests(Serving):
     def setUp(self):
         files = self.certify()
         self.service, self.other = self.serve(files), self.serve(files)
