@@ -38,6 +38,12 @@ bool is_of_deleted_file(const read_txn& txn, const std::string& name, const obje
   return name_of(object) == name && is_file_deleted(txn, object.key);
 }
 
+/// The row of a deleted object stays until the log has recorded the deletion.
+bool must_exist(const read_txn& txn, const file_object_key& key) {
+  const auto row = get<table::file_objects>(txn, key);
+  return row && row->is == file_object_row::state::stored && !is_file_deleted(txn, key);
+}
+
 status audit_shard(s3::client& bucket, const environment& store, std::uint64_t epoch, wall_ms now,
                    const std::string& prefix, std::span<const s3::unfinished_upload> uploads, bucket_audit& out) {
   const auto listed = bucket.list_versions(prefix);
@@ -62,7 +68,7 @@ status audit_shard(s3::client& bucket, const environment& store, std::uint64_t e
     const auto end = read_segments(bucket, object, segments_of(object) - 1, 1); // it may be newer than the listing
     if (!end && !is_object_damage(end.error()))
       return tl::make_unexpected(end.error());
-    if (!end)
+    if (!end && must_exist(store.read(), object.key))
       out.damaged.push_back(object);
   }
   return {};

@@ -94,6 +94,19 @@ class Recovery(FileBucketCase):
         self.wait_for_bucket(pending_deletions=0, deletion_problem="")
         self.assertEqual(self.objects(), {})
 
+    def test_an_object_whose_deletion_is_not_yet_recorded_is_not_reported_as_damaged(self) -> None:
+        alice, bob = self.start_with_people()
+        self.sent_file(alice, bob)
+        (key,) = (self.prefix + name for name in self.objects())
+        # The node begins a deletion by listing the object, so it cannot complete this one.
+        refusal = error(403, "AccessDenied")
+        self.server.intercept = lambda request: refusal if request.query.get("prefix") == key else None
+        self.order("member", "erase", alice.who.hex())
+        self.bucket.request("DELETE", key)
+        self.assertEqual((self.objects(), self.node.status()["rows"]["file_objects"]), ({}, 1))
+        self.check_files()
+        self.assertNotIn("file_bucket_audited", self.node.words())
+
     def test_a_lost_bucket_is_abandoned_only_after_its_files_are_recorded_as_lost(self) -> None:
         alice, bob = self.start_with_people(cache_bytes=100_000)
         lost, cached = self.sent_file(alice, bob, 80_000), self.sent_file(bob, alice, 70_000)
