@@ -81,8 +81,8 @@ std::string file_census::objection(const raft::configuration& members, const raf
       out += "; node " + node + (silent.contains(node) ? " does not answer" : " lacks " + std::to_string(lacking));
   }
   return out +
-         ". Nodes fetch files when they run and have free space; signet cluster files shows the details. To accept "
-         "that these files may be "
+         ". The change continues once the nodes have fetched the files, which they do whenever they run and have free "
+         "space; signet cluster files shows the details. Only if they cannot, and you accept that these files may be "
          "lost, repeat the command with --accept-file-loss " +
          files.token();
 }
