@@ -40,7 +40,13 @@ def check_age(env: Environment, previous_ms: int) -> None:
 def run(env: Environment, rng: random.Random) -> None:
     node, began = rng.choice(env.cluster.nodes), env.now()
     previous_ms = max(map(newest_backup_ms, env.cluster.nodes))
+    # After a restore of such a backup, the cluster refuses the people and accounts that have joined since.
+    is_closed = rng.random() < 0.4
+    if is_closed:
+        env.command("member", "admission", "closed", node=node)
     file, trial = take(env, node, env.uses_bucket and rng.random() < 0.7), env.cluster.directory / "trial"
+    if is_closed:
+        env.command("member", "admission", "open")
     shutil.rmtree(trial, ignore_errors=True)
     restore = ("restore", *restore_words(env, file), "--data", trial, "--name", node.name, "--new-keys")
     for words in restore, ("verify", trial):

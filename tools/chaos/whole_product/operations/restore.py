@@ -50,6 +50,7 @@ def run(env: Environment, rng: random.Random) -> None:
 
 def afterwards(env: Environment, rng: random.Random) -> None:
     env.model.deletes_unread = False
+    env.command("member", "admission", "open")  # the backup may be from a time when it was closed
     if env.uses_bucket:
         note_rolled_back_objects(env)
         take_over.take_over(env)
