@@ -118,6 +118,15 @@ const isSlotOf = (slot, publicKey) => equal(publicKey.subarray(0, 4), slot.subar
 /** Whether a box for devices names this encryption key. @type {(box: Uint8Array, publicKey: Uint8Array) => boolean} */
 export const isEncryptedTo = (box, publicKey) => slotsOf(box).some((slot) => isSlotOf(slot, publicKey))
 
+/** The names of the encryption keys in a box for devices. @type {(box: Uint8Array) => string[]} */
+export const keyNamesIn = (box) => slotsOf(box).map((slot) => hex(slot.subarray(0, 4)))
+/** The head and the check of a box for devices. @type {(box: Uint8Array) => Uint8Array} */
+export const headOf = (box) => box.subarray(0, 2 + box[1] * slotBytes + 32)
+/** Whether this head and check were made with this key for this place. @type {(secret: Uint8Array, head: Uint8Array, place: Place) => boolean} */
+export const isKeyOf = (secret, head, place) =>
+  head.length === 2 + head[1] * slotBytes + 32 &&
+  equal(head.subarray(-32), hash('private-check', join(secret, placeBytes(place), head.subarray(0, -32))))
+
 /** The key of a box for devices. @type {(box: Uint8Array, pairs: import('./reading-keys.js').ReadingPair[]) => Uint8Array} */
 export function unseal(box, pairs) {
   let problem = 'not_for_this_device'

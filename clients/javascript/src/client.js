@@ -214,6 +214,7 @@ export class Signet {
   async erase (message) {
     const { index, link } = placeOf(message)
     await (await this.#attached()).request({ which: 'erase', erase: { index, link: unhex(link) } })
+    this.#device.keyRequests.drop(link)
     await this.#device.sender.noteErased(link)
   }
 

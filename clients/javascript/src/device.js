@@ -8,6 +8,7 @@ import { Encryption } from './encryption.js'
 import { SignetError } from './errors.js'
 import { Uploads } from './files/uploads.js'
 import { Inbox } from './inbox.js'
+import { KeyRequests } from './key-requests.js'
 import { Messenger } from './messenger/messenger.js'
 import { Missing } from './missing.js'
 import { temporary } from './outbox.js'
@@ -54,6 +55,7 @@ export class Device {
     this.account = new Account(this)
     this.objectKeys = new ObjectKeys(this)
     this.encryption = new Encryption(this)
+    this.keyRequests = new KeyRequests(this)
     this.removals = new Removals(this)
     this.missing = new Missing(this)
     this.attachment = new Attachment(this)
@@ -146,6 +148,7 @@ export class Device {
     await this.onTheSide(connection, this.self.settle(connection).catch(noteFailure))
     // Before the inbox is read, because posts need their rosters.
     if (this.account.isUsed) await this.onTheSide(connection, this.account.load(connection))
+    if (this.messenger) await this.onTheSide(connection, this.messenger.checkLastSent(connection))
     if (connection.isOver) return
     if (this.account.isUsed) this.account.changed()
     this.#timer = mustRetry
@@ -167,6 +170,7 @@ export class Device {
       if (this.closed || this.#goal !== goal || this.inbox.handled < goal.position) return
       this.#goal = null
       this.keys.forget(goal.time)
+      this.keyRequests.dropOld()
       this.messenger?.caughtUp(goal.time)
     })
   }

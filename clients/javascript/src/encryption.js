@@ -33,11 +33,16 @@ export class Encryption {
 
   /** @param {any} message @returns {Choice} */
   #forGroup({ group, sealed }) {
-    const { messenger, sender } = this.#device
+    const { messenger, readers, sender } = this.#device
     // Posts that precede this identity's own leaving still go out, although it is no longer in the roster.
     if (sealed && (!messenger || sender.isLeaving(group))) return { sealed }
     const secret = messenger.groups.currentKey(group)
-    return { sealed: sealed?.secret === base64(secret) ? sealed : storedKey(keyForGroup(secret)) }
+    // A member may be absent because a restore of the cluster has lost the identity, and not because it was erased.
+    const absent = messenger.groups.rosters.show(group).members.filter((who) => readers.of(who).isAbsent)
+    return {
+      sealed: sealed?.secret === base64(secret) ? sealed : storedKey(keyForGroup(secret)),
+      unreadableOn: absent.flatMap((who) => readers.of(who).able)
+    }
   }
 
   /** @param {any} message @returns {Choice} */
@@ -59,6 +64,7 @@ export class Encryption {
     const ours = readers.of(self.permalink)
     const audience = digestOf(keys, ours.able)
     if (sealed?.audience === audience) return { sealed }
+    this.#device.keyRequests.noteAddressed(to)
     // The versions of an object share a key for as long as they go to the same devices.
     const devices = version && digestOf(to, versions, ours.versions)
     const secret = version && objectKeys.reusable(version.permalink, devices)

@@ -63,6 +63,13 @@ export class Readers {
     this.#device.state.set({ since: Number.MAX_SAFE_INTEGER })
   }
 
+  /** The next refresh asks about this person, whatever changes the node lists. @param {string} who */
+  distrust(who) {
+    const { state } = this.#device
+    const known = state.get(`readers/${who}`)
+    if (known) state.set({ [`readers/${who}`]: { ...known, at: 0 } })
+  }
+
   /**
    * Brings what is known of these people up to date: one round trip, if nothing has changed. Returns where the node's lanes end.
    * @param {import('./connection.js').Connection} connection @param {string[]} people @param {string[]} lanes

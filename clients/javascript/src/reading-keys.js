@@ -5,6 +5,7 @@ import { dayMs, inTurn } from './values.js'
 
 /** @typedef {ReturnType<typeof readingPair>} ReadingPair */
 
+const deletedMax = 64
 const lifeMs = 30 * dayMs
 /** For what was sealed to a key before its sender heard of the next one. */
 export const graceMs = 7 * dayMs
@@ -33,6 +34,11 @@ export class ReadingKeys {
     this.pairs = this.#all.map(({ secret }) => readingPair(unhex(secret)))
   }
 
+  /** The names of the newest deleted keys: the first 4 bytes of each public key. @returns {string[]} */
+  get deleted() {
+    return this.#device.state.get('deletedKeys') ?? []
+  }
+
   /** What this app can read. */
   get reads() {
     const { privacy, messenger } = this.#device.options
@@ -59,6 +65,8 @@ export class ReadingKeys {
   announce(connection, { isRenewed = false } = {}) {
     return this.#inTurn(async () => {
       const { state, readers, self, clock } = this.#device
+      // A restored cluster does not list a lost announcement as a change.
+      readers.distrust(self.permalink)
       await readers.refresh(connection, [self.permalink])
       const {
         records: { [self.key]: standing },
@@ -96,11 +104,15 @@ export class ReadingKeys {
    * @param {import('./clock.js').Times | undefined} time
    */
   forget(time) {
-    const kept = this.#all.filter(
+    const all = this.#all
+    const kept = all.filter(
       ({ ended, since, isOnPaper }) => !isOnPaper && !(time && ended && hasPassed(since, graceMs, time))
     )
-    if (kept.length === this.#all.length) return
-    this.#device.state.shred({ reading: kept })
+    if (kept.length === all.length) return
+    const names = this.pairs
+      .filter((_, i) => !kept.includes(all[i]) && !all[i].isOnPaper)
+      .map(({ publicKey }) => hex(publicKey.subarray(0, 4)))
+    this.#device.state.shred({ reading: kept, deletedKeys: [...this.deleted, ...names].slice(-deletedMax) })
     this.#load()
   }
 }

@@ -5,7 +5,7 @@ import { readDelivery } from './envelope.js'
 import { SignetError } from './errors.js'
 import { restrictedType } from './lineage.js'
 import { Message, factsOf, fromStored, toStored } from './message.js'
-import { attempt, isGroupId, textOf, wrong } from './values.js'
+import { attempt, isGroupId, readLine, textOf, wrong } from './values.js'
 
 const handlerRetryMs = [500, 60000]
 /** So long the client waits for a handler that has called it, and for one that has not. */
@@ -118,7 +118,7 @@ export class Receiver {
 
   /** @param {any} entry */
   async #take(entry) {
-    const { messenger, removals, self } = this.#device
+    const { messenger, removals, self, keyRequests } = this.#device
     if (messenger && entry.position <= self.stored.joined?.handed) return
     messenger?.history.restores.noteDelivery()
     const outside = factsOf(entry)
@@ -131,13 +131,35 @@ export class Receiver {
       facts = this.open(entry)
     } catch (error) {
       if (outside.contentType === restrictedType && error.reason === 'not_for_this_device') return
+      if (error.reason === 'not_for_this_device') keyRequests.ask(outside, entry.previous)
       if (await messenger?.groups.takeMembership(outside.contentType, outside, standing)) return
       return this.refuse(outside, error.reason ?? 'damaged', 'A private message cannot be decrypted')
     }
+    await this.#dispatch(facts, standing)
+  }
+
+  /** @param {import('./message.js').Facts} facts of an opened message @param {import('./cutoff.js').Standing} standing */
+  async #dispatch(facts, standing) {
+    const { messenger, keyRequests } = this.#device
     const said = postIn(facts)
+    const note = facts.private && facts.type === noteType ? readLine(facts.bytes) : undefined
     if (said) await messenger?.posts.take(said, facts)
+    else if (note?.fields.what === 'locked') await keyRequests.answer(note.fields, note.bytes, facts)
+    else if (note?.fields.what === 'unlock')
+      await this.#takeUnlocked(await keyRequests.unlock(note.fields, note.bytes, facts))
     else if (messenger) await messenger.take(facts, standing)
-    else if (!(facts.private && facts.type === noteType)) await this.hand(facts)
+    else if (!note) await this.hand(facts)
+  }
+
+  /** @param {import('./message.js').Facts} [facts] of a message that was missing until its author sent the key */
+  async #takeUnlocked(facts) {
+    const { keyRequests, missing, removals } = this.#device
+    if (!facts) return
+    const standing = removals.standingOf(facts)
+    if (standing === 'after') return
+    missing.remove(facts)
+    await this.#dispatch(facts, standing)
+    keyRequests.drop(facts.link)
   }
 
   /** Resolves when all listeners are done with it, or it is set aside; rejects when the client ends before. @param {import('./message.js').Facts} facts */

@@ -9,6 +9,7 @@ import { Connection } from '../src/connection.js'
 import { SignetError } from '../src/errors.js'
 import { Unconfirmed } from '../src/messenger/unconfirmed.js'
 import { Prover } from '../src/prover.js'
+import { ReadingKeys } from '../src/reading-keys.js'
 import { has, rowsOf, texts } from './messengers.js'
 import { Node, peopleAt, until } from './support.js'
 
@@ -85,6 +86,40 @@ test('after a restore, new posts and unsends arrive, later changes of groups hol
   assert.deepEqual(texts(anna).sort(), ['from the late member', 'new', 'one', 'three', 'to the young group', 'two'])
 })
 
+test('a member who was added after the backup gets the posts, files and unsends that the room did not forward', async (t) => {
+  const { node, open, backUp, restore } = await start(t)
+  const stores = [memoryStore(), memoryStore(), memoryStore(), memoryStore()]
+  const openStore = (i) => open({ store: stores[i], marks: false })
+  let [owner, anna, ben] = await Promise.all([0, 1, 2].map(openStore))
+  const { id } = await owner.createGroup('Care', [anna.permalink])
+  backUp()
+  const newcomer = await openStore(3)
+  await owner.changeGroup(id, { add: [ben.permalink, newcomer.permalink] })
+  await until(() => anna.groups[0]?.members.length === 4)
+  const regretted = await anna.send(id, 'regretted')
+  await Promise.all([has(ben, 'regretted'), has(anna, 'regretted')])
+  await closeWhenProved([owner, anna, ben, newcomer], stores)
+  await restore()
+  ;[anna, ben] = await Promise.all([1, 2].map(openStore))
+  const shown = []
+  ben.on('message', ({ text }) => shown.push(text))
+  writeFileSync(node.path('file'), 'contents')
+  // The cluster does not know the newcomer's identity until its device has connected.
+  assert.deepEqual((await anna.send(id, 'post')).unreadableOn, [newcomer.device])
+  await anna.send(id, await fileAt(node.path('file')), { text: 'file' })
+  await anna.takeBack(regretted)
+  await anna.send(id, 'last')
+  await has(anna, 'last')
+  owner = await openStore(0)
+  await owner.send(id, 'repaired')
+  await Promise.all([has(ben, 'last'), has(ben, 'repaired')])
+  assert.deepEqual(texts(ben), ['post', 'file', 'last', 'repaired'])
+  assert.deepEqual(shown.filter((text) => text !== 'regretted').sort(), ['file', 'last', 'post', 'repaired'])
+  assert.equal(ben.history()[0].link, anna.history()[0].link)
+  assert.equal(await (await ben.history()[1].file.blob()).text(), 'contents')
+  await until(async () => (await rowsOf(stores[0], 'late/')).length === 0)
+})
+
 test('the refusal of a post that is resent after a restore is reported, and is not a message', async (t) => {
   const { open, errors, backUp, restore } = await start(t)
   const stores = [memoryStore(), memoryStore()]
@@ -130,9 +165,10 @@ for (const pagedHistory of [false, true]) {
     ;[anna, ben] = await openBoth()
     const carol = await open({ marks: false })
     await tell(carol, ben, 'to Ben')
+    await tell(carol, anna, 'before Anna sends')
     await tell(anna, carol, 'from Anna')
     await tell(ben, anna, 'to Anna')
-    assert.deepEqual(await page(anna), ['kept', ...lost, 'from Anna', 'to Anna'])
+    assert.deepEqual(await page(anna), ['kept', ...lost, 'before Anna sends', 'from Anna', 'to Anna'])
     assert.deepEqual(await page(ben), ['kept', ...lost, 'to Ben', 'to Anna'])
     const [newest] = await ben.historyPage(undefined, { limit: 1 })
     assert.deepEqual(await page(ben, { before: newest, limit: 2 }), ['lost 19', 'to Ben'])
@@ -140,6 +176,51 @@ for (const pagedHistory of [false, true]) {
     const tablet = await open({ recoveryKey: await ben.makeRecoveryKey({ history: true }), marks: false })
     await tell(carol, tablet, 'last')
     assert.deepEqual(await page(tablet), ['kept', ...lost, 'to Ben', 'to Anna', 'last'])
+  })
+}
+
+for (const messenger of [true, false]) {
+  test(`a message for a deleted key arrives, or its author is told, with messenger ${messenger}`, async (t) => {
+    const { open, errors, backUp, restore } = await start(t)
+    const store = memoryStore()
+    const shown = []
+    const openReader = async () =>
+      (await open({ store, messenger, marks: false })).on('message', ({ text, link }) => shown.push({ text, link }))
+    let reader = await openReader()
+    backUp()
+    await reader.renewKey()
+    await reader.close()
+    // The reader deletes its first key as if 8 days had passed.
+    const { forget } = ReadingKeys.prototype
+    const eightDaysMs = 8 * 86400000
+    const early = t.mock.method(ReadingKeys.prototype, 'forget', function ({ local, cluster }) {
+      forget.call(this, { local: local + eightDaysMs, cluster: cluster + eightDaysMs })
+    }).mock
+    reader = await openReader()
+    await until(async () => (await rowsOf(store, 'reading'))[0].length === 1)
+    await reader.close()
+    early.restore()
+    await restore()
+
+    const author = (await open({ messenger })).on('message', () => {})
+    const past = Date.now() - eightDaysMs
+    const clock = t.mock.method(Date, 'now', () => past).mock
+    const sending = author.send(reader.permalink, 'too old')
+    clock.restore()
+    const old = await sending
+    const { link } = await author.send(reader.permalink, 'recent')
+    reader = await openReader()
+    await until(() => shown.length > 0 && errors.some((error) => error.code === 'gap' && error.link === old.link))
+    const next = await author.send(reader.permalink, 'next')
+    await until(() => shown.length > 1)
+    assert.deepEqual(shown, [
+      { text: 'recent', link },
+      { text: 'next', link: next.link }
+    ])
+    assert.deepEqual(
+      reader.missing.map((each) => each.link),
+      [old.link]
+    )
   })
 }
 

@@ -280,7 +280,7 @@ export class Signet {
   setProfile (profile: string | Uint8Array): Promise<void>
   /** Messages on which the handler has failed, until done() is called. */
   readonly setAside: { message: Message, done (): Promise<void> }[]
-  /** The newest 1,000 messages that cannot be shown. A post leaves the list when its key arrives. */
+  /** The newest 1,000 messages that cannot be shown. A message leaves the list when its key arrives. */
   readonly missing: Missing[]
   on<E extends keyof Events> (event: E, listener: Events[E]): this
   off<E extends keyof Events> (event: E, listener: Events[E]): this

@@ -169,7 +169,8 @@ export class Account {
         this.#report('is not encrypted to this device, so its object keys are not saved until another device connects')
       if (mustKeep) return undefined
     }
-    if (revision < this.#floor() || (revision > 0 && !bytes)) messenger?.repairAfterRestore()
+    if (revision < this.#floor()) messenger?.repairAfterRestore((isAuthentic && snapshot.contents) || {})
+    else if (revision > 0 && !bytes) messenger?.repairAfterRestore()
     if (revision < this.#floor()) this.#report(`is at revision ${revision}, but revision ${this.#floor()} was saved`)
     else if (revision > 0 && !root) this.#report('is lost')
     // A device may save once more while it is being removed. That matters only to a recovery, which has nothing else.

@@ -11,7 +11,7 @@ import { Restores } from './restores.js'
 /** So long after the start, the deletion of expired messages waits for a node to tell the time. They are hidden meanwhile. */
 const clockWaitMs = 20000
 /** An unsend is remembered for this long, because a handover may still bring the message. */
-const rememberedMs = 30 * dayMs
+export const rememberedMs = 30 * dayMs
 
 /**
  * The messages that this device keeps until they expire or are unsent. A message expires when both the local clock and the cluster's

@@ -2,13 +2,14 @@ import { noteType } from '../box.js'
 import { unbase64 } from '../crypto.js'
 import { fileType } from '../files/tree.js'
 import { Message } from '../message.js'
-import { isHexId, readLine } from '../values.js'
+import { attempt, isHexId, readLine } from '../values.js'
 import { Backlog } from './backlog.js'
 import { Contacts } from './contacts.js'
 import { Groups } from './groups.js'
 import { Handover } from './handover.js'
 import { HeldFiles } from './held-files.js'
 import { History } from './history.js'
+import { LateMembers } from './late-members.js'
 import { Marks } from './marks.js'
 import { Posts } from './posts.js'
 import { Unconfirmed } from './unconfirmed.js'
@@ -29,6 +30,7 @@ export class Messenger {
     this.groups = new Groups(device)
     this.posts = new Posts(device)
     this.unconfirmed = new Unconfirmed(device)
+    this.lateMembers = new LateMembers(device)
     this.handover = new Handover(device)
     this.backlog = new Backlog(device)
     this.heldFiles = new HeldFiles(device)
@@ -52,11 +54,27 @@ export class Messenger {
     return others
   }
 
-  /** The snapshot was outdated or lost, so the cluster may have been restored from a backup. */
-  repairAfterRestore() {
-    for (const { id, owner } of this.groups.rosters.all)
-      if (owner === this.#device.self.permalink) this.groups.requestRepair(id)
+  /**
+   * The snapshot was outdated or lost, so the cluster may have been restored from a backup.
+   * @param {Record<string, any>} [outdated] the sections of an outdated snapshot; none if it cannot be read
+   */
+  repairAfterRestore(outdated) {
+    const rosters = attempt(() => new Map(outdated.groups))
+    for (const { id, owner } of this.groups.rosters.all) {
+      if (owner !== this.#device.self.permalink) continue
+      if (outdated) this.lateMembers.begin(id, rosters?.get(id)?.counts)
+      this.groups.requestRepair(id)
+    }
     this.tellOwn({ what: 'account' })
+  }
+
+  /** Notices a restore that has rolled back only what this device has sent. @param {import('../connection.js').Connection} connection */
+  async checkLastSent(connection) {
+    const { restores } = this.history
+    const before = restores.tally
+    if (!before.lastSent) return
+    const tails = await this.#device.readers.refresh(connection, [], [before.lastSent.to])
+    if (tails.get(before.lastSent.to)?.n < before.lastSent.n) restores.noteRollback(before)
   }
 
   /** A message was deleted before it was delivered. It may have changed a group. */
@@ -110,6 +128,7 @@ export class Messenger {
     if (group) this.unconfirmed.add(draft, { link, index })
     const { permalink, key } = this.#device.self
     if (isQuiet || group || to === permalink) return
+    this.history.restores.noteSent(to, n)
     const message = {
       to,
       type,
@@ -200,6 +219,7 @@ export class Messenger {
     // Only the node says that such a note precedes the removal of its device.
     if (standing === 'unknown') return
     if (note.what === 'account' && isOwn) this.#device.account.changed()
+    if (note.what === 'post') await this.posts.takeForwarded(note, bytes, facts)
     if (note.what === 'marks') await this.marks.take(note, facts)
     if (note.what === 'back' && isHexId(note.link)) await this.history.takeBack(from, note.link)
     if (note.what === 'contact' && isOwn) this.contacts.merge(note)

@@ -1,15 +1,17 @@
 // docs/protocol.md, section 17.3: reading what a room passes on.
 import { keyNamedIn, noteType } from '../box.js'
-import { unbase64, unhex } from '../crypto.js'
+import { base64, unbase64, unhex } from '../crypto.js'
 import { SignetError } from '../errors.js'
 import { factsOf } from '../message.js'
 import { temporary } from '../receiver.js'
-import { attempt, fingerprintOf, readLine, sortable, textOf } from '../values.js'
+import { attempt, fingerprintOf, isGroupId, readLine, sortable, textOf } from '../values.js'
+import { rememberedMs } from './history.js'
 import { changesOf, ownerOf } from './rosters.js'
 
 /**
- * `wasMember`: its author was in the roster when it arrived. `key`: the name of its key.
- * @typedef {{ id: string, signed: string, number: number, bot: string, index: number, position: number, wasMember?: boolean, key?: string }} Post
+ * `wasMember`: its author was in the roster when it arrived. `key`: the name of its key. `isForwarded`: it came from the owner.
+ * @typedef {{ id: string, signed: string, number: number, bot: string, index: number, position: number, wasMember?: boolean, key?: string,
+ *   isForwarded?: boolean }} Post
  * @typedef {import('../message.js').Facts} Facts
  */
 
@@ -30,7 +32,7 @@ export class Posts {
   }
 
   /** @param {any} said @param {Facts} facts of the room's message */
-  async take({ room: id, signed, number, author }, { from: bot, index, position }) {
+  async take({ room: id, signed, number, author, file }, { from: bot, index, position }) {
     const { state, self, messenger } = this.#device
     const { rosters } = messenger.groups
     /** @type {Post} */
@@ -46,11 +48,26 @@ export class Posts {
       messenger.groups.askOwner(id)
     }
     state.set({ [`post/${id}`]: post.number })
+    messenger.lateMembers.forward(post, file)
+    await this.#openOrHold(post)
+  }
+
+  /** A post that the room has not sent to this identity (late-members.js). @param {any} note @param {Uint8Array} signed @param {Facts} facts */
+  async takeForwarded({ group: id, number, index }, signed, facts) {
+    const roster = isGroupId(id) && facts.from === ownerOf(id) && this.#device.messenger.groups.rosters.find(id)
+    if (!roster || ![number, index].every(Number.isSafeInteger) || !(index > 0 && index < facts.index)) return
+    const { position } = facts
+    await this.#openOrHold({ id, signed: base64(signed), number, bot: roster.bot, index, position, isForwarded: true })
+  }
+
+  /** @param {Post} post */
+  async #openOrHold(post) {
+    const { state } = this.#device
     if (await this.#open(post, false)) return
     const dropped = state.under('held/').slice(0, 1 - heldMax)
     state.set({
       ...Object.fromEntries(dropped.map(([key]) => [`held/${key}`, null])),
-      [`held/${sortable(position)}`]: post
+      [`held/${sortable(post.position)}`]: post
     })
   }
 
@@ -136,8 +153,31 @@ export class Posts {
     state.set({ [lane]: { n, position, from, recent, time: Math.max(time, last?.time ?? 0) } })
   }
 
+  /** Returns whether a forwarded post is to be opened. It may arrive after later posts of its device. @param {Facts} facts */
+  async #admitForwarded(facts) {
+    const { group, device, from, n, link, position, time } = facts
+    const { state, readers, receiver, attachment, messenger, clock } = this.#device
+    const known = await messenger.history.find(link)
+    if (known) return known.position === position // After a crash, the last message is delivered again.
+    // The erasure of a person does not reach the owner's copy.
+    await readers.refresh(await attachment.attached(), [from])
+    if (readers.of(from).isAbsent) return false
+    const lane = `post/${group}/${device}`
+    const last = state.get(lane)
+    if (last?.recent?.some(([, each]) => each === fingerprintOf(link))) return false
+    if (!(n <= last?.n) || time > last.time) this.#noteArrival(facts)
+    else if (time > clock.reached - rememberedMs) {
+      const recent = [...(last.recent ?? []), [n, fingerprintOf(link)]].sort(([a], [b]) => a - b).slice(-recentMax)
+      state.set({ [lane]: { ...last, recent } })
+    } else {
+      receiver.refuse(facts, 'too_old', 'A forwarded post is so old that it may have been unsent')
+      return false
+    }
+    return true
+  }
+
   /** The checked message inside, or undefined if it is invalid. @param {Post} post @param {boolean} wasHeld */
-  async #check({ id, signed, number, bot, index, position }, wasHeld) {
+  async #check({ id, signed, number, bot, index, position, isForwarded }, wasHeld) {
     const { receiver, attachment } = this.#device
     const { connection } = attachment
     try {
@@ -147,7 +187,8 @@ export class Posts {
       const outside = { ...factsOf(entry), group: id, number, index, position }
       if (entry.object.type !== 'Say' || say.room !== id || outside.to !== bot)
         throw new SignetError('moved', 'The post was sent to another group')
-      if (!wasHeld) this.#noteArrival(outside)
+      if (!wasHeld && !isForwarded) this.#noteArrival(outside)
+      if (!wasHeld && isForwarded && !(await this.#admitForwarded(outside))) return undefined
       return {
         entry,
         outside,

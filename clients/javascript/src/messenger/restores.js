@@ -4,9 +4,9 @@
  *
  * Durable: `restores`.
  *
- * @typedef {{ count: number, highestIndex: number, isInboxChecked: boolean }} Tally
- *   `highestIndex` is that of the messages that were added under this count. `isInboxChecked` is false from a restore that a receipt has
- *   shown until the inbox has shown it too, or has delivered a message.
+ * @typedef {{ count: number, highestIndex: number, isInboxChecked: boolean, lastSent?: { to: string, n: number } }} Tally
+ *   `highestIndex` is that of the messages that were added under this count. `isInboxChecked` is false from a restore that a receipt or
+ *   a lane has shown until the inbox has shown it too, or has delivered a message. `lastSent` is the newest own message under this count.
  */
 export class Restores {
   #state
@@ -33,13 +33,23 @@ export class Restores {
   /** The inbox has lost messages that were read. */
   noteChangedInbox() {
     const { count, isInboxChecked } = this.tally
-    this.#update(isInboxChecked ? { count: count + 1, highestIndex: 0 } : { isInboxChecked: true })
+    this.#update(isInboxChecked ? { count: count + 1, highestIndex: 0, lastSent: undefined } : { isInboxChecked: true })
   }
 
   /** A new message was accepted. @param {number} index @param {Tally} before the tally when it was published */
   noteAccepted(index, before) {
-    if (index <= before.highestIndex && before.count === this.tally.count)
-      this.#update({ count: before.count + 1, highestIndex: 0, isInboxChecked: false })
+    if (index <= before.highestIndex) this.noteRollback(before)
+  }
+
+  /** @param {string} to @param {number} n */
+  noteSent(to, n) {
+    this.#update({ lastSent: { to, n } })
+  }
+
+  /** The cluster has lost messages of the history. @param {Tally} before the tally when the node was asked */
+  noteRollback(before) {
+    if (before.count === this.tally.count)
+      this.#update({ count: before.count + 1, highestIndex: 0, isInboxChecked: false, lastSent: undefined })
   }
 
   /** @param {Partial<Tally>} changes */

@@ -1,0 +1,125 @@
+// docs/protocol.md, section 17.6: asking the author for the key of a private message.
+import { headOf, isEncryptedTo, isKeyOf, keyNamesIn, openBox, unseal } from './box.js'
+import { hex, unhex } from './crypto.js'
+import { SignetError } from './errors.js'
+import { fromStored, toStored } from './message.js'
+import { graceMs } from './reading-keys.js'
+import { attempt, dayMs, isHexId } from './values.js'
+
+/** @typedef {import('./message.js').Facts} Facts */
+
+const lockedCharactersMax = 8 * 1024 * 1024
+
+/**
+ * A restored cluster may announce an encryption key that its device has deleted. The device keeps a message for such a key, and asks
+ * the author for the key of that one message. The author can decrypt it, because a box is also encrypted to its author.
+ *
+ * Durable: `locked/LINK`: {facts, previous, came}; and `addressed/WHO`, which maps the name of each encryption key that was recently
+ * used for this recipient to {device, at}.
+ */
+export class KeyRequests {
+  #device
+
+  /** @param {import('./device.js').Device} device */
+  constructor(device) {
+    this.#device = device
+  }
+
+  /** Called when a message is encrypted. A name keeps its first device, because a device can announce the key of another. @param {string} to */
+  noteAddressed(to) {
+    const { state, readers, self } = this.#device
+    const now = Date.now()
+    const before = state.peek(`addressed/${to}`) ?? {}
+    const changes = {}
+    for (const { able, records } of [readers.of(self.permalink), readers.of(to)]) {
+      for (const device of able) {
+        const name = records[device].key.slice(0, 8)
+        if (!(now - before[name]?.at < dayMs)) changes[name] ??= { device: before[name]?.device ?? device, at: now }
+      }
+    }
+    if (Object.keys(changes).length === 0) return
+    const recent = Object.entries(before).filter(([, { at }]) => now - at < graceMs + dayMs)
+    state.set({ [`addressed/${to}`]: { ...Object.fromEntries(recent), ...changes } })
+  }
+
+  /** Asks if this message, which cannot be decrypted, is for a deleted key. @param {Facts} facts @param {Uint8Array} previous */
+  ask(facts, previous) {
+    const { state, keys, sender, self } = this.#device
+    const { from, device, link, n, time, expires, position, bytes } = facts
+    if (position <= self.stored.joined?.old || !keys.deleted.some((name) => isEncryptedTo(bytes, unhex(name)))) return
+    const size = state.under('locked/').reduce((sum, [, row]) => sum + row.facts.bytes.length, 0)
+    const hasSpace = size < lockedCharactersMax
+    if (hasSpace)
+      state.set({ [`locked/${link}`]: { facts: toStored(facts), previous: hex(previous), came: Date.now() } })
+    // Without the head, the author can only tell its application.
+    const note = { what: 'locked', device, link, n, previous: hex(previous), time, expires }
+    sender.note(from, note, hasSpace ? headOf(bytes) : undefined)
+  }
+
+  /** Sends the key to a device for which the message was meant, or reports the loss. @param {any} note @param {Uint8Array} head @param {Facts} by */
+  async answer(note, head, { from, device, fromRemovedDevice }) {
+    const { state, self, keys, sender, readers, attachment, clock } = this.#device
+    const { link, n, previous, time, expires } = note
+    if (note.device !== self.key || !isHexId(link) || fromRemovedDevice || !state.get(`lane/${from}`)) return
+    if (expires <= clock.reached || state.get(`back/${link}${self.permalink}`)) return
+    const connection = await attachment.attached()
+    readers.distrust(from) // The answer must not be encrypted to the deleted key too.
+    await readers.refresh(connection, [from])
+    const addressed = state.get(`addressed/${from}`) ?? {}
+    // A stolen device has the keys of the last 7 days anyway, and must not get those of older messages.
+    const isEntitled =
+      Date.now() - time < graceMs &&
+      readers.of(from).able.includes(device) &&
+      keyNamesIn(head).some((name) => addressed[name]?.device === device)
+    const secret = isEntitled && attempt(() => unseal(head, keys.pairs))
+    const parties = { author: unhex(self.permalink), recipient: unhex(from), signingKey: self.pair.publicKey }
+    const place = () => ({
+      clusterId: connection.cluster,
+      ...parties,
+      n,
+      previous: unhex(previous),
+      timeMs: time,
+      expiresMs: expires
+    })
+    if (secret && attempt(() => isKeyOf(secret, head, place())))
+      return void sender.note(from, { what: 'unlock', link }, secret, { forDevice: device, expires })
+    const what = `A device of ${from} cannot decrypt message ${link}, because it was encrypted to a deleted key`
+    this.#device.report(new SignetError('gap', what, { to: from, link }))
+  }
+
+  /** Returns the message that this key opens, if it is waiting. @param {any} note @param {Uint8Array} secret @param {Facts} by */
+  async unlock({ link }, secret, { from, position }) {
+    const { state, attachment, directory, objectKeys, clock } = this.#device
+    const row = isHexId(link) && state.get(`locked/${link}`)
+    if (!row || row.facts.from !== from || row.facts.expires <= clock.reached) return undefined
+    const facts = fromStored(row.facts)
+    const place = {
+      clusterId: (await attachment.attached()).cluster,
+      author: unhex(from),
+      recipient: unhex(facts.to),
+      signingKey: unhex(facts.device),
+      n: facts.n,
+      previous: unhex(row.previous),
+      timeMs: facts.time,
+      expiresMs: facts.expires
+    }
+    const contents = attempt(() => openBox(facts.bytes, place, { ofObject: [secret] }))
+    if (!contents) return undefined
+    if (facts.version) objectKeys.keep(facts.version.permalink, secret, { from, index: facts.index })
+    const fromRemovedDevice = !directory.known(from).devices.includes(facts.device)
+    return { ...facts, ...contents, private: true, fromRemovedDevice, position }
+  }
+
+  /** The message was delivered or erased. @param {string} link */
+  drop(link) {
+    const { state } = this.#device
+    if (state.get(`locked/${link}`)) state.set({ [`locked/${link}`]: null })
+  }
+
+  /** The inbox has been read to its end, so no answer is waiting there. */
+  dropOld() {
+    const { state, clock } = this.#device
+    for (const [link, { facts, came }] of state.under('locked/'))
+      if (Math.min(facts.expires ?? Infinity, came + 2 * graceMs) <= clock.reached) this.drop(link)
+  }
+}
