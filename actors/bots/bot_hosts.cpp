@@ -136,6 +136,8 @@ void bot_hosts::on(bot_turn_ended&& event) {
   found->suspect = found->suspect || gorged;
   if (gorged)
     wary_until_ = scene_.now.steady + scene_.rules.wary_ms;
+  if (is_ended_by_erasure(scene_, queue_, *found, begun))
+    return queue_.list(turn.user, *found);
 
   if (!event.result.error)
     event.result.error = judge_result(event.result);

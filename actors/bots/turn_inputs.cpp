@@ -99,6 +99,19 @@ bots::turn_start load_inputs(bot_scene& scene, const conversation_queue& queue,
   return start;
 }
 
+bool is_ended_by_erasure(bot_scene& scene, const conversation_queue& queue,
+                         const conversation_queue::conversation& where, const turn_so_far& what) {
+  if (!what.inputs)
+    return false;
+  const auto is_erased = [&](const permalink& person) { return !person.is_zero() && scene.reads.is_erased(person); };
+  const auto* mail = std::get_if<bots::actor_mail>(&what.inputs->content.what);
+  if (!is_erased(what.turn.user) && !is_erased(what.inputs->journal.about) && !(mail && is_erased(mail->about)))
+    return false;
+  turn_so_far reloaded{what.turn}; // impersonal work continues
+  const auto start = load_inputs(scene, queue, where, reloaded).what;
+  return start != bots::turn_start::kind::runs && start != bots::turn_start::kind::resumes;
+}
+
 void choose_release(bot_scene& scene, const conversation_queue::conversation& where, turn_so_far& what) {
   auto& turn = what.turn;
   const auto newest = scene.standing.row.release;

@@ -9,6 +9,10 @@ namespace signet {
 /// Reads the cause and the journal of a turn into `what`, and decides how it begins.
 bots::turn_start load_inputs(bot_scene& scene, const conversation_queue& queue,
                              const conversation_queue::conversation& where, turn_so_far& what);
+/// Whether an erasure has deleted the cause or the journal since the turn read them. Such a turn must neither run again
+/// nor commit; it begins again from the store, as after a failover.
+bool is_ended_by_erasure(bot_scene& scene, const conversation_queue& queue,
+                         const conversation_queue::conversation& where, const turn_so_far& what);
 /// Sets the release and the marks that follow from it. It is called before each run, because an operator may move the
 /// invocation meanwhile.
 void choose_release(bot_scene& scene, const conversation_queue::conversation& where, turn_so_far& what);

@@ -12,20 +12,6 @@ namespace {
 
 constexpr std::uint64_t retry_after_ms_max = 600'000;
 
-/// Whether an erasure has deleted the cause or the journal since the turn read them, so that no handler may run now.
-bool is_ended_by_erasure(bot_scene& scene, const conversation_queue& queue,
-                         const conversation_queue::conversation& where, const turn_so_far& what) {
-  if (!what.inputs)
-    return false;
-  const auto is_erased = [&](const permalink& person) { return !person.is_zero() && scene.reads.is_erased(person); };
-  const auto* mail = std::get_if<bots::actor_mail>(&what.inputs->content.what);
-  if (!is_erased(what.turn.user) && !is_erased(what.inputs->journal.about) && !(mail && is_erased(mail->about)))
-    return false;
-  turn_so_far reloaded{what.turn}; // impersonal work continues
-  const auto start = load_inputs(scene, queue, where, reloaded).what;
-  return start != bots::turn_start::kind::runs && start != bots::turn_start::kind::resumes;
-}
-
 } // namespace
 
 std::optional<std::string> turn_requests::send(turn_so_far& what, bots::turn_result& result) {
@@ -69,7 +55,7 @@ void turn_requests::on(bot_fetched&& event) {
     return;
   where->running = 0;
   if (is_ended_by_erasure(scene_, queue_, *where, turn.what))
-    return queue_.list(turn.what.turn.user, *where); // it begins again without the erased inputs, as after a failover
+    return queue_.list(turn.what.turn.user, *where);
   if (has_won || !turn.failed)
     return queue_.run_again(std::move(turn.what));
   where->retry_at = scene_.now.steady + std::min(turn.retry_after_ms, retry_after_ms_max);

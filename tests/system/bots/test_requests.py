@@ -59,6 +59,21 @@ async def sleeper(c):
 
 bot.run()
 """
+CALLER = """
+import socket, signet_bot
+bot = signet_bot.Bot("caller", network=True)
+
+@bot.on("text")
+def text(c):
+    c.tell("job", "personal", c.text)
+
+@bot.actor_kind("job").on("text")
+def job(c):
+    c.effect("call", lambda key: socket.create_connection(("127.0.0.1", int(c.text))).recv(1).decode())
+    c.state = c.text
+
+bot.run()
+"""
 
 
 class Service(http.server.BaseHTTPRequestHandler):
@@ -103,15 +118,30 @@ class Serving(Juggling):
 
 
 class Erasure(Serving):
+    def start_with(self, name: str, source: str, *flags: str) -> None:
+        self.node = self.enterContext(Node())
+        self.signet = self.node.signet
+        program = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / f"{name}.py"
+        program.write_text(source)
+        self.bots = {name: bytes.fromhex(self.order("bot", "deploy", program, *flags)[-1]["identity"])}
+
+    def test_a_handler_that_is_executing_during_an_erasure_commits_nothing(self) -> None:
+        service = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        service.settimeout(60)
+        self.start_with("caller", CALLER, "--allow-network")
+        says = self.person("caller")
+        says(str(service.getsockname()[1]), answers=0)
+        with service.accept()[0]:
+            self.order("member", "erase", says.who)
+        wait_for("the dead letter", lambda: len(self.order("bot", "dead-letters", "caller")[0]) == 1)
+        self.node.stop()
+        self.node.verify()
+
     def test_erasure_ends_the_turns_that_wait_for_a_response(self) -> None:
         files = self.certify()
         self.service = self.serve(files)
         self.enterContext(unittest.mock.patch.dict(os.environ, SSL_CERT_FILE=files["certificate"]))
-        self.node = self.enterContext(Node())
-        self.signet = self.node.signet
-        program = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "courier.py"
-        program.write_text(COURIER)
-        self.bots = {"courier": bytes.fromhex(self.order("bot", "deploy", program)[-1]["identity"])}
+        self.start_with("courier", COURIER)
         self.order("bot", "config", "courier", "--allow-host", self.service.host, "--allow-address", "127.0.0.1")
         says = self.person("courier")
         says(*[f"https://{self.service.host}/held"] * 2, answers=0)
