@@ -145,6 +145,7 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
       std::cerr << paint(colour::dim, what, 2) << "\n";
     told = what;
   };
+  const std::string retrying = "the command is retrying after this answer: ";
   const auto see_status = "see signet cluster status --data " + flags.data;
   const auto timed_out = "cannot complete the change within " + std::to_string(flags.wait_s) + " s";
   error last{ec::unknown_outcome, timed_out + "; " + see_status};
@@ -157,7 +158,7 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
       if (status.error().code == ec::not_found)
         return report(status.error(), common);  // no node here
       last = status.error();
-      tell(render(last));
+      tell(retrying + render(last));
       continue;
     }
     const auto succeed = [&] {
@@ -202,7 +203,7 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
     last = answer.error();
     if (last.code == ec::configuration || last.code == ec::malformed)
       return report(last, common);
-    tell(render(last));
+    tell(retrying + render(last));
   }
   return report(last, common);
 }
