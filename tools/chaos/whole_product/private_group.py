@@ -26,7 +26,7 @@ class Messenger(App):
 
     def attach(self) -> bool:
         """It does not wait: after a restore, a recovered device can log in only once a contact has posted."""
-        if self.last_error == "login_refused":
+        if self.last_error in ("login_refused", "not_invited"):
             self.last_error = ""
             self.close()
         self.start()
