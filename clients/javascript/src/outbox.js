@@ -173,17 +173,20 @@ export class Outbox {
   }
 
   /**
-   * Compares a lane with its end at the node. `floor`: its end before we last took a node's word for it.
+   * Compares a lane with its end at the node. `floor`: its end before we last took a node's word for it, if nothing has
+   * been accepted since. Any other lane that is too long is left to `judge`, which sends the lost messages again or reports them.
+   * A lane of the same length holds other messages if both the store and the cluster were restored.
    * Undefined: messages under way have to be answered first. With `from`, the lane has moved from there; `doubtful` may have been sent.
    * @returns {{ from?: number, doubtful?: any[] } | undefined}
    */
   meet (to, tail, floor) {
-    const from = this.#lanes.get(to)?.n ?? 0
+    const { n: from = 0, link = new Uint8Array(0) } = this.#lanes.get(to) ?? {}
     const messages = [...this.#messages.values()].filter((each) => each.to === to)
-    if (tail.n === from || (tail.n < from && !(tail.n >= floor)) || this.#answered.isRefused(tail.link)) return {}
+    if (tail.link === hex(link) && tail.n === from) return {}
+    if ((tail.n < from && !(tail.n >= floor)) || this.#answered.isRefused(tail.link)) return {}
     if (messages.some(({ isOpen }) => !isOpen)) return undefined
     this.#lanes.set(to, { n: tail.n, link: unhex(tail.link) })
-    return { from, doubtful: tail.n > from ? messages.filter(({ isOfEarlierRun }) => isOfEarlierRun) : [] }
+    return { from, doubtful: tail.n >= from ? messages.filter(({ isOfEarlierRun }) => isOfEarlierRun) : [] }
   }
 
   /** The keys of these waiting messages are compared with their recipients' devices before they leave. */

@@ -247,6 +247,12 @@ export class Sender {
     )
   }
 
+  /** A lane must not go back past an accepted message without sending it again. Returns what to store. */
+  #confirmHealed(ended) {
+    const keys = ended.filter(({ error }) => !error).map(({ message }) => `healed/${message.to}`)
+    return Object.fromEntries(keys.filter((key) => this.#device.state.get(key) !== undefined).map((key) => [key, null]))
+  }
+
   #refuse(message, error) {
     message.isOpen = false
     this.#device.state.save(this.#outbox.drop(message)).then(
@@ -293,7 +299,7 @@ export class Sender {
           if (!error && this.#device.messenger) await this.#device.messenger.accepted(message, outcome)
         }
         this.#noteResentPosts(batch, receipt)
-        await this.#device.state.save(changes)
+        await this.#device.state.save({ ...changes, ...this.#confirmHealed(ended) })
         for (const error of untrue) this.#device.report(error)
         for (const { message, error, ...outcome } of ended) this.#finish(message, error, outcome)
         if (behind.length > 0) await this.#resume(connection, behind)

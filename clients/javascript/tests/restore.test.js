@@ -11,7 +11,7 @@ import { Unconfirmed } from '../src/messenger/unconfirmed.js'
 import { Prover } from '../src/prover.js'
 import { ReadingKeys } from '../src/reading-keys.js'
 import { has, rowsOf, texts } from './messengers.js'
-import { Node, peopleAt, until } from './support.js'
+import { Node, backupOf, peopleAt, until } from './support.js'
 
 /** A node of its own, and messengers that collect their errors. */
 async function start(t) {
@@ -279,6 +279,53 @@ test('a restored store refuses the posts and files that it had queued, and does 
   }
   await Promise.all([has(reader, 'new message'), has(reader, 'new post')])
   assert.deepEqual(texts(reader).sort(), ['file', 'new message', 'new post', 'post', 'posted file'])
+})
+
+test('a restored store sends again what a later restore of the cluster has lost', async (t) => {
+  const { node, open, errors, backUp, restore } = await start(t)
+  const [store, copy] = ['store', 'store.copy'].map((name) => node.path(name))
+  const readerStore = memoryStore()
+  const reader = await open({ store: readerStore, marks: false })
+  await reader.close()
+  t.mock.method(Prover.prototype, 'ask', () => {})
+  const sendAndClose = async (text) => {
+    const author = await open({ store })
+    await author.send(reader.permalink, text)
+    await author.close()
+  }
+  await sendAndClose('kept')
+  backUp()
+  copyFileSync(store, copy)
+  await sendAndClose('in neither backup')
+  copyFileSync(copy, store)
+  await sendAndClose('rolled back')
+  await restore()
+  await sendAndClose('new')
+  const again = await open({ store: readerStore, marks: false })
+  await has(again, 'new')
+  assert.deepEqual(texts(again), ['kept', 'rolled back', 'new'])
+  assert.ok(errors.some(({ code, what }) => code === 'gap' && what.includes('n = 2 to 2')))
+})
+
+test('a restored store continues a lane that has the same length but other messages', async (t) => {
+  const { node, open, backUp, restore } = await start(t)
+  const store = memoryStore()
+  const reader = await open({ store: node.path('reader'), marks: false })
+  await reader.close()
+  let author = await open({ store })
+  backUp()
+  await author.send(reader.permalink, 'rolled back')
+  await closeWhenProved([author], [store])
+  const copy = await backupOf(store)
+  await restore()
+  author = await open({ store })
+  await author.send(reader.permalink, 'same number')
+  await author.close()
+  author = await open({ store: copy })
+  assert.equal((await author.send(reader.permalink, 'next')).n, 2)
+  const again = await open({ store: node.path('reader'), marks: false })
+  await has(again, 'next')
+  assert.deepEqual(texts(again), ['same number', 'next'])
 })
 
 test('a refused send that nobody awaits is reported as an outcome', async (t) => {
