@@ -17,6 +17,11 @@ function placeOf (message) {
   return message
 }
 
+/** The recipient may also have a message that the cluster has pruned, or has lost in a restore. @param {SignetError} error */
+function ignoreIfTooLate (error) {
+  if (!['acknowledged', 'not_found'].includes(error.code)) throw error
+}
+
 const isGroup = (/** @type {unknown} */ to) => typeof to === 'string' && to[64] === '/'
 
 /** What applications use. types/index.d.ts says what each member does. */
@@ -212,6 +217,13 @@ export class Signet {
 
   /** @param {import('signet-client').Place} message */
   async erase (message) {
+    const resent = this.#device.resends.find(placeOf(message).link)
+    if (!resent) return this.#erase(message)
+    await this.erase(resent)
+    await this.#erase(message).catch(ignoreIfTooLate)
+  }
+
+  async #erase (message) {
     const { index, link } = placeOf(message)
     await (await this.#attached()).request({ which: 'erase', erase: { index, link: unhex(link) } })
     this.#device.keyRequests.drop(link)
@@ -230,22 +242,27 @@ export class Signet {
   }
 
   async takeBack (sent) {
-    const { messenger, readers } = this.#open
+    const { messenger, readers, resends, sender } = this.#open
     if ((sent.from ?? this.permalink) !== this.permalink) throw wrong('Only its author can unsend a message')
-    placeOf(sent)
+    const { link } = placeOf(sent)
     const connection = await this.#attached()
+    const resent = resends.find(link)
+    await sender.noteErased(link)
+    if (resent) {
+      await this.takeBack({ to: sent.to, group: sent.group, ...resent })
+      resends.drop(link)
+    }
     await messenger?.takeBack(sent)
     if (sent.group) {
       // Members delete their own copies when asked. Those on the nodes can be erased by the device that has sent the post.
-      await this.erase(sent).catch((error) => { if (!['acknowledged', 'not_found'].includes(error.code)) throw error })
+      await this.erase(sent).catch(ignoreIfTooLate)
       return 'asked'
     }
     try {
       await this.erase(sent)
       return 'erased'
     } catch (error) {
-      // The recipient may have a message that the cluster has pruned, or has lost in a restore.
-      if (!['acknowledged', 'not_found'].includes(error.code)) throw error
+      ignoreIfTooLate(error)
     }
     await readers.refresh(connection, [sent.to])
     if (!messenger || !readers.of(sent.to).readsNotes) await this.askToErase(sent)

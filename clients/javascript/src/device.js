@@ -16,6 +16,7 @@ import { Readers } from './readers.js'
 import { ReadingKeys } from './reading-keys.js'
 import { Receiver } from './receiver.js'
 import { Removals } from './removals.js'
+import { Resends } from './resends.js'
 import { Self } from './self.js'
 import { Sender } from './sender.js'
 import { Signals } from './signals.js'
@@ -57,6 +58,7 @@ export class Device {
     this.encryption = new Encryption(this)
     this.keyRequests = new KeyRequests(this)
     this.removals = new Removals(this)
+    this.resends = new Resends(this)
     this.missing = new Missing(this)
     this.attachment = new Attachment(this)
     this.readers = new Readers(this)
@@ -159,6 +161,7 @@ export class Device {
     this.uploads.forgetKeys()
     this.sender.dropExpired()
     this.receiver.dropExpired()
+    this.resends.dropExpired()
   }
 
   /** Does what has to wait until the inbox is read to where it ended at the last `prepare`. */

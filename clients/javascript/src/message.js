@@ -9,7 +9,7 @@ import { isHexId, textOf, wrong } from './values.js'
  * What waits in the outbox; the body in base64.
  * @typedef {{ to: string, type: string, contentType: string, body: string, thread: string, replyTo: string, time: number, tag: string,
  *   expires?: number, privacy?: string, group?: string, sealed?: object, isQuiet?: boolean, membership?: string, forDevice?: string,
- *   file?: string, version?: import('signet-client').Version }} Draft
+ *   replaces?: string, file?: string, version?: import('signet-client').Version }} Draft
  *
  * The fields of a Message, with the time as a number.
  * @typedef {Record<string, any>} Facts

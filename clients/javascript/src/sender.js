@@ -59,9 +59,12 @@ export class Sender {
     return this.#outbox.some(({ group, isLast }) => isLast && group === id)
   }
 
-  /** @param {string} link of a message that this identity has erased */
+  /** It must not be sent again under another link. @param {string} link of a message that this identity has erased or unsent */
   noteErased(link) {
-    return this.#device.state.save(this.#outbox.markErased(link))
+    const { state, resends, messenger } = this.#device
+    resends.noteUnsent(link)
+    messenger?.unconfirmed.dropDraft(link)
+    return state.save(this.#outbox.markErased(link))
   }
 
   /**
@@ -298,7 +301,7 @@ export class Sender {
           if (!error) this.#device.encryption.accepted(message)
           if (!error && this.#device.messenger) await this.#device.messenger.accepted(message, outcome)
         }
-        this.#noteResentPosts(batch, receipt)
+        await this.#noteResent(batch, receipt)
         await this.#device.state.save({ ...changes, ...this.#confirmHealed(ended) })
         for (const error of untrue) this.#device.report(error)
         for (const { message, error, ...outcome } of ended) this.#finish(message, error, outcome)
@@ -317,11 +320,17 @@ export class Sender {
     this.prover.ask(this.#device.attachment.connection)
   }
 
-  /** A post that is accepted again after a restore of the cluster has no second outcome, but its room may refuse it. */
-  #noteResentPosts({ messages }, { outcomes }) {
-    for (const [i, { message, link }] of messages.entries()) {
-      if (message.group && message.outcome === 'accepted' && outcomes[i]?.code === 'accepted')
-        this.#device.messenger?.unconfirmed.addResent(message, { link: hex(link), index: outcomes[i].index })
+  /** A message that is accepted again after a restore of the cluster has no second outcome, but its room may refuse it. */
+  async #noteResent({ messages }, { outcomes }) {
+    const { resends, messenger } = this.#device
+    for (const [i, { message, link: bytes }] of messages.entries()) {
+      const { code, index } = outcomes[i] ?? {}
+      const isAgain = message.outcome === 'accepted'
+      if (!(isAgain || message.replaces) || !['accepted', 'duplicate'].includes(code)) continue
+      const link = hex(bytes)
+      if (message.group && isAgain && code === 'accepted') messenger?.unconfirmed.addResent(message, { link, index })
+      const earlier = isAgain ? message.link : message.replaces
+      if (!message.isQuiet && earlier !== link) await resends.finish(earlier, message, { link, index })
     }
   }
 

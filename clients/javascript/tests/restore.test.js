@@ -7,11 +7,12 @@ import { test } from 'node:test'
 import { fileAt, memoryStore } from 'signet-client'
 import { Connection } from '../src/connection.js'
 import { SignetError } from '../src/errors.js'
+import { Groups } from '../src/messenger/groups.js'
 import { Unconfirmed } from '../src/messenger/unconfirmed.js'
 import { Prover } from '../src/prover.js'
 import { ReadingKeys } from '../src/reading-keys.js'
 import { has, rowsOf, texts } from './messengers.js'
-import { Node, backupOf, peopleAt, until } from './support.js'
+import { Node, backupOf, next, peopleAt, until } from './support.js'
 
 /** A node of its own, and messengers that collect their errors. */
 async function start(t) {
@@ -211,11 +212,11 @@ for (const messenger of [true, false]) {
     const { link } = await author.send(reader.permalink, 'recent')
     reader = await openReader()
     await until(() => shown.length > 0 && errors.some((error) => error.code === 'gap' && error.link === old.link))
-    const next = await author.send(reader.permalink, 'next')
+    const later = await author.send(reader.permalink, 'next')
     await until(() => shown.length > 1)
     assert.deepEqual(shown, [
       { text: 'recent', link },
-      { text: 'next', link: next.link }
+      { text: 'next', link: later.link }
     ])
     assert.deepEqual(
       reader.missing.map((each) => each.link),
@@ -435,6 +436,62 @@ test('a post is sent again if the refusal of the room arrives before its receipt
   await anna.send(id, 'overtaken')
   await has(owner, 'overtaken')
   assert.deepEqual(texts(owner), ['first', 'overtaken'])
+})
+
+for (const when of ['before', 'while', 'after']) {
+  test(`a refused post that is unsent ${when} it is sent again does not stay`, async (t) => {
+    const { node, open } = await start(t)
+    const [store, annaStore] = [memoryStore(), memoryStore()]
+    let owner = await open({ store, marks: false })
+    const anna = await open({ store: annaStore, marks: false })
+    const isRefused = async () => (await rowsOf(annaStore, 'unconfirmed/')).some((row) => row.isRefused)
+    const { id } = await owner.createGroup('Care', [anna.permalink])
+    await until(() => anna.groups.length === 1)
+    await owner.close()
+    await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
+    node.deployRooms()
+    const sent = await anna.send(id, 'regretted')
+    await until(isRefused)
+    if (when === 'before') await sent.takeBack()
+    const { postAgain } = Groups.prototype
+    t.mock.method(Groups.prototype, 'postAgain', function (draft) {
+      postAgain.call(this, draft)
+      if (when === 'while') sent.takeBack()
+    })
+    const outcome = next(anna, 'outcome')
+    owner = await open({ store, marks: false })
+    await until(async () => !(await isRefused()))
+    if (when !== 'before') await outcome
+    if (when === 'after') await sent.takeBack()
+    await anna.send(id, 'last')
+    await Promise.all([has(owner, 'last'), has(anna, 'last')])
+    assert.deepEqual([texts(owner), texts(anna)], [['last'], ['last']])
+  })
+}
+
+test('an unsend finds a message that a restore has renumbered', async (t) => {
+  const { open, backUp, restore } = await start(t)
+  const [store, readerStore] = [memoryStore(), memoryStore()]
+  const reader = await open({ store: readerStore, marks: false })
+  await reader.close()
+  let author = await open({ store })
+  backUp()
+  t.mock.method(Prover.prototype, 'ask', () => {})
+  await author.send(reader.permalink, 'lost')
+  const [early, late] = await Promise.all(['early', 'late'].map((text) => author.send(reader.permalink, text)))
+  await author.close()
+  // The first message is no longer kept, as after its proof, so the others get new numbers.
+  const [first] = Object.keys(await store.load()).filter((key) => key.startsWith('answered/'))
+  await store.write({ [first]: null })
+  await restore()
+  author = await open({ store })
+  await author.takeBack(early)
+  await author.send(reader.permalink, 'kept')
+  await author.takeBack(late)
+  await author.send(reader.permalink, 'last')
+  const again = await open({ store: readerStore, marks: false })
+  await has(again, 'last')
+  assert.deepEqual(texts(again), ['kept', 'last'])
 })
 
 test('the refusal of a post is not a message on the other devices of its author', async (t) => {

@@ -103,7 +103,7 @@ export class Unconfirmed {
 
   /** The owner has said who is a member. @param {string} id */
   settle(id) {
-    const { state, messenger, clock } = this.#device
+    const { state, messenger, clock, resends } = this.#device
     const { groups } = messenger
     this.#repairing.delete(id)
     for (const [name, { draft, isRefused }] of state.under(`unconfirmed/${id}/`)) {
@@ -114,9 +114,19 @@ export class Unconfirmed {
         const what = 'The cluster has lost a post, and the room has refused it when it was sent again'
         this.#device.report(new SignetError('gap', what, { group: id, tag: this.#resent.get(key) }))
       }
+      if (!draft || draft.expires <= clock.reached) continue
+      const replaces = name.split(' ')[1]
+      if (!draft.isQuiet) resends.begin(replaces, draft.expires)
       // If this identity is no longer a member, this reports the refusal.
-      if (draft && !(draft.expires <= clock.reached)) groups.postAgain(draft)
+      groups.postAgain({ ...draft, replaces })
     }
+  }
+
+  /** The post was unsent. Its row stays, because the room's refusal may still arrive. @param {string} link */
+  dropDraft(link) {
+    const { state } = this.#device
+    for (const key of state.keysUnder('unconfirmed/').filter((each) => each.endsWith(link)))
+      state.shred({ [key]: { ...state.get(key), draft: undefined } })
   }
 
   dropExpired() {

@@ -1,0 +1,57 @@
+/**
+ * A message gets a new link when it is sent again under another number: after a restore of the cluster, or after a room has refused it.
+ * The application still has the earlier link, so an unsend has to be led from there to the new one.
+ *
+ * Durable: `resent/LINK`: {link, index, expires} of the message that replaces it. Until that is accepted, it is {isUnsent, expires}.
+ */
+export class Resends {
+  #device
+
+  /** @param {import('./device.js').Device} device */
+  constructor(device) {
+    this.#device = device
+  }
+
+  /** @param {string} earlier @param {number} [expires] */
+  begin(earlier, expires) {
+    this.#device.state.set({ [`resent/${earlier}`]: { expires } })
+  }
+
+  /**
+   * The new message was accepted. It is unsent too if the earlier one was unsent while it was on its way.
+   * @param {string} earlier @param {any} message of the outbox @param {{ link: string, index: number }} place
+   */
+  async finish(earlier, { to, group, expires, isErased }, place) {
+    const { state, messenger, client } = this.#device
+    const isUnsent = isErased || state.get(`resent/${earlier}`)?.isUnsent
+    // A message can get an earlier link back, and the rows must not form a cycle.
+    state.set({ [`resent/${earlier}`]: { ...place, expires, isUnsent }, [`resent/${place.link}`]: null })
+    if (!isUnsent) return
+    messenger?.unconfirmed.dropDraft(place.link)
+    if (!group || messenger?.groups.rosters.isMember(group)) await messenger?.takeBack({ to, group, ...place })
+    client.erase(place).catch(() => {}) // It may be too late, or too early for a post.
+  }
+
+  /** The place of the message that has replaced this one, if any. @param {string} earlier */
+  find(earlier) {
+    const { link, index } = this.#device.state.get(`resent/${earlier}`) ?? {}
+    return link && { link, index }
+  }
+
+  /** @param {string} link */
+  noteUnsent(link) {
+    const { state } = this.#device
+    const row = state.get(`resent/${link}`)
+    if (row && !row.link) state.set({ [`resent/${link}`]: { ...row, isUnsent: true } })
+  }
+
+  /** The message that has replaced this one was unsent. @param {string} earlier */
+  drop(earlier) {
+    this.#device.state.set({ [`resent/${earlier}`]: null })
+  }
+
+  dropExpired() {
+    const { state, clock } = this.#device
+    for (const [link, { expires }] of state.under('resent/')) if (expires <= clock.reached) this.drop(link)
+  }
+}
