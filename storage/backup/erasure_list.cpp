@@ -8,6 +8,7 @@
 #include "storage/views/read.hpp"
 
 #include <set>
+#include <tuple>
 
 namespace signet::storage {
 namespace {
@@ -81,8 +82,12 @@ erasure_list export_erasures(const environment& store) {
   if (backups_ms != 0 && has_pruned(store.read()))
     out.since = wall_ms{value(out.time) - std::min(value(out.time), backups_ms)};
   std::set<permalink> people;
+  // Every restored node records the list that it was given, so the log holds those erasures several times.
+  std::set<std::tuple<erasure::kind, permalink, link, std::uint64_t, wall_ms>> others;
   const auto add = [&](const erasure& each) {
-    if (each.what != erasure::kind::person || people.insert(each.who).second)
+    if (each.what == erasure::kind::person
+            ? people.insert(each.who).second
+            : others.emplace(each.what, each.who, each.message, each.place, each.time).second)
       out.erasures.push_back(each);
   };
   each_kept_record(store, applied.index, [&](const read_txn& txn, const past_record& record) {

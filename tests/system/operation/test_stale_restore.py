@@ -86,6 +86,22 @@ class Deletions(Operating):
             [("person", self.talk("id", "show", "him")[0]["permalink"])],
         )
 
+    def test_an_erasure_that_the_log_holds_twice_is_listed_once(self) -> None:
+        (a,) = self.found("a")
+        unsent = [self.send("alice", "bob", "unsent") for _ in range(2)]
+        self.order("backup", self.here / "old")
+        for each in unsent:
+            self.talk("erase", "--as", "alice", "--index", each["index"])
+        self.talk("erase", "--as", "bob", "--inbox")
+        (before,) = self.order("retention", "erasures")
+        listed = self.here / "erasures.json"
+        listed.write_text(json.dumps(before))
+        self.restore(self.here / "old", "--erasures", listed, "--erasures", listed)
+        self.serving(a)
+        self.send("alice", "bob", "the restore is done")
+        self.assertEqual(len(before["erasures"]), 3)
+        self.assertCountEqual(self.order("retention", "erasures")[0]["erasures"], before["erasures"])
+
     def test_a_bad_list_restores_nothing(self):
         (a,) = self.found("a")
         self.order("backup", self.here / "old")
