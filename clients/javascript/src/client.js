@@ -227,12 +227,14 @@ export class Signet {
     const { index, link } = placeOf(message)
     await (await this.#attached()).request({ which: 'erase', erase: { index, link: unhex(link) } })
     this.#device.keyRequests.drop(link)
+    if ((message.from ?? this.permalink) === this.permalink) this.#device.keyRequests.noteUnsent(link)
     await this.#device.sender.noteErased(link)
   }
 
   /** @param {import('signet-client').Place & { to: string }} sent */
   async askToErase (sent) {
     const { index, link } = placeOf(sent)
+    this.#device.keyRequests.noteUnsent(link)
     return this.send(sent.to, String(index), { type: 'signet.erase', replyTo: link })
   }
 

@@ -162,6 +162,7 @@ export class Device {
     this.sender.dropExpired()
     this.receiver.dropExpired()
     this.resends.dropExpired()
+    this.keyRequests.dropExpired()
   }
 
   /** Does what has to wait until the inbox is read to where it ended at the last `prepare`. */

@@ -60,11 +60,11 @@ export class Encryption {
       const what = `${to} cannot read private messages (${reason}); nothing was sent`
       throw new SignetError('not_private', what, { to, tag, reason })
     }
+    this.#device.keyRequests.noteAddressed(to)
     if (forDevice) return this.#forDevice(to, forDevice, sealed)
     const ours = readers.of(self.permalink)
     const audience = digestOf(keys, ours.able)
     if (sealed?.audience === audience) return { sealed }
-    this.#device.keyRequests.noteAddressed(to)
     // The versions of an object share a key for as long as they go to the same devices.
     const devices = version && digestOf(to, versions, ours.versions)
     const secret = version && objectKeys.reusable(version.permalink, devices)

@@ -14,8 +14,8 @@ const lockedCharactersMax = 8 * 1024 * 1024
  * A restored cluster may announce an encryption key that its device has deleted. The device keeps a message for such a key, and asks
  * the author for the key of that one message. The author can decrypt it, because a box is also encrypted to its author.
  *
- * Durable: `locked/LINK`: {facts, previous, came}; and `addressed/WHO`, which maps the name of each encryption key that was recently
- * used for this recipient to {device, at}.
+ * Durable: `locked/LINK`: {facts, previous, came}; `unsent/LINK`, the time of a recent unsend; and `addressed/WHO`, which maps the name
+ * of each encryption key that was recently used for this recipient to {device, at}.
  */
 export class KeyRequests {
   #device
@@ -25,7 +25,11 @@ export class KeyRequests {
     this.#device = device
   }
 
-  /** Called when a message is encrypted. A name keeps its first device, because a device can announce the key of another. @param {string} to */
+  /**
+   * Called when a message is encrypted. A device can announce the key of another, so a name keeps its first device, and belongs to
+   * none if two have it at first.
+   * @param {string} to
+   */
   noteAddressed(to) {
     const { state, readers, self } = this.#device
     const now = Date.now()
@@ -34,12 +38,17 @@ export class KeyRequests {
     for (const { able, records } of [readers.of(self.permalink), readers.of(to)]) {
       for (const device of able) {
         const name = records[device].key.slice(0, 8)
-        if (!(now - before[name]?.at < dayMs)) changes[name] ??= { device: before[name]?.device ?? device, at: now }
+        if (now - before[name]?.at < dayMs) continue
+        const isShared = name in changes && changes[name].device !== device
+        changes[name] = { device: before[name]?.device ?? (isShared ? '' : device), at: now }
       }
     }
-    if (Object.keys(changes).length === 0) return
-    const recent = Object.entries(before).filter(([, { at }]) => now - at < graceMs + dayMs)
-    state.set({ [`addressed/${to}`]: { ...Object.fromEntries(recent), ...changes } })
+    if (Object.keys(changes).length > 0) state.set({ [`addressed/${to}`]: { ...before, ...changes } })
+  }
+
+  /** The key of this message is no longer sent to anybody. @param {string} link */
+  noteUnsent(link) {
+    this.#device.state.set({ [`unsent/${link}`]: Date.now() })
   }
 
   /** Asks if this message, which cannot be decrypted, is for a deleted key. @param {Facts} facts @param {Uint8Array} previous */
@@ -61,10 +70,11 @@ export class KeyRequests {
     const { state, self, keys, sender, readers, attachment, clock } = this.#device
     const { link, n, previous, time, expires } = note
     if (note.device !== self.key || !isHexId(link) || fromRemovedDevice || !state.get(`lane/${from}`)) return
-    if (expires <= clock.reached || state.get(`back/${link}${self.permalink}`)) return
+    if (![n, time, expires ?? 0].every(Number.isSafeInteger) || expires <= clock.reached) return
     const connection = await attachment.attached()
     readers.distrust(from) // The answer must not be encrypted to the deleted key too.
     await readers.refresh(connection, [from])
+    if (state.get(`unsent/${link}`) || state.get(`back/${link}${self.permalink}`)) return
     const addressed = state.get(`addressed/${from}`) ?? {}
     // A stolen device has the keys of the last 7 days anyway, and must not get those of older messages.
     const isEntitled =
@@ -110,10 +120,23 @@ export class KeyRequests {
     return { ...facts, ...contents, private: true, fromRemovedDevice, position }
   }
 
-  /** The message was delivered or erased. @param {string} link */
-  drop(link) {
+  /** The message was delivered, erased or unsent. @param {string} link @param {string} [author] if it must be theirs */
+  drop(link, author) {
     const { state } = this.#device
-    if (state.get(`locked/${link}`)) state.set({ [`locked/${link}`]: null })
+    const row = state.get(`locked/${link}`)
+    if (row && row.facts.from === (author ?? row.facts.from)) state.set({ [`locked/${link}`]: null })
+  }
+
+  /** Deletes the records of messages that are too old for an answer. The time of a name is updated only once a day. */
+  dropExpired() {
+    const { state } = this.#device
+    const isRecent = (/** @type {number} */ at) => Date.now() - at < graceMs + dayMs
+    for (const [link, at] of state.under('unsent/')) if (!isRecent(at)) state.set({ [`unsent/${link}`]: null })
+    for (const [who, names] of state.under('addressed/')) {
+      const recent = Object.entries(names).filter(([, { at }]) => isRecent(at))
+      if (recent.length < Object.keys(names).length)
+        state.set({ [`addressed/${who}`]: recent.length > 0 ? Object.fromEntries(recent) : null })
+    }
   }
 
   /** The inbox has been read to its end, so no answer is waiting there. */

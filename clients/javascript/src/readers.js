@@ -144,8 +144,8 @@ export class Readers {
   }
 
   #noteAbsence(/** @type {string} */ who) {
-    const { state } = this.#device
-    const known = state.get(`readers/${who}`)
+    const { state, directory } = this.#device
+    const known = state.get(`readers/${who}`) ?? (directory.known(who).versions > 0 && { records: {} })
     if (known && !known.isAbsent) state.set({ [`readers/${who}`]: { ...known, isAbsent: true, at: 0 } })
   }
 

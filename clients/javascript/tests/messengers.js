@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { memoryStore } from 'signet-client'
 import { Connection } from '../src/connection.js'
+import { Device } from '../src/device.js'
 import { peopleAt, until } from './support.js'
 
 /** Opens messengers that read all the time. An error that the test does not take out of `errors` fails it. */
@@ -53,4 +54,10 @@ export function crashingStore() {
 export async function rowsOf(store, prefix) {
   const rows = Object.entries(await store.load()).filter(([key]) => key.startsWith(prefix))
   return rows.map(([, text]) => JSON.parse(text))
+}
+
+/** Returns a function that gives the inner device of a client that is opened later in this test. */
+export function watchDevices(t) {
+  const { mock } = t.mock.method(Device.prototype, 'load')
+  return (client) => mock.calls.find((call) => call.this.client === client).this
 }

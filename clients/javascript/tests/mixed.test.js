@@ -7,7 +7,7 @@ import * as current from 'signet-client'
 import { keyNamedIn } from '../src/box.js'
 import { unbase64 } from '../src/crypto.js'
 import { Posts } from '../src/messenger/posts.js'
-import { has, rowsOf, texts } from './messengers.js'
+import { has, rowsOf, texts, watchDevices } from './messengers.js'
 import { Node, until } from './support.js'
 
 const directory = process.env.SIGNET_OLD_CLIENT
@@ -88,3 +88,23 @@ for (const [one, other] of [
     for (const each of removed) assert.deepEqual(texts(each, id), ['owner before', 'member before'])
   })
 }
+
+test('the old client ignores the notes that repair a restore', { skip }, async (t) => {
+  const open = messengers(t)
+  const deviceOf = watchDevices(t)
+  const [owner, member, plain] = [await open('new'), await open('old'), await open('old', { messenger: false })]
+  const shown = []
+  plain.on('message', ({ text }) => shown.push(text))
+  const { id } = await owner.createGroup('Care', [member.permalink])
+  const link = 'ab'.repeat(32)
+  for (const { permalink, device } of [member, plain]) {
+    const { sender } = deviceOf(owner)
+    const bytes = new Uint8Array(32)
+    sender.note(permalink, { what: 'post', group: id, number: 1, index: 1 }, bytes)
+    sender.note(permalink, { what: 'locked', device, link, n: 1, previous: '', time: Date.now() }, bytes)
+    sender.note(permalink, { what: 'unlock', link }, bytes, { forDevice: device })
+    await owner.send(permalink, 'last')
+  }
+  await Promise.all([has(member, 'last'), until(() => shown.length > 0)])
+  assert.deepEqual([texts(member), shown], [['last'], ['last']])
+})

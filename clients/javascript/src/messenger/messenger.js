@@ -221,7 +221,10 @@ export class Messenger {
     if (note.what === 'account' && isOwn) this.#device.account.changed()
     if (note.what === 'post') await this.posts.takeForwarded(note, bytes, facts)
     if (note.what === 'marks') await this.marks.take(note, facts)
-    if (note.what === 'back' && isHexId(note.link)) await this.history.takeBack(from, note.link)
+    if (note.what === 'back' && isHexId(note.link)) {
+      this.#device.keyRequests.drop(note.link, from)
+      await this.history.takeBack(from, note.link)
+    }
     if (note.what === 'contact' && isOwn) this.contacts.merge(note)
   }
 }

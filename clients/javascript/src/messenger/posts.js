@@ -155,13 +155,10 @@ export class Posts {
 
   /** Returns whether a forwarded post is to be opened. It may arrive after later posts of its device. @param {Facts} facts */
   async #admitForwarded(facts) {
-    const { group, device, from, n, link, position, time } = facts
-    const { state, readers, receiver, attachment, messenger, clock } = this.#device
+    const { group, device, n, link, position, time } = facts
+    const { state, receiver, messenger, clock } = this.#device
     const known = await messenger.history.find(link)
     if (known) return known.position === position // After a crash, the last message is delivered again.
-    // The erasure of a person does not reach the owner's copy.
-    await readers.refresh(await attachment.attached(), [from])
-    if (readers.of(from).isAbsent) return false
     const lane = `post/${group}/${device}`
     const last = state.get(lane)
     if (last?.recent?.some(([, each]) => each === fingerprintOf(link))) return false
@@ -176,6 +173,13 @@ export class Posts {
     return true
   }
 
+  /** The erasure of a person does not reach the owner's copy of a post. @param {string} author */
+  async #isErased(author) {
+    const { readers, attachment } = this.#device
+    await readers.refresh(await attachment.attached(), [author])
+    return readers.of(author).isAbsent
+  }
+
   /** The checked message inside, or undefined if it is invalid. @param {Post} post @param {boolean} wasHeld */
   async #check({ id, signed, number, bot, index, position, isForwarded }, wasHeld) {
     const { receiver, attachment } = this.#device
@@ -188,6 +192,7 @@ export class Posts {
       if (entry.object.type !== 'Say' || say.room !== id || outside.to !== bot)
         throw new SignetError('moved', 'The post was sent to another group')
       if (!wasHeld && !isForwarded) this.#noteArrival(outside)
+      if (isForwarded && (await this.#isErased(outside.from))) return undefined
       if (!wasHeld && isForwarded && !(await this.#admitForwarded(outside))) return undefined
       return {
         entry,
