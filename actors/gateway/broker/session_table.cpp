@@ -63,7 +63,11 @@ session_ptr session_table::create(const std::string& client_id) {
   if (by_client_id_.size() >= sessions_max)
     return nullptr;
   const auto token = read_u64(random_id<token_nonce>(system_random()).raw.data());
-  return by_client_id_[client_id] = std::make_shared<mqtt_session>(mqtt_session{client_id, token});
+  const auto session = std::make_shared<mqtt_session>(mqtt_session{client_id, token});
+  // The first save, and so the CONNACK, must wait until the earlier session is gone from the disk. If that session
+  // returned after a crash, its packet ids would make new QoS 2 publishes look like repeats.
+  session->is_stored = being_erased_.contains(client_id);
+  return by_client_id_[client_id] = session;
 }
 
 void session_table::save(mqtt_session& session, task on_durable) {
@@ -78,12 +82,16 @@ void session_table::save(mqtt_session& session, task on_durable) {
 }
 
 void session_table::erase(const session_ptr& session) {
-  if (session->is_stored || session->has_packet_keys)
-    context_.shared.disk->write(
-        [account = context_.config->id, key = key_of(*session), token = session->token](storage::write_txn& txn) {
-          txn.erase(table::sessions, key);
-          erase_packet_keys(txn, account, token);
-        });
+  const auto change = [account = context_.config->id, key = key_of(*session),
+                       token = session->token](storage::write_txn& txn) {
+    txn.erase(table::sessions, key);
+    erase_packet_keys(txn, account, token);
+  };
+  if (session->is_stored)
+    context_.write_durably(change,
+                           [this, entry = being_erased_.insert(session->client_id)] { being_erased_.erase(entry); });
+  else if (session->has_packet_keys)
+    context_.shared.disk->write(change);
   by_client_id_.erase(session->client_id);
 }
 

@@ -18,7 +18,7 @@ struct mqtt_session {
   std::uint64_t token = 0; ///< random; distinguishes the sessions that have had one client id
   std::uint32_t expiry_s = 0;
   std::vector<mqtt::subscription> subscriptions{};
-  bool is_stored = false;
+  bool is_stored = false; ///< the store may have a row for this client id
 
   mqtt_connection* connection = nullptr;
   wall_ms ends{};                   ///< while there is no connection
@@ -46,6 +46,7 @@ private:
 
   account_context& context_;
   std::map<std::string, session_ptr> by_client_id_;
+  std::multiset<std::string> being_erased_; ///< client ids of ended sessions whose rows may still be on the disk
 };
 
 } // namespace signet::gateway

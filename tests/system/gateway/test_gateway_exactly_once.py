@@ -42,6 +42,19 @@ class ExactlyOnce(MqttTest):
         self.resume(account, V311).publish("to/bob", b"tick", 2, packet_id=7)
         self.assertEqual(self.bodies_from(account), [b"tick"])
 
+    def test_a_session_that_a_clean_start_has_discarded_does_not_return_after_a_kill(self) -> None:
+        account = self.add_account()
+        for version in (V311, V5):
+            device = self.resume(account, version)
+            device.start_publish("to/bob", b"open", 2, packet_id=7)
+            device.expect(PUBREC)
+            self.connect(account, version, "meter")
+            self.gateway.restart()
+            device = self.resume(account, version)
+            self.assertFalse(device.connack["session_present"])
+            device.publish("to/bob", b"open", 2, packet_id=7)
+        self.assertEqual(self.bodies_from(account), [b"open"] * 4)
+
 
 if __name__ == "__main__":
     unittest.main()
