@@ -121,6 +121,32 @@ test('a member who was added after the backup gets the posts, files and unsends 
   await until(async () => (await rowsOf(stores[0], 'late/')).length === 0)
 })
 
+test('a late member does not get a post again that a restore has renumbered', async (t) => {
+  const { open, backUp, restore } = await start(t)
+  const stores = [memoryStore(), memoryStore(), memoryStore()]
+  const openStore = (i) => open({ store: stores[i], marks: false })
+  const [owner, anna, ben] = await Promise.all([0, 1, 2].map(openStore))
+  const { id } = await owner.createGroup('Care', [anna.permalink])
+  backUp()
+  await owner.changeGroup(id, { add: [ben.permalink] })
+  await until(() => anna.groups[0]?.members.length === 3)
+  await anna.send(id, 'proved')
+  await until(async () => (await rowsOf(stores[1], 'answered/')).length === 0)
+  const unproven = t.mock.method(Prover.prototype, 'ask', () => {}).mock
+  await anna.send(id, 'renumbered')
+  await Promise.all([owner, anna, ben].map((each) => has(each, 'renumbered')))
+  await Promise.all([owner, anna, ben].map((each) => each.close()))
+  unproven.restore()
+  await restore()
+  const author = await openStore(1)
+  await author.send(id, 'last')
+  await has(author, 'last')
+  await openStore(0)
+  const late = await openStore(2)
+  await has(late, 'last')
+  assert.deepEqual(texts(late), ['proved', 'renumbered', 'last'])
+})
+
 test('the refusal of a post that is resent after a restore is reported, and is not a message', async (t) => {
   const { open, errors, backUp, restore } = await start(t)
   const stores = [memoryStore(), memoryStore()]
@@ -141,6 +167,9 @@ test('the refusal of a post that is resent after a restore is reported, and is n
   const again = await open({ store: stores[1], marks: false })
   await until(() => texts(again).length > 1 || errors.some(({ code, group }) => code === 'delayed' && group === id))
   assert.deepEqual(texts(again), ['rolled back'])
+  // The report is also due if the author's app is restarted before the owner returns.
+  await again.close()
+  await open({ store: stores[1], marks: false })
   await open({ store: stores[0], marks: false })
   await until(() => errors.some(({ code, tag }) => code === 'gap' && tag === 'lost'))
 })
@@ -413,6 +442,30 @@ test('a group works again after its bot was removed and deployed again', async (
   await anna.send(id, 'hello')
   await has(owner, 'hello')
   assert.deepEqual(texts(owner), ['hello'])
+})
+
+test('a refused post is sent again before one that was written while its author was offline', async (t) => {
+  const { node, open } = await start(t)
+  const stores = [memoryStore(), memoryStore()]
+  const openStore = (i, options) => open({ store: stores[i], marks: false, ...options })
+  let [owner, anna] = [await openStore(0), await openStore(1)]
+  const { id } = await owner.createGroup('Care', [anna.permalink])
+  await until(() => anna.groups.length === 1)
+  await owner.close()
+  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
+  node.deployRooms()
+  await anna.send(id, 'first')
+  await until(async () => (await rowsOf(stores[1], 'unconfirmed/')).some(({ isRefused }) => isRefused))
+  await anna.send(owner.permalink, 'follows the request for a repair')
+  await anna.close()
+  owner = await openStore(0)
+  await has(owner, 'follows the request for a repair')
+  await owner.send(id, 'repaired')
+  await has(owner, 'repaired')
+  anna = await openStore(1, { timeoutMs: 0 })
+  await anna.send(id, 'second')
+  await Promise.all([has(owner, 'first'), has(owner, 'second')])
+  assert.deepEqual(texts(owner, id), ['repaired', 'first', 'second'])
 })
 
 test('a post is sent again if the refusal of the room arrives before its receipt', async (t) => {

@@ -252,10 +252,13 @@ export class Groups {
     if (!connection) return
     const flushing = this.#inTurn(async () => {
       const drafts = state.under('wish/')
-      await this.refresh(connection, [...new Set(drafts.map(([, { group }]) => group))])
+      const ids = [...new Set(drafts.map(([, { group }]) => group))]
+      await this.refresh(connection, ids)
       if (this.#device.closed) return
-      for (const [name, draft] of drafts) {
-        if (!state.get(`wish/${name}`)) continue // dropped meanwhile
+      // Posts that the room has refused are older than the others, even if the refresh has only just queued them again.
+      const refused = state.under('wish/').filter(([, { group, replaces }]) => replaces && ids.includes(group))
+      for (const [name, draft] of [...refused, ...drafts]) {
+        if (!state.get(`wish/${name}`)) continue // dropped or sent meanwhile
         const waiter = this.#waiters.get(name)
         this.#waiters.delete(name)
         state.set({ [`wish/${name}`]: null })

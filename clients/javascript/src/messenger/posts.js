@@ -173,6 +173,13 @@ export class Posts {
     return true
   }
 
+  /** A post that was renumbered after a restore has a new link, so `#admitForwarded` does not recognise it. @param {Facts} facts */
+  async #isRenumbered(facts) {
+    const { state, messenger } = this.#device
+    const last = state.get(`post/${facts.group}/${facts.device}`)
+    return facts.n < last?.n && (await messenger.history.hasRolledBackCopy(facts))
+  }
+
   /** The erasure of a person does not reach the owner's copy of a post. @param {string} author */
   async #isErased(author) {
     const { readers, attachment } = this.#device
@@ -261,6 +268,7 @@ export class Posts {
     }
     missing.remove(outside)
     groups.keys.noteUse(key, facts.device)
+    if (post.isForwarded && (await this.#isRenumbered(facts))) return true
     const isUnproven = wasMember === 'unproven'
     await messenger.take(
       { ...facts, fromRemovedDevice: facts.fromRemovedDevice || isUnproven },

@@ -7,7 +7,7 @@ const receiptMsMax = 5000
 
 /**
  * The cluster accepts a post before the room has seen it. A room refuses it if it has lost the member, as after a restore of the cluster
- * or a removal of its bot. So a post is kept until it comes back, under `unconfirmed/ID/INDEX LINK`: {draft, isRefused}.
+ * or a removal of its bot. So a post is kept until it comes back, under `unconfirmed/ID/INDEX LINK`: {draft, isRefused, lost}.
  *
  * A refusal does not name its post. Those that are unconfirmed when it arrives, and still are when the owner has repaired the room, are
  * sent again.
@@ -16,8 +16,6 @@ export class Unconfirmed {
   #device
   /** The groups whose repair is under way. */
   #repairing = new Set()
-  /** The rows of resent posts that had already come back, with their tags. @type {Map<string, string>} */
-  #resent = new Map()
 
   /** @param {import('../device.js').Device} device */
   constructor(device) {
@@ -53,15 +51,15 @@ export class Unconfirmed {
 
   /**
    * For a post that the outbox has sent again. The row has no draft: if the post has not come back, its first row has one; if it has,
-   * a new post would be a duplicate for every member who has read it.
+   * a new post would be a duplicate for every member who has read it. In that case, `lost` holds the tag for the report of a refusal.
    * @param {any} message of the outbox, with its earlier link @param {{ link: string, index: number }} outcome
    */
   addResent(message, { link, index }) {
     const { state, messenger } = this.#device
     const { group, tag, isQuiet } = message
     const key = `unconfirmed/${group}/${sortable(index)} ${link}`
-    if (!state.get(key)) state.set({ [key]: {} })
-    if (!isQuiet && messenger.posts.hasArrived(group, message.link)) this.#resent.set(key, tag)
+    const hadArrived = !isQuiet && messenger.posts.hasArrived(group, message.link)
+    state.set({ [key]: { ...state.get(key), ...(hadArrived && { lost: { tag } }) } })
   }
 
   /** One of this device's posts has come back. Earlier ones without a refusal came back too, but were deleted first. @param {Facts} post */
@@ -106,13 +104,12 @@ export class Unconfirmed {
     const { state, messenger, clock, resends } = this.#device
     const { groups } = messenger
     this.#repairing.delete(id)
-    for (const [name, { draft, isRefused }] of state.under(`unconfirmed/${id}/`)) {
+    for (const [name, { draft, isRefused, lost }] of state.under(`unconfirmed/${id}/`)) {
       if (!isRefused) continue
-      const key = `unconfirmed/${id}/${name}`
-      state.set({ [key]: null })
-      if (this.#resent.has(key)) {
+      state.set({ [`unconfirmed/${id}/${name}`]: null })
+      if (lost) {
         const what = 'The cluster has lost a post, and the room has refused it when it was sent again'
-        this.#device.report(new SignetError('gap', what, { group: id, tag: this.#resent.get(key) }))
+        this.#device.report(new SignetError('gap', what, { group: id, tag: lost.tag }))
       }
       if (!draft || draft.expires <= clock.reached) continue
       const replaces = name.split(' ')[1]
