@@ -121,6 +121,27 @@ test('a member who was added after the backup gets the posts, files and unsends 
   await until(async () => (await rowsOf(stores[0], 'late/')).length === 0)
 })
 
+test('a post with a reused number stays valid if its author is removed before the room has forwarded it', async (t) => {
+  const { node, open, backUp, restore } = await start(t)
+  const stores = [memoryStore(), memoryStore()]
+  const openAll = () => Promise.all(stores.map((store) => open({ store, marks: false })))
+  let [owner, anna] = await openAll()
+  const group = await owner.createGroup('Team', [anna.permalink])
+  await until(() => anna.groups.length === 1)
+  backUp()
+  await anna.send(group.id, 'rolled back')
+  await has(owner, 'rolled back')
+  await closeWhenProved([owner, anna], stores)
+  await restore()
+
+  node.signet(['bot', 'pause', 'room', '--data', node.path('data')])
+  ;[owner, anna] = await openAll()
+  await anna.send(group.id, 'in time')
+  await owner.changeGroup(group.id, { remove: [anna.permalink] })
+  node.signet(['bot', 'resume', 'room', '--data', node.path('data')])
+  await has(owner, 'in time')
+})
+
 test('a late member does not get a post again that a restore has renumbered', async (t) => {
   const { open, backUp, restore } = await start(t)
   const stores = [memoryStore(), memoryStore(), memoryStore()]

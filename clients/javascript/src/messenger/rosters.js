@@ -165,7 +165,8 @@ export class Rosters {
     const cutoff = roster.cutoffs?.[from]
     const { n: last = 0, recent = [] } = cutoff?.devices[device] ?? {}
     if (recent.some(([, each]) => each === fingerprintOf(link))) return 'yes'
-    if (n > last) return cutoff?.isFinal === false || position <= cutoff?.skipped ? 'unproven' : 'no'
-    return n >= recent[0]?.[0] ? 'no' : 'unproven'
+    // This holds for any n, because a restore of the cluster makes a device reuse its numbers.
+    if (cutoff?.isFinal === false || position <= cutoff?.skipped) return 'unproven'
+    return n > last || n >= recent[0]?.[0] ? 'no' : 'unproven'
   }
 }
