@@ -77,8 +77,19 @@ void session_table::save(mqtt_session& session, task on_durable) {
                  row = session.is_stored ? encode_session(session) : bytes{}](storage::write_txn& txn) {
     row.empty() ? void(txn.erase(table::sessions, key)) : txn.put(table::sessions, key, row);
   };
+  if (!session.is_stored)
+    return erase_row(session.client_id, std::move(change), std::move(on_durable));
   on_durable ? context_.write_durably(std::move(change), std::move(on_durable))
              : context_.shared.disk->write(std::move(change));
+}
+
+void session_table::erase_row(const std::string& client_id, store::change what, task on_durable) {
+  context_.write_durably(std::move(what),
+                         [this, entry = being_erased_.insert(client_id), then = std::move(on_durable)] {
+                           being_erased_.erase(entry);
+                           if (then)
+                             then();
+                         });
 }
 
 void session_table::erase(const session_ptr& session) {
@@ -88,8 +99,7 @@ void session_table::erase(const session_ptr& session) {
     erase_packet_keys(txn, account, token);
   };
   if (session->is_stored)
-    context_.write_durably(change,
-                           [this, entry = being_erased_.insert(session->client_id)] { being_erased_.erase(entry); });
+    erase_row(session->client_id, change);
   else if (session->has_packet_keys)
     context_.shared.disk->write(change);
   by_client_id_.erase(session->client_id);

@@ -43,10 +43,11 @@ public:
 
 private:
   bytes key_of(const mqtt_session& session) const;
+  void erase_row(const std::string& client_id, store::change what, task on_durable = nullptr);
 
   account_context& context_;
   std::map<std::string, session_ptr> by_client_id_;
-  std::multiset<std::string> being_erased_; ///< client ids of ended sessions whose rows may still be on the disk
+  std::multiset<std::string> being_erased_; ///< client ids whose erased rows may still be on the disk
 };
 
 } // namespace signet::gateway
