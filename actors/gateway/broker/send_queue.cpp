@@ -140,7 +140,7 @@ void send_queue::note_stall(const error& why) {
   if (failures_++ == 0)
     stalled_since_ = in({});
   log_warning("sending_stalled", context_.subject(), log_field("reason", render(why)));
-  stall_reason_ = reason_of(why);
+  stall_reason_ = render(why);
   exclusion_.reset();
   if (why.code == ec::banned || why.code == ec::not_invited) {
     exclusion_ = {why.code, "the cluster does not admit this account: " + render(why)};
