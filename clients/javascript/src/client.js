@@ -224,8 +224,9 @@ export class Signet {
   }
 
   async #erase (message) {
-    const { index, link } = placeOf(message)
-    await (await this.#attached()).request({ which: 'erase', erase: { index, link: unhex(link) } })
+    const { link } = placeOf(message)
+    const connection = await this.#attached()
+    await connection.request({ which: 'erase', erase: { index: this.#device.resends.indexOf(message), link: unhex(link) } })
     this.#device.keyRequests.drop(link)
     if ((message.from ?? this.permalink) === this.permalink) this.#device.keyRequests.noteUnsent(link)
     await this.#device.sender.noteErased(link)
@@ -233,9 +234,9 @@ export class Signet {
 
   /** @param {import('signet-client').Place & { to: string }} sent */
   async askToErase (sent) {
-    const { index, link } = placeOf(sent)
+    const { link } = placeOf(sent)
     this.#device.keyRequests.noteUnsent(link)
-    return this.send(sent.to, String(index), { type: 'signet.erase', replyTo: link })
+    return this.send(sent.to, String(this.#device.resends.indexOf(sent)), { type: 'signet.erase', replyTo: link })
   }
 
   async emptyInbox ({ unread = false } = {}) {

@@ -3,6 +3,7 @@
  * The application still has the earlier link, so an unsend has to be led from there to the new one.
  *
  * Durable: `resent/LINK`: {link, index, expires} of the message that replaces it. Until that is accepted, it is {isUnsent, expires}.
+ * `moved/LINK`: {index, expires} of a message that was accepted again at another log index, which can happen without a new link.
  */
 export class Resends {
   #device
@@ -32,6 +33,22 @@ export class Resends {
     client.erase(place).catch(() => {}) // It may be too late, or too early for a post.
   }
 
+  /**
+   * A message was accepted again after a restore. If it keeps its link and was unsent, the restored cluster may not know that.
+   * @param {any} message of the outbox, with its earlier place @param {{ link: string, index: number }} place
+   */
+  noteAcceptedAgain({ link, index, expires, isErased }, place) {
+    const { state, client } = this.#device
+    if (place.index > 0 && place.index !== index)
+      state.set({ [`moved/${place.link}`]: { index: place.index, expires } })
+    if (isErased && link === place.link) client.erase(place).catch(() => {}) // It may be erased already, or too late.
+  }
+
+  /** The log index that a message has now. @param {{ link: string, index: number }} place */
+  indexOf({ link, index }) {
+    return this.#device.state.get(`moved/${link}`)?.index ?? index
+  }
+
   /** The place of the message that has replaced this one, if any. @param {string} earlier */
   find(earlier) {
     const { link, index } = this.#device.state.get(`resent/${earlier}`) ?? {}
@@ -53,5 +70,7 @@ export class Resends {
   dropExpired() {
     const { state, clock } = this.#device
     for (const [link, { expires }] of state.under('resent/')) if (expires <= clock.reached) this.drop(link)
+    for (const [link, { expires }] of state.under('moved/'))
+      if (expires <= clock.reached) state.set({ [`moved/${link}`]: null })
   }
 }

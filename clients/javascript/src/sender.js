@@ -300,6 +300,7 @@ export class Sender {
         for (const { message, error, ...outcome } of ended) {
           if (!error) this.#device.encryption.accepted(message)
           if (!error && this.#device.messenger) await this.#device.messenger.accepted(message, outcome)
+          if (error?.code === 'not_for_here') this.#device.messenger?.unconfirmed.keepUnsend(message)
         }
         await this.#noteResent(batch, receipt)
         await this.#device.state.save({ ...changes, ...this.#confirmHealed(ended) })
@@ -329,6 +330,7 @@ export class Sender {
       if (!(isAgain || message.replaces) || !['accepted', 'duplicate'].includes(code)) continue
       const link = hex(bytes)
       if (message.group && isAgain && code === 'accepted') messenger?.unconfirmed.addResent(message, { link, index })
+      if (isAgain && !message.isQuiet) resends.noteAcceptedAgain(message, { link, index })
       const earlier = isAgain ? message.link : message.replaces
       if (!message.isQuiet && earlier !== link) await resends.finish(earlier, message, { link, index })
     }

@@ -568,6 +568,54 @@ test('an unsend finds a message that a restore has renumbered', async (t) => {
   assert.deepEqual(texts(again), ['kept', 'last'])
 })
 
+test('an unsend finds a message that a restore has moved to another log index', async (t) => {
+  const { open, backUp, restore } = await start(t)
+  const [store, readerStore] = [memoryStore(), memoryStore()]
+  const reader = await open({ store: readerStore, messenger: false })
+  await reader.close()
+  let author = await open({ store })
+  backUp()
+  t.mock.method(Prover.prototype, 'ask', () => {})
+  const [early, late, asked] = await Promise.all(
+    ['early', 'late', 'asked'].map((text) => author.send(reader.permalink, text))
+  )
+  await author.close()
+  await restore()
+  author = await open({ store })
+  // The cluster does not have the first message now, and gets all three again with the next one.
+  await author.takeBack(early)
+  await author.send(reader.permalink, 'kept')
+  assert.equal(await author.takeBack(late), 'erased')
+  await author.askToErase(asked)
+  const again = await open({ store: readerStore, messenger: false })
+  const read = []
+  again.on('message', (message) => read.push(message))
+  const request = () => read.find(({ replyTo }) => replyTo === asked.link)
+  await until(request)
+  const shown = read.filter(({ type }) => type === 'text')
+  assert.deepEqual(
+    shown.map(({ text }) => text),
+    ['asked', 'kept']
+  )
+  assert.notEqual(shown[0].index, asked.index)
+  assert.equal(request().text, String(shown[0].index))
+})
+
+test('an unsend while the room bot is removed reaches the members when the group works again', async (t) => {
+  const { node, open, errors } = await start(t)
+  const [owner, anna] = [await open({ marks: false }), await open({ marks: false })]
+  const { id } = await owner.createGroup('Care', [anna.permalink])
+  await until(() => anna.groups.length === 1)
+  const posts = [await owner.send(id, 'by the owner'), await anna.send(id, 'by a member')]
+  await Promise.all([has(owner, 'by a member'), has(anna, 'by a member')])
+  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
+  await Promise.all(posts.map((post) => post.takeBack()))
+  await until(() => errors.filter(({ code, group }) => code === 'delayed' && group === id).length === 2)
+  node.deployRooms()
+  await owner.send(id, 'last')
+  await until(() => [owner, anna].every((each) => texts(each).join() === 'last'))
+})
+
 test('the refusal of a post is not a message on the other devices of its author', async (t) => {
   const { node, open } = await start(t)
   const [owner, phone] = [await open({ marks: false }), await open({ marks: false })]

@@ -1,5 +1,6 @@
+import { unbase64 } from '../crypto.js'
 import { SignetError } from '../errors.js'
-import { attempt, sortable, textOf } from '../values.js'
+import { attempt, readLine, sortable, textOf } from '../values.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
@@ -60,6 +61,20 @@ export class Unconfirmed {
     const key = `unconfirmed/${group}/${sortable(index)} ${link}`
     const hadArrived = !isQuiet && messenger.posts.hasArrived(group, message.link)
     state.set({ [key]: { ...state.get(key), ...(hadArrived && { lost: { tag } }) } })
+  }
+
+  /**
+   * The cluster has refused a message for an unknown recipient. If it is the unsend of a post, the room bot has been removed. The author's
+   * copy is deleted by now, so the application cannot repeat the unsend, and it waits for the repair like a post that the room has refused.
+   * @param {any} message of the outbox
+   */
+  keepUnsend({ id, to, type, contentType, body, thread, replyTo, time, tag, group, isQuiet }) {
+    if (!group || !isQuiet || readLine(unbase64(body)).fields.what !== 'back') return
+    const draft = { to, type, contentType, body, thread, replyTo, time, tag, group, isQuiet }
+    this.#device.state.set({ [`unconfirmed/${group}/${sortable(0)} ${id}`]: { draft, isRefused: true } })
+    const what = 'The room bot has been removed, so the members still have a post that was unsent'
+    const advice = 'Ask the operator to deploy the bot again. The unsend is repeated when the group works again.'
+    this.#device.report(new SignetError('delayed', what, { group, advice }))
   }
 
   /** One of this device's posts has come back. Earlier ones without a refusal came back too, but were deleted first. @param {Facts} post */
