@@ -11,6 +11,7 @@ import { Groups } from '../src/messenger/groups.js'
 import { Unconfirmed } from '../src/messenger/unconfirmed.js'
 import { Prover } from '../src/prover.js'
 import { ReadingKeys } from '../src/reading-keys.js'
+import { Sender } from '../src/sender.js'
 import { has, rowsOf, texts } from './messengers.js'
 import { Node, backupOf, next, peopleAt, until } from './support.js'
 
@@ -137,9 +138,14 @@ test('a post with a reused number stays valid if its author is removed before th
   node.signet(['bot', 'pause', 'room', '--data', node.path('data')])
   ;[owner, anna] = await openAll()
   await anna.send(group.id, 'in time')
-  await owner.changeGroup(group.id, { remove: [anna.permalink] })
+  // The removal waits in the outbox, because a resumed room may handle the messages of two people in either order.
+  const flush = t.mock.method(Sender.prototype, 'flush', () => {})
+  const removed = owner.changeGroup(group.id, { remove: [anna.permalink] })
+  await until(() => owner.groups[0].members.length === 1)
   node.signet(['bot', 'resume', 'room', '--data', node.path('data')])
   await has(owner, 'in time')
+  flush.mock.restore()
+  await Promise.all([removed, owner.send(group.id, 'last')])
 })
 
 test('a late member does not get a post again that a restore has renumbered', async (t) => {
