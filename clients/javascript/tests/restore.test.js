@@ -148,6 +148,26 @@ test('a post with a reused number stays valid if its author is removed before th
   await Promise.all([removed, owner.send(group.id, 'last')])
 })
 
+test("a repair by one of the owner's devices does not cut off a member whom another has just added", async (t) => {
+  const { node, open } = await start(t)
+  const create = t.mock.method(Groups.prototype, 'create')
+  const [phone, anna, ben] = await Promise.all([0, 1, 2].map(() => open({ marks: false })))
+  const laptop = await open({ identity: await phone.addDevice(), marks: false })
+  const group = await phone.createGroup('Team', [anna.permalink, ben.permalink])
+  await phone.changeGroup(group.id, { remove: [ben.permalink] })
+  await until(() => [laptop, anna].every(({ groups }) => groups[0]?.members.length === 2))
+
+  node.signet(['bot', 'pause', 'room', '--data', node.path('data')])
+  await laptop.changeGroup(group.id, { add: [ben.permalink] })
+  assert.equal(phone.groups[0].members.length, 2)
+  create.mock.calls[0].this.requestRepair(group.id)
+  await phone.send(group.id, 'after the repair')
+  node.signet(['bot', 'resume', 'room', '--data', node.path('data')])
+  await until(() => anna.groups[0].members.length === 3)
+  await anna.send(group.id, 'welcome back')
+  await has(ben, 'welcome back')
+})
+
 test('a late member does not get a post again that a restore has renumbered', async (t) => {
   const { open, backUp, restore } = await start(t)
   const stores = [memoryStore(), memoryStore(), memoryStore()]

@@ -152,17 +152,13 @@ export class Groups {
 
   /** Makes the room's list of members that of the roster again. Only the owner can. @param {string} id */
   requestRepair(id) {
-    const { self, sender } = this.#device
+    const { self, sender, messenger } = this.#device
     if (ownerOf(id) !== self.permalink)
       return void sender.note(ownerOf(id), { what: 'who', group: id, isRefused: true })
-    const { bot, counts } = this.rosters.find(id)
-    const everybody = Object.keys(counts)
-    this.#admit(
-      id,
-      bot,
-      everybody.filter((who) => isIn(counts[who])),
-      everybody.filter((who) => !isIn(counts[who]))
-    )
+    const roster = this.rosters.find(id)
+    const former = Object.keys(roster.counts).filter((who) => !isIn(roster.counts[who]))
+    messenger.lateMembers.noteRepair(id, former)
+    this.#admit(id, roster.bot, membersOf(roster), former)
     if (this.rosters.isMember(id)) this.#postRoster(id).catch(() => {})
   }
 

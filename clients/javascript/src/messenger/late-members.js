@@ -9,7 +9,10 @@ import { isIn, membersOf } from './rosters.js'
  * A restored room forwards nothing to members who were added after the backup, until the owner has admitted them again. The owner's inbox
  * has the posts of that period, so the owner forwards them.
  *
- * Durable: `late/ID`: {members, since}. `since` is the local time at which the repair began.
+ * A repair also removes the former members from the room. If another device of the owner has added one of them meanwhile, the room has
+ * lost that member in the same way.
+ *
+ * Durable: `late/ID`: {members, since}. `since` is the local time at which the repair began. `former/ID`: whom the last repair has removed.
  */
 export class LateMembers {
   #device
@@ -21,12 +24,33 @@ export class LateMembers {
 
   /** Call it right before the repair of the room. @param {string} id @param {Record<string, number>} [counts] as of the backup */
   begin(id, counts = {}) {
-    const { state, self, messenger } = this.#device
-    const earlier = state.get(`late/${id}`)?.members ?? []
-    const members = membersOf(messenger.groups.rosters.find(id)).filter(
-      (who) => who !== self.permalink && (!isIn(counts[who]) || earlier.includes(who))
+    const { self, messenger } = this.#device
+    const members = membersOf(messenger.groups.rosters.find(id))
+    this.#add(
+      id,
+      members.filter((who) => who !== self.permalink && !isIn(counts[who]))
     )
+  }
+
+  /** @param {string} id @param {string[]} added */
+  #add(id, added) {
+    const { state } = this.#device
+    const members = [...new Set([...(state.get(`late/${id}`)?.members ?? []), ...added])]
     if (members.length > 0) state.set({ [`late/${id}`]: { members, since: Date.now() } })
+  }
+
+  /** @param {string} id @param {string[]} former whom a repair removes from the room */
+  noteRepair(id, former) {
+    this.#device.state.set({ [`former/${id}`]: former.length > 0 ? former : null })
+  }
+
+  /** The roster has changed. Repairs the room again if the last repair may have removed a present member. @param {string} id */
+  readmit(id) {
+    const { state, messenger } = this.#device
+    const returned = (state.get(`former/${id}`) ?? []).filter((who) => messenger.groups.rosters.isMember(id, who))
+    if (returned.length === 0) return
+    this.#add(id, returned)
+    messenger.groups.requestRepair(id)
   }
 
   /** The recipients verify the post, so it is not verified here. @param {import('./posts.js').Post} post @param {unknown} file */

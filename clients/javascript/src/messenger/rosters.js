@@ -151,6 +151,7 @@ export class Rosters {
     this.#rosters.set(id, roster)
     this.#device.state.set({ [`group/${id}`]: roster })
     this.#device.account.changed()
+    this.#device.messenger.lateMembers.readmit(id)
     if (changesOf(roster) > changesOf(before) || roster.name !== before.name) this.#device.emit('group', this.show(id))
   }
 
