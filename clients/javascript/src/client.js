@@ -74,6 +74,7 @@ export class Signet {
     this.#device = device
     this.#isWaiting = false
     device.attachment.run()
+    device.unsends.resume()
   }
 
   /** A tab that has lost its store to another one takes it again when that one is closed. */
@@ -245,10 +246,17 @@ export class Signet {
   }
 
   async takeBack (sent) {
-    const { messenger, readers, resends, sender } = this.#open
+    const { unsends } = this.#open
     if ((sent.from ?? this.permalink) !== this.permalink) throw wrong('Only its author can unsend a message')
-    const { link } = placeOf(sent)
-    const connection = await this.#attached()
+    placeOf(sent)
+    return unsends.run(sent, () => this.#unsend(sent))
+  }
+
+  async #unsend (sent) {
+    const { attachment, messenger, readers, resends, sender, unsends } = this.#device
+    const { link } = sent
+    const erase = () => unsends.retry(() => this.erase(sent))
+    await unsends.retry(() => attachment.attached())
     const resent = resends.find(link)
     await sender.noteErased(link)
     if (resent) {
@@ -258,16 +266,16 @@ export class Signet {
     await messenger?.takeBack(sent)
     if (sent.group) {
       // Members delete their own copies when asked. Those on the nodes can be erased by the device that has sent the post.
-      await this.erase(sent).catch(ignoreIfTooLate)
+      await erase().catch(ignoreIfTooLate)
       return 'asked'
     }
     try {
-      await this.erase(sent)
+      await erase()
       return 'erased'
     } catch (error) {
       ignoreIfTooLate(error)
     }
-    await readers.refresh(connection, [sent.to])
+    await unsends.retry(async () => readers.refresh(await attachment.attached(), [sent.to]))
     if (!messenger || !readers.of(sent.to).readsNotes) await this.askToErase(sent)
     return 'asked'
   }

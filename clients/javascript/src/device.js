@@ -21,6 +21,7 @@ import { Self } from './self.js'
 import { Sender } from './sender.js'
 import { Signals } from './signals.js'
 import { State } from './state.js'
+import { Unsends } from './unsends.js'
 
 /** @typedef {import('./connection.js').Connection} Connection */
 
@@ -59,6 +60,7 @@ export class Device {
     this.keyRequests = new KeyRequests(this)
     this.removals = new Removals(this)
     this.resends = new Resends(this)
+    this.unsends = new Unsends(this)
     this.missing = new Missing(this)
     this.attachment = new Attachment(this)
     this.readers = new Readers(this)

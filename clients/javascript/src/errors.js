@@ -31,7 +31,7 @@ const advice = {
   store_damaged: 'The store cannot be read. Restore it from a backup, or invite the device again.',
   store_too_new: 'A later release of signet-client has written it. Open it with that release.',
   store_failed: 'Check the free disk space and the permissions of the store, then open it again.',
-  closed: 'Unsent messages stay in the store, and are sent when it is opened again.',
+  closed: 'Queued messages and unsends stay in the store, and are sent when it is opened again. Repeat any other call that has not finished.',
   // The client continues.
   disconnected: 'No action is needed. The client reconnects, and nothing is lost.',
   delayed: 'No action is needed. The client tries again.',

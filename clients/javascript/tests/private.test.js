@@ -1,13 +1,13 @@
 // Private messages and what messengers do, against a real node.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { memoryStore } from 'signet-client'
+import { SignetError, memoryStore } from 'signet-client'
 import { Connection } from '../src/connection.js'
 import { hex, join, keyPair, unhex } from '../src/crypto.js'
 import { Directory } from '../src/directory.js'
 import { makeVersion } from '../src/identity.js'
 import { Posts } from '../src/messenger/posts.js'
-import { has, messengers, texts } from './messengers.js'
+import { has, messengers, rowsOf, texts } from './messengers.js'
 import { Node, backupOf, collect, next, peopleAt, until } from './support.js'
 
 let node
@@ -199,6 +199,35 @@ test('messages are taken back and vanish, on all devices', async (t) => {
   await phone.send(friend.permalink, 'brief', { expires: Date.now() + 4000 })
   await gone
   await until(() => all.every((each) => each.history().length === 0))
+})
+
+test('an unsend that is made offline is finished after a restart', async (t) => {
+  const open = messengers(t, node)
+  const store = memoryStore()
+  const [author, friend] = [await open({ store }), await open()]
+  const { id } = await author.createGroup('Team', [friend.permalink])
+  const sent = [await author.send(friend.permalink, 'message'), await author.send(id, 'post')]
+  await until(() => friend.history().length === 2)
+  await author.close()
+
+  const offline = await open({ store, timeoutMs: 0 })
+  const refusals = sent.map((each) => assert.rejects(offline.takeBack(each), { code: 'closed' }))
+  await offline.close()
+  await Promise.all(refusals)
+  assert.equal((await rowsOf(store, 'unsend/')).length, 2)
+
+  const restarted = await open({ store })
+  await until(() => [restarted, friend].every((each) => each.history().length === 0))
+  await until(async () => (await rowsOf(store, 'unsend/')).length === 0)
+})
+
+test('an unsend outlasts a lost connection', async (t) => {
+  const open = peopleAt(t, node)
+  const [author, away] = [await open(), await open()]
+  const sent = await author.send(away.permalink, 'unread')
+  const { mock } = t.mock.method(Connection.prototype, 'request')
+  mock.mockImplementationOnce(() => Promise.reject(new SignetError('disconnected', 'The connection was lost')))
+  assert.equal(await sent.takeBack(), 'erased')
 })
 
 test('signals reach who is there, and are not stored', async (t) => {

@@ -108,7 +108,7 @@ export class Groups {
     if (unable)
       throw new SignetError('not_private', `${unable} has no device that supports groups; nothing was changed`, {
         to: unable,
-        advice: 'Check the permalink. Each member must have logged in once with a client that can decrypt.'
+        advice: 'Check the permalink. Each member must have logged in once with the JavaScript client.'
       })
     /** @type {[string, number][]} */
     const changed = [...add, ...remove].map((who) => [

@@ -1,0 +1,52 @@
+import { SignetError } from './errors.js'
+import { temporary } from './outbox.js'
+
+const retryMs = 1000
+const retryable = [...temporary, 'unreachable', 'disconnected', 'untrue']
+
+/** @typedef {import('signet-client').Place & { to: string, group?: string }} Sent */
+
+/**
+ * Like a message, an unsend outlasts a lost connection and a restart. All of its steps can be repeated.
+ *
+ * Durable: `unsend/LINK`: {to, group, link, index} of a message whose unsend has not finished.
+ */
+export class Unsends {
+  #device
+
+  /** @param {import('./device.js').Device} device */
+  constructor(device) {
+    this.#device = device
+  }
+
+  /** Keeps the unsend in the store until `steps` has an outcome. @type {<T>(sent: Sent, steps: () => Promise<T>) => Promise<T>} */
+  async run({ to, group, link, index }, steps) {
+    const { state } = this.#device
+    state.set({ [`unsend/${link}`]: { to, group, link, index } })
+    try {
+      return await steps()
+    } finally {
+      if (!this.#device.isClosing) state.set({ [`unsend/${link}`]: null })
+    }
+  }
+
+  /** Repeats a step until the cluster has answered it. @type {<T>(step: () => Promise<T>) => Promise<T>} */
+  async retry(step) {
+    for (;;) {
+      try {
+        return await step()
+      } catch (error) {
+        if (!retryable.includes(error.code)) throw error
+      }
+      if (this.#device.isClosing) throw this.#device.closed ?? new SignetError('closed', 'The client was closed')
+      await this.#device.attachment.pause(retryMs)
+    }
+  }
+
+  /** Starts the unsends that an earlier run has not finished. */
+  resume() {
+    const device = this.#device
+    for (const [, sent] of device.state.under('unsend/'))
+      device.client.takeBack(sent).catch((error) => device.isClosing || device.report(error))
+  }
+}
