@@ -91,11 +91,15 @@ class Full(Visited):
         )
         phone = Client(node.address, bob)
         phone.cluster = node.cluster
-        for _ in range(6000):
-            token = phone.token()
-            phone.login_by_token(token)
-            phone.disconnect()
-        self.assertLess(node.status()["security_events"]["login_ok"], 5000)
+        # How many logins are still recorded depends on the free pages that the store happens to have.
+        logins = 0
+        while logins < node.status()["security_events"]["login_ok"] + 1000:
+            self.assertLess(logins, 100_000, "the store records every login although it is full")
+            for _ in range(500):
+                token = phone.token()
+                phone.login_by_token(token)
+                phone.disconnect()
+            logins += 500
         self.assertEqual(self.refusal(lambda: phone.login_by_token(token))[0], 0x87)
 
         early.auto_ack = False

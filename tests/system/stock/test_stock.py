@@ -129,7 +129,7 @@ class Mosquitto(Stock):
 
 class StandingStill(Stock):
     """mosquitto_sub, stopped by SIGSTOP: it neither reads nor closes, and more waits for it than may be on its way."""
-    batches, each, size = 25, 5, 190_000
+    batches, each, size = 60, 5, 190_000  # far more than the freed buffers that the node keeps
 
     def reader(self):
         """Its positions and contents, as they come. It logs in again by itself (with MQTT 5 it ends when it is told why)."""
