@@ -5,6 +5,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
@@ -126,11 +127,14 @@ class ThreeNodes(Filing):
             cargo |= {"version": number, "previous": cargo["link"], "link": os.urandom(32)}
             body = lane.next(b"%d" % number, cargo=cargo)
             index = author.send(envelope.Batch(author.key, [body]))[0]["outcomes"][0]["index"]
-            while (answer := readers[number % 2].ask_desk(OBJECT, permalink=cargo["permalink"].hex(), index=index)).get(
-                "error"
-            ) == "behind":
+            while True:
+                answer = readers[number % 2].ask_desk(OBJECT, permalink=cargo["permalink"].hex(), index=index)
+                if answer.get("error") != "behind":
+                    break
                 behind += 1
-            self.assertTrue(answer["version"] == number and body in answer["bytes"])
+                time.sleep(0.002)  # This keeps the requests below the session's rate limit.
+            self.assertEqual(answer.get("version"), number, answer)
+            self.assertIn(body, answer["bytes"])
         print(f"{count} of {count} times the version just written; {behind} times asked again")
 
 

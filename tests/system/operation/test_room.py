@@ -4,13 +4,14 @@ import pathlib
 import signal
 import subprocess
 import sys
+import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from cluster import wait_for  # noqa: E402
 from node import Node, binary  # noqa: E402
 from signet_client import envelope  # noqa: E402
-from signet_client.client import OUTBOX, Client  # noqa: E402
+from signet_client.client import OUTBOX, Client, LoginRefused  # noqa: E402
 from visitors import Visited, batch  # noqa: E402
 
 # Begins a read transaction with LMDB itself, says so, and waits.
@@ -75,6 +76,22 @@ class Readers(unittest.TestCase):
         wait_for("its end", lambda: not node.status()["problems"])
 
 
+def log_in_and_out(client, token):
+    """Returns the code of the CONNACK. Backs off after 0x9F: a login that overtakes the previous DISCONNECT counts as
+    a takeover, and repeated takeovers are refused for a while."""
+    deadline = time.monotonic() + 60
+    while True:
+        try:
+            client.login_by_token(token)
+        except LoginRefused as refused:
+            if refused.code != 0x9F or time.monotonic() > deadline:
+                return refused.code
+            time.sleep(0.2)
+        else:
+            client.disconnect()
+            return 0
+
+
 class Full(Visited):
     def test_people_log_in_read_acknowledge_and_revoke_without_end(self):
         settings = {"storage.map_bytes": 64 << 20, "limits.verifications_loopback": 100_000}
@@ -97,10 +114,9 @@ class Full(Visited):
             self.assertLess(logins, 100_000, "the store records every login although it is full")
             for _ in range(500):
                 token = phone.token()
-                phone.login_by_token(token)
-                phone.disconnect()
+                self.assertEqual(log_in_and_out(phone, token), 0)
             logins += 500
-        self.assertEqual(self.refusal(lambda: phone.login_by_token(token))[0], 0x87)
+        self.assertEqual(log_in_and_out(phone, token), 0x87)
 
         early.auto_ack = False
         early.subscribe()
