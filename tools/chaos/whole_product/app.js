@@ -36,6 +36,13 @@ const commands = {
   async queue({ to, text }) {
     me.send(to, text, { tag: text })
   },
+  async queueUnsend({ to, text }) {
+    const post = me.history(to).find((each) => each.text === text)
+    post.takeBack().catch(() => {}) // It rejects when the client closes, and continues after the next start.
+  },
+  async history({ chat }) {
+    return { texts: me.history(chat).map(({ text }) => text) }
+  },
   async write({ to, text, object }) {
     const latest = object && (await me.latest(object))
     const { index, link, version } = await me.send(to, text, { version: me.nextVersion(latest?.newest) })

@@ -45,14 +45,14 @@ class Messenger(App):
         }
         self.start()
 
-    def queue_offline(self, to: str, token: str) -> bytes:
-        """Returns a backup of the store in which the message is waiting."""
+    def queue_offline(self, command: str, to: str, token: str) -> bytes:
+        """Gives a command without a connection, and closes. Returns a backup of the store in which it is waiting."""
         with socket.socket() as not_listening:
             not_listening.bind(("127.0.0.1", 0))
             self.settings["url"] = f"ws://127.0.0.1:{not_listening.getsockname()[1]}"
             self.start()
-            if not self.ask("queue", timeout_s=60, to=to, text=token):
-                raise Finding("messenger-fails", f"queue of {self.name}: {self.last_error}")
+            if not self.ask(command, timeout_s=60, to=to, text=token):
+                raise Finding("messenger-fails", f"{command} of {self.name}: {self.last_error}")
             self.close()
         del self.settings["url"]
         return pathlib.Path(self.settings["store"]).read_bytes()
@@ -88,6 +88,7 @@ class PrivateGroup:
         self.changing: Messenger | None = None
         self.remaining: list[collections.abc.Callable[[], object]] = []  # each is repeated until it succeeds
         self.may_change = True
+        self.unsent: set[str] = set()
         self.removed_at = math.inf  # when the lost device was removed
         env.until("every device knows the group", self.is_roster_known)
 
@@ -214,12 +215,34 @@ class PrivateGroup:
             "groups", self.laptop.name, sorted(each.name for each in self.members()), CHANNEL
         )
         message.is_pipelined = True
-        backup = self.laptop.queue_offline(self.id, message.token)
+        backup = self.laptop.queue_offline("queue", self.id, message.token)
         self.connect(self.laptop)
         self.env.until(f"{message} is acknowledged", lambda: message.location, 90)
         self.laptop.restore(backup)
         self.connect(self.laptop)
         self.env.until("the restored device posts", lambda: self.post(self.laptop), 90)
+
+    def history_of(self, device: Messenger) -> set[str]:
+        return set(self.call(device, "history", chat=self.id)["texts"])
+
+    def unsend_offline(self) -> None:
+        """The author unsends a post that all have read, and closes before the unsend has reached a node."""
+        self.env.counts["offline unsends"] += 1
+        self.env.until("the laptop posts", lambda: self.post(self.laptop), 90)
+        post = self.posts()[-1]
+        self.env.until(
+            f"all members have {post}", lambda: all(post.token in self.history_of(each) for each in self.members()), 90
+        )
+        post.optional |= set(post.readers)
+        self.laptop.queue_offline("queueUnsend", self.id, post.token)
+        self.connect(self.laptop)
+        self.unsent.add(post.token)
+
+    def check_unsent(self) -> None:
+        """No later restore, recovery or change of members may bring an unsent post back."""
+        for device in self.members() if self.unsent else ():
+            if kept := self.unsent & self.history_of(device):
+                raise Finding("outlives-unsend/groups", f"the history of {device.name} has {', '.join(sorted(kept))}")
 
     def resume(self) -> None:
         self.may_change = False
@@ -240,3 +263,5 @@ class PrivateGroup:
         self.connect(self.laptop, self.anna, self.visitor)
         if self.env.operation == "backup" and not self.env.newer:
             self.restore_laptop()
+        if self.env.operation == "unsend":
+            self.unsend_offline()

@@ -19,5 +19,7 @@ def resume(env: Environment) -> None:
 
 
 def check(env: Environment) -> None:
-    """The common checks have covered the posts. Changes start again with the next operation."""
-    env.state["groups"].may_change = True
+    """The common checks have covered the delivery of posts. Changes start again with the next operation."""
+    group: PrivateGroup = env.state["groups"]
+    env.eventually(group.check_unsent, 70)
+    group.may_change = True
