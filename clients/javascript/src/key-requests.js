@@ -67,14 +67,14 @@ export class KeyRequests {
 
   /** Sends the key to a device for which the message was meant, or reports the loss. @param {any} note @param {Uint8Array} head @param {Facts} by */
   async answer(note, head, { from, device, fromRemovedDevice }) {
-    const { state, self, keys, sender, readers, attachment, clock } = this.#device
+    const { state, self, keys, sender, readers, attachment, clock, unsends } = this.#device
     const { link, n, previous, time, expires } = note
     if (note.device !== self.key || !isHexId(link) || fromRemovedDevice || !state.get(`lane/${from}`)) return
     if (![n, time, expires ?? 0].every(Number.isSafeInteger) || expires <= clock.reached) return
     const connection = await attachment.attached()
     readers.distrust(from) // The answer must not be encrypted to the deleted key too.
     await readers.refresh(connection, [from])
-    if (state.get(`unsent/${link}`) || state.get(`back/${link}${self.permalink}`)) return
+    if (state.get(`unsent/${link}`) || state.get(`back/${link}${self.permalink}`) || unsends.isPending(link)) return
     const addressed = state.get(`addressed/${from}`) ?? {}
     // A stolen device has the keys of the last 7 days anyway, and must not get those of older messages.
     const isEntitled =

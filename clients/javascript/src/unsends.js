@@ -30,6 +30,13 @@ export class Unsends {
     }
   }
 
+  /** Whether an unfinished unsend covers this message, under its own link or an earlier one. @param {string} link */
+  isPending(link) {
+    const { state, resends } = this.#device
+    const covers = (/** @type {string} */ each) => each === link || (Boolean(each) && covers(resends.find(each)?.link))
+    return state.under('unsend/').some(([unsent]) => covers(unsent))
+  }
+
   /** Repeats a step until the cluster has answered it. @type {<T>(step: () => Promise<T>) => Promise<T>} */
   async retry(step) {
     for (;;) {

@@ -1,12 +1,13 @@
 // What the repairs after a restore must not hand out: the keys of messages (docs/protocol.md, 17.6) and forwarded posts (17.3).
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import { memoryStore } from 'signet-client'
 import { headOf } from '../src/box.js'
 import { hex, unbase64 } from '../src/crypto.js'
 import { SignetError } from '../src/errors.js'
 import { factsOf } from '../src/message.js'
 import { has, texts, watchDevices } from './messengers.js'
-import { Node, peopleAt, until } from './support.js'
+import { Node, next, peopleAt, until } from './support.js'
 
 let node
 before(async () => {
@@ -95,6 +96,18 @@ for (const messenger of [true, false]) {
   })
 }
 
+test('the key of a message is not sent while its unsend waits for the cluster', async (t) => {
+  const { open, deviceOf } = start(t)
+  const [author, reader] = await Promise.all([open({ messenger: false }), open()])
+  const getsKey = watchRequests(t, deviceOf, author, reader)
+  const sent = await author.send(reader.permalink, 'regretted')
+  assert.equal(await getsKey(reader, sent), true)
+  const { mock } = t.mock.method(deviceOf(author).attachment, 'attached')
+  mock.mockImplementationOnce(() => new Promise(() => {}))
+  sent.takeBack()
+  assert.equal(await getsKey(reader, sent), false)
+})
+
 test('the records for key requests are deleted when no request can be answered any more', async (t) => {
   const { open, deviceOf } = start(t)
   const [author, reader] = await Promise.all([open({ messenger: false }), open()])
@@ -130,5 +143,37 @@ for (const hasPosted of [true, false]) {
     }
     await has(ben, 'of the owner')
     assert.equal(texts(ben).includes('of the erased author'), false)
+  })
+}
+
+for (const isOvertaken of [false, true]) {
+  test(`a forwarded post survives a crash of its reader, with isOvertaken ${isOvertaken}`, async (t) => {
+    const { open, deviceOf } = start(t)
+    const disk = memoryStore()
+    let isArmed = false
+    async function write(changes) {
+      await disk.write(changes)
+      if (isArmed && Object.keys(changes).some((key) => key.startsWith('post/')))
+        throw new Error('the battery is empty')
+    }
+    const [owner, ben] = await Promise.all([open(), open({ store: { ...disk, write } })])
+    const { id } = await owner.createGroup('Care', [ben.permalink])
+    await until(() => ben.groups.length === 1)
+    const skipped = t.mock.method(deviceOf(ben).messenger.posts, 'take', () => {}).mock
+    await owner.send(id, 'forwarded')
+    await until(() => skipped.callCount() === 1)
+    const [{ signed, number }, { index }] = skipped.calls[0].arguments
+    skipped.restore()
+    if (isOvertaken) await owner.send(id, 'later').then(() => has(ben, 'later'))
+    await deviceOf(ben).state.save({})
+    isArmed = true
+    const crashed = next(ben, 'state', (state) => state === 'closed')
+    const note = { what: 'post', group: id, number: Number(number), index }
+    const forward = () => deviceOf(owner).sender.note(ben.permalink, note, unbase64(signed))
+    await Promise.all([forward(), crashed])
+    const again = await open({ store: disk })
+    await owner.send(id, 'last')
+    await has(again, 'last')
+    assert.deepEqual(texts(again), isOvertaken ? ['forwarded', 'later', 'last'] : ['forwarded', 'last'])
   })
 }

@@ -161,11 +161,13 @@ export class Posts {
     if (known) return known.position === position // After a crash, the last message is delivered again.
     const lane = `post/${group}/${device}`
     const last = state.get(lane)
-    if (last?.recent?.some(([, each]) => each === fingerprintOf(link))) return false
+    // A crash can also come after the arrival is stored, and before the post is.
+    if (last?.recent?.some(([, each]) => each === fingerprintOf(link)))
+      return [last.position, last.forwardedAt].includes(position)
     if (!(n <= last?.n) || time > last.time) this.#noteArrival(facts)
     else if (time > clock.reached - rememberedMs) {
       const recent = [...(last.recent ?? []), [n, fingerprintOf(link)]].sort(([a], [b]) => a - b).slice(-recentMax)
-      state.set({ [lane]: { ...last, recent } })
+      state.set({ [lane]: { ...last, recent, forwardedAt: position } })
     } else {
       receiver.refuse(facts, 'too_old', 'A forwarded post is so old that it may have been unsent')
       return false
