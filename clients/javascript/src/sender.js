@@ -329,7 +329,8 @@ export class Sender {
       const isAgain = message.outcome === 'accepted'
       if (!(isAgain || message.replaces) || !['accepted', 'duplicate'].includes(code)) continue
       const link = hex(bytes)
-      if (message.group && isAgain && code === 'accepted') messenger?.unconfirmed.addResent(message, { link, index })
+      const hasMoved = code === 'accepted' || link !== message.link
+      if (message.group && isAgain && hasMoved) messenger?.unconfirmed.addResent(message, { link, index })
       if (isAgain && !message.isQuiet) resends.noteAcceptedAgain(message, { link, index })
       const earlier = isAgain ? message.link : message.replaces
       if (!message.isQuiet && earlier !== link) await resends.finish(earlier, message, { link, index })

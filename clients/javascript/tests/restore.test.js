@@ -194,6 +194,37 @@ test('a late member does not get a post again that a restore has renumbered', as
   assert.deepEqual(texts(late), ['proved', 'renumbered', 'last'])
 })
 
+for (const isRenumbered of [false, true]) {
+  test(`a resent post that has come back is not repeated after a refusal, with isRenumbered ${isRenumbered}`, async (t) => {
+    const { node, open, backUp, restore } = await start(t)
+    const store = memoryStore()
+    let owner = await open({ store, marks: false })
+    const { id } = await owner.createGroup('Care', [])
+    backUp()
+    // The post gets a higher log index before the restore than all posts after it.
+    for (let i = 0; i < 30; ++i) await owner.send(owner.permalink, 'filler')
+    if (isRenumbered) await owner.send(id, 'proved').then(() => has(owner, 'proved'))
+    t.mock.method(Prover.prototype, 'ask', () => {})
+    node.signet(['bot', 'pause', 'room', '--data', node.path('data')])
+    await owner.send(id, 'resent', { tag: 'resent' })
+    await owner.close()
+    // Only the last post is still kept, as after the proof of all earlier messages.
+    const kept = Object.entries(await store.load()).filter(([key]) => key.startsWith('answered/'))
+    for (const [key, text] of kept) if (JSON.parse(text).tag !== 'resent') await store.write({ [key]: null })
+    await restore()
+    owner = await open({ store, marks: false })
+    await owner.send(id, 'next')
+    await has(owner, 'next')
+    await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
+    node.deployRooms()
+    await owner.send(id, 'refused at first')
+    await has(owner, 'refused at first')
+    await owner.send(id, 'last')
+    await has(owner, 'last')
+    assert.deepEqual(texts(owner, id).slice(Number(isRenumbered)), ['resent', 'next', 'refused at first', 'last'])
+  })
+}
+
 test('the refusal of a post that is resent after a restore is reported, and is not a message', async (t) => {
   const { open, errors, backUp, restore } = await start(t)
   const stores = [memoryStore(), memoryStore()]

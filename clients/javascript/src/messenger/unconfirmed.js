@@ -51,16 +51,20 @@ export class Unconfirmed {
   }
 
   /**
-   * For a post that the outbox has sent again. The row has no draft: if the post has not come back, its first row has one; if it has,
-   * a new post would be a duplicate for every member who has read it. In that case, `lost` holds the tag for the report of a refusal.
+   * For a post that the outbox has sent again. If it has not come back, its row moves to the new place. If it has, the new row has no draft,
+   * because a new post would be a duplicate for every member who has read it. `lost` then holds the tag for the report of a refusal.
    * @param {any} message of the outbox, with its earlier link @param {{ link: string, index: number }} outcome
    */
   addResent(message, { link, index }) {
     const { state, messenger } = this.#device
     const { group, tag, isQuiet } = message
     const key = `unconfirmed/${group}/${sortable(index)} ${link}`
+    const earlier = state.keysUnder(`unconfirmed/${group}/`).find((each) => each.endsWith(message.link)) ?? key
+    const row = { ...state.get(earlier), isRefused: undefined }
+    state.set({ [earlier]: null })
+    if (link !== message.link && messenger.posts.hasArrived(group, link)) return // It has overtaken its receipt.
     const hadArrived = !isQuiet && messenger.posts.hasArrived(group, message.link)
-    state.set({ [key]: { ...state.get(key), ...(hadArrived && { lost: { tag } }) } })
+    state.set({ [key]: { ...row, ...(hadArrived && { lost: { tag } }) } })
   }
 
   /**
