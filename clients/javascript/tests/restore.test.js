@@ -8,6 +8,7 @@ import { fileAt, memoryStore } from 'signet-client'
 import { Connection } from '../src/connection.js'
 import { SignetError } from '../src/errors.js'
 import { Groups } from '../src/messenger/groups.js'
+import { LateMembers } from '../src/messenger/late-members.js'
 import { Unconfirmed } from '../src/messenger/unconfirmed.js'
 import { Prover } from '../src/prover.js'
 import { ReadingKeys } from '../src/reading-keys.js'
@@ -109,14 +110,21 @@ test('a member who was added after the backup gets the posts, files and unsends 
   // The cluster does not know the newcomer's identity until its device has connected.
   assert.deepEqual((await anna.send(id, 'post')).unreadableOn, [newcomer.device])
   await anna.send(id, await fileAt(node.path('file')), { text: 'file' })
+  await anna.send(id, await fileAt(node.path('file')), { text: 'deleted file' })
   await anna.takeBack(regretted)
   await anna.send(id, 'last')
   await has(anna, 'last')
+  // The nodes no longer have the second file when the owner forwards its post.
+  const { forward } = LateMembers.prototype
+  let files = 0
+  t.mock.method(LateMembers.prototype, 'forward', function (post, file) {
+    forward.call(this, post, file && ++files === 2 ? 'f'.repeat(64) : file)
+  })
   owner = await openStore(0)
   await owner.send(id, 'repaired')
-  await Promise.all([has(ben, 'last'), has(ben, 'repaired')])
-  assert.deepEqual(texts(ben), ['post', 'file', 'last', 'repaired'])
-  assert.deepEqual(shown.filter((text) => text !== 'regretted').sort(), ['file', 'last', 'post', 'repaired'])
+  await Promise.all([has(ben, 'last'), has(ben, 'repaired'), has(ben, 'deleted file')])
+  assert.deepEqual(texts(ben), ['post', 'file', 'deleted file', 'last', 'repaired'])
+  assert.deepEqual(shown.filter((text) => text !== 'regretted').sort(), texts(ben).sort())
   assert.equal(ben.history()[0].link, anna.history()[0].link)
   assert.equal(await (await ben.history()[1].file.blob()).text(), 'contents')
   await until(async () => (await rowsOf(stores[0], 'late/')).length === 0)

@@ -2,7 +2,7 @@
 import { unbase64 } from '../crypto.js'
 import { readDelivery } from '../envelope.js'
 import { factsOf } from '../message.js'
-import { attempt, isHexId } from '../values.js'
+import { attempt, isHexId, readLine } from '../values.js'
 import { isIn, membersOf } from './rosters.js'
 
 /**
@@ -66,5 +66,14 @@ export class LateMembers {
       if (messenger.groups.rosters.isMember(id, who))
         sender.note(who, { what: 'post', group: id, number, index }, unbase64(signed), more)
     }
+  }
+
+  /**
+   * The nodes have deleted the file of this message. If it forwards a post, the member still gets the text.
+   * @param {import('../message.js').Draft} message
+   */
+  forwardWithoutFile({ to, body, expires, group, isQuiet }) {
+    const note = isQuiet && !group ? readLine(unbase64(body)) : undefined
+    if (note?.fields.what === 'post') this.#device.sender.note(to, note.fields, note.bytes, { expires })
   }
 }
