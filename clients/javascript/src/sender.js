@@ -301,6 +301,7 @@ export class Sender {
           if (!error) this.#device.encryption.accepted(message)
           if (!error && this.#device.messenger) await this.#device.messenger.accepted(message, outcome)
           if (error?.code === 'not_for_here') this.#device.messenger?.unconfirmed.keepUnsend(message)
+          if (error && message.isLast) this.#device.messenger?.groups.repeatLeave(message.group)
           if (error?.code === 'file_missing') this.#device.messenger?.lateMembers.forwardWithoutFile(message)
         }
         await this.#noteResent(batch, receipt)

@@ -681,6 +681,49 @@ test('an unsend while the room bot is removed reaches the members when the group
   await until(() => [owner, anna].every((each) => texts(each).join() === 'last'))
 })
 
+for (const room of ['removed', 'empty', 'paused']) {
+  test(`a member leaves a group whose room is ${room}`, async (t) => {
+    const { node, open } = await start(t)
+    const [owner, anna, phone] = await Promise.all([1, 2, 3].map(() => open({ marks: false })))
+    const laptop = await open({ identity: await phone.addDevice(), marks: false })
+    const { id } = await owner.createGroup('Care', [anna.permalink, phone.permalink])
+    await until(() => [anna, phone, laptop].every(({ groups }) => groups.length === 1))
+    const bot = (...command) => node.run(['bot', ...command, '--data', node.path('data')])
+
+    if (room === 'paused') await bot('pause', 'room')
+    else await bot('remove', 'room', '--yes')
+    if (room === 'empty') node.deployRooms()
+    if (room === 'removed') await assert.rejects(phone.leaveGroup(id), { code: 'not_for_here' })
+    else await phone.leaveGroup(id)
+    // The removal deletes the waiting post without a refusal.
+    if (room === 'paused') await bot('remove', 'room', '--yes')
+    else await until(() => owner.groups[0].members.length === 2 && laptop.groups.length === 0)
+    if (room !== 'empty') node.deployRooms()
+
+    await anna.send(id, 'repairs the room')
+    await until(() => [owner, anna].every(({ groups }) => groups[0].members.length === 2) && laptop.groups.length === 0)
+    const missing = laptop.missing.length
+    await anna.send(id, 'among two')
+    await has(owner, 'among two')
+    await owner.send(phone.permalink, 'goodbye')
+    await has(laptop, 'goodbye')
+    assert.ok(!texts(laptop).includes('among two'))
+    assert.equal(laptop.missing.length, missing)
+  })
+}
+
+test('a refused post is sent again in a group that its owner has left', async (t) => {
+  const { node, open } = await start(t)
+  const [owner, anna, ben] = await Promise.all([1, 2, 3].map(() => open({ marks: false })))
+  const { id } = await owner.createGroup('Care', [anna.permalink, ben.permalink])
+  await owner.leaveGroup(id)
+  await until(() => [anna, ben].every(({ groups }) => groups[0]?.members.length === 2))
+  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
+  node.deployRooms()
+  await anna.send(id, 'refused at first')
+  await has(ben, 'refused at first')
+})
+
 test('the refusal of a post is not a message on the other devices of its author', async (t) => {
   const { node, open } = await start(t)
   const [owner, phone] = [await open({ marks: false }), await open({ marks: false })]

@@ -23,6 +23,7 @@ const entriesAPost = 100
 
 const packed = (/** @type {[string, number][]} */ entries) =>
   join(...entries.flatMap(([who, count]) => [unhex(who), number(count, 4)]))
+const formerMembersOf = (/** @type {Roster} */ { counts }) => Object.keys(counts).filter((who) => !isIn(counts[who]))
 const rosterNote = (/** @type {string} */ group, /** @type {Roster} */ { name, bot }) => ({
   what: 'roster',
   group,
@@ -156,7 +157,7 @@ export class Groups {
     if (ownerOf(id) !== self.permalink)
       return void sender.note(ownerOf(id), { what: 'who', group: id, isRefused: true })
     const roster = this.rosters.find(id)
-    const former = Object.keys(roster.counts).filter((who) => !isIn(roster.counts[who]))
+    const former = formerMembersOf(roster)
     messenger.lateMembers.noteRepair(id, former)
     this.#admit(id, roster.bot, membersOf(roster), former)
     if (this.rosters.isMember(id)) this.#postRoster(id).catch(() => {})
@@ -174,6 +175,16 @@ export class Groups {
     const membership = base64(packed([[this.#device.self.permalink, count]]))
     await this.postNote(id, { what: 'leave', count }, undefined, { isLast: true, membership })
     await this.#device.account.flush()
+  }
+
+  /** This identity has left, but the room has not forwarded that. The owner tells the members. @param {string} id */
+  repeatLeave(id) {
+    const { self, sender, messenger } = this.#device
+    const count = this.rosters.find(id)?.counts[self.permalink]
+    if (!count || isIn(count)) return
+    const note = { what: 'leave', group: id, count }
+    if (ownerOf(id) !== self.permalink) sender.note(ownerOf(id), note)
+    messenger.tellOwn(note)
   }
 
   /** @param {string} bot @param {string} type @param {object} request */
@@ -322,12 +333,13 @@ export class Groups {
     } else if (note.what === 'want') {
       await this.keys.answer(id, note.key, facts)
     } else if (note.what === 'leave' && !isIn(note.count) && note.count === roster?.counts[facts.from] + 1) {
-      this.rosters.apply(id, { counts: { [facts.from]: note.count } }, { isFinal: true })
-      // For who has come in since it was said.
-      if (isOwner && this.rosters.isMember(id)) this.#postRoster(id, [[facts.from, note.count]]).catch(() => {})
+      this.#takeLeave(id, note.count, facts)
     } else if (note.what === 'who' && isOwner && roster?.counts[facts.from] > 0) {
-      if (note.isRefused && isIn(roster.counts[facts.from])) this.requestRepair(id)
-      else if (note.changes !== changesOf(roster)) this.#tellRoster(id, facts.from)
+      const needsRepair = note.isRefused && isIn(roster.counts[facts.from])
+      if (needsRepair) this.requestRepair(id)
+      // An owner who has left cannot post the roster that ends a repair.
+      const isPosted = needsRepair && this.rosters.isMember(id)
+      if (!isPosted && note.changes !== changesOf(roster)) this.#tellRoster(id, facts.from)
     } else if (note.what === 'roster' && facts.from === ownerOf(id)) {
       if (
         typeof note.name !== 'string' ||
@@ -337,9 +349,27 @@ export class Groups {
       )
         return
       this.#takeRoster(id, note, bytes, ['current', 'proven'].includes(standing))
-      if (facts.group || !this.rosters.isMember(id)) messenger.unconfirmed.settle(id)
+      const expectsPost = this.rosters.isMember(id) && this.rosters.isMember(id, facts.from)
+      if (facts.group || !expectsPost) messenger.unconfirmed.settle(id)
       await messenger.posts.release(id)
     }
+  }
+
+  /** @param {string} id @param {number} count @param {Facts} facts */
+  #takeLeave(id, count, { from, group }) {
+    const { self, messenger } = this.#device
+    const isOwner = ownerOf(id) === self.permalink && from !== self.permalink
+    const canPost = isOwner && this.rosters.isMember(id)
+    // A direct note can overtake the member's last posts, so the cutoff waits for the roster to come back, as for a removal.
+    this.rosters.apply(id, { counts: { [from]: count } }, { isFinal: Boolean(group) || !canPost })
+    if (isOwner && !group) {
+      // A repair may have put the member back into the room.
+      const roster = this.rosters.find(id)
+      messenger.lateMembers.noteRepair(id, formerMembersOf(roster))
+      this.#admit(id, roster.bot, [], [from])
+    }
+    // For who has come in since it was said.
+    if (canPost) this.#postRoster(id, [[from, count]]).catch(() => {})
   }
 
   /** A former member learns only that it is out. @param {string} id @param {string} who */
@@ -361,6 +391,8 @@ export class Groups {
     const believed = entries.filter((entry) => isProven || isRemoval(entry))
     if (entries.some((entry) => !believed.includes(entry) && !(entry[1] <= known[entry[0]]))) this.askOwner(id)
     this.rosters.apply(id, { name, bot, counts: Object.fromEntries(believed) }, { isFinal: true })
+    const { permalink } = this.#device.self
+    if (entries.some(([who, count]) => who === permalink && count < known[who])) this.repeatLeave(id)
   }
 
   /** Once for each state of the roster. Returns whether it has asked. @param {string} id */

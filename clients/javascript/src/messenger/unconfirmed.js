@@ -26,24 +26,10 @@ export class Unconfirmed {
   /** @param {any} message of the outbox @param {{ link: string, index: number }} outcome */
   add(message, { link, index }) {
     const { state, messenger } = this.#device
-    const {
-      to,
-      type,
-      contentType,
-      body,
-      thread,
-      replyTo,
-      time,
-      expires,
-      tag,
-      group,
-      file,
-      isQuiet,
-      isLast,
-      membership
-    } = message
-    if (isLast || messenger.posts.hasArrived(group, link)) return
-    // A roster is not sent again, because the repair posts the present one.
+    const { to, type, contentType, body, thread, replyTo, time, expires, tag, group, file, isQuiet, membership } =
+      message
+    if (messenger.posts.hasArrived(group, link)) return
+    // A roster is not sent again, because the repair posts the present one. A refused leave goes to the owner instead.
     const draft = membership
       ? undefined
       : { to, type, contentType, body, thread, replyTo, time, expires, tag, group, file, isQuiet }
@@ -107,8 +93,12 @@ export class Unconfirmed {
     const rows = state.under('unconfirmed/').filter(([name]) => groups.rosters.find(groupOf(name))?.bot === from)
     for (const [name, row] of rows) state.set({ [`unconfirmed/${name}`]: { ...row, isRefused: true } })
     for (const id of new Set(rows.map(([name]) => groupOf(name)))) {
-      if (!groups.rosters.isMember(id)) this.settle(id)
-      if (!groups.rosters.isMember(id) || this.#repairing.has(id)) continue
+      if (!groups.rosters.isMember(id)) {
+        groups.repeatLeave(id)
+        this.settle(id)
+        continue
+      }
+      if (this.#repairing.has(id)) continue
       this.#repairing.add(id)
       groups.requestRepair(id)
       const what = 'The room has refused a post, which is sent again when the owner of the group has been online'
