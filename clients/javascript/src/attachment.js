@@ -77,7 +77,8 @@ export class Attachment {
       const isFarewell = farewells.includes(error.code) && !isOwner && this.#latest.nodeKey !== undefined
       if (!(error instanceof SignetError) || final.includes(error.code) || isFarewell || isRefused)
         return this.#device.stop(error)
-      if (error.code === 'not_found') failures = Math.min(failures, doublingsWhenBehindMax)
+      const isBehind = error.cause instanceof SignetError && error.cause.code === 'not_found'
+      if (isBehind) failures = Math.min(failures, doublingsWhenBehindMax)
       this.#lastError = error
       this.#device.emit('state', 'connecting', error)
       await this.pause(Math.random() * Math.min(backoffMs[0] * 2 ** failures++, backoffMs[1]))

@@ -136,12 +136,14 @@ export class Inbox {
       await connection.request({ which: 'deliverFrom', deliverFrom: position })
       this.#timesBehind = 0
     } catch (error) {
-      if (error.code === 'not_found' && ++this.#timesBehind >= behindMax) {
+      if (error.code !== 'not_found') throw error
+      if (++this.#timesBehind >= behindMax) {
         if (position === this.#start + 1) this.#start = 0
         this.#report(new SignetError('withheld', `The inbox ends before position ${position - 1}, which was read`))
         this.#readAgain()
       }
-      throw error
+      // All requests on the connection fail with this error, and would take `not_found` for the answer to their own question.
+      throw new SignetError('disconnected', `The inbox at this node ends before position ${position - 1}`, { cause: error })
     }
   }
 

@@ -185,7 +185,9 @@ test('a node that never comes as far as we were told is read from its beginning'
   const store = memoryStore()
   await store.write({ inbox: '1000' })
   const { did, connect } = await open(store, device, { end: 5 })
-  for (let i = 0; i < 3; ++i) await connect().catch(() => {})
+  // The connection ends with this error, and other requests must not take it for their own `not_found`.
+  await assert.rejects(connect(), { code: 'disconnected' })
+  for (let i = 0; i < 2; ++i) await connect().catch(() => {})
   assert.deepEqual(did.asked.filter((each) => each.startsWith('deliver')), [...Array(3).fill('deliverFrom 1001'), 'deliverFrom 1'])
 })
 
