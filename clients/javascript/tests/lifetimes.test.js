@@ -8,7 +8,7 @@ import { after, before, test } from 'node:test'
 import { memoryStore } from 'signet-client'
 import { dayMs } from './lifecycle/calendar.js'
 import { Server, findFaketime } from './lifecycle/server.js'
-import { has, messengers, rowsOf, texts } from './messengers.js'
+import { changeAnswers, has, messengers, rowsOf, texts } from './messengers.js'
 import { collect, peopleAt, until } from './support.js'
 
 const server = new Server(process.env.SIGNET_BINARY)
@@ -154,6 +154,8 @@ test('an invitation that is used too late says that its history is incomplete, a
 test('the rule for read messages spares an unopened file and the account snapshot', async (t) => {
   const open = messengers(t, node)
   const [store, otherStore] = [memoryStore(), memoryStore()]
+  // To the clients, the rule appears to be set while they are connected.
+  const withoutRule = changeAnswers(t, () => ({ read_ttl_s: 0 }))
   const [sender, holding, careless] = [
     await open(),
     await open({ store }),
@@ -161,6 +163,7 @@ test('the rule for read messages spares an unopened file and the account snapsho
   ]
   const recoveryKey = await careless.makeRecoveryKey()
   const { id } = await careless.createGroup('Own')
+  withoutRule.restore()
   for (const each of [holding, careless]) {
     await sender.send(each.permalink, new File(['result'], 'result.pdf'), { text: 'a file' })
     await has(each, 'a file')

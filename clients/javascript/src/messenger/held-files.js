@@ -28,6 +28,13 @@ export class HeldFiles {
     return max
   }
 
+  /** The rule may have been set since the node was last asked. One answer covers all messages that were in the inbox then. */
+  async refreshRule() {
+    const { readers, inbox, attachment, options } = this.#device
+    if (!readers.isOffered || readers.deletesRead || options.holdFilesMs === 0) return
+    if (inbox.begun > readers.inboxEnd) await readers.refresh(await attachment.attached(), [])
+  }
+
   /** @param {import('../message.js').Facts} facts of a message with a file */
   hold({ link, position }) {
     const { state, inbox, clock } = this.#device

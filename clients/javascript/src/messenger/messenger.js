@@ -176,11 +176,13 @@ export class Messenger {
     if (await this.unconfirmed.takeRefusal(facts)) return
     if (facts.group && facts.from === self.permalink) return this.#keepOwn(facts)
     const isOld = position <= self.stored.joined?.old
+    const isNewFile = !isOld && facts.type === fileType
+    if (isNewFile) await this.heldFiles.refreshRule()
     const kept = await this.history.add({ ...facts, isRead: isOld })
     if (!kept && facts.expires <= clock.reached) this.#device.emit('gone', { position, index, link })
     if (!kept) return
     if (!isOld) this.marks.note(kept, 'delivered')
-    if (!isOld && facts.type === fileType) this.heldFiles.hold(facts)
+    if (isNewFile) this.heldFiles.hold(facts)
     await this.backlog.hand(kept)
   }
 
