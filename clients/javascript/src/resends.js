@@ -23,25 +23,31 @@ export class Resends {
    * @param {string} earlier @param {any} message of the outbox @param {{ link: string, index: number }} place
    */
   async finish(earlier, { to, group, expires, isErased }, place) {
-    const { state, messenger, client } = this.#device
+    const { state } = this.#device
     const isUnsent = isErased || state.get(`resent/${earlier}`)?.isUnsent
     // A message can get an earlier link back, and the rows must not form a cycle.
     state.set({ [`resent/${earlier}`]: { ...place, expires, isUnsent }, [`resent/${place.link}`]: null })
-    if (!isUnsent) return
+    if (isUnsent) await this.#unsendAgain({ to, group }, place)
+  }
+
+  /** @param {{ to: string, group?: string }} message @param {{ link: string, index: number }} place */
+  async #unsendAgain({ to, group }, place) {
+    const { messenger, client } = this.#device
     messenger?.unconfirmed.dropDraft(place.link)
     if (!group || messenger?.groups.rosters.isMember(group)) await messenger?.takeBack({ to, group, ...place })
     client.erase(place).catch(() => {}) // It may be too late, or too early for a post.
   }
 
   /**
-   * A message was accepted again after a restore. If it keeps its link and was unsent, the restored cluster may not know that.
+   * A message was accepted again after a restore. If it keeps its link and was unsent, the restore may have lost the unsend, and
+   * the device that made it may never repeat it.
    * @param {any} message of the outbox, with its earlier place @param {{ link: string, index: number }} place
    */
-  noteAcceptedAgain({ link, index, expires, isErased }, place) {
-    const { state, client } = this.#device
+  async noteAcceptedAgain({ to, group, link, index, expires, isErased }, place) {
+    const { state } = this.#device
     if (place.index > 0 && place.index !== index)
       state.set({ [`moved/${place.link}`]: { index: place.index, expires } })
-    if (isErased && link === place.link) client.erase(place).catch(() => {}) // It may be erased already, or too late.
+    if (isErased && link === place.link) await this.#unsendAgain({ to, group }, place)
   }
 
   /** The log index that a message has now. @param {{ link: string, index: number }} place */

@@ -333,7 +333,7 @@ export class Sender {
       const link = hex(bytes)
       const hasMoved = code === 'accepted' || link !== message.link
       if (message.group && isAgain && hasMoved) messenger?.unconfirmed.addResent(message, { link, index })
-      if (isAgain && !message.isQuiet) resends.noteAcceptedAgain(message, { link, index })
+      if (isAgain && !message.isQuiet) await resends.noteAcceptedAgain(message, { link, index })
       const earlier = isAgain ? message.link : message.replaces
       if (!message.isQuiet && earlier !== link) await resends.finish(earlier, message, { link, index })
     }

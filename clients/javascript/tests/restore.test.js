@@ -608,29 +608,45 @@ for (const when of ['before', 'while', 'after']) {
   })
 }
 
-test('an unsend finds a message that a restore has renumbered', async (t) => {
+test('an unsend by any device finds a message that a restore has renumbered or repeated', async (t) => {
   const { open, backUp, restore } = await start(t)
   const [store, readerStore] = [memoryStore(), memoryStore()]
   const reader = await open({ store: readerStore, marks: false })
   await reader.close()
   let author = await open({ store })
+  const laptop = await open({ identity: await author.addDevice() })
+  const { id } = await author.createGroup('Care', [reader.permalink])
+  await author.send(id, 'first')
+  await has(laptop, 'first')
   backUp()
   t.mock.method(Prover.prototype, 'ask', () => {})
-  await author.send(reader.permalink, 'lost')
+  const lost = await author.send(reader.permalink, 'lost')
   const [early, late] = await Promise.all(['early', 'late'].map((text) => author.send(reader.permalink, text)))
-  await author.close()
-  // The first message is no longer kept, as after its proof, so the others get new numbers.
-  const [first] = Object.keys(await store.load()).filter((key) => key.startsWith('answered/'))
-  await store.write({ [first]: null })
+  // The restore loses these unsends, and the laptop does not return to repeat them.
+  for (const to of [reader.permalink, id]) {
+    await author.send(to, 'regretted')
+    await Promise.all([has(author, 'regretted'), has(laptop, 'regretted')])
+    await laptop.takeBack(laptop.history(to).at(-1))
+    await until(() => !texts(author).includes('regretted'))
+  }
+  await Promise.all([author.close(), laptop.close()])
+  // The first message is no longer kept, as after its proof, so the others get new numbers. The post keeps its number.
+  for (const [key, text] of Object.entries(await store.load())) {
+    if (!key.startsWith('answered/')) continue
+    const { to, n } = JSON.parse(text)
+    if (to === lost.to && n <= lost.n) await store.write({ [key]: null })
+  }
   await restore()
   author = await open({ store })
   await author.takeBack(early)
   await author.send(reader.permalink, 'kept')
   await author.takeBack(late)
   await author.send(reader.permalink, 'last')
+  for (const text of ['second', 'third']) await author.send(id, text)
   const again = await open({ store: readerStore, marks: false })
-  await has(again, 'last')
-  assert.deepEqual(texts(again), ['kept', 'last'])
+  await Promise.all([has(again, 'last'), has(again, 'third')])
+  assert.deepEqual(texts(again, author.permalink), ['kept', 'last'])
+  assert.deepEqual(texts(again, id), ['first', 'second', 'third'])
 })
 
 test('an unsend finds a message that a restore has moved to another log index', async (t) => {

@@ -226,6 +226,7 @@ export class Messenger {
     if (note.what === 'back' && isHexId(note.link)) {
       this.#device.keyRequests.drop(note.link, from)
       await this.history.takeBack(from, note.link)
+      if (isOwn && device !== this.#device.self.key) await this.#device.sender.noteErased(note.link)
     }
     if (note.what === 'contact' && isOwn) this.contacts.merge(note)
   }
