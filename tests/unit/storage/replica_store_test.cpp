@@ -189,10 +189,11 @@ BOOST_AUTO_TEST_CASE(an_answer_means_durable_and_applied) {
   BOOST_TEST((answer.index == next(before)));
   BOOST_TEST((s.store->applied() == answer.index));
   s.reopen();
-  auto record = event_log::find(s.store->store().read(), answer.index);
+  const auto txn = s.store->store().read();
+  auto record = event_log::find(txn, answer.index);
   BOOST_REQUIRE(record.has_value());
   BOOST_TEST(number_of(record->payload).value_or(0) == 7);
-  BOOST_TEST(read_events(s.store->store().read(), answer.index, 1).size() == 1);
+  BOOST_TEST(read_events(txn, answer.index, 1).size() == 1);
 }
 
 BOOST_AUTO_TEST_CASE(fifty_proposals_of_one_turn_share_one_commit) {
