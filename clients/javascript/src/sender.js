@@ -326,13 +326,13 @@ export class Sender {
   /** A message that is accepted again after a restore of the cluster has no second outcome, but its room may refuse it. */
   async #noteResent({ messages }, { outcomes }) {
     const { resends, messenger } = this.#device
-    for (const [i, { message, link: bytes }] of messages.entries()) {
+    for (const [i, { message, n, link: bytes }] of messages.entries()) {
       const { code, index } = outcomes[i] ?? {}
       const isAgain = message.outcome === 'accepted'
       if (!(isAgain || message.replaces) || !['accepted', 'duplicate'].includes(code)) continue
       const link = hex(bytes)
       const hasMoved = code === 'accepted' || link !== message.link
-      if (message.group && isAgain && hasMoved) messenger?.unconfirmed.addResent(message, { link, index })
+      if (message.group && isAgain && hasMoved) messenger?.unconfirmed.addResent(message, { link, index, n })
       if (isAgain && !message.isQuiet) await resends.noteAcceptedAgain(message, { link, index })
       const earlier = isAgain ? message.link : message.replaces
       if (!message.isQuiet && earlier !== link) await resends.finish(earlier, message, { link, index })

@@ -13,7 +13,7 @@ import { Unconfirmed } from '../src/messenger/unconfirmed.js'
 import { Prover } from '../src/prover.js'
 import { ReadingKeys } from '../src/reading-keys.js'
 import { Sender } from '../src/sender.js'
-import { has, rowsOf, texts } from './messengers.js'
+import { has, rowsOf, texts, watchDevices } from './messengers.js'
 import { Node, backupOf, next, peopleAt, until } from './support.js'
 
 /** A node of its own, and messengers that collect their errors. */
@@ -520,6 +520,7 @@ test('an identity that was created after the backup is published again', async (
 
 test('a group works again after its bot was removed and deployed again', async (t) => {
   const { node, open } = await start(t)
+  const deviceOf = watchDevices(t)
   const [owner, anna] = [await open(), await open()]
   const { id } = await owner.createGroup('Care', [anna.permalink])
   await until(() => anna.groups.length === 1)
@@ -528,6 +529,20 @@ test('a group works again after its bot was removed and deployed again', async (
   await anna.send(id, 'hello')
   await has(owner, 'hello')
   assert.deepEqual(texts(owner), ['hello'])
+
+  // The posts of a batch, which share a log index, are refused while a post that follows the repair is under way.
+  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
+  node.deployRooms()
+  await node.run(['bot', 'pause', 'room', '--data', node.path('data')])
+  const batch = [...'abcdefgh']
+  await Promise.all(batch.map((text) => owner.send(id, text)))
+  deviceOf(owner).messenger.groups.requestRepair(id)
+  await owner.send(id, 'forwarded')
+  await node.run(['bot', 'resume', 'room', '--data', node.path('data')])
+  await has(anna, 'a')
+  await owner.send(id, 'last')
+  await has(anna, 'last')
+  assert.deepEqual(texts(anna), ['hello', 'forwarded', ...batch, 'last'])
 })
 
 test('a refused post is sent again before one that was written while its author was offline', async (t) => {
@@ -728,6 +743,24 @@ for (const room of ['removed', 'empty', 'paused']) {
   })
 }
 
+test('a leave that a restore has rolled back before anybody read it is repeated', async (t) => {
+  const { open, backUp, restore } = await start(t)
+  const stores = [memoryStore(), memoryStore(), memoryStore()]
+  const openAll = () => Promise.all(stores.map((store) => open({ store, marks: false })))
+  const [anna, ben, leaver] = await openAll()
+  const joined = await anna.createGroup('Joined', [ben.permalink, leaver.permalink])
+  const owned = await leaver.createGroup('Owned', [anna.permalink, ben.permalink])
+  await until(() => [anna, ben, leaver].every(({ groups }) => groups.length === 2))
+  await Promise.all([anna.close(), ben.close()])
+  backUp()
+  for (const { id } of [joined, owned]) await leaver.leaveGroup(id)
+  await closeWhenProved([leaver], stores.slice(2))
+  await restore()
+  const members = (await openAll()).slice(0, 2)
+  const sizes = () => members.flatMap(({ groups }) => groups.map((group) => group.members.length))
+  await until(() => sizes().join() === '2,2,2,2')
+})
+
 test('a refused post is sent again in a group that its owner has left', async (t) => {
   const { node, open } = await start(t)
   const [owner, anna, ben] = await Promise.all([1, 2, 3].map(() => open({ marks: false })))
@@ -736,8 +769,15 @@ test('a refused post is sent again in a group that its owner has left', async (t
   await until(() => [anna, ben].every(({ groups }) => groups[0]?.members.length === 2))
   await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
   node.deployRooms()
+  // The first request for a repair is lost, so the author has to ask again.
+  const { takeNote } = Groups.prototype
+  const lost = t.mock.method(Groups.prototype, 'takeNote', function (note, ...rest) {
+    if (note.what !== 'who' || !note.isRefused) return takeNote.call(this, note, ...rest)
+    lost.mock.restore()
+    anna.send(id, 'refused too')
+  })
   await anna.send(id, 'refused at first')
-  await has(ben, 'refused at first')
+  await Promise.all([has(ben, 'refused at first'), has(ben, 'refused too')])
 })
 
 test('the refusal of a post is not a message on the other devices of its author', async (t) => {

@@ -187,6 +187,20 @@ export class Groups {
     messenger.tellOwn(note)
   }
 
+  /**
+   * A restore may have rolled back this identity's leave before anybody read it.
+   * @param {string} id @param {Record<string, number>} [counts] as of the backup
+   */
+  repeatLostLeave(id, counts = {}) {
+    const { permalink } = this.#device.self
+    const roster = this.rosters.find(id)
+    if (this.rosters.isMember(id) || counts[permalink] >= roster.counts[permalink]) return
+    this.repeatLeave(id)
+    if (ownerOf(id) !== permalink) return
+    this.requestRepair(id)
+    for (const who of membersOf(roster)) this.#tellRoster(id, who)
+  }
+
   /** @param {string} bot @param {string} type @param {object} request */
   #tellRoom(bot, type, request) {
     this.#device.sender.send({ ...draftOf(bot, JSON.stringify(request), { type, privacy: 'off' }), isQuiet: true })

@@ -65,6 +65,7 @@ export class Messenger {
       if (outdated) this.lateMembers.begin(id, rosters?.get(id)?.counts)
       this.groups.requestRepair(id)
     }
+    for (const [id] of this.groups.rosters.rows) this.groups.repeatLostLeave(id, rosters?.get(id)?.counts)
     this.tellOwn({ what: 'account' })
   }
 
@@ -125,7 +126,7 @@ export class Messenger {
   /** A message of ours stands. Posts come back from their room. @param {import('../message.js').Draft} draft @param {any} outcome */
   async accepted(draft, { link, index, n }) {
     const { to, type, contentType, body, thread, replyTo, time, expires, version, sealed, group, isQuiet } = draft
-    if (group) this.unconfirmed.add(draft, { link, index })
+    if (group) this.unconfirmed.add(draft, { link, index, n })
     const { permalink, key } = this.#device.self
     if (isQuiet || group || to === permalink) return
     this.history.restores.noteSent(to, n)

@@ -5,46 +5,54 @@ import { attempt, readLine, sortable, textOf } from '../values.js'
 /** @typedef {import('../message.js').Facts} Facts */
 
 const receiptMsMax = 5000
+const repairRetryMsMin = 2000
+const repairRetryMsMax = 600000
+
+/** @typedef {{ link: string, index: number, n: number }} Place */
+
+/** The posts of a batch share a log index, so `n` orders them. @param {string} group @param {Place} place */
+const keyOf = (group, { link, index, n }) => `unconfirmed/${group}/${sortable(index)}.${sortable(n)} ${link}`
+const groupOf = (/** @type {string} */ name) => name.slice(0, name.lastIndexOf('/'))
 
 /**
  * The cluster accepts a post before the room has seen it. A room refuses it if it has lost the member, as after a restore of the cluster
- * or a removal of its bot. So a post is kept until it comes back, under `unconfirmed/ID/INDEX LINK`: {draft, isRefused, lost}.
+ * or a removal of its bot. So a post is kept until it comes back, under `unconfirmed/ID/INDEX.N LINK`: {draft, isRefused, lost}.
  *
- * A refusal does not name its post. Those that are unconfirmed when it arrives, and still are when the owner has repaired the room, are
- * sent again.
+ * A refused post is sent again if it is still unconfirmed when the owner has repaired the room.
  */
 export class Unconfirmed {
   #device
-  /** The groups whose repair is under way. */
-  #repairing = new Set()
+  /** The groups whose repair is under way. @type {Map<string, { retryMs: number, isScheduled?: boolean }>} */
+  #repairing = new Map()
 
   /** @param {import('../device.js').Device} device */
   constructor(device) {
     this.#device = device
   }
 
-  /** @param {any} message of the outbox @param {{ link: string, index: number }} outcome */
-  add(message, { link, index }) {
+  /** @param {any} message of the outbox @param {Place} place */
+  add(message, place) {
     const { state, messenger } = this.#device
     const { to, type, contentType, body, thread, replyTo, time, expires, tag, group, file, isQuiet, membership } =
       message
-    if (messenger.posts.hasArrived(group, link)) return
+    if (messenger.posts.hasArrived(group, place.link)) return
     // A roster is not sent again, because the repair posts the present one. A refused leave goes to the owner instead.
     const draft = membership
       ? undefined
       : { to, type, contentType, body, thread, replyTo, time, expires, tag, group, file, isQuiet }
-    state.set({ [`unconfirmed/${group}/${sortable(index)} ${link}`]: { draft, expires } })
+    state.set({ [keyOf(group, place)]: { draft, expires } })
   }
 
   /**
    * For a post that the outbox has sent again. If it has not come back, its row moves to the new place. If it has, the new row has no draft,
    * because a new post would be a duplicate for every member who has read it. `lost` then holds the tag for the report of a refusal.
-   * @param {any} message of the outbox, with its earlier link @param {{ link: string, index: number }} outcome
+   * @param {any} message of the outbox, with its earlier link @param {Place} place
    */
-  addResent(message, { link, index }) {
+  addResent(message, place) {
     const { state, messenger } = this.#device
     const { group, tag, isQuiet } = message
-    const key = `unconfirmed/${group}/${sortable(index)} ${link}`
+    const { link } = place
+    const key = keyOf(group, place)
     const earlier = state.keysUnder(`unconfirmed/${group}/`).find((each) => each.endsWith(message.link)) ?? key
     const row = { ...state.get(earlier), isRefused: undefined }
     state.set({ [earlier]: null })
@@ -61,7 +69,7 @@ export class Unconfirmed {
   keepUnsend({ id, to, type, contentType, body, thread, replyTo, time, tag, group, isQuiet }) {
     if (!group || !isQuiet || readLine(unbase64(body)).fields.what !== 'back') return
     const draft = { to, type, contentType, body, thread, replyTo, time, tag, group, isQuiet }
-    this.#device.state.set({ [`unconfirmed/${group}/${sortable(0)} ${id}`]: { draft, isRefused: true } })
+    this.#device.state.set({ [keyOf(group, { link: id, index: 0, n: 0 })]: { draft, isRefused: true } })
     const what = 'The room bot has been removed, so the members still have a post that was unsent'
     const advice = 'Ask the operator to deploy the bot again. The unsend is repeated when the group works again.'
     this.#device.report(new SignetError('delayed', what, { group, advice }))
@@ -77,7 +85,7 @@ export class Unconfirmed {
   }
 
   /** Returns whether the message was a room's refusal of a post of this person. @param {Facts} facts */
-  async takeRefusal({ from, type, bytes, private: isPrivate }) {
+  async takeRefusal({ from, type, bytes, replyTo, private: isPrivate }) {
     const { state, messenger, sender } = this.#device
     const { groups } = messenger
     if (
@@ -88,24 +96,56 @@ export class Unconfirmed {
       return false
     if (!groups.rosters.bots.includes(from)) return false
     // The refusal can overtake the receipt of its post, most likely when that is sent again after a crash.
-    await sender.whenIdle(receiptMsMax)
-    const groupOf = (/** @type {string} */ name) => name.slice(0, name.lastIndexOf('/'))
-    const rows = state.under('unconfirmed/').filter(([name]) => groups.rosters.find(groupOf(name))?.bot === from)
-    for (const [name, row] of rows) state.set({ [`unconfirmed/${name}`]: { ...row, isRefused: true } })
+    if (!replyTo || !state.keysUnder('unconfirmed/').some((key) => key.endsWith(replyTo)))
+      await sender.whenIdle(receiptMsMax)
+    const rows = this.#markRefused(from, replyTo)
     for (const id of new Set(rows.map(([name]) => groupOf(name)))) {
       if (!groups.rosters.isMember(id)) {
         groups.repeatLeave(id)
         this.settle(id)
         continue
       }
-      if (this.#repairing.has(id)) continue
-      this.#repairing.add(id)
+      if (this.#repairing.has(id)) {
+        this.#retryRepair(id)
+        continue
+      }
+      this.#repairing.set(id, { retryMs: repairRetryMsMin })
       groups.requestRepair(id)
       const what = 'The room has refused a post, which is sent again when the owner of the group has been online'
       this.#device.report(new SignetError('delayed', what, { group: id }))
     }
     // Every device of the author gets the refusal. It is a message only if the person also writes to that bot directly.
     return rows.length > 0 || !(await messenger.history.chats()).some(({ chat }) => chat === from)
+  }
+
+  /**
+   * The room handles the posts of a device in order. Those before a refused one were refused too, or deleted with the bot, but later ones
+   * may follow the repair and must not be repeated. Returns all refused rows of the bot.
+   * @param {string} bot @param {string} link of the refused post. Release 0.2.0 does not name it, so every post counts as refused.
+   */
+  #markRefused(bot, link) {
+    const { state, messenger } = this.#device
+    const rows = state
+      .under('unconfirmed/')
+      .filter(([name]) => messenger.groups.rosters.find(groupOf(name))?.bot === bot)
+    const [named] = rows.find(([name]) => name.endsWith(link)) ?? []
+    const isCovered = (/** @type {string} */ name) =>
+      !link || (named && name <= named && groupOf(name) === groupOf(named))
+    for (const [name, row] of rows)
+      if (!row.isRefused && isCovered(name)) state.set({ [`unconfirmed/${name}`]: { ...row, isRefused: true } })
+    return rows.filter(([name, { isRefused }]) => isRefused || isCovered(name))
+  }
+
+  /** The room still refuses posts. Another removal of the bot, or a restore, may have lost the repair. @param {string} id */
+  async #retryRepair(id) {
+    const { attachment, messenger } = this.#device
+    const repair = this.#repairing.get(id)
+    if (repair.isScheduled) return
+    repair.isScheduled = true
+    await attachment.pause(repair.retryMs)
+    if (this.#device.closed || this.#repairing.get(id) !== repair) return
+    this.#repairing.set(id, { retryMs: Math.min(2 * repair.retryMs, repairRetryMsMax) })
+    messenger.groups.requestRepair(id)
   }
 
   /** The owner has said who is a member. @param {string} id */
