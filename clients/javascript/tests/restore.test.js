@@ -545,6 +545,31 @@ test('a group works again after its bot was removed and deployed again', async (
   assert.deepEqual(texts(anna), ['hello', 'forwarded', ...batch, 'last'])
 })
 
+test('the author is told of a post that was deleted with the bot, and of no other', async (t) => {
+  const { node, open, errors } = await start(t)
+  const [owner, anna] = [await open({ marks: false }), await open({ marks: false })]
+  const { id } = await owner.createGroup('Care', [anna.permalink])
+  await until(() => anna.groups.length === 1)
+  // After a crash, the receipt of a post can follow many posts that have come back.
+  const added = t.mock.method(Unconfirmed.prototype, 'add').mock
+  const batch = [...'abcdefghijklmnopqrst']
+  await Promise.all(batch.map((text) => anna.send(id, text)))
+  await has(anna, batch.at(-1))
+  const oldest = added.calls.find((call) => !call.arguments[0].isQuiet)
+  oldest.this.add(...oldest.arguments)
+
+  await node.run(['bot', 'pause', 'room', '--data', node.path('data')])
+  const deleted = await anna.send(id, 'deleted', { tag: 'deleted' })
+  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
+  node.deployRooms()
+  await owner.send(id, 'repaired')
+  await has(anna, 'repaired')
+  await anna.send(id, 'last')
+  await has(anna, 'last')
+  const reported = errors.filter(({ code }) => code === 'gap').map(({ group, tag, link }) => [group, tag, link])
+  assert.deepEqual(reported, [[id, 'deleted', deleted.link]])
+})
+
 test('a refused post is sent again before one that was written while its author was offline', async (t) => {
   const { node, open } = await start(t)
   const stores = [memoryStore(), memoryStore()]

@@ -134,6 +134,13 @@ export class Posts {
     return Boolean(state.get(`post/${id}/${self.key}`)?.recent?.some(([, each]) => each === fingerprintOf(link)))
   }
 
+  /** Whether a later post of this device has come back. @param {string} id @param {{ n: number, time: number }} post */
+  isOvertaken(id, { n, time }) {
+    const { state, self } = this.#device
+    const last = state.get(`post/${id}/${self.key}`)
+    return n < last?.n && time <= last.time
+  }
+
   /**
    * After a crash the last post comes again, at the same position. After a restore of the cluster, a device uses numbers again, and
    * its signed time shows that the post is new.

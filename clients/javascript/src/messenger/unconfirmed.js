@@ -35,7 +35,9 @@ export class Unconfirmed {
     const { state, messenger } = this.#device
     const { to, type, contentType, body, thread, replyTo, time, expires, tag, group, file, isQuiet, membership } =
       message
-    if (messenger.posts.hasArrived(group, place.link)) return
+    // After a crash, a whole batch can come back before its receipt.
+    if (messenger.posts.hasArrived(group, place.link) || messenger.posts.isOvertaken(group, { n: place.n, time }))
+      return
     // A roster is not sent again, because the repair posts the present one. A refused leave goes to the owner instead.
     const draft = membership
       ? undefined
@@ -75,13 +77,23 @@ export class Unconfirmed {
     this.#device.report(new SignetError('delayed', what, { group, advice }))
   }
 
-  /** One of this device's posts has come back. Earlier ones without a refusal came back too, but were deleted first. @param {Facts} post */
+  /**
+   * One of this device's posts has come back. An earlier one without a refusal was deleted: with the bot, or from this inbox after
+   * the room had forwarded it. Sending it again could duplicate it, so the application decides.
+   * @param {Facts} post
+   */
   confirm({ group, link }) {
-    const { state } = this.#device
+    const { state, clock } = this.#device
     const rows = state.under(`unconfirmed/${group}/`)
     const at = rows.findIndex(([name]) => name.endsWith(link))
     const done = rows.filter(([, { isRefused }], i) => i === at || (i < at && !isRefused))
     if (done.length > 0) state.set(Object.fromEntries(done.map(([name]) => [`unconfirmed/${group}/${name}`, null])))
+    for (const [name, { draft }] of done) {
+      if (name.endsWith(link) || !draft || draft.isQuiet || draft.expires <= clock.reached) continue
+      const what = 'A post has not come back from its room, so the members may not have it'
+      const advice = 'The room bot may have been removed. Ask a member, and send the post again if it is missing.'
+      this.#device.report(new SignetError('gap', what, { group, tag: draft.tag, link: name.split(' ')[1], advice }))
+    }
   }
 
   /** Returns whether the message was a room's refusal of a post of this person. @param {Facts} facts */
