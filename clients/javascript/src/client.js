@@ -241,7 +241,7 @@ export class Signet {
   }
 
   async emptyInbox ({ unread = false } = {}) {
-    const connection = await this.#attached()
+    const connection = await (unread ? this.#attached() : this.#device.confirmed())
     await connection.request({ which: 'emptyInbox', emptyInbox: unread ? Number.MAX_SAFE_INTEGER : this.#device.inbox.handled })
   }
 

@@ -26,6 +26,7 @@ import { Unsends } from './unsends.js'
 /** @typedef {import('./connection.js').Connection} Connection */
 
 const closingMsMax = 5000
+const confirmMsMax = 20000
 const tendingMs = 3600000
 /** The first and the longest wait when the cluster has not accepted a key announcement or a change of the identity. */
 const [retryMsMin, retryMsMax] = [500, 30000]
@@ -193,9 +194,35 @@ export class Device {
     const { connection } = this.attachment
     this.receiver.wake()
     this.messenger?.backlog.resume()
-    if (!connection || connection === this.#readsOn || !(this.messenger || this.events.has('message'))) return
+    if (connection && (this.messenger || this.events.has('message'))) this.#readOn(connection)
+  }
+
+  /** @param {Connection} connection */
+  #readOn(connection) {
+    if (connection === this.#readsOn) return
     this.#readsOn = connection
     this.inbox.attach(connection).catch((error) => connection.drop(error))
+  }
+
+  /**
+   * A connection on which `inbox.handled` is valid. A restored cluster gives the positions to other messages, so a call that passes the
+   * position on has to wait until the inbox has been compared and, if it has changed, read again.
+   * @returns {Promise<Connection>}
+   */
+  async confirmed() {
+    const { attachment, inbox, readers, receiver } = this
+    const { handled } = inbox
+    let connection = await attachment.attached()
+    if (handled === 0) return connection
+    const deadline = performance.now() + confirmMsMax
+    while (performance.now() < deadline) {
+      this.#readOn(connection)
+      const isBack = inbox.handled >= Math.min(handled, readers.inboxEnd) || receiver.isHolding
+      if (!connection.isOver && inbox.isLastInPlace && isBack) return connection
+      await attachment.pause(10)
+      connection = await attachment.attached()
+    }
+    throw new SignetError('withheld', 'The node has not shown the messages that were handled, so nothing was changed')
   }
 
   async close() {

@@ -6,6 +6,7 @@ import { SignetError } from './errors.js'
 import { Lanes } from './lanes.js'
 import * as schema from './schema.js'
 import { Throttle } from './throttle.js'
+import { attempt } from './values.js'
 
 /** Above this the node is asked to stop delivering until all of it has been handled. */
 const waitingBytesMax = 4 * 1024 * 1024
@@ -104,6 +105,14 @@ export class Inbox {
   /** Whether this connection has yet to show that the inbox still holds what was read. */
   get isUnconfirmed () {
     return this.#isUnconfirmed
+  }
+
+  /** Whether this connection has shown that the positions still hold. A running handler holds up the comparison, but not this. */
+  get isLastInPlace () {
+    const last = this.#last
+    if (!this.#isUnconfirmed || !last) return true
+    const isLast = ({ position, link }) => position === last.position && hex(link) === last.link
+    return this.#payloads.some((payload) => attempt(() => readDelivery(payload))?.some(isLast))
   }
 
   /** Reads on this connection from now on. */

@@ -197,9 +197,14 @@ export class Self {
     if (this.#device.directory.known(this.permalink).versions > 1) await this.#newest(connection)
   }
 
+  /** A messenger hands its history over with the position at which that ends. @returns {Promise<Connection>} */
+  #attachedForHandover() {
+    return this.#device.messenger ? this.#device.confirmed() : this.#device.attachment.attached()
+  }
+
   async addDevice() {
-    const { account, attachment, keys, readers, messenger } = this.#device
-    const connection = await attachment.attached()
+    const { account, keys, readers, messenger } = this.#device
+    const connection = await this.#attachedForHandover()
     const [device, reading] = [keyPair(), readingPair()]
     await keys.announce(connection, { isRenewed: true })
     const earlier = keys.ended
@@ -242,8 +247,8 @@ export class Self {
 
   /** @param {{ history?: boolean, replace?: string }} how */
   async makeRecoveryKey({ history = false, replace }) {
-    const { account, attachment, keys, readers, messenger } = this.#device
-    const connection = await attachment.attached()
+    const { account, keys, readers, messenger } = this.#device
+    const connection = await this.#attachedForHandover()
     await readers.refresh(connection, [])
     if (!readers.isOffered) throw new SignetError('wrong_format', 'This cluster does not support recovery keys yet')
     const paper = makePaper(this.permalink)

@@ -295,6 +295,41 @@ for (const pagedHistory of [false, true]) {
   })
 }
 
+test('the first call after a restore does not use the positions from before it', async (t) => {
+  const { open, backUp, restore } = await start(t)
+  const [plainStore, messengerStore] = [memoryStore(), memoryStore()]
+  const openPlain = () => open({ store: plainStore, messenger: false })
+  const openMessenger = () => open({ store: messengerStore, marks: false })
+  let [plain, messenger, anna, carol] = await Promise.all([openPlain(), openMessenger(), open(), open()])
+  const tell = (author, lines) =>
+    Promise.all([plain, messenger].flatMap(({ permalink }) => lines.map((text) => author.send(permalink, text))))
+  const read = []
+  const listen = () => plain.on('message', ({ text }) => read.push(text))
+  listen()
+  const [kept] = await tell(anna, ['kept'])
+  backUp()
+  await tell(anna, ['lost 1', 'lost 2'])
+  await Promise.all([until(() => read.length === 3), has(messenger, 'lost 2')])
+  await Promise.all([plain, messenger, anna].map((each) => each.close()))
+  await restore()
+  await tell(carol, ['new 1', 'new 2', 'new 3'])
+
+  // Without a listener, this client has not read its inbox.
+  plain = await openPlain()
+  await plain.emptyInbox()
+  listen()
+  await until(() => read.includes('new 3'))
+  assert.deepEqual(read.slice(3), ['new 1', 'new 2', 'new 3'])
+  const laptop = await open({ identity: await plain.addDevice(), messenger: false })
+  const gone = next(laptop, 'gone')
+  laptop.on('message', () => {})
+  assert.equal((await gone).link, kept.link)
+
+  messenger = await openMessenger()
+  const tablet = await open({ identity: await messenger.addDevice(), marks: false })
+  await Promise.all(['kept', 'new 1', 'new 2', 'new 3'].map((text) => has(tablet, text)))
+})
+
 for (const messenger of [true, false]) {
   test(`a message for a deleted key arrives, or its author is told, with messenger ${messenger}`, async (t) => {
     const { open, errors, backUp, restore } = await start(t)
