@@ -125,6 +125,7 @@ export class Attachment {
     for (const key of connection.vouched) nodes[`vouched:${key}`] = key // for their seals
     this.#device.state.set({ trust: { cluster: hex(connection.cluster), nodes } })
     await self.keep({ unpublished: undefined })
+    await self.checkInvitation(connection)
     if (entry) {
       await self
         .enter(connection)

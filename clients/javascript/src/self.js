@@ -152,6 +152,21 @@ export class Self {
     }
   }
 
+  /**
+   * An invitation names inbox positions, which a restored cluster gives to other messages. Such a restore has also lost the encryption
+   * key that was announced for the invitation, and nobody else can announce it again. The device then skips no message.
+   * @param {Connection} connection
+   */
+  async checkInvitation(connection) {
+    const { readers, inbox } = this.#device
+    const { joined } = this.stored
+    const isUnused = joined?.expectsHistory !== undefined && joined.entered === undefined && inbox.handled === 0
+    if (!isUnused || !joined.old) return
+    readers.distrust(this.permalink)
+    await readers.refresh(connection, [this.permalink])
+    if (!readers.of(this.permalink).shown[joined.as]) await this.keep({ joined: { ...joined, handed: 0, old: 0 } })
+  }
+
   /** Logged in with the key of an invitation or a paper: publishes this device's own. @param {Connection} connection */
   async enter(connection) {
     const { state, readers, account, directory } = this.#device

@@ -580,6 +580,32 @@ test('a group works again after its bot was removed and deployed again', async (
   assert.deepEqual(texts(anna), ['hello', 'forwarded', ...batch, 'last'])
 })
 
+test('a device whose invitation a restore has rolled back skips no message', async (t) => {
+  const { open, backUp, restore } = await start(t)
+  const stores = [memoryStore(), memoryStore(), memoryStore()]
+  const openStore = (i) => open({ store: stores[i], marks: false })
+  let [anna, ben, carl] = await Promise.all([0, 1, 2].map(openStore))
+  backUp()
+  for (const text of 'abcd') await anna.send(ben.permalink, text)
+  await has(ben, 'd')
+  const identity = await ben.addDevice()
+  await closeWhenProved([anna, ben, carl], stores)
+  await restore()
+  carl = await openStore(2)
+  const sent = []
+  for (const text of 'uvw') sent.push((await carl.send(ben.permalink, text)).link)
+  ben = await openStore(1)
+  await has(ben, 'w')
+  const laptop = await open({ identity, marks: false })
+  await carl.send(ben.permalink, 'last')
+  await has(laptop, 'last')
+  const known = [...laptop.history(), ...laptop.missing].map(({ link }) => link)
+  assert.deepEqual(
+    sent.filter((link) => !known.includes(link)),
+    []
+  )
+})
+
 test('the author is told of a post that was deleted with the bot, and of no other', async (t) => {
   const { node, open, errors } = await start(t)
   const [owner, anna] = [await open({ marks: false }), await open({ marks: false })]
