@@ -1,6 +1,9 @@
 // An application on the shipped JavaScript client. It takes commands and reports events, one JSON object per line.
+import { webcrypto } from 'node:crypto'
 import { createInterface } from 'node:readline'
-import { Signet, fileAt } from '../../../clients/javascript/src/node.js'
+
+globalThis.crypto ??= webcrypto // Node.js 18, which Debian 12 has, lacks it.
+const { Signet, fileAt } = await import('../../../clients/javascript/src/node.js')
 
 const emit = (event) => console.log(JSON.stringify(event))
 const me = await Signet.open({ ...JSON.parse(process.argv[2]), timeoutMs: 0 })
