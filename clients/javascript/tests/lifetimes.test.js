@@ -1,5 +1,6 @@
 // How long keys, objects and unopened files are kept, against a node whose clock the tests advance.
 import assert from 'node:assert/strict'
+import { File } from 'node:buffer'
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,4 +1,5 @@
 // Steps that send messages and change contacts and groups. A step returns false if it is not possible today.
+import { File } from 'node:buffer'
 import { act, awaitGroup, pickDevice, pickOther, wake } from './actors.js'
 import { dayMs } from './calendar.js'
 import { groupsWithDeletedChanges } from './rules.js'
