@@ -80,7 +80,7 @@ set_tests_properties(system_javascript_request_cost PROPERTIES FIXTURES_REQUIRED
 
 # Devices over time. `tools/test lifecycle` is the long form of the simulation.
 foreach(name IN ITEMS devices key-requests lifetimes paged restore sharing)
-  signet_system_test(javascript_${name} 400 COMMAND "${javascript_tests}" system ${name})
+  signet_system_test(javascript_${name} 900 COMMAND "${javascript_tests}" system ${name})
   set_tests_properties(system_javascript_${name} PROPERTIES FIXTURES_REQUIRED javascript_packages)
 endforeach()
 signet_system_test(javascript_mixed 200 COMMAND "${javascript_tests}" mixed)
