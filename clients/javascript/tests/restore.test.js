@@ -41,6 +41,12 @@ async function start(t) {
   }
 }
 
+/** Removes the room bot and deploys it again, so that its rooms have lost their members. */
+async function replaceRoomBot(node) {
+  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
+  node.deployRooms()
+}
+
 /** The URL of a server that ends every connection. */
 async function silentUrl(t) {
   const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1')
@@ -223,8 +229,7 @@ for (const isRenumbered of [false, true]) {
     owner = await open({ store, marks: false })
     await owner.send(id, 'next')
     await has(owner, 'next')
-    await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
-    node.deployRooms()
+    await replaceRoomBot(node)
     await owner.send(id, 'refused at first')
     await has(owner, 'refused at first')
     await owner.send(id, 'last')
@@ -559,15 +564,13 @@ test('a group works again after its bot was removed and deployed again', async (
   const [owner, anna] = [await open(), await open()]
   const { id } = await owner.createGroup('Care', [anna.permalink])
   await until(() => anna.groups.length === 1)
-  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
-  node.deployRooms()
+  await replaceRoomBot(node)
   await anna.send(id, 'hello')
   await has(owner, 'hello')
   assert.deepEqual(texts(owner), ['hello'])
 
   // The posts of a batch, which share a log index, are refused while a post that follows the repair is under way.
-  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
-  node.deployRooms()
+  await replaceRoomBot(node)
   await node.run(['bot', 'pause', 'room', '--data', node.path('data')])
   const batch = [...'abcdefgh']
   await Promise.all(batch.map((text) => owner.send(id, text)))
@@ -621,8 +624,7 @@ test('the author is told of a post that was deleted with the bot, and of no othe
 
   await node.run(['bot', 'pause', 'room', '--data', node.path('data')])
   const deleted = await anna.send(id, 'deleted', { tag: 'deleted' })
-  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
-  node.deployRooms()
+  await replaceRoomBot(node)
   await owner.send(id, 'repaired')
   await has(anna, 'repaired')
   await anna.send(id, 'last')
@@ -639,8 +641,7 @@ test('a refused post is sent again before one that was written while its author 
   const { id } = await owner.createGroup('Care', [anna.permalink])
   await until(() => anna.groups.length === 1)
   await owner.close()
-  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
-  node.deployRooms()
+  await replaceRoomBot(node)
   await anna.send(id, 'first')
   await until(async () => (await rowsOf(stores[1], 'unconfirmed/')).some(({ isRefused }) => isRefused))
   await anna.send(owner.permalink, 'follows the request for a repair')
@@ -662,8 +663,7 @@ test('a post is sent again if the refusal of the room arrives before its receipt
   await until(() => anna.groups.length === 1)
   await anna.send(id, 'first')
   await Promise.all([has(owner, 'first'), has(anna, 'first')])
-  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
-  node.deployRooms()
+  await replaceRoomBot(node)
   const taken = t.mock.method(Unconfirmed.prototype, 'takeRefusal').mock
   const { publish } = Connection.prototype
   const link = t.mock.method(Connection.prototype, 'publish', async function (topic, payload) {
@@ -688,8 +688,7 @@ for (const when of ['before', 'while', 'after']) {
     const { id } = await owner.createGroup('Care', [anna.permalink])
     await until(() => anna.groups.length === 1)
     await owner.close()
-    await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
-    node.deployRooms()
+    await replaceRoomBot(node)
     const sent = await anna.send(id, 'regretted')
     await until(isRefused)
     if (when === 'before') await sent.takeBack()
@@ -853,8 +852,7 @@ test('a refused post is sent again in a group that its owner has left', async (t
   const { id } = await owner.createGroup('Care', [anna.permalink, ben.permalink])
   await owner.leaveGroup(id)
   await until(() => [anna, ben].every(({ groups }) => groups[0]?.members.length === 2))
-  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
-  node.deployRooms()
+  await replaceRoomBot(node)
   // The first request for a repair is lost, so the author has to ask again.
   const { takeNote } = Groups.prototype
   const lost = t.mock.method(Groups.prototype, 'takeNote', function (note, ...rest) {
@@ -872,8 +870,7 @@ test('the refusal of a post is not a message on the other devices of its author'
   const laptop = await open({ identity: await phone.addDevice(), marks: false })
   const { id } = await owner.createGroup('Care', [phone.permalink])
   await until(() => phone.groups.length === 1 && laptop.groups.length === 1)
-  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
-  node.deployRooms()
+  await replaceRoomBot(node)
   const { to: bot } = await phone.send(id, 'refused at first')
   await has(laptop, 'refused at first')
   assert.deepEqual(texts(laptop), ['refused at first'])
