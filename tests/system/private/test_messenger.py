@@ -126,6 +126,12 @@ class Person(browser.Page):
         found = f"[...document.querySelectorAll('{selector}')].findLast((each) => each.textContent.includes({json.dumps(text)}))"
         self.wait(f"Boolean({found}) && ({found}.click(), true)", 60)
 
+    def delete(self, text):
+        """The others can see a message before its author's page offers to delete it, so this waits for the button."""
+        lines = "[...document.querySelectorAll('#messages li')]"
+        found = f"{lines}.find((line) => line.textContent.includes({json.dumps(text)}))?.querySelector('button')"
+        self.wait(f"Boolean({found}) && ({found}.click(), true)", 60)
+
     def text(self, selector):
         self.wait(f"document.querySelector('{selector}').textContent", 60)
         return self.run(f"document.querySelector('{selector}').textContent")
@@ -208,7 +214,7 @@ class Messenger(unittest.TestCase):
             page.fill("write", text=text)
             for each in people.values():
                 each.sees(text)
-        alice.click("#messages button", "Delete")
+        alice.delete("Wrong chat")
         for each in people.values():
             each.sees("Wrong chat", really=False)
         alice.sees("read (2)")
