@@ -7,6 +7,7 @@ import { draftOf } from '../message.js'
 import { attempt, inParts, inTurn, isGroupId, isHexId, numberOf, permalinkOf, sortable, wrong } from '../values.js'
 import { GroupKeys } from './group-keys.js'
 import { Rosters, changesOf, isIn, membersOf, ownerOf } from './rosters.js'
+import { Unannounced } from './unannounced.js'
 
 /**
  * @typedef {import('./rosters.js').Roster} Roster
@@ -23,6 +24,8 @@ const entriesAPost = 100
 
 const packed = (/** @type {[string, number][]} */ entries) =>
   join(...entries.flatMap(([who, count]) => [unhex(who), number(count, 4)]))
+/** @type {(bytes: Uint8Array) => [string, number][]} */
+const unpacked = (bytes) => inParts(bytes, 36).map((each) => [hex(each.subarray(0, 32)), numberOf(each.subarray(32))])
 const formerMembersOf = (/** @type {Roster} */ { counts }) => Object.keys(counts).filter((who) => !isIn(counts[who]))
 const rosterNote = (/** @type {string} */ group, /** @type {Roster} */ { name, bot }) => ({
   what: 'roster',
@@ -40,6 +43,7 @@ export class Groups {
   #earlier
   #inTurn = inTurn()
   #asked = new Set()
+  #unannounced
   rosters
   keys
 
@@ -48,6 +52,7 @@ export class Groups {
     this.#device = device
     this.#lastDraft = Number(device.state.under('wish/').at(-1)?.[0] ?? 0)
     this.#earlier = new Set(device.state.under('wish/').map(([name]) => name))
+    this.#unannounced = new Unannounced(device)
     this.rosters = new Rosters(device)
     this.keys = new GroupKeys(device)
   }
@@ -119,7 +124,11 @@ export class Groups {
     this.#admit(id, bot, add, remove)
     this.rosters.apply(id, { name, bot, counts: Object.fromEntries(changed) }, { isFinal: false })
     for (const who of remove) this.#tellRemoval(id, who)
-    await this.#postRoster(id, add.length > 0 ? undefined : changed)
+    this.#unannounced.add(id, Object.fromEntries(changed))
+    // The application may be repeating a call that has changed the roster and then failed.
+    const isRepeated = changed.length === 0 && this.#unannounced.has(id)
+    if (isRepeated) this.#admitAll(id)
+    await this.#postRoster(id, add.length > 0 || isRepeated ? undefined : changed)
     await account.flush()
   }
 
@@ -153,14 +162,19 @@ export class Groups {
 
   /** Makes the room's list of members that of the roster again. Only the owner can. @param {string} id */
   requestRepair(id) {
-    const { self, sender, messenger } = this.#device
+    const { self, sender } = this.#device
     if (ownerOf(id) !== self.permalink)
       return void sender.note(ownerOf(id), { what: 'who', group: id, isRefused: true })
+    this.#admitAll(id)
+    if (this.rosters.isMember(id)) this.#postRoster(id).catch(() => {})
+  }
+
+  /** @param {string} id */
+  #admitAll(id) {
     const roster = this.rosters.find(id)
     const former = formerMembersOf(roster)
-    messenger.lateMembers.noteRepair(id, former)
+    this.#device.messenger.lateMembers.noteRepair(id, former)
     this.#admit(id, roster.bot, membersOf(roster), former)
-    if (this.rosters.isMember(id)) this.#postRoster(id).catch(() => {})
   }
 
   /** @param {string} id @param {string} bot @param {string[]} add @param {string[]} remove */
@@ -363,6 +377,8 @@ export class Groups {
       )
         return
       this.#takeRoster(id, note, bytes, ['current', 'proven'].includes(standing))
+      if (facts.group) this.#unannounced.confirm(id, Object.fromEntries(unpacked(bytes)))
+      if (facts.group && facts.device !== self.key && this.#unannounced.has(id)) this.requestRepair(id)
       const expectsPost = this.rosters.isMember(id) && this.rosters.isMember(id, facts.from)
       if (facts.group || !expectsPost) messenger.unconfirmed.settle(id)
       await messenger.posts.release(id)
@@ -397,9 +413,7 @@ export class Groups {
   /** A removed device may have put somebody out in time. Without proof it lets nobody in: the owner is asked. */
   #takeRoster(id, { name, bot }, bytes, isProven) {
     const known = this.rosters.find(id)?.counts ?? {}
-    const entries = inParts(bytes, 36).map(
-      (each) => /** @type {const} */ ([hex(each.subarray(0, 32)), numberOf(each.subarray(32))])
-    )
+    const entries = unpacked(bytes)
     const isRemoval = (/** @type {readonly [string, number]} */ [who, count]) =>
       !isIn(count) && count <= known[who] + 1 && who !== ownerOf(id)
     const believed = entries.filter((entry) => isProven || isRemoval(entry))

@@ -1,0 +1,38 @@
+/**
+ * The changes of members that this device has made, until the room has forwarded a roster that includes them. The removal of the room bot
+ * can lose a change, and another device of the owner may then repair the room without knowing of it.
+ *
+ * Durable: `unannounced/ID`, the new count of each person.
+ */
+export class Unannounced {
+  #state
+
+  /** @param {import('../device.js').Device} device */
+  constructor({ state }) {
+    this.#state = state
+  }
+
+  /** @param {string} id */
+  has(id) {
+    return Boolean(this.#state.get(`unannounced/${id}`))
+  }
+
+  /** @param {string} id @param {Record<string, number>} counts */
+  add(id, counts) {
+    this.#put(id, Object.entries({ ...this.#state.get(`unannounced/${id}`), ...counts }))
+  }
+
+  /** @param {string} id @param {Record<string, number>} counts of a roster that the room has forwarded */
+  confirm(id, counts) {
+    if (!this.has(id)) return
+    const remaining = Object.entries(this.#state.get(`unannounced/${id}`)).filter(
+      ([who, count]) => !(counts[who] >= count)
+    )
+    this.#put(id, remaining)
+  }
+
+  /** @param {string} id @param {[string, number][]} entries */
+  #put(id, entries) {
+    this.#state.set({ [`unannounced/${id}`]: entries.length > 0 ? Object.fromEntries(entries) : null })
+  }
+}

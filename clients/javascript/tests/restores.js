@@ -1,0 +1,51 @@
+// What the tests of restores and of the removal of the room bot share.
+import { once } from 'node:events'
+import { mkdirSync, renameSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { rowsOf } from './messengers.js'
+import { Node, peopleAt, until } from './support.js'
+
+/** A node of its own, and messengers that collect their errors. */
+export async function start(t) {
+  const node = await Node.start()
+  node.deployRooms()
+  const openAt = peopleAt(t, node, { messenger: true })
+  t.after(() => node.end())
+  const errors = []
+  const open = async (options) => (await openAt(options)).on('error', (error) => errors.push(error))
+  const data = node.path('data')
+  return {
+    node,
+    open,
+    errors,
+    backUp: (...flags) => node.signet(['backup', node.path('backup'), '--data', data, '--clear', ...flags]),
+    async restore() {
+      await node.kill()
+      renameSync(data, node.path('old'))
+      mkdirSync(data, { mode: 0o700 })
+      renameSync(node.path('old/keys'), `${data}/keys`)
+      node.signet(['restore', node.path('backup'), '--data', data])
+      await node.start()
+    }
+  }
+}
+
+/** Removes the room bot and deploys it again, so that its rooms have lost their members. */
+export async function replaceRoomBot(node) {
+  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
+  node.deployRooms()
+}
+
+/** The URL of a server that ends every connection. */
+export async function silentUrl(t) {
+  const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1')
+  t.after(() => server.close())
+  await once(server, 'listening')
+  return `ws://127.0.0.1:${server.address().port}`
+}
+
+/** Closes clients once the cluster has proved their messages, so that they send none of them again. */
+export async function closeWhenProved(clients, stores) {
+  for (const store of stores) await until(async () => (await rowsOf(store, 'answered/')).length === 0)
+  await Promise.all(clients.map((each) => each.close()))
+}

@@ -1,0 +1,205 @@
+// Groups when the operator removes the room bot, so that their rooms lose their members and their waiting posts.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { memoryStore } from 'signet-client'
+import { Groups } from '../src/messenger/groups.js'
+import { Unconfirmed } from '../src/messenger/unconfirmed.js'
+import { has, rowsOf, texts, watchDevices } from './messengers.js'
+import { replaceRoomBot, start } from './restores.js'
+import { next, until } from './support.js'
+
+test('a group works again after its bot was removed and deployed again', async (t) => {
+  const { node, open } = await start(t)
+  const deviceOf = watchDevices(t)
+  const [owner, anna] = [await open(), await open()]
+  const { id } = await owner.createGroup('Care', [anna.permalink])
+  await until(() => anna.groups.length === 1)
+  await replaceRoomBot(node)
+  await anna.send(id, 'hello')
+  await has(owner, 'hello')
+  assert.deepEqual(texts(owner), ['hello'])
+
+  // The posts of a batch, which share a log index, are refused while a post that follows the repair is under way.
+  await replaceRoomBot(node)
+  await node.run(['bot', 'pause', 'room', '--data', node.path('data')])
+  const batch = [...'abcdefgh']
+  await Promise.all(batch.map((text) => owner.send(id, text)))
+  deviceOf(owner).messenger.groups.requestRepair(id)
+  await owner.send(id, 'forwarded')
+  await node.run(['bot', 'resume', 'room', '--data', node.path('data')])
+  await has(anna, 'a')
+  await owner.send(id, 'last')
+  await has(anna, 'last')
+  assert.deepEqual(texts(anna), ['hello', 'forwarded', ...batch, 'last'])
+})
+
+test('the author is told of a post that was deleted with the bot, and of no other', async (t) => {
+  const { node, open, errors } = await start(t)
+  const [owner, anna] = [await open({ marks: false }), await open({ marks: false })]
+  const { id } = await owner.createGroup('Care', [anna.permalink])
+  await until(() => anna.groups.length === 1)
+  // After a crash, the receipt of a post can follow many posts that have come back.
+  const added = t.mock.method(Unconfirmed.prototype, 'add').mock
+  const batch = [...'abcdefghijklmnopqrst']
+  await Promise.all(batch.map((text) => anna.send(id, text)))
+  await has(anna, batch.at(-1))
+  const oldest = added.calls.find((call) => !call.arguments[0].isQuiet)
+  oldest.this.add(...oldest.arguments)
+
+  await node.run(['bot', 'pause', 'room', '--data', node.path('data')])
+  const deleted = await anna.send(id, 'deleted', { tag: 'deleted' })
+  await replaceRoomBot(node)
+  await owner.send(id, 'repaired')
+  await has(anna, 'repaired')
+  await anna.send(id, 'last')
+  await has(anna, 'last')
+  const reported = errors.filter(({ code }) => code === 'gap').map(({ group, tag, link }) => [group, tag, link])
+  assert.deepEqual(reported, [[id, 'deleted', deleted.link]])
+})
+
+test('a refused post is sent again before one that was written while its author was offline', async (t) => {
+  const { node, open } = await start(t)
+  const stores = [memoryStore(), memoryStore()]
+  const openStore = (i, options) => open({ store: stores[i], marks: false, ...options })
+  let [owner, anna] = [await openStore(0), await openStore(1)]
+  const { id } = await owner.createGroup('Care', [anna.permalink])
+  await until(() => anna.groups.length === 1)
+  await owner.close()
+  await replaceRoomBot(node)
+  await anna.send(id, 'first')
+  await until(async () => (await rowsOf(stores[1], 'unconfirmed/')).some(({ isRefused }) => isRefused))
+  await anna.send(owner.permalink, 'follows the request for a repair')
+  await anna.close()
+  owner = await openStore(0)
+  await has(owner, 'follows the request for a repair')
+  await owner.send(id, 'repaired')
+  await has(owner, 'repaired')
+  anna = await openStore(1, { timeoutMs: 0 })
+  await anna.send(id, 'second')
+  await Promise.all([has(owner, 'first'), has(owner, 'second')])
+  assert.deepEqual(texts(owner, id), ['repaired', 'first', 'second'])
+})
+
+for (const when of ['before', 'while', 'after']) {
+  test(`a refused post that is unsent ${when} it is sent again does not stay`, async (t) => {
+    const { node, open } = await start(t)
+    const [store, annaStore] = [memoryStore(), memoryStore()]
+    let owner = await open({ store, marks: false })
+    const anna = await open({ store: annaStore, marks: false })
+    const isRefused = async () => (await rowsOf(annaStore, 'unconfirmed/')).some((row) => row.isRefused)
+    const { id } = await owner.createGroup('Care', [anna.permalink])
+    await until(() => anna.groups.length === 1)
+    await owner.close()
+    await replaceRoomBot(node)
+    const sent = await anna.send(id, 'regretted')
+    await until(isRefused)
+    if (when === 'before') await sent.takeBack()
+    const { postAgain } = Groups.prototype
+    t.mock.method(Groups.prototype, 'postAgain', function (draft) {
+      postAgain.call(this, draft)
+      if (when === 'while') sent.takeBack()
+    })
+    const outcome = next(anna, 'outcome')
+    owner = await open({ store, marks: false })
+    await until(async () => !(await isRefused()))
+    if (when !== 'before') await outcome
+    if (when === 'after') await sent.takeBack()
+    await anna.send(id, 'last')
+    await Promise.all([has(owner, 'last'), has(anna, 'last')])
+    assert.deepEqual([texts(owner), texts(anna)], [['last'], ['last']])
+  })
+}
+
+test('an unsend while the room bot is removed reaches the members when the group works again', async (t) => {
+  const { node, open, errors } = await start(t)
+  const [owner, anna] = [await open({ marks: false }), await open({ marks: false })]
+  const { id } = await owner.createGroup('Care', [anna.permalink])
+  await until(() => anna.groups.length === 1)
+  const posts = [await owner.send(id, 'by the owner'), await anna.send(id, 'by a member')]
+  await Promise.all([has(owner, 'by a member'), has(anna, 'by a member')])
+  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
+  await Promise.all(posts.map((post) => post.takeBack()))
+  await until(() => errors.filter(({ code, group }) => code === 'delayed' && group === id).length === 2)
+  node.deployRooms()
+  await owner.send(id, 'last')
+  await until(() => [owner, anna].every((each) => texts(each).join() === 'last'))
+})
+
+for (const room of ['removed', 'empty', 'paused']) {
+  test(`a member leaves a group whose room is ${room}`, async (t) => {
+    const { node, open } = await start(t)
+    const [owner, anna, phone] = await Promise.all([1, 2, 3].map(() => open({ marks: false })))
+    const laptop = await open({ identity: await phone.addDevice(), marks: false })
+    const { id } = await owner.createGroup('Care', [anna.permalink, phone.permalink])
+    await until(() => [anna, phone, laptop].every(({ groups }) => groups.length === 1))
+    const bot = (...command) => node.run(['bot', ...command, '--data', node.path('data')])
+
+    if (room === 'paused') await bot('pause', 'room')
+    else await bot('remove', 'room', '--yes')
+    if (room === 'empty') node.deployRooms()
+    if (room === 'removed') await assert.rejects(phone.leaveGroup(id), { code: 'not_for_here' })
+    else await phone.leaveGroup(id)
+    // The removal deletes the waiting post without a refusal.
+    if (room === 'paused') await bot('remove', 'room', '--yes')
+    else await until(() => owner.groups[0].members.length === 2 && laptop.groups.length === 0)
+    if (room !== 'empty') node.deployRooms()
+
+    await anna.send(id, 'repairs the room')
+    await until(() => [owner, anna].every(({ groups }) => groups[0].members.length === 2) && laptop.groups.length === 0)
+    const missing = laptop.missing.length
+    await anna.send(id, 'among two')
+    await has(owner, 'among two')
+    await owner.send(phone.permalink, 'goodbye')
+    await has(laptop, 'goodbye')
+    assert.ok(!texts(laptop).includes('among two'))
+    assert.equal(laptop.missing.length, missing)
+  })
+}
+
+for (const [change, room] of [
+  ['add', 'removed'],
+  ['remove', 'removed'],
+  ['add', 'paused']
+]) {
+  test(`a change (${change}) while the room bot is ${room} holds although another device repairs the room`, async (t) => {
+    const { node, open } = await start(t)
+    const [phone, anna, ben] = await Promise.all([1, 2, 3].map(() => open({ marks: false })))
+    const laptop = await open({ identity: await phone.addDevice(), marks: false })
+    const { id } = await phone.createGroup('Care', [anna.permalink, ...(change === 'remove' ? [ben.permalink] : [])])
+    await until(() => [anna, laptop].every(({ groups }) => groups.length === 1))
+
+    const changeGroup = () => laptop.changeGroup(id, { [change]: [ben.permalink] })
+    if (room === 'paused') {
+      await node.run(['bot', 'pause', 'room', '--data', node.path('data')])
+      await changeGroup()
+    }
+    await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
+    if (room === 'removed') {
+      await assert.rejects(changeGroup(), { code: 'not_for_here' })
+      await assert.rejects(changeGroup(), { code: 'not_for_here' }, 'The repeated call must not report success.')
+    }
+    node.deployRooms()
+    await phone.send(id, 'repairs the room')
+    await until(() => [phone, anna].every(({ groups }) => groups[0].members.length === (change === 'add' ? 3 : 2)))
+    await anna.send(id, 'after the change')
+    await has(phone, 'after the change')
+    await phone.send(ben.permalink, 'last')
+    await has(ben, 'last')
+    assert.equal(texts(ben).includes('after the change'), change === 'add')
+  })
+}
+
+test('the refusal of a post is not a message on the other devices of its author', async (t) => {
+  const { node, open } = await start(t)
+  const [owner, phone] = [await open({ marks: false }), await open({ marks: false })]
+  const laptop = await open({ identity: await phone.addDevice(), marks: false })
+  const { id } = await owner.createGroup('Care', [phone.permalink])
+  await until(() => phone.groups.length === 1 && laptop.groups.length === 1)
+  await replaceRoomBot(node)
+  const { to: bot } = await phone.send(id, 'refused at first')
+  await has(laptop, 'refused at first')
+  assert.deepEqual(texts(laptop), ['refused at first'])
+
+  await phone.send(bot, JSON.stringify({ room: 'lobby', text: 'not a post' }), { type: 'Say', privacy: 'off' })
+  await until(() => phone.history(bot).some(({ type }) => type === 'Refusal'))
+})
