@@ -8,6 +8,7 @@ import unittest
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "support"))
 from cluster import Cluster  # noqa: E402
+from processes import wait_for  # noqa: E402
 
 # Alice sends as long as standard input is open; bob, who began at the last node, must read the same.
 PROGRAM = """
@@ -46,7 +47,9 @@ class JavaScript(unittest.TestCase):
                     cluster.leader()
                     time.sleep(1)
                     cluster[name].start()
-                    cluster.wait_until_all_follow()
+                    # The program keeps sending, so the nodes may never show the same index.
+                    index = cluster.leader().replica()["applied_index"]
+                    wait_for(f"{name} catches up", lambda: cluster[name].replica().get("applied_index", 0) >= index)
                 program.stdin.close()
                 self.assertEqual(program.stdout.read(), "the same\n")
 
