@@ -71,6 +71,9 @@ const commands = {
     return { group: (await me.createGroup('Group', members)).id }
   },
   changeGroup: ({ group, ...change }) => me.changeGroup(group, change),
+  async leaveGroup({ group }) {
+    if (me.groups.some(({ id }) => id === group)) await me.leaveGroup(group)
+  },
   async members({ group }) {
     return { members: me.groups.find(({ id }) => id === group)?.members ?? [] }
   },

@@ -65,8 +65,7 @@ class Environment:
         self.settle()
         if self.uses_bucket:
             self.until("the cluster keeps its files in the bucket", self.keeps_files_in_bucket)
-        room = next(pathlib.Path(binary()).parent.rglob("bot_room"))
-        self.bots[ROOM] = self.command("bot", "deploy", room)["identity"]
+        self.deploy_room()
         self.deploy_tally()
         for person in self.people.values():
             self.enroll(person)
@@ -78,6 +77,10 @@ class Environment:
             self.until(f"{person.name} announces a key", lambda: run_as_self("inbox", "--wait", 0).returncode == 0)
         if person is not self.offline_reader:
             self.ask_bot(person, ROOM, '{"room":"r"}', "Joined", type="Join")
+
+    def deploy_room(self) -> None:
+        room = next(pathlib.Path(binary()).parent.rglob("bot_room"))
+        self.bots[ROOM] = self.command("bot", "deploy", room)["identity"]
 
     def deploy_tally(self) -> None:
         program = self.cluster.directory / "tally.py"

@@ -13,6 +13,8 @@ from .model import Finding, Message
 from .people import App, Json
 
 CHANNEL = "group"
+# During the other operations, the owner removes the visitor.
+VISITOR_LEAVES_DURING = ("remove_room", "kill", "redeploy")
 
 
 class Messenger(App):
@@ -150,13 +152,16 @@ class PrivateGroup:
             for device in (self.phone, self.laptop, self.anna, *([] if self.is_visitor_erased else [self.visitor]))
         )
 
+    def may_be_refused(self, post: Message) -> bool:
+        """A room that has lost its members refuses a post, and the author's device sends it again after the repair."""
+        return self.env.operation == "remove_room" and post.acknowledged > self.env.state.get("remove_room", math.inf)
+
     def lose_device(self) -> None:
         self.env.counts["recoveries"] += 1
         self.changing, self.removed_at = self.anna, math.inf
         for message in self.posts():
-            message.optional |= (
-                set(message.readers) if message.author == self.anna.name and not message.location else {self.anna.name}
-            )
+            is_held = message.author == self.anna.name and (not message.location or self.may_be_refused(message))
+            message.optional |= set(message.readers) if is_held else {self.anna.name}
         self.anna.recover(self.recovery_key)
         self.remaining = [
             self.anna.is_connected,
@@ -178,12 +183,20 @@ class PrivateGroup:
         self.is_visitor_in = not self.is_visitor_in
         for message in self.posts():
             # A post is for the members at the time when it is sent, and one that a restore has rolled back may be sent again.
-            if message.acknowledged == math.inf or message.rolled_back:
+            # The room orders the messages of different senders, so a removal can overtake a post that it has not forwarded yet.
+            is_overtaken = not self.is_visitor_in and not message.delivered
+            if message.acknowledged == math.inf or message.rolled_back or is_overtaken or self.may_be_refused(message):
                 message.readers = sorted({*message.readers, name})
                 message.optional |= set(message.readers) if message.author == name else {name}
-        change = {"add" if self.is_visitor_in else "remove": [self.visitor.permalink]}
-        owner = rng.choice((self.phone, self.laptop))
-        self.remaining = [functools.partial(owner.ask, "changeGroup", group=self.id, **change), self.is_roster_known]
+        if not self.is_visitor_in and self.env.operation in VISITOR_LEAVES_DURING:
+            self.env.counts["group leaves"] += 1
+            command = functools.partial(self.visitor.ask, "leaveGroup", group=self.id)
+        else:
+            change = {"add" if self.is_visitor_in else "remove": [self.visitor.permalink]}
+            command = functools.partial(
+                rng.choice((self.phone, self.laptop)).ask, "changeGroup", group=self.id, **change
+            )
+        self.remaining = [command, self.is_roster_known]
 
     def finish_change(self) -> None:
         """A device that has missed a change learns of it with the next post."""

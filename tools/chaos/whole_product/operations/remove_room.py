@@ -1,0 +1,28 @@
+"""Removes the room bot and deploys it again. Its rooms lose their members, their history and the posts that were waiting."""
+import random
+import time
+
+from ..environment import Environment
+from ..model import ROOM
+from ..private_group import CHANNEL
+
+
+def run(env: Environment, rng: random.Random) -> None:
+    env.state["remove_room"] = env.now()
+    env.command("bot", "remove", "room", "--yes")
+    for message in env.model.all():
+        if message.channel == CHANNEL and not message.delivered >= set(message.readers):
+            message.optional.update(message.readers)
+    time.sleep(rng.uniform(0, 4))
+    env.deploy_room()
+    time.sleep(rng.uniform(2, 5))
+
+
+def afterwards(env: Environment, rng: random.Random) -> None:
+    """The owner of a private group repairs its room, but the members of the public room have to join again."""
+    for message in env.model.all():
+        if message.channel == ROOM:
+            message.optional |= set(message.readers) - message.delivered
+    env.state.pop("rooms", None)
+    for person in (env.alice, env.bob, env.jane, env.joe, env.guest):
+        env.enroll(person)
