@@ -21,6 +21,7 @@ class Bank:
         )  # transfer -> its call paths, with their idempotency keys
         self.paid_at: dict[int, float] = {}
         self.is_of_older_release = False
+        self.began_on_older_release = env.newer is not None
         bank = self
 
         class Fees(socketserver.StreamRequestHandler):

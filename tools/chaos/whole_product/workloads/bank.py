@@ -12,8 +12,10 @@ def prepare(env: Environment) -> None:
 
 
 def step(env: Environment, rng: random.Random) -> bool:
-    sender = rng.choice((env.alice, env.guest))
-    return bank_of(env).request_transfer(
+    bank = bank_of(env)
+    # All mail of the older release is personal, so erasing the guest would end a transfer halfway. A restore can bring that release back.
+    sender = env.alice if bank.began_on_older_release else rng.choice((env.alice, env.guest))
+    return bank.request_transfer(
         sender, rng.randrange(4), rng.randrange(4), rng.randrange(20, 100), rng.choice((150, 3_600_000))
     )
 
