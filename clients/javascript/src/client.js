@@ -266,7 +266,7 @@ export class Signet {
     await messenger?.takeBack(sent)
     if (sent.group) {
       // Members delete their own copies when asked. Those on the nodes can be erased by the device that has sent the post.
-      await erase().catch(ignoreIfTooLate)
+      await unsends.retryForNewPost(erase).catch(ignoreIfTooLate)
       return 'asked'
     }
     try {

@@ -2,6 +2,7 @@ import { SignetError } from './errors.js'
 import { temporary } from './outbox.js'
 
 const retryMs = 1000
+const newPostRetriesMax = 5
 const retryable = [...temporary, 'unreachable', 'disconnected', 'untrue']
 
 /** @typedef {import('signet-client').Place & { to: string, group?: string }} Sent */
@@ -46,6 +47,22 @@ export class Unsends {
         if (!retryable.includes(error.code)) throw error
       }
       if (this.#device.isClosing) throw this.#device.closed ?? new SignetError('closed', 'The client was closed')
+      await this.#device.attachment.pause(retryMs)
+    }
+  }
+
+  /**
+   * The cluster refuses to erase a post until it has seen the room forward it, which takes about a second. That never happens if the
+   * room refuses the post, or below feature level 3, so the retries are limited.
+   * @param {() => Promise<void>} erase
+   */
+  async retryForNewPost(erase) {
+    for (let retries = 0; ; ++retries) {
+      try {
+        return await erase()
+      } catch (error) {
+        if (error.code !== 'acknowledged' || retries === newPostRetriesMax) throw error
+      }
       await this.#device.attachment.pause(retryMs)
     }
   }

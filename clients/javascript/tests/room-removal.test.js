@@ -203,3 +203,16 @@ test('the refusal of a post is not a message on the other devices of its author'
   await phone.send(bot, JSON.stringify({ room: 'lobby', text: 'not a post' }), { type: 'Say', privacy: 'off' })
   await until(() => phone.history(bot).some(({ type }) => type === 'Refusal'))
 })
+
+test('no group is created while the room bot is removed', async (t) => {
+  const { node, open } = await start(t)
+  const [owner, anna] = [await open(), await open()]
+  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
+  await assert.rejects(owner.createGroup('Care', [anna.permalink]), { code: 'no_rooms' })
+  assert.deepEqual(owner.groups, [])
+  node.deployRooms()
+  await assert.rejects(owner.createGroup('Care', ['ab'.repeat(32)]), /is unknown or was erased/)
+  await owner.createGroup('Care', [anna.permalink])
+  await until(() => anna.groups.length === 1)
+  assert.deepEqual(owner.groups, anna.groups)
+})

@@ -82,9 +82,19 @@ export class Groups {
     if (typeof name !== 'string' || join(name).length > nameBytesMax)
       throw wrong(`The name of a group must be a string of at most ${nameBytesMax} bytes`)
     const { bot } = await (await attachment.attached()).ask('readers', { bot: rooms })
-    if (!isHexId(bot)) throw new SignetError('no_rooms', `The cluster has no bot named ${rooms}`)
+    const noRooms = () => new SignetError('no_rooms', `The cluster has no bot named ${rooms}`)
+    if (!isHexId(bot)) throw noRooms()
     const id = `${self.permalink}/${hex(random(16))}`
-    await this.#change(id, { name, bot, counts: {} }, [self.permalink, ...members], [])
+    try {
+      await this.#change(id, { name, bot, counts: {} }, [self.permalink, ...members], [])
+    } catch (error) {
+      if (error.code !== 'not_for_here') throw error
+      // The name of a removed bot still resolves. Nobody has been told of the group, so it ends without members.
+      const counts = Object.fromEntries(membersOf(this.rosters.find(id)).map((who) => [who, 2]))
+      this.rosters.merge(id, { counts })
+      this.#unannounced.confirm(id, counts)
+      throw noRooms()
+    }
     return this.rosters.show(id)
   }
 
@@ -111,11 +121,14 @@ export class Groups {
       throw wrong(`A group has at most ${membersMax} members`)
     if (add.length > 0) await readers.refresh(await attachment.attached(), add)
     const unable = add.find((who) => !readers.of(who).readsNotes || readers.of(who).isAbsent)
-    if (unable)
-      throw new SignetError('not_private', `${unable} has no device that supports groups; nothing was changed`, {
+    if (unable) {
+      const { isAbsent, versions } = readers.of(unable)
+      const why = isAbsent || versions === 0 ? 'is unknown or was erased' : 'has no device that supports groups'
+      throw new SignetError('not_private', `${unable} ${why}; nothing was changed`, {
         to: unable,
         advice: 'Check the permalink. Each member must have logged in once with the JavaScript client.'
       })
+    }
     /** @type {[string, number][]} */
     const changed = [...add, ...remove].map((who) => [
       who,
