@@ -76,7 +76,10 @@ class Environment:
             run_as_self = person.run_as_self
             self.until(f"{person.name} announces a key", lambda: run_as_self("inbox", "--wait", 0).returncode == 0)
         if person is not self.offline_reader:
-            self.ask_bot(person, ROOM, '{"room":"r"}', "Joined", type="Join")
+            self.join_room(person)
+
+    def join_room(self, person: Person) -> None:
+        self.ask_bot(person, ROOM, '{"room":"r"}', "Joined", type="Join")
 
     def deploy_room(self) -> None:
         room = next(pathlib.Path(binary()).parent.rglob("bot_room"))

@@ -117,6 +117,12 @@ class Model:
                 self._newest[reader, message.author, message.channel] = message
         message.delivered.add(reader)
 
+    def forget_order(self, reader: str) -> None:
+        """A new device of this reader starts again, and may be able to read a message that the lost one could not."""
+        for key in list(self._newest):
+            if key[0] == reader:
+                del self._newest[key]
+
     def delete(self, message: Message, reason: str, readers: list[str] | None = None) -> None:
         for reader in readers or message.readers:
             if message.deleted.get(reader, "retention") == "retention":

@@ -17,6 +17,11 @@ CHANNEL = "group"
 VISITOR_LEAVES_DURING = ("remove_room", "kill", "redeploy")
 
 
+def may_be_refused(env: Environment, post: Message) -> bool:
+    """A room that has lost its members refuses a post, and the author's device sends it again after the repair."""
+    return env.operation == "remove_room" and post.token not in env.state.get("forwarded_posts", ())
+
+
 class Messenger(App):
     """One device. To the model, a recovered device is the same reader as the one that it replaces."""
 
@@ -41,6 +46,7 @@ class Messenger(App):
     def recover(self, recovery_key: str) -> None:
         self.close()
         self.inherited = {each.token for each in self.env.model.all() if self.name in each.delivered}
+        self.env.model.forget_order(self.name)
         self.settings |= {
             "store": f"{self.env.cluster.directory}/{self.name}-{self.env.now()}.store",
             "recoveryKey": recovery_key,
@@ -69,7 +75,9 @@ class Messenger(App):
         message = self.env.model.messages[event["text"]]
         if message.token in self.inherited:
             return
-        self.env.model.deliver(self.name, message.token, event["isLate"])
+        # A post that the room has refused is sent again, and one that was sent during the repair can overtake it.
+        is_unordered = event["isLate"] or may_be_refused(self.env, message)
+        self.env.model.deliver(self.name, message.token, is_unordered)
 
 
 class PrivateGroup:
@@ -152,15 +160,11 @@ class PrivateGroup:
             for device in (self.phone, self.laptop, self.anna, *([] if self.is_visitor_erased else [self.visitor]))
         )
 
-    def may_be_refused(self, post: Message) -> bool:
-        """A room that has lost its members refuses a post, and the author's device sends it again after the repair."""
-        return self.env.operation == "remove_room" and post.acknowledged > self.env.state.get("remove_room", math.inf)
-
     def lose_device(self) -> None:
         self.env.counts["recoveries"] += 1
         self.changing, self.removed_at = self.anna, math.inf
         for message in self.posts():
-            is_held = message.author == self.anna.name and (not message.location or self.may_be_refused(message))
+            is_held = message.author == self.anna.name and (not message.location or may_be_refused(self.env, message))
             message.optional |= set(message.readers) if is_held else {self.anna.name}
         self.anna.recover(self.recovery_key)
         self.remaining = [
@@ -185,7 +189,12 @@ class PrivateGroup:
             # A post is for the members at the time when it is sent, and one that a restore has rolled back may be sent again.
             # The room orders the messages of different senders, so a removal can overtake a post that it has not forwarded yet.
             is_overtaken = not self.is_visitor_in and not message.delivered
-            if message.acknowledged == math.inf or message.rolled_back or is_overtaken or self.may_be_refused(message):
+            if (
+                message.acknowledged == math.inf
+                or message.rolled_back
+                or is_overtaken
+                or may_be_refused(self.env, message)
+            ):
                 message.readers = sorted({*message.readers, name})
                 message.optional |= set(message.readers) if message.author == name else {name}
         if not self.is_visitor_in and self.env.operation in VISITOR_LEAVES_DURING:

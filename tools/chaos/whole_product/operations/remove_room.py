@@ -8,7 +8,7 @@ from ..private_group import CHANNEL
 
 
 def run(env: Environment, rng: random.Random) -> None:
-    env.state["remove_room"] = env.now()
+    env.state["forwarded_posts"] = {each.token for each in env.model.all() if each.delivered}
     env.command("bot", "remove", "room", "--yes")
     for message in env.model.all():
         if message.channel == CHANNEL and not message.delivered >= set(message.readers):
@@ -25,4 +25,4 @@ def afterwards(env: Environment, rng: random.Random) -> None:
             message.optional |= set(message.readers) - message.delivered
     env.state.pop("rooms", None)
     for person in (env.alice, env.bob, env.jane, env.joe, env.guest):
-        env.enroll(person)
+        env.join_room(person)
