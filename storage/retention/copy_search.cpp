@@ -17,13 +17,19 @@ constexpr std::size_t searched_bytes_max = 8 << 20;
 /// Without copies, progress is logged after so many records. A new leader searches at most so many again.
 constexpr std::uint64_t unlogged_records_max = 100'000;
 
-std::set<permalink> bots_with_signatures(const read_txn& txn) {
+/// The bots whose records after `searched` may hold signed messages. A removal or a deployment deletes manifests, so a
+/// bot is ruled out only if it was last deployed before those records.
+std::set<permalink> bots_to_search(const read_txn& txn, log_index searched) {
+  const auto wants_signatures = [](const release_found& release) {
+    auto manifest = parse_json(release.row.manifest);
+    return manifest.is_object() && manifest["wants_signatures"] == true;
+  };
   std::set<permalink> out;
-  for (const auto& each : read_bots(txn))
-    for (const auto& release : read_releases(txn, each.bot))
-      if (auto manifest = parse_json(release.row.manifest);
-          manifest.is_object() && manifest["wants_signatures"] == true)
-        out.insert(each.bot);
+  for (const auto& each : read_bots(txn)) {
+    const auto releases = read_releases(txn, each.bot);
+    if (releases.empty() || releases.back().index > searched || std::ranges::any_of(releases, wants_signatures))
+      out.insert(each.bot);
+  }
   return out;
 }
 
@@ -92,7 +98,7 @@ std::optional<found_copies> copy_search::step(const read_txn& txn) {
   searched_ = std::max(searched_, logged);
   if (find_level(txn) < level_of_copies || searched_ >= end)
     return std::nullopt;
-  const auto bots = bots_with_signatures(txn);
+  const auto bots = bots_to_search(txn, searched_);
   if (bots.empty()) {
     searched_ = end;
     return std::nullopt;
@@ -116,10 +122,10 @@ std::optional<found_copies> copy_search::step(const read_txn& txn) {
     out.searched_up_to = index;
   }
   is_at_end_ = out.searched_up_to == end;
-  if (!out.copies.empty() || value(out.searched_up_to) - value(logged) >= unlogged_records_max)
+  if (!out.copies.empty())
     return out;
   searched_ = out.searched_up_to;
-  return std::nullopt;
+  return value(searched_) - value(logged) >= unlogged_records_max ? std::optional{out} : std::nullopt;
 }
 
 } // namespace signet::storage

@@ -23,10 +23,10 @@ class Posts(Operating):
     def ask(self, who, kind, *words, **fields):
         return self.send(who, "room", "--type", kind, *words, json.dumps({"room": "r", **fields}))
 
-    def posts(self, who, start=1):
+    def posts(self, who, start=1, wait_s=0.3):
         said = [
             each
-            for each in self.talk("inbox", "--as", who, "--from", start, "--wait", 0.3)
+            for each in self.talk("inbox", "--as", who, "--from", start, "--wait", wait_s)
             if each.get("type") == "Said"
         ]
         return [json.loads(base64.urlsafe_b64decode(each["body_base64url"] + "=="))["text"] for each in said]
@@ -66,6 +66,19 @@ class Posts(Operating):
         self.say("him", "my diagnosis")
         self.order("member", "erase", "him")
         self.must_be_gone("my diagnosis")
+
+    def test_deletion_reaches_a_post_that_was_forwarded_just_before_the_bot_was_removed(self):
+        # The leader searches for copies twice a second, so most of these removals precede the search.
+        for author in "first", "second", "third":
+            self.signet("id", "new", author)
+            for who in "bob", author:
+                self.ask(who, "Join")
+            self.ask(author, "Say", text="forwarded")
+            wait_for("the post", lambda: self.posts("bob", wait_s=0) == ["stays", "forwarded"])
+            self.order("bot", "remove", "room", "--yes")
+            self.order("member", "erase", author)
+            wait_for("the deletion of the copy", lambda: self.posts("bob") == ["stays"])
+            self.order("bot", "deploy", BOTS / "bot_room")
 
     def test_the_rule_for_read_messages_takes_the_history_and_leaves_unread_posts(self):
         sent = self.say("alice", "unsent later")
