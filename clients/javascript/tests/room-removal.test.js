@@ -95,9 +95,10 @@ for (const when of ['before', 'while', 'after']) {
     await until(isRefused)
     if (when === 'before') await sent.takeBack()
     const { postAgain } = Groups.prototype
+    let unsend
     t.mock.method(Groups.prototype, 'postAgain', function (draft) {
       postAgain.call(this, draft)
-      if (when === 'while') sent.takeBack()
+      if (when === 'while') unsend ??= sent.takeBack()
     })
     const outcome = next(anna, 'outcome')
     owner = await open({ store, marks: false })
@@ -107,6 +108,7 @@ for (const when of ['before', 'while', 'after']) {
     await anna.send(id, 'last')
     await Promise.all([has(owner, 'last'), has(anna, 'last')])
     assert.deepEqual([texts(owner), texts(anna)], [['last'], ['last']])
+    await unsend
   })
 }
 
