@@ -3,7 +3,6 @@ import json
 import os
 import pathlib
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
@@ -15,6 +14,7 @@ from altering_relay import AlteringRelay
 from cluster import Cluster, wait_for
 from cpp_driver import Driver
 from node import SOURCE, Node, make_certificate
+from processes import suspend
 
 WORK = tempfile.TemporaryDirectory(prefix="signet-client-")
 PREFIX, PROJECT, BUILD = (pathlib.Path(WORK.name, name) for name in ("prefix", "project", "build"))
@@ -152,7 +152,7 @@ class OneNode(ClientTest):
 
     def test_the_outbox_survives_sigkill_during_a_send(self) -> None:
         alice, bob = self.start(self.node, "alice", privacy="off"), self.start(self.node, "bob")
-        self.node.process.send_signal(signal.SIGSTOP)
+        suspend(self.node.process)
         alice.tell("send", bob.id, "a", "b")
         wait_for("the messages are stored", lambda: list(self.node.home.glob(f"identities/alice/lanes/*{bob.id}")))
         alice.kill()

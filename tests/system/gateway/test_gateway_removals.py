@@ -9,7 +9,7 @@ from described_http import Client
 from gateway_fixture import Json, binary
 from mqtt_device import MqttTest
 from node import javascript
-from processes import wait_for
+from processes import suspend, wait_for
 from webhook_endpoint import WebhookEndpoint
 
 # The node accepts "forged" after the laptop has made the cutoff, which is what a node that ignores the removal does.
@@ -102,7 +102,7 @@ class Removals(MqttTest):
         self.addCleanup(process.kill)
         wait_for("the first message", output.read_text)
 
-        process.send_signal(signal.SIGSTOP)
+        suspend(process)
         self.gateway.send(reader, "last", *elsewhere, author="author")
         author = self.gateway.talk("id", "rotate", "author", *elsewhere)[0]["permalink"]
         self.gateway.talk("id", "show", author)

@@ -10,6 +10,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from cluster import wait_for  # noqa: E402
 from node import Node, binary  # noqa: E402
+from processes import suspend  # noqa: E402
 from signet_client import envelope  # noqa: E402
 from signet_client.client import OUTBOX, Client, LoginRefused  # noqa: E402
 from visitors import Visited, batch  # noqa: E402
@@ -58,7 +59,7 @@ class Readers(unittest.TestCase):
 
     def test_killed_ones_stop_no_backup(self):
         node = self.enterContext(Node())
-        node.process.send_signal(signal.SIGSTOP)  # so it clears none of them
+        suspend(node.process)  # so it clears none of them
         for _ in range(130):
             reader, said = self.hold(node)
             reader.kill()

@@ -1,13 +1,12 @@
 """Writes the gateway's part of a fixture: an account, its backup, and a store with a row in every table."""
 import dataclasses
-import signal
 
 from installation import Installation, Json
 from described_http import Client
 from forensics import count_marks
 from gateway_fixture import Gateway
 from mqtt_device import PUBREC, Device
-from processes import wait_for
+from processes import suspend, wait_for
 
 SESSION = {"client_id": "kept", "clean": False, "props": {"session_expiry": 86_400}}
 REQUEST_WITH_KEY = ("POST", "/v1/messages/counter?wait=30", b"5", {"Idempotency-Key": "7"})
@@ -28,7 +27,7 @@ def write_gateway(node: Installation) -> Json:
         device.start_publish("to/frank", b"not released", qos=2, packet_id=100)
         device.expect(PUBREC)
         node.signet("gateway", "backup", "gateway-backup", "--passphrase-file", "words")
-        node.process.send_signal(signal.SIGSTOP)
+        suspend(node.process)
         device.start_publish("to/frank", b"not confirmed")
         wait_for("the signed message in the store", lambda: count_marks(node.home / "gateway/store", b"not confirmed"))
         node.kill()

@@ -22,6 +22,12 @@ def free_ports(count):
     return found
 
 
+def suspend(process):
+    """Stops a child process with SIGSTOP. Its threads run on for a while after the signal, so this waits for them."""
+    process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+
 def poll(condition, timeout):
     """Returns the first true value of the condition, or None after the timeout."""
     deadline = time.monotonic() + timeout
