@@ -1,7 +1,6 @@
 #include "actors/node.hpp"
 
 #include "actors/admin/draining.hpp"
-#include "actors/admin/log_upkeep.hpp"
 #include "actors/admin/metrics.hpp"
 #include "actors/admin/routes.hpp"
 #include "actors/bots/sandbox.hpp"
@@ -149,7 +148,6 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   auto admin = admin_server::start(settings.data / "admin.sock", settings.admin_listen, node_routes(at->running()));
   if (!admin)
     return tl::make_unexpected(admin.error());
-  record_restore(at->running());
   at->admin = std::move(*admin);
   at->root->attach_functor([at] {
     if (at->stopping)

@@ -73,7 +73,7 @@ void backup_schedule::poll(const running_node& at) {
     if (trying_since_.load() == steady_ms{})
       trying_since_ = at.clock.steady();
     if (!storage::claimant_of(at.store, at.settings.data))
-      return; // a restored node is ready some seconds before its log has the restore event
+      return; // a restored node can be ready before its log has the restore event
     if (const auto started = start(at.settings); !started)
       wait(take_failure(started.error().context, settings));
   }

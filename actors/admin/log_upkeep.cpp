@@ -43,13 +43,34 @@ void vouch_for_members(const running_node& at) {
                      propose_entry{share(node_vouched_entry(each)), false, true});
 }
 
-void record_restore(const running_node& at) {
-  auto txn = at.store.read();
+bool is_restore_unrecorded(const storage::read_txn& txn) {
   const auto restored = storage::find_restored(txn);
-  const auto told = storage::find_newest_event(txn, security_kind::restore);
-  if (restored && (!told || told->key.index <= *restored))
-    caf::anon_send(at.child("security"),
-                   security_event_seen{std::string(name(security_kind::restore)), {}, {}, {}, {}});
+  const auto event = storage::find_newest_event(txn, security_kind::restore);
+  return restored && (!event || event->key.index <= *restored);
+}
+
+bool restore_recorder::poll(const running_node& at) {
+  constexpr std::uint64_t retry_ms = 30'000;
+  const auto replica = query_replica(at);
+  {
+    const auto txn = at.store.read();
+    if (!is_restore_unrecorded(txn))
+      return true;
+    if (value(storage::read_applied(txn).index) < replica.committed_index)
+      return false;
+  }
+  const auto now = at.clock.steady();
+  if (!waiting_since_ || (!replica.leads_surely && !check_ready(at)))
+    waiting_since_ = now;
+  // A follower proposes after the delay as well, because the leader may be a node that has joined since the restore.
+  if ((replica.leads_surely && !has_proposed_) || value(now) - value(*waiting_since_) >= retry_ms) {
+    const std::array event{security_event{{std::string{name(security_kind::restore)}, {}, {}, {}, {}}}};
+    caf::anon_send(caf::actor_cast<replica_actor>(at.child("replica")),
+                   propose_entry{share(security_events_entry(event)), true});
+    has_proposed_ = true;
+    waiting_since_ = now;
+  }
+  return false;
 }
 
 } // namespace signet

@@ -9,7 +9,20 @@ namespace signet {
 void correct_log_time(const running_node& at);
 /// Records this node's key, and that it knows those of the other nodes. Call it about once a second.
 void vouch_for_members(const running_node& at);
-/// Records a restore once, because entries after the backup are gone. Call it at the start.
-void record_restore(const running_node& at);
+
+/// The store was restored from a backup, and its log has no event for that yet.
+bool is_restore_unrecorded(const storage::read_txn& txn);
+
+/// Records a restore, because the entries after the backup are gone. The newest such event decides who owns a bucket,
+/// so a second one would undo a takeover. The leader therefore records it for all restored nodes.
+class restore_recorder {
+public:
+  /// Call it until it returns true, which means that the log has the event.
+  bool poll(const running_node& at);
+
+private:
+  bool has_proposed_ = false;
+  std::optional<steady_ms> waiting_since_;
+};
 
 } // namespace signet

@@ -101,8 +101,11 @@ class BucketCase(Operating):
         self.signet("restore", location or self.location, "--data", copy.data, "--passphrase-file", self.key)
         return copy
 
-    def restore_every_node(self, backup: object, keys_of: Any = None) -> list[Finished]:
-        """Deletes all disks of the cluster, and restores them. Only the node `keys_of` gets no new keys."""
+    def restore_every_node(self, backup: object, keys_of: Any = None, stopped: Any = None) -> list[Finished]:
+        """Deletes all disks of the cluster, and restores them.
+
+        Only the node `keys_of` gets no new keys, and only the node `stopped` is not started.
+        """
         for node in self.cluster.members:
             node.kill()
             shutil.rmtree(node.data)
@@ -113,7 +116,7 @@ class BucketCase(Operating):
             node.link_key = json.loads(results[-1].stdout)["link_key"]
             self.assertIn("verify OK", self.signet("verify", node.data).stdout)
         self.cluster.write()
-        self.serving(*self.cluster.members)
+        self.serving(*(node for node in self.cluster.members if node is not stopped))
         return results
 
     def fill_with_markers(self, large_bytes: int) -> tuple[int, bytes, bytes]:

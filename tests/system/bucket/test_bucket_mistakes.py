@@ -21,7 +21,7 @@ class ClusterSecret(FileBucketCase):
 
         self.assertIn("cluster.seed", self.restore_every_node(without_keys)[-1].stderr)
         wait_for("the problem", lambda: "lacks the cluster secret" in self.urgent_problems())
-        wait_for("the restore event", lambda: "restore" in json.dumps(self.node.log()))
+        wait_for("the restore event", lambda: self.node.events("restore"))
         self.order("bucket", "take-over", self.location, "--yes")
         self.expire_existing_backups()
         done = self.try_backup("--with-keys", "--json")
@@ -51,6 +51,23 @@ class ClusterSecret(FileBucketCase):
         shutil.copy(saved_keys / "cluster.seed", self.node.data / "keys")
         self.node.start()
         self.assertNotIn("cluster secret", self.urgent_problems())
+
+
+class Takeover(FileBucketCase):
+    def test_it_lasts_when_a_restored_node_first_starts_afterwards(self) -> None:
+        self.open_bucket()
+        self.found("abc")
+        backup = self.backup("--with-keys")["file"]
+        late = next(node for node in self.cluster.members if node is not self.node)
+        self.restore_every_node(backup, stopped=late)
+        wait_for("the restore event", lambda: self.node.events("restore"))
+        self.order("bucket", "take-over", self.location, "--yes")
+
+        self.serving(late)
+        self.assertEqual(late.stop(), 0)  # A node writes its pending events before it stops.
+        self.serving(late)
+        self.backup()
+        self.assertEqual(len(late.events("restore")), 1)
 
 
 class Doctor(FileBucketCase):

@@ -46,6 +46,13 @@ class NodeProcess(Server, Workspace):
         done = self.signet("log", self.data, "--json", "--from", first, timeout=600)
         return [json.loads(line) for line in done.stdout.splitlines()]
 
+    def events(self, kind=None):
+        """Security events in the log, in order."""
+        found = []
+        for entry in self.log():
+            found += entry["events"]
+        return [event for event in found if kind is None or event["kind"] == kind]
+
     def lift_quotas(self, check=True):
         self.signet("member", "quota", "--data", self.data, "--messages-per-day", "unlimited", "--bytes-per-day", "unlimited",
                     check=check)
@@ -125,13 +132,6 @@ class Node(NodeProcess):
 
     def status(self):
         return json.loads(self.signet("status", "--data", self.data, "--json").stdout)
-
-    def events(self, kind=None):
-        """Security events in the log, in order."""
-        found = []
-        for entry in self.log():
-            found += entry["events"]
-        return [event for event in found if kind is None or event["kind"] == kind]
 
     def verify(self):
         """`signet verify` on the stopped node: its last line."""
