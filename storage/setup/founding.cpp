@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <fcntl.h>
 #include <fstream>
+#include <sys/stat.h>
 #include <unistd.h>
 
 namespace signet {
@@ -63,6 +64,8 @@ bool links_others(const node_settings& settings) {
 } // namespace
 
 status make_private_directory(const fs::path& directory) {
+  // Threads may call this together, so the mode must be right from the start. The next call reports a failure.
+  (void)::mkdir(directory.c_str(), 0700);
   std::error_code problem;
   if (fs::create_directories(directory, problem))
     fs::permissions(directory, fs::perms::owner_all, problem);

@@ -3,8 +3,10 @@
 #include "storage/tables/tables.hpp"
 #include "tests/support/scratch_directory.hpp"
 
+#include <atomic>
 #include <boost/test/unit_test.hpp>
 #include <fstream>
+#include <thread>
 
 namespace signet {
 namespace {
@@ -249,6 +251,20 @@ BOOST_AUTO_TEST_CASE(a_directory_that_others_may_enter_is_refused) {
   fs::create_directories(file.as("a").data);
   fs::permissions(file.as("a").data, fs::perms::owner_all | fs::perms::group_exec);
   BOOST_TEST((init_node(file.as("a")).error().code == ec::configuration));
+}
+
+BOOST_AUTO_TEST_CASE(threads_create_one_private_directory_together) {
+  const testing::scratch_directory scratch;
+  std::atomic<int> failures = 0;
+  const auto create_all = [&] {
+    for (int each = 0; each < 500; ++each)
+      if (!make_private_directory(scratch.path() / std::to_string(each)))
+        ++failures;
+  };
+  std::thread other{create_all};
+  create_all();
+  other.join();
+  BOOST_TEST(failures.load() == 0);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
