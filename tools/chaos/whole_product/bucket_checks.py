@@ -28,11 +28,14 @@ def note_rolled_back_objects(env: Environment) -> None:
 def check_objects(env: Environment) -> None:
     """Each file has one current object, or none while the files are on the disks. A deleted file has none of any epoch."""
     objects = env.bucket.current_objects()
+    # An upload that a kill has interrupted may have an object, which does not count as stored and stays until it expires.
+    attached = {message.file_id for message in env.model.all()}
+    unattached = sum(file not in attached for file in files_by_object(env, objects).values())
     for node in env.cluster.nodes:
         bucket = env.bucket_status(node)
         if any(bucket.get(field) for field in ("to_move", "pending_deletions", "problem", "deletion_problem")):
             raise Finding("bucket-unsettled", f"node {node.name} reports {bucket}")
-        if bucket.get("stored", 0) != len(objects):
+        if not len(objects) - unattached <= bucket.get("stored", 0) <= len(objects):
             raise Finding(
                 "objects-differ", f"the bucket has {len(objects)} files, and node {node.name} reports {bucket}"
             )

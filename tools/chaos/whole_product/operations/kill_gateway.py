@@ -32,7 +32,8 @@ def kill_gateway(env: Environment, gateway: Gateway, rng: random.Random) -> None
     gateway.check_running()
     gateway.end_with(signal.SIGKILL, -signal.SIGKILL)
     env.counts["gateway kills"] += 1
-    if rng.random() < 0.3:
+    # Without a running node, the gateway neither reaches a failpoint nor drains.
+    if rng.random() < 0.3 and any(node.running() for node in env.cluster.nodes):
         gateway.start(f"{rng.choice(FAILPOINTS)}=kill@{rng.randint(1, 3)}")
         apply_load(gateway, rng)
         env.until("the gateway reaches a failpoint", lambda: not gateway.running() or gateway.is_drained())

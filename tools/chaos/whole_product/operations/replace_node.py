@@ -19,7 +19,9 @@ def run(env: Environment, rng: random.Random) -> None:
     (new.data / "keys").mkdir(mode=0o700, parents=True)
     new.data.chmod(0o700)
     shutil.copy(old.data / "keys/cluster.seed", new.data / "keys")
-    is_low_on_space = sandbox.has_namespaces() and rng.random() < 0.5
+    # The log must fit into the 18 MiB that such a node has above its reserve.
+    log_fits = (staying[0].data / "data.mdb").stat().st_size < 14 << 20
+    is_low_on_space = sandbox.has_namespaces() and rng.random() < 0.5 and log_fits
     env.cluster.join(new)
     if is_low_on_space:
         faults.fill_disk(new, 34 << 20)
