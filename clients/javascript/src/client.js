@@ -249,7 +249,10 @@ export class Signet {
     const { unsends } = this.#open
     if ((sent.from ?? this.permalink) !== this.permalink) throw wrong('Only its author can unsend a message')
     placeOf(sent)
-    return unsends.run(sent, () => this.#unsend(sent))
+    // The index of a post in the history is that of the room's copy, but the cluster erases a post by its original.
+    const { to, group, link, originalIndex } = sent
+    const original = originalIndex ? { to, group, link, index: originalIndex } : sent
+    return unsends.run(original, () => this.#unsend(original))
   }
 
   async #unsend (sent) {
@@ -265,7 +268,7 @@ export class Signet {
     }
     await messenger?.takeBack(sent)
     if (sent.group) {
-      // Members delete their own copies when asked. Those on the nodes can be erased by the device that has sent the post.
+      // Members delete their own copies when asked. Those on the nodes are erased as well.
       await unsends.retryForNewPost(erase).catch(ignoreIfTooLate)
       return 'asked'
     }

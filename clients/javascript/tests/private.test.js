@@ -305,22 +305,26 @@ test('a group has one order, and who has left has no key for what is new', async
   await until(() => texts(late).length === 0)
 })
 
-test('a post that is unsent at once is erased on the nodes', async (t) => {
-  const open = peopleAt(t, node, { messenger: true })
-  const store = memoryStore()
-  const [owner, away] = [await open(), await open({ store })]
-  const { id } = await owner.createGroup('Care', [away.permalink])
-  await until(() => away.groups.length === 1)
-  await away.close()
-  await (await owner.send(id, 'regretted')).takeBack()
-  await owner.send(id, 'last')
+for (const how of ['at once', 'from the history']) {
+  test(`a post that is unsent ${how} is erased on the nodes`, async (t) => {
+    const open = peopleAt(t, node, { messenger: true })
+    const store = memoryStore()
+    const [owner, away] = [await open(), await open({ store })]
+    const { id } = await owner.createGroup('Care', [away.permalink])
+    await until(() => away.groups.length === 1)
+    await away.close()
+    const sent = await owner.send(id, 'regretted')
+    if (how !== 'at once') await has(owner, 'regretted')
+    await (how === 'at once' ? sent : owner.history(id)[0]).takeBack()
+    await owner.send(id, 'last')
 
-  const given = []
-  const back = (await open({ store })).on('message', ({ text }) => given.push(text))
-  await has(back, 'last')
-  await until(() => given.includes('last'))
-  assert.deepEqual(given, ['last'])
-})
+    const given = []
+    const back = (await open({ store })).on('message', ({ text }) => given.push(text))
+    await has(back, 'last')
+    await until(() => given.includes('last'))
+    assert.deepEqual(given, ['last'])
+  })
+}
 
 test('a message that its handler cannot take is set aside', async (t) => {
   const open = peopleAt(t, node)

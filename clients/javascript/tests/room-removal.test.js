@@ -127,6 +127,23 @@ test('an unsend while the room bot is removed reaches the members when the group
   await until(() => [owner, anna].every((each) => texts(each).join() === 'last'))
 })
 
+test('an unsend that was deleted with the bot is repeated after the next post of its author', async (t) => {
+  const { node, open } = await start(t)
+  const [owner, anna] = [await open({ marks: false }), await open({ marks: false })]
+  const { id } = await owner.createGroup('Care', [anna.permalink])
+  await until(() => anna.groups.length === 1)
+  const sent = await anna.send(id, 'regretted')
+  await Promise.all([has(owner, 'regretted'), has(anna, 'regretted')])
+  await node.run(['bot', 'pause', 'room', '--data', node.path('data')])
+  await sent.takeBack()
+  await anna.send(id, 'deleted after the unsend')
+  await replaceRoomBot(node)
+  await owner.send(id, 'repaired')
+  await has(anna, 'repaired')
+  await anna.send(id, 'last')
+  await until(() => texts(owner).join() === 'repaired,last')
+})
+
 for (const room of ['removed', 'empty', 'paused']) {
   test(`a member leaves a group whose room is ${room}`, async (t) => {
     const { node, open } = await start(t)

@@ -263,6 +263,7 @@ export class Posts {
     } catch (error) {
       return !refuse(error.reason ?? 'damaged', 'A post cannot be decrypted')
     }
+    if (facts.from === self.permalink) facts.originalIndex = entry.index
     const isNote = facts.type === noteType
     const isRoster = isNote && facts.from === ownerOf(id) && readLine(facts.bytes).fields.what === 'roster'
     if (wasMember === 'unknown' && !isRoster) {

@@ -13,6 +13,8 @@ const repairRetryMsMax = 600000
 /** The posts of a batch share a log index, so `n` orders them. @param {string} group @param {Place} place */
 const keyOf = (group, { link, index, n }) => `unconfirmed/${group}/${sortable(index)}.${sortable(n)} ${link}`
 const groupOf = (/** @type {string} */ name) => name.slice(0, name.lastIndexOf('/'))
+/** @param {{ isQuiet?: boolean, body: string }} draft */
+const isUnsend = ({ isQuiet, body }) => isQuiet && readLine(unbase64(body)).fields.what === 'back'
 
 /**
  * The cluster accepts a post before the room has seen it. A room refuses it if it has lost the member, as after a restore of the cluster
@@ -69,7 +71,7 @@ export class Unconfirmed {
    * @param {any} message of the outbox
    */
   keepUnsend({ id, to, type, contentType, body, thread, replyTo, time, tag, group, isQuiet }) {
-    if (!group || !isQuiet || readLine(unbase64(body)).fields.what !== 'back') return
+    if (!group || !isUnsend({ isQuiet, body })) return
     const draft = { to, type, contentType, body, thread, replyTo, time, tag, group, isQuiet }
     this.#device.state.set({ [keyOf(group, { link: id, index: 0, n: 0 })]: { draft, isRefused: true } })
     const what = 'The room bot has been removed, so the members still have a post that was unsent'
@@ -79,17 +81,19 @@ export class Unconfirmed {
 
   /**
    * One of this device's posts has come back. An earlier one without a refusal was deleted: with the bot, or from this inbox after
-   * the room had forwarded it. Sending it again could duplicate it, so the application decides.
+   * the room had forwarded it. Sending it again could duplicate it, so the application decides. An unsend is safe to repeat.
    * @param {Facts} post
    */
   confirm({ group, link }) {
-    const { state, clock } = this.#device
+    const { state, clock, messenger } = this.#device
     const rows = state.under(`unconfirmed/${group}/`)
     const at = rows.findIndex(([name]) => name.endsWith(link))
     const done = rows.filter(([, { isRefused }], i) => i === at || (i < at && !isRefused))
     if (done.length > 0) state.set(Object.fromEntries(done.map(([name]) => [`unconfirmed/${group}/${name}`, null])))
     for (const [name, { draft }] of done) {
-      if (name.endsWith(link) || !draft || draft.isQuiet || draft.expires <= clock.reached) continue
+      if (name.endsWith(link) || !draft) continue
+      if (isUnsend(draft) && messenger.groups.rosters.isMember(group)) messenger.groups.postAgain(draft)
+      if (draft.isQuiet || draft.expires <= clock.reached) continue
       const what = 'A post has not come back from its room, so the members may not have it'
       const advice = 'The room bot may have been removed. Ask a member, and send the post again if it is missing.'
       this.#device.report(new SignetError('gap', what, { group, tag: draft.tag, link: name.split(' ')[1], advice }))
