@@ -157,7 +157,7 @@ export interface Message {
   readonly private: boolean
   /** The device that wrote or relayed it has been removed, or its author has left the group, and the message may not predate that. */
   readonly fromRemovedDevice?: boolean
-  /** The id of its group, and its place in the order that all members see. */
+  /** The id of its group, and its place in the room's order. A post that is resent after a restore gets a new place. */
   readonly group?: string
   readonly number?: number
   /** In messengers: the other person, or the group. */
