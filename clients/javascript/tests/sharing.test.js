@@ -9,6 +9,7 @@ import { Connection } from '../src/connection.js'
 import { hex, random, ready, unhex } from '../src/crypto.js'
 import { Handover } from '../src/messenger/handover.js'
 import { has, messengers, rowsOf, texts } from './messengers.js'
+import { closeWhenProved, start } from './restores.js'
 import { Node, backupOf, collect, next, peopleAt, until } from './support.js'
 
 let node
@@ -112,6 +113,39 @@ test('a recovery with history lists a post whose key was erased with the member 
   await has(found, 'afterwards')
   assert.ok(found.missing.some(({ link }) => link === post.link))
 })
+
+for (const loss of ['an erasure', 'a restore'])
+  test(`a new device does not get an unsent message from the stored history after ${loss}`, async (t) => {
+    const { node, open, backUp, restore } = await start(t)
+    const stores = [memoryStore(), memoryStore()]
+    const snapshotOf = async () => JSON.parse((await stores[0].load()).account)
+    const [phone, anna] = await Promise.all(stores.map((store) => open({ store, marks: false })))
+    const { id } = await anna.createGroup('Care', [phone.permalink])
+    const regretted = [await anna.send(phone.permalink, 'regretted message'), await anna.send(id, 'regretted post')]
+    await anna.send(phone.permalink, 'stays')
+    await until(() => texts(phone).length === 3)
+    const ways = [
+      { identity: await phone.addDevice() },
+      { recoveryKey: await phone.makeRecoveryKey({ history: true }) }
+    ]
+    backUp()
+    for (const each of regretted) await each.takeBack()
+    await until(() => texts(phone).length === 1)
+    await closeWhenProved([phone, anna], stores)
+    if (loss === 'an erasure') await node.run(['member', 'erase', anna.permalink, '--data', node.path('data')])
+    else {
+      const { revision } = await snapshotOf()
+      await restore()
+      await open({ store: stores[0], marks: false })
+      await until(async () => (await snapshotOf()).revision > revision)
+    }
+    for (const way of ways) {
+      const store = memoryStore()
+      const added = await open({ ...way, store, marks: false })
+      await until(async () => (await rowsOf(store, 'isHandedOver')).length > 0)
+      assert.deepEqual(texts(added), ['stays'])
+    }
+  })
 
 test('an answer about an identity that a newer one overtakes is not reported as withheld', async (t) => {
   const open = messengers(t, node)

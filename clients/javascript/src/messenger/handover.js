@@ -54,13 +54,14 @@ export class Handover {
     const { count } = messenger.history.restores.tally
     for await (const { restores = 0, ...stored } of messenger.history.all()) {
       if (isForPaper && stored.expires) continue
+      messenger.history.handedUnsends.noteHanded(stored)
       yield ['history/', stored.link, restores === count ? stored : { ...stored, restores: restores - count }]
     }
   }
 
   /** Resolves with the position of the inbox that it covers. @param {string} to the key of the device, or of a paper */
   async give(to, isForPaper = false) {
-    const { clock, directory, inbox, sender, self } = this.#device
+    const { account, clock, directory, inbox, messenger, sender, self } = this.#device
     const { handled } = inbox
     const expires = isForPaper ? undefined : Math.max(Date.now(), clock.times?.cluster ?? 0) + lifeMs
     const digests = []
@@ -85,6 +86,9 @@ export class Handover {
     }
     await send(join(...lines, ']'), true)
     if (isForPaper) this.mergeRecoveryParts([directory.known(self.permalink).versions, digests])
+    // Our other devices learn from the snapshot which unsends to list in it. This device and the new one need no note.
+    await account.save()
+    if (directory.known(self.permalink).devices.length > 2) messenger.tellOwn({ what: 'account' })
     return handled
   }
 

@@ -1,6 +1,7 @@
 import { SignetError } from '../errors.js'
 import { Message, fromStored, toStored } from '../message.js'
 import { dayMs, isHexId, wrong } from '../values.js'
+import { HandedUnsends } from './handed-unsends.js'
 import { isExpired, orderOf } from './history-order.js'
 import { IndexedRows } from './indexed-rows.js'
 import { MemoryRows } from './memory-rows.js'
@@ -32,6 +33,7 @@ export class History {
   constructor(device) {
     this.#device = device
     this.restores = new Restores(device.state)
+    this.handedUnsends = new HandedUnsends(device)
   }
 
   async load() {
@@ -98,7 +100,7 @@ export class History {
     const { state, self } = this.#device
     return this.withRow(facts.link, (known) => {
       if (state.get(`back/${facts.link}${facts.from}`)) return void this.#eraseAtNodes(facts)
-      if (isExpired(facts, this.#device.clock)) return undefined
+      if (isExpired(facts, this.#device.clock) || this.handedUnsends.has(facts.link)) return undefined
       const chat = facts.group ?? (facts.from === self.permalink ? facts.to : facts.from)
       const { marks = [] } = state.get(`early/${facts.link}`) ?? {}
       const period = restores !== 0 && !known && { restores }
@@ -155,6 +157,7 @@ export class History {
       if (stored?.from !== from) return
       this.#delete(stored, 'taken_back')
       this.#eraseAtNodes(stored)
+      this.handedUnsends.noteUnsent(stored)
       if (from === self.permalink) this.#shredOutboxCopies(stored)
     })
   }

@@ -42,15 +42,17 @@ export class Messenger {
     return {
       contacts: state.under('contact/').map(([, contact]) => contact),
       groups: this.groups.rosters.rows,
-      recoveryParts: this.handover.recoveryParts
+      recoveryParts: this.handover.recoveryParts,
+      ...this.history.handedUnsends.section
     }
   }
 
   /** Returns the sections that it does not know. @param {Record<string, any>} sections */
-  mergeSnapshot({ contacts = [], groups = [], recoveryParts = [], ...others }) {
+  mergeSnapshot({ contacts = [], groups = [], recoveryParts = [], unsent = [], ...others }) {
     for (const contact of contacts) this.contacts.merge(contact)
     for (const [id, roster] of groups) this.groups.rosters.merge(id, roster)
     this.handover.mergeRecoveryParts(recoveryParts)
+    this.history.handedUnsends.merge(unsent)
     return others
   }
 

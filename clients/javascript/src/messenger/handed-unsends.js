@@ -1,0 +1,55 @@
+import { isHexId } from '../values.js'
+
+/**
+ * A handover stays on the nodes unchanged, but an erasure or a restore can delete the unsend of a message in it. The account snapshot
+ * therefore lists such messages, and a new device leaves them out (docs/protocol.md, section 20.2).
+ *
+ * Durable: `handedUntil`, a time that no message in a handover exceeds; and `handedUnsend/LINK`.
+ */
+export class HandedUnsends {
+  #device
+
+  /** @param {import('../device.js').Device} device */
+  constructor(device) {
+    this.#device = device
+  }
+
+  /** @returns {number} */
+  get #until() {
+    return this.#device.state.get('handedUntil') ?? 0
+  }
+
+  /** The section of the account snapshot. @returns {{ unsent?: [until: number, links: string[]] }} */
+  get section() {
+    const links = this.#device.state.under('handedUnsend/').map(([link]) => link)
+    return this.#until > 0 ? { unsent: [this.#until, links.sort()] } : {}
+  }
+
+  /** @param {[until?: number, links?: string[]]} section */
+  merge([until = 0, links = []]) {
+    if (Number.isFinite(until) && until > this.#until) this.#device.state.set({ handedUntil: until })
+    for (const link of links.filter(isHexId)) this.#add(link)
+  }
+
+  /** A handover includes this message. @param {{ time: number }} message */
+  noteHanded({ time }) {
+    if (time > this.#until) this.#device.state.set({ handedUntil: Math.max(time, Date.now()) })
+  }
+
+  /** A message of the history was unsent. @param {{ time: number, link: string }} message */
+  noteUnsent({ time, link }) {
+    if (time > this.#until) return
+    this.#add(link)
+    this.#device.account.changed()
+  }
+
+  /** @param {string} link */
+  has(link) {
+    return this.#device.state.get(`handedUnsend/${link}`) !== undefined
+  }
+
+  /** @param {string} link */
+  #add(link) {
+    if (!this.has(link)) this.#device.state.set({ [`handedUnsend/${link}`]: true })
+  }
+}
