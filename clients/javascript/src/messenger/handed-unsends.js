@@ -1,5 +1,7 @@
 import { isHexId } from '../values.js'
 
+/** @typedef {import('../message.js').Facts} Facts */
+
 /**
  * A handover stays on the nodes unchanged, but an erasure or a restore can delete the unsend of a message in it. The account snapshot
  * therefore lists such messages, and a new device leaves them out (docs/protocol.md, section 20.2).
@@ -31,12 +33,12 @@ export class HandedUnsends {
     for (const link of links.filter(isHexId)) this.#add(link)
   }
 
-  /** A handover includes this message. @param {{ time: number }} message */
+  /** A handover includes this message. @param {Facts} message */
   noteHanded({ time }) {
     if (time > this.#until) this.#device.state.set({ handedUntil: Math.max(time, Date.now()) })
   }
 
-  /** A message of the history was unsent. @param {{ time: number, link: string }} message */
+  /** A message of the history was unsent. @param {Facts} message */
   noteUnsent({ time, link }) {
     if (time > this.#until) return
     this.#add(link)
