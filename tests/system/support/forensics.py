@@ -2,17 +2,20 @@
 import ctypes
 import io
 import struct
+import threading
 
 CRYPTO = ctypes.CDLL("libcrypto.so.3")
 CRYPTO.EVP_CIPHER_CTX_new.restype = CRYPTO.EVP_aes_128_ctr.restype = ctypes.c_void_p
 CONTEXT, CIPHER = ctypes.c_void_p(CRYPTO.EVP_CIPHER_CTX_new()), ctypes.c_void_p(CRYPTO.EVP_aes_128_ctr())
+CONTEXT_LOCK = threading.Lock()  # ctypes releases the interpreter lock during a call
 PAGE, PAGE_HEADER, LEAF, KEYS_PER_BLOCK = 4096, 16, 2, 255
 
 
 def decrypt(key, data):
     out = ctypes.create_string_buffer(len(data))
-    CRYPTO.EVP_EncryptInit_ex(CONTEXT, CIPHER, None, key, bytes(16))
-    CRYPTO.EVP_EncryptUpdate(CONTEXT, out, ctypes.byref(ctypes.c_int()), data, len(data))
+    with CONTEXT_LOCK:
+        CRYPTO.EVP_EncryptInit_ex(CONTEXT, CIPHER, None, key, bytes(16))
+        CRYPTO.EVP_EncryptUpdate(CONTEXT, out, ctypes.byref(ctypes.c_int()), data, len(data))
     return out.raw
 
 
