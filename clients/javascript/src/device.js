@@ -15,6 +15,7 @@ import { temporary } from './outbox.js'
 import { Readers } from './readers.js'
 import { ReadingKeys } from './reading-keys.js'
 import { Receiver } from './receiver.js'
+import { RecoveryReader } from './recovery-reader.js'
 import { Removals } from './removals.js'
 import { Resends } from './resends.js'
 import { Self } from './self.js'
@@ -66,6 +67,7 @@ export class Device {
     this.attachment = new Attachment(this)
     this.readers = new Readers(this)
     this.receiver = new Receiver(this)
+    this.recoveryReader = new RecoveryReader(this)
     this.signals = new Signals(this)
     this.uploads = new Uploads(this)
   }
@@ -150,6 +152,7 @@ export class Device {
       throw error
     }
     await this.onTheSide(connection, this.keys.announce(connection).catch(noteFailure))
+    await this.onTheSide(connection, this.recoveryReader.publishIfLost(connection).catch(noteFailure))
     await this.onTheSide(connection, this.self.settle(connection).catch(noteFailure))
     // Before the inbox is read, because posts need their rosters.
     if (this.account.isUsed) await this.onTheSide(connection, this.account.load(connection))

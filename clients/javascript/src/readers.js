@@ -150,7 +150,7 @@ export class Readers {
   }
 
   #learn(cluster, who, person) {
-    const { state, directory } = this.#device
+    const { state, directory, self, recoveryReader } = this.#device
     try {
       directory.learn(unhex(who), person.versions.map(unbase64))
     } catch (error) {
@@ -159,6 +159,7 @@ export class Readers {
     const { devices, versions: version } = directory.known(who)
     const before = state.get(`readers/${who}`) ?? { records: {} }
     const came = person.records.map((raw) => readReader(unbase64(raw), cluster, who)).filter(Boolean)
+    if (who === self.permalink) recoveryReader.keep(cluster, person.records)
     const newest = (device) =>
       came.find((each) => each.device === device && each.step > (before.records[device]?.step ?? 0)) ??
       before.records[device]

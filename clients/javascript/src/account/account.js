@@ -2,7 +2,7 @@
 import { hash, hex, unhex } from '../crypto.js'
 import { cutoffOf, readCutoff } from '../cutoff.js'
 import { SignetError } from '../errors.js'
-import { download } from '../files/received.js'
+import { download, probe } from '../files/received.js'
 import { fingerprintOf, inTurn, isHexId } from '../values.js'
 import { makeSnapshot, readSnapshot } from './snapshot.js'
 
@@ -53,6 +53,10 @@ export class Account {
   #size = 0
   #reported = ''
   #levelWaitMs = retryMs
+  /** The head that the node described last. @type {Head} */
+  #head
+  /** The last connection on which the file of the snapshot was available. @type {Connection} */
+  #availableOn
 
   /** @param {import('../device.js').Device} device */
   constructor(device) {
@@ -143,6 +147,7 @@ export class Account {
     const { revision, root = '', size } = head
     if (!Number.isSafeInteger(revision) || (root && !(isHexId(root) && size >= 0 && size <= snapshotBytesMax)))
       throw new SignetError('untrue', 'The node describes the account snapshot incorrectly')
+    this.#head = head
     // An outdated snapshot that has been dealt with counts too, so the groups are repaired only once.
     if (
       revision === this.known.revision &&
@@ -154,7 +159,7 @@ export class Account {
     }
     if (revision < this.#floor() && mayRetry) throw new SignetError('behind', 'The account snapshot is outdated')
     const isNewDevice = this.known.highest === 0 && !state.get('isHandedOver')
-    const bytes = root && (await this.#download(connection, head, mayRetry))
+    const bytes = root && (await this.#fetch(download, connection, mayRetry))
     if (root && !bytes) this.#report('cannot be downloaded; if this is a recovery, repeat it later with a new store')
     if (root && !bytes && isNewDevice) return undefined
     const versions = await directory.fetch(connection, unhex(self.permalink))
@@ -182,13 +187,25 @@ export class Account {
     return revision
   }
 
-  /** @param {Connection} connection @param {Head} head @param {boolean} mayRetry */
-  async #download(connection, { root, size }, mayRetry) {
+  /**
+   * Resolves with undefined if the cluster has no valid copy of the file.
+   * @template T @param {(connection: Connection, card: import('../files/tree.js').Card) => Promise<T>} get
+   * @param {Connection} connection @param {boolean} mayRetry
+   */
+  async #fetch(get, connection, mayRetry) {
+    const { root, size } = this.#head
     try {
-      return await download(connection, { name: '', owner: this.#device.self.permalink, root, size })
+      const result = await get(connection, { name: '', owner: this.#device.self.permalink, root, size })
+      this.#availableOn = connection
+      return result
     } catch (error) {
       if (mayRetry || !['unavailable', 'wrong_hash'].includes(error.code)) throw error
     }
+  }
+
+  /** A backup without files restores the head but not its file. @param {Connection} connection @param {boolean} mayRetry */
+  async #isAvailable(connection, mayRetry) {
+    return this.#availableOn === connection || Boolean(await this.#fetch(probe, connection, mayRetry))
   }
 
   /** The highest revision that this device has seen, or that a removal names. */
@@ -256,17 +273,14 @@ export class Account {
     const sections = { objects, ...state.get('account/others'), ...messenger?.snapshot }
     const contents = { devices: identity.devices.filter((each) => each !== without).sort(), ...sections }
     const isEmpty = Object.values(sections).every((section) => !section?.length)
-    if (
-      digestOf(contents) === this.known.digest ||
-      (isEmpty && this.known.highest === 0) ||
-      contents.devices.length === 0
-    )
-      return
+    if ((isEmpty && this.known.highest === 0) || contents.devices.length === 0) return
+    if (digestOf(contents) === this.known.digest && (await this.#isAvailable(connection, mayRetry))) return
     const revision = Math.min(Math.max(replaces, this.#floor()) + 1, replaces + revisionStepMax)
     const bytes = makeSnapshot({ cluster: connection.cluster, who: self.permalink, revision }, self.pair, contents)
     this.#size = bytes.length
     const file = await uploads.upload(connection, bytes)
     await connection.ask('account', { save: file.id, revision, replaces, identity_version: identity.versions })
+    this.#availableOn = connection
     await this.#remember(revision, file.card.root, digestOf(contents), revision)
   }
 }

@@ -107,6 +107,12 @@ export async function download(connection, card) {
   return join(...chunks)
 }
 
+/** Rejects if the node cannot provide the first block. @param {import('../connection.js').Connection} connection @param {import('./tree.js').Card} card */
+export async function probe(connection, card) {
+  await blocksOf(connection, new Tree(card), 0, 1).next()
+  return true
+}
+
 /** The plain chunks of blocks [next, end). @param {import('../connection.js').Connection} connection @param {Tree} tree @param {number} next @param {number} end */
 async function* blocksOf(connection, tree, next, end) {
   const { down: pace } = connection

@@ -17,18 +17,20 @@ const digestOf = (/** @type {Uint8Array} */ part) => fingerprintOf(hex(hash('han
  * What a new device gets from an old one, as private notes through their inbox. The parts form one JSON array with a row on each line,
  * so neither side holds more than a part in memory.
  *
- * Durable: `handover/PART`, the beginning of an unfinished line; `handoverProgress`; `isHandedOver`; `post/skipped`; and `recoveryParts`, the digests
- * of the parts for the recovery key, which the account snapshot carries because their sender may be removed before they are read.
+ * Durable: `handover/PART`, the beginning of an unfinished line; `handoverProgress`; `isHandedOver`; `post/skipped`; `repeatHandover`, the
+ * recovery key whose handover a restore has lost; and `recoveryParts`, the digests of the parts for the recovery key, which the account
+ * snapshot carries because their sender may be removed before they are read.
  */
 export class Handover {
   #device
+  #isRepeating = false
 
   /** @param {import('../device.js').Device} device */
   constructor(device) {
     this.#device = device
   }
 
-  /** @returns {[] | [identityVersion: number, digests: string[]]} */
+  /** @returns {[] | [identityVersion: number, digests: string[], time?: number]} */
   get recoveryParts() {
     return this.#device.state.get('recoveryParts') ?? []
   }
@@ -39,9 +41,31 @@ export class Handover {
     return (state.get('isHandedOver') ? state.get('post/skipped') : self.stored.joined?.handed) ?? 0
   }
 
-  /** The later ones count. @param {[] | [number, string[]]} parts */
+  /** The later ones count. @param {[] | [number, string[], number?]} parts */
   mergeRecoveryParts(parts) {
-    if (parts[0] > (this.recoveryParts[0] ?? 0)) this.#device.state.set({ recoveryParts: parts })
+    const [version = 0, , time = 0] = this.recoveryParts
+    if (parts[0] > version || (parts[0] === version && parts[2] > time))
+      this.#device.state.set({ recoveryParts: parts })
+  }
+
+  /** Stores the history for this recovery key again, once the inbox has been read to its end. @param {string} paper */
+  requestRepeat(paper) {
+    return this.#device.state.save({ repeatHandover: paper })
+  }
+
+  /** After a failure, it is tried again when the inbox has next been read to its end. */
+  async #repeatIfRequested() {
+    const { state, directory, self } = this.#device
+    const paper = state.get('repeatHandover')
+    if (!paper || this.#isRepeating) return
+    this.#isRepeating = true
+    try {
+      if (paper === directory.known(self.permalink).paper) await this.give(paper, true)
+      await state.save({ repeatHandover: null })
+    } catch (error) {
+      if (!this.#device.isClosing) this.#device.report(error)
+    }
+    this.#isRepeating = false
   }
 
   /** @param {boolean} isForPaper @returns {AsyncGenerator<Row>} */
@@ -85,7 +109,8 @@ export class Handover {
       }
     }
     await send(join(...lines, ']'), true)
-    if (isForPaper) this.mergeRecoveryParts([directory.known(self.permalink).versions, digests])
+    const time = Math.max(Date.now(), (this.recoveryParts[2] ?? 0) + 1)
+    if (isForPaper) this.mergeRecoveryParts([directory.known(self.permalink).versions, digests, time])
     // Our other devices learn from the snapshot which unsends to list in it. This device and the new one need no note.
     await account.save()
     if (directory.known(self.permalink).devices.length > 2) messenger.tellOwn({ what: 'account' })
@@ -129,6 +154,7 @@ export class Handover {
     const { state, self } = this.#device
     if (!state.get('isHandedOver') && (self.stored.joined?.expectsHistory || state.get('handoverProgress')))
       this.#finish({ isWhole: false, isProven: false })
+    this.#repeatIfRequested()
   }
 
   /** @param {{ isWhole: boolean, isProven: boolean }} progress */
