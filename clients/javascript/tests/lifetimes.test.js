@@ -30,6 +30,16 @@ after(() => server.stop())
 const pass = (days) => server.advanceTo(server.day + days)
 const deviceKeys = async (store) => (await rowsOf(store, 'reading'))[0].map(({ secret }) => secret)
 
+/** The text of the first file in the history, or the code of the error. */
+const contentsAt = (me) =>
+  me
+    .history()[0]
+    .file.blob()
+    .then(
+      (blob) => blob.text(),
+      ({ code }) => code
+    )
+
 /** Opens a messenger, lets it read its inbox to the end, and closes it. */
 async function visit(open, store) {
   const me = await open({ store })
@@ -170,14 +180,6 @@ test('the rule for read messages spares an unopened file and the account snapsho
     await has(each, 'a file')
   }
   await Promise.all([sender, holding, careless].map((each) => each.close()))
-  const contentsAt = (me) =>
-    me
-      .history()[0]
-      .file.blob()
-      .then(
-        (blob) => blob.text(),
-        ({ code }) => code
-      )
   await visit(open, otherStore) // makes sure that its acknowledgement has reached the node
   await pass(101)
   // This shows that the rule has run by the time that the held file is opened.
@@ -194,6 +196,25 @@ test('the rule for read messages spares an unopened file and the account snapsho
   await pass(101)
   const last = await open({ store })
   await until(async () => (await contentsAt(last)) === 'not_found')
+})
+
+test('a recovered device holds a file that no device had acknowledged', async (t) => {
+  const open = messengers(t, node)
+  const [store, otherStore] = [memoryStore(), memoryStore()]
+  const [sender, lost, careless] = [await open(), await open(), await open({ store: otherStore, holdFilesMs: 0 })]
+  const recoveryKey = await lost.makeRecoveryKey({ history: true })
+  await lost.close()
+  for (const each of [lost, careless])
+    await sender.send(each.permalink, new File(['result'], 'result.pdf'), { text: 'a file' })
+  const recovered = await open({ store, recoveryKey })
+  await Promise.all([has(recovered, 'a file'), has(careless, 'a file')])
+  await recovered.removeDevice(lost.device)
+  await Promise.all([sender, recovered, careless].map((each) => each.close()))
+  for (const each of [store, otherStore]) await visit(open, each)
+  await pass(101)
+  const unprotected = await open({ store: otherStore, holdFilesMs: 0 })
+  await until(async () => (await contentsAt(unprotected)) === 'not_found')
+  assert.equal(await contentsAt(await open({ store })), 'result')
 })
 
 test('the signet command deletes an old key by both clocks, also when nothing is new', async (t) => {

@@ -178,8 +178,10 @@ export class Messenger {
     if (facts.private && facts.type === noteType) return this.#takeNote(facts, standing)
     if (await this.unconfirmed.takeRefusal(facts)) return
     if (facts.group && facts.from === self.permalink) return this.#keepOwn(facts)
-    const isOld = position <= self.stored.joined?.old
-    const isNewFile = !isOld && facts.type === fileType
+    const { old = 0, read = old } = self.stored.joined ?? {}
+    const isOld = position <= old
+    // A recovered device also holds the earlier files that no device has acknowledged.
+    const isNewFile = position > Math.min(old, read) && facts.type === fileType
     if (isNewFile) await this.heldFiles.refreshRule()
     const kept = await this.history.add({ ...facts, isRead: isOld })
     if (!kept && facts.expires <= clock.reached) this.#device.emit('gone', { position, index, link })
