@@ -329,7 +329,9 @@ export class Sender {
     for (const [i, { message, n, link: bytes }] of messages.entries()) {
       const { code, index } = outcomes[i] ?? {}
       const isAgain = message.outcome === 'accepted'
-      if (!(isAgain || message.replaces) || !['accepted', 'duplicate'].includes(code)) continue
+      if (!['accepted', 'duplicate'].includes(code)) continue
+      if (isAgain || message.isOfEarlierRun) messenger?.lateMembers.noteLateRequest(message)
+      if (!(isAgain || message.replaces)) continue
       const link = hex(bytes)
       const hasMoved = code === 'accepted' || link !== message.link
       if (message.group && isAgain && hasMoved) messenger?.unconfirmed.addResent(message, { link, index, n })

@@ -377,6 +377,7 @@ export class Groups {
       this.#takeLeave(id, note.count, facts)
     } else if (note.what === 'who' && isOwner && roster?.counts[facts.from] > 0) {
       const needsRepair = note.isRefused && isIn(roster.counts[facts.from])
+      if (needsRepair && note.hasLeft) messenger.lateMembers.add(id, [facts.from])
       if (needsRepair) this.requestRepair(id)
       // An owner who has left cannot post the roster that ends a repair.
       const isPosted = needsRepair && this.rosters.isMember(id)

@@ -2,17 +2,18 @@
 import { unbase64 } from '../crypto.js'
 import { readDelivery } from '../envelope.js'
 import { factsOf } from '../message.js'
-import { attempt, isHexId, readLine } from '../values.js'
-import { isIn, membersOf } from './rosters.js'
+import { attempt, isHexId, readLine, textOf } from '../values.js'
+import { isIn, membersOf, ownerOf } from './rosters.js'
 
 /**
  * A restored room forwards nothing to members who were added after the backup, until the owner has admitted them again. The owner's inbox
  * has the posts of that period, so the owner forwards them.
  *
  * A repair also removes the former members from the room. If another device of the owner has added one of them meanwhile, the room has
- * lost that member in the same way.
+ * lost that member in the same way. So it has if a `Leave` or a removal is sent late, after that member has been added again.
  *
  * Durable: `late/ID`: {members, since}. `since` is the local time at which the repair began. `former/ID`: whom the last repair has removed.
+ * `leftLate/ID`: the room has had a late `Leave` of this identity.
  */
 export class LateMembers {
   #device
@@ -26,14 +27,14 @@ export class LateMembers {
   begin(id, counts = {}) {
     const { self, messenger } = this.#device
     const members = membersOf(messenger.groups.rosters.find(id))
-    this.#add(
+    this.add(
       id,
       members.filter((who) => who !== self.permalink && !isIn(counts[who]))
     )
   }
 
   /** @param {string} id @param {string[]} added */
-  #add(id, added) {
+  add(id, added) {
     const { state } = this.#device
     const members = [...new Set([...(state.get(`late/${id}`)?.members ?? []), ...added])]
     if (members.length > 0) state.set({ [`late/${id}`]: { members, since: Date.now() } })
@@ -49,8 +50,34 @@ export class LateMembers {
     const { state, messenger } = this.#device
     const returned = (state.get(`former/${id}`) ?? []).filter((who) => messenger.groups.rosters.isMember(id, who))
     if (returned.length === 0) return
-    this.#add(id, returned)
+    this.add(id, returned)
     messenger.groups.requestRepair(id)
+  }
+
+  /**
+   * This message was accepted after a restore or a restart. If it is a request to a room, it may undo a later admission.
+   * @param {import('../message.js').Draft} message
+   */
+  noteLateRequest({ type, body, isQuiet }) {
+    if (!isQuiet || !['Leave', 'Admit'].includes(type)) return
+    const { state, self, sender } = this.#device
+    const { room: id, remove } = JSON.parse(textOf(unbase64(body)))
+    if (remove) {
+      this.noteRepair(id, [...new Set([...(state.get(`former/${id}`) ?? []), ...remove])])
+      this.readmit(id)
+    } else if (type === 'Leave' && ownerOf(id) !== self.permalink) {
+      // This device may not know yet that it has been added again, so the owner decides.
+      state.set({ [`leftLate/${id}`]: true })
+      sender.note(ownerOf(id), { what: 'who', group: id, isRefused: true, hasLeft: true })
+    }
+  }
+
+  /** Posts of this group are missing. Returns whether a late `Leave` may be the cause. @param {string} id */
+  explainsGap(id) {
+    const { state } = this.#device
+    const hasLeftLate = Boolean(state.get(`leftLate/${id}`))
+    if (hasLeftLate) state.set({ [`leftLate/${id}`]: null })
+    return hasLeftLate
   }
 
   /** The recipients verify the post, so it is not verified here. @param {import('./posts.js').Post} post @param {unknown} file */

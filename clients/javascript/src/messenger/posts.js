@@ -40,9 +40,11 @@ export class Posts {
     const roster = rosters.find(id)
     if (roster && roster.bot !== bot) return
     const isMember = rosters.isMember(id) && !(position <= self.stored.joined?.old)
-    const mayRejoin = author === ownerOf(id) && roster?.counts[self.permalink] > 1
     const last = state.get(`post/${id}`)
-    if (isMember && !mayRejoin && post.number > last + 1) {
+    const hasGap = post.number > last + 1
+    const hasLeftLate = hasGap && messenger.lateMembers.explainsGap(id)
+    const mayRejoin = author === ownerOf(id) && roster?.counts[self.permalink] > 1 && !hasLeftLate
+    if (isMember && !mayRejoin && hasGap) {
       const what = `Post ${post.number} of a group follows post ${last}, so those in between are missing`
       this.#device.report(new SignetError('withheld', what, { group: id }))
       messenger.groups.askOwner(id)
