@@ -20,7 +20,7 @@ const advice = {
   gap: 'The cluster was probably restored from a backup. Send those messages again if they matter; later messages are not affected.',
   // The client has stopped. Messages that were not accepted yet stay in the store.
   unreachable: 'Check the URL and that a node is listening there. For a web page, its origin must be in listen.origins in cluster.conf.',
-  login_refused: 'The node does not know this device, or the device was removed. An invitation works for one device only. If the cluster was created again, use a new store.',
+  login_refused: 'The node does not know this device, or the device was removed. An invitation works for one device only, and a recovery key only until it is replaced. If the cluster was created again, use a new store.',
   not_invited: 'Pass a word or link from the operator as `invitation`. If you did, it is mistyped, used up or expired, or the cluster is closed.',
   banned: 'The operator has banned or erased this identity. The inbox of a banned identity is kept.',
   node_key: 'Another server may be answering. If you trust the new key, pass it as nodeKey. If the cluster was created again, use a new store.',

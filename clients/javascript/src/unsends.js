@@ -69,8 +69,18 @@ export class Unsends {
 
   /** Starts the unsends that an earlier run has not finished. */
   resume() {
+    for (const [, sent] of this.#device.state.under('unsend/')) this.#start(sent)
+  }
+
+  /** Another device has unsent this message. Only this one knows whether it was resent under a new link. @param {import('./message.js').Facts} [sent] */
+  followResend(sent) {
+    const resent = sent && this.#device.resends.find(sent.link)
+    if (resent) this.#start({ to: sent.to, group: sent.group, ...resent })
+  }
+
+  /** @param {Sent} sent */
+  #start(sent) {
     const device = this.#device
-    for (const [, sent] of device.state.under('unsend/'))
-      device.client.takeBack(sent).catch((error) => device.isClosing || device.report(error))
+    device.client.takeBack(sent).catch((error) => device.isClosing || device.report(error))
   }
 }

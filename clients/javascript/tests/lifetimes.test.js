@@ -31,9 +31,9 @@ const pass = (days) => server.advanceTo(server.day + days)
 const deviceKeys = async (store) => (await rowsOf(store, 'reading'))[0].map(({ secret }) => secret)
 
 /** The text of the first file in the history, or the code of the error. */
-const contentsAt = (me) =>
+const contentsAt = (me, chat) =>
   me
-    .history()[0]
+    .history(chat)[0]
     .file.blob()
     .then(
       (blob) => blob.text(),
@@ -215,6 +215,24 @@ test('a recovered device holds a file that no device had acknowledged', async (t
   const unprotected = await open({ store: otherStore, holdFilesMs: 0 })
   await until(async () => (await contentsAt(unprotected)) === 'not_found')
   assert.equal(await contentsAt(await open({ store })), 'result')
+})
+
+test("a device holds a file that the person's other device has posted", async (t) => {
+  const open = messengers(t, node)
+  const [store, otherStore] = [memoryStore(), memoryStore()]
+  const [phone, careless] = [await open(), await open({ store: otherStore, holdFilesMs: 0 })]
+  const laptop = await open({ store, identity: await phone.addDevice() })
+  const { id } = await phone.createGroup('Own')
+  for (const to of [id, careless.permalink])
+    await phone.send(to, new File(['result'], 'result.pdf'), { text: 'a file' })
+  await until(() => texts(laptop).length === 2 && texts(phone).length === 2 && texts(careless).length === 1)
+  await laptop.removeDevice(phone.device)
+  await Promise.all([phone, laptop, careless].map((each) => each.close()))
+  for (const each of [store, otherStore]) await visit(open, each)
+  await pass(101)
+  const unprotected = await open({ store: otherStore, holdFilesMs: 0 })
+  await until(async () => (await contentsAt(unprotected)) === 'not_found')
+  assert.equal(await contentsAt(await open({ store }), id), 'result')
 })
 
 test('the signet command deletes an old key by both clocks, also when nothing is new', async (t) => {

@@ -247,7 +247,9 @@ export class Groups {
   post(draft, isOfEarlierRun) {
     if (this.#device.closed) throw this.#device.closed
     if (unbase64(draft.body).length > postBytesMax || [draft.type, draft.contentType].some(isTooLong)) {
-      throw new SignetError('too_large', `A message to a group can have at most ${postBytesMax} bytes`)
+      throw new SignetError('too_large', `A message to a group can have at most ${postBytesMax} bytes`, {
+        advice: 'Send larger content as a file.'
+      })
     }
     this.#device.receiver.noteCall()
     const name = sortable(++this.#lastDraft)

@@ -155,9 +155,10 @@ export class Messenger {
     }
   }
 
-  async #keepOwn(facts) {
+  async #keepOwn(facts, holdsFile = false) {
     const isNew = !(await this.history.find(facts.link))
     const kept = await this.history.add({ ...facts, isRead: true })
+    if (kept && holdsFile) this.heldFiles.hold(facts)
     if (kept && isNew) this.#device.emit('sent', new Message(this.#device, kept))
   }
 
@@ -171,18 +172,29 @@ export class Messenger {
     await this.history.takeBack(self.permalink, link)
   }
 
+  /** The nodes have erased a message. If it is ours, our devices delete their copies. @param {string} link */
+  async dropOwnCopies(link) {
+    const { permalink } = this.#device.self
+    const { from, to, group } = (await this.history.find(link)) ?? {}
+    if (from !== permalink || to === permalink || group) return
+    this.tellOwn({ what: 'back', link })
+    await this.history.takeBack(permalink, link)
+  }
+
   /** A message or a note, opened. @param {Facts} facts @param {import('../cutoff.js').Standing} standing */
   async take(facts, standing) {
     const { self, clock } = this.#device
     const { position, index, link } = facts
     if (facts.private && facts.type === noteType) return this.#takeNote(facts, standing)
     if (await this.unconfirmed.takeRefusal(facts)) return
-    if (facts.group && facts.from === self.permalink) return this.#keepOwn(facts)
+    const isOwnPost = facts.group && facts.from === self.permalink
     const { old = 0, read = old } = self.stored.joined ?? {}
     const isOld = position <= old
     // A recovered device also holds the earlier files that no device has acknowledged.
-    const isNewFile = position > Math.min(old, read) && facts.type === fileType
+    const isUnacknowledged = position > Math.min(old, read)
+    const isNewFile = isUnacknowledged && facts.type === fileType && !(isOwnPost && facts.device === self.key)
     if (isNewFile) await this.heldFiles.refreshRule()
+    if (isOwnPost) return this.#keepOwn(facts, isNewFile)
     const kept = await this.history.add({ ...facts, isRead: isOld })
     if (!kept && facts.expires <= clock.reached) this.#device.emit('gone', { position, index, link })
     if (!kept) return
@@ -230,8 +242,10 @@ export class Messenger {
     if (note.what === 'marks') await this.marks.take(note, facts)
     if (note.what === 'back' && isHexId(note.link)) {
       this.#device.keyRequests.drop(note.link, from)
+      const isOfOtherDevice = isOwn && device !== this.#device.self.key
+      if (isOfOtherDevice) this.#device.unsends.followResend(await this.history.find(note.link))
       await this.history.takeBack(from, note.link)
-      if (isOwn && device !== this.#device.self.key) await this.#device.sender.noteErased(note.link)
+      if (isOfOtherDevice) await this.#device.sender.noteErased(note.link)
     }
     if (note.what === 'contact' && isOwn) this.contacts.merge(note)
   }

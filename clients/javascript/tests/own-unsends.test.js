@@ -1,0 +1,50 @@
+// An unsend reaches the copies that only one of the author's devices knows of.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { memoryStore } from 'signet-client'
+import { Prover } from '../src/prover.js'
+import { has, texts } from './messengers.js'
+import { start } from './restores.js'
+import { until } from './support.js'
+
+test("erase() of a sent message deletes it from the author's devices", async (t) => {
+  const { open } = await start(t)
+  const [phone, reader] = await Promise.all([open(), open()])
+  await reader.close()
+  const recoveryKey = await phone.makeRecoveryKey({ history: true })
+  await phone.erase(await phone.send(reader.permalink, 'erased'))
+  await phone.send(reader.permalink, 'kept')
+  const found = await open({ recoveryKey })
+  await has(found, 'kept')
+  assert.deepEqual([texts(phone), texts(found)], [['kept'], ['kept']])
+})
+
+test("an unsend by the author's other device finds a message that a restore has renumbered", async (t) => {
+  const { open, backUp, restore } = await start(t)
+  const stores = { phone: memoryStore(), laptop: memoryStore() }
+  const reader = await open({ marks: false })
+  let phone = await open({ store: stores.phone })
+  let laptop = await open({ store: stores.laptop, identity: await phone.addDevice() })
+  await laptop.send(laptop.permalink, 'joined')
+  backUp()
+  t.mock.method(Prover.prototype, 'ask', () => {})
+  const lost = await phone.send(reader.permalink, 'lost')
+  await phone.send(reader.permalink, 'regretted')
+  await Promise.all([has(laptop, 'regretted'), has(reader, 'regretted')])
+  await Promise.all([phone.close(), laptop.close()])
+  // The first message is no longer kept, as after its proof, so the second gets a new number.
+  for (const [key, text] of Object.entries(await stores.phone.load())) {
+    if (key.startsWith('answered/') && JSON.parse(text).link === lost.link) await stores.phone.write({ [key]: null })
+  }
+  await restore()
+  phone = await open({ store: stores.phone })
+  await phone.send(reader.permalink, 'kept')
+  await has(reader, 'kept')
+  assert.deepEqual(texts(reader), ['lost', 'regretted', 'regretted', 'kept'])
+  laptop = await open({ store: stores.laptop })
+  await laptop
+    .history()
+    .find(({ text }) => text === 'regretted')
+    .takeBack()
+  await until(() => texts(reader).join() === 'lost,kept')
+})
