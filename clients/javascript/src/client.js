@@ -231,7 +231,7 @@ export class Signet {
     this.#device.keyRequests.drop(link)
     if ((message.from ?? this.permalink) === this.permalink) this.#device.keyRequests.noteUnsent(link)
     await this.#device.sender.noteErased(link)
-    await this.#device.messenger?.dropOwnCopies(link)
+    await this.#device.messenger?.deleteCopies(link)
   }
 
   /** @param {import('signet-client').Place & { to: string }} sent */

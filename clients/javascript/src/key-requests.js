@@ -67,7 +67,7 @@ export class KeyRequests {
 
   /** Sends the key to a device for which the message was meant, or reports the loss. @param {any} note @param {Uint8Array} head @param {Facts} by */
   async answer(note, head, { from, device, fromRemovedDevice }) {
-    const { state, self, keys, sender, readers, attachment, clock, unsends } = this.#device
+    const { state, self, keys, sender, readers, attachment, clock, unsends, directory } = this.#device
     const { link, n, previous, time, expires } = note
     if (note.device !== self.key || !isHexId(link) || fromRemovedDevice || !state.get(`lane/${from}`)) return
     if (![n, time, expires ?? 0].every(Number.isSafeInteger) || expires <= clock.reached) return
@@ -76,11 +76,14 @@ export class KeyRequests {
     await readers.refresh(connection, [from])
     if (state.get(`unsent/${link}`) || state.get(`back/${link}${self.permalink}`) || unsends.isPending(link)) return
     const addressed = state.get(`addressed/${from}`) ?? {}
+    // A recovered device has deleted the secret of its recovery key, to which a resent message may be encrypted.
+    const { paper, lineages } = directory.known(from)
+    const addressees = paper && lineages[device] ? [device, paper] : [device]
     // A stolen device has the keys of the last 7 days anyway, and must not get those of older messages.
     const isEntitled =
       Date.now() - time < graceMs &&
       readers.of(from).able.includes(device) &&
-      keyNamesIn(head).some((name) => addressed[name]?.device === device)
+      keyNamesIn(head).some((name) => addressees.includes(addressed[name]?.device))
     const secret = isEntitled && attempt(() => unseal(head, keys.pairs))
     const parties = { author: unhex(self.permalink), recipient: unhex(from), signingKey: self.pair.publicKey }
     const place = () => ({

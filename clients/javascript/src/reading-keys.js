@@ -110,7 +110,7 @@ export class ReadingKeys {
     )
     if (kept.length === all.length) return
     const names = this.pairs
-      .filter((_, i) => !kept.includes(all[i]) && !all[i].isOnPaper)
+      .filter((_, i) => !kept.includes(all[i]))
       .map(({ publicKey }) => hex(publicKey.subarray(0, 4)))
     this.#device.state.shred({ reading: kept, deletedKeys: [...this.deleted, ...names].slice(-deletedMax) })
     this.#load()

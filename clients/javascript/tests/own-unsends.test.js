@@ -1,5 +1,6 @@
-// An unsend reaches the copies that only one of the author's devices knows of.
+// An unsend reaches the copies on the author's devices, and those that a restore or a late acknowledgement has left.
 import assert from 'node:assert/strict'
+import { File } from 'node:buffer'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
 import { Prover } from '../src/prover.js'
@@ -17,6 +18,17 @@ test("erase() of a sent message deletes it from the author's devices", async (t)
   const found = await open({ recoveryKey })
   await has(found, 'kept')
   assert.deepEqual([texts(phone), texts(found)], [['kept'], ['kept']])
+})
+
+test('erase() of a sent message deletes it at a recipient who has read but not acknowledged it', async (t) => {
+  const { node, open } = await start(t)
+  node.signet(['retention', 'set', '--read', '30d', '--data', node.path('data')])
+  const [author, reader] = await Promise.all([open(), open()])
+  await author.send(reader.permalink, new File(['result'], 'result.pdf'), { text: 'unopened' })
+  const sent = await author.send(reader.permalink, 'erased')
+  await has(reader, 'erased')
+  await author.erase(sent)
+  await until(() => texts(reader).join() === 'unopened')
 })
 
 test("an unsend by the author's other device finds a message that a restore has renumbered", async (t) => {

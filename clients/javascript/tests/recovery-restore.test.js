@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
+import { Prover } from '../src/prover.js'
 import { has, rowsOf, texts } from './messengers.js'
 import { closeWhenProved, start } from './restores.js'
 import { until } from './support.js'
@@ -44,6 +45,24 @@ for (const name of ['phone', 'laptop']) {
     )
   })
 }
+
+test('a recovered device gets a message that is resent after it has deleted the recovery key', async (t) => {
+  const { open, backUp, restore } = await start(t)
+  const [authorStore, store] = [memoryStore(), memoryStore()]
+  const [author, lost] = await Promise.all([open({ store: authorStore }), open()])
+  const recoveryKey = await lost.makeRecoveryKey({ history: true })
+  await lost.close()
+  backUp()
+  t.mock.method(Prover.prototype, 'ask', () => {})
+  await author.send(lost.permalink, 'resent')
+  await author.close()
+  await restore()
+  const found = await open({ store, recoveryKey })
+  await until(async () => (await rowsOf(store, 'reading'))[0].every(({ isOnPaper }) => !isOnPaper))
+  await (await open({ store: authorStore })).send(found.permalink, 'new')
+  await Promise.all([has(found, 'resent'), has(found, 'new')])
+  assert.deepEqual(found.missing, [])
+})
 
 test('an unchanged account snapshot is saved again after a restore without files, and only then', async (t) => {
   const { open, backUp, restore } = await start(t)

@@ -172,13 +172,11 @@ export class Messenger {
     await this.history.takeBack(self.permalink, link)
   }
 
-  /** The nodes have erased a message. If it is ours, our devices delete their copies. @param {string} link */
-  async dropOwnCopies(link) {
+  /** The nodes have erased a message. If it is ours, the devices that have read it delete their copies. @param {string} link */
+  async deleteCopies(link) {
     const { permalink } = this.#device.self
     const { from, to, group } = (await this.history.find(link)) ?? {}
-    if (from !== permalink || to === permalink || group) return
-    this.tellOwn({ what: 'back', link })
-    await this.history.takeBack(permalink, link)
+    if (from === permalink && to !== permalink && !group) await this.takeBack({ to, link })
   }
 
   /** A message or a note, opened. @param {Facts} facts @param {import('../cutoff.js').Standing} standing */
