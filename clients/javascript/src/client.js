@@ -257,9 +257,8 @@ export class Signet {
   }
 
   async #unsend (sent) {
-    const { attachment, messenger, readers, resends, sender, unsends } = this.#device
+    const { attachment, messenger, resends, sender, unsends } = this.#device
     const { link } = sent
-    const erase = () => unsends.retry(() => this.erase(sent))
     await unsends.retry(() => attachment.attached())
     const resent = resends.find(link)
     await sender.noteErased(link)
@@ -267,7 +266,16 @@ export class Signet {
       await this.takeBack({ to: sent.to, group: sent.group, ...resent })
       resends.drop(link)
     }
-    await messenger?.takeBack(sent)
+    const { answered } = await messenger?.takeBack(sent) ?? {}
+    const result = await this.#eraseOrAsk(sent)
+    await answered
+    if (answered && this.#device.closed) throw this.#device.closed
+    return result
+  }
+
+  async #eraseOrAsk (sent) {
+    const { attachment, messenger, readers, unsends } = this.#device
+    const erase = () => unsends.retry(() => this.erase(sent))
     if (sent.group) {
       // Members delete their own copies when asked. Those on the nodes are erased as well.
       await unsends.retryForNewPost(erase).catch(ignoreIfTooLate)

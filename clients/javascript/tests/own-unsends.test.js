@@ -4,6 +4,7 @@ import { File } from 'node:buffer'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
 import { Prover } from '../src/prover.js'
+import { Sender } from '../src/sender.js'
 import { has, texts } from './messengers.js'
 import { start } from './restores.js'
 import { until } from './support.js'
@@ -59,4 +60,31 @@ test("an unsend by the author's other device finds a message that a restore has 
     .find(({ text }) => text === 'regretted')
     .takeBack()
   await until(() => texts(reader).join() === 'lost,kept')
+})
+
+test('takeBack() resolves only after the cluster has accepted the request to the recipients', async (t) => {
+  const { open } = await start(t)
+  const [author, reader] = await Promise.all([open({ marks: false }), open({ marks: false })])
+  const { id } = await author.createGroup('Team', [reader.permalink])
+  const sent = [await author.send(reader.permalink, 'message'), await author.send(id, 'post')]
+  await Promise.all([has(reader, 'message'), has(reader, 'post'), has(author, 'post')])
+  // The nodes' copies are erased before each request is sent.
+  const { erase } = author
+  const { send } = Sender.prototype
+  let erased, noteErased
+  const accepted = []
+  t.mock.method(author, 'erase', (place) => erase.call(author, place).finally(() => noteErased()))
+  t.mock.method(Sender.prototype, 'send', async function (draft, ...more) {
+    if (!Buffer.from(draft.body, 'base64url').includes('"back"')) return send.call(this, draft, ...more)
+    await erased
+    const outcome = await send.call(this, draft, ...more)
+    accepted.push(draft)
+    return outcome
+  })
+  for (const each of sent) {
+    erased = new Promise((resolve) => (noteErased = resolve))
+    await each.takeBack()
+    assert.equal(accepted.splice(0).length, 1)
+  }
+  await until(() => texts(reader).length === 0)
 })

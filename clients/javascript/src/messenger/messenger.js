@@ -122,7 +122,7 @@ export class Messenger {
   /** A note to our other devices, if there are any. @param {object} fields @param {Uint8Array} [bytes] @param {object} [more] */
   tellOwn(fields, bytes, more) {
     const { self, directory, sender } = this.#device
-    if (directory.known(self.permalink).devices.length > 1) sender.note(self.permalink, fields, bytes, more)
+    if (directory.known(self.permalink).devices.length > 1) return sender.note(self.permalink, fields, bytes, more)
   }
 
   /** A message of ours stands. Posts come back from their room. @param {import('../message.js').Draft} draft @param {any} outcome */
@@ -162,21 +162,23 @@ export class Messenger {
     if (kept && isNew) this.#device.emit('sent', new Message(this.#device, kept))
   }
 
-  /** @param {Facts} sent */
+  /** Resolves once the notes are queued. `answered` resolves when they have an outcome, or the client has ended. @param {Facts} sent */
   async takeBack({ to, link, group }) {
     const { sender, self } = this.#device
     const note = { what: 'back', link }
-    if (group) this.groups.postNote(group, note)
-    else sender.note(to, note)
-    if (!group) this.tellOwn(note)
+    const notes = group ? [this.groups.postNote(group, note)] : [sender.note(to, note), this.tellOwn(note)]
+    const answered = Promise.allSettled(notes)
     await this.history.takeBack(self.permalink, link)
+    return { answered }
   }
 
   /** The nodes have erased a message. If it is ours, the devices that have read it delete their copies. @param {string} link */
   async deleteCopies(link) {
     const { permalink } = this.#device.self
     const { from, to, group } = (await this.history.find(link)) ?? {}
-    if (from === permalink && to !== permalink && !group) await this.takeBack({ to, link })
+    if (from !== permalink || to === permalink || group) return
+    const { answered } = await this.takeBack({ to, link })
+    await answered
   }
 
   /** A message or a note, opened. @param {Facts} facts @param {import('../cutoff.js').Standing} standing */
