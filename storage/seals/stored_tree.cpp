@@ -114,10 +114,13 @@ std::optional<sealed_batch> find_sealed_batch(const read_txn& txn, log_index ind
 }
 
 digest leaf_from_bytes(const read_txn& txn, log_index index) {
+  const auto rows = txn.rows_so_far();
   const auto record = get<table::log>(txn, {index});
   if (!record)
     throw_hole(value(index));
-  return leaf_of(record_hash(index, *record), find_batch(txn, index, *record, kept_since(txn)));
+  const auto leaf = leaf_of(record_hash(index, *record), find_batch(txn, index, *record, kept_since(txn)));
+  txn.forget_rows(rows);  // A caller reads many records in one transaction, and each can have a megabyte.
+  return leaf;
 }
 
 bool is_placed(const read_txn& txn, log_index index, const lane_id& lane, lane_number n, std::uint32_t leaf) {

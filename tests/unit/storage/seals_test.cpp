@@ -118,6 +118,20 @@ BOOST_AUTO_TEST_CASE(a_sealing_key_belongs_to_one_node_and_its_next_one_takes_it
   BOOST_TEST((w.world.apply(spoilt(head, other, [](auto&) {})).code == ec::ok));
 }
 
+BOOST_AUTO_TEST_CASE(computing_leaves_keeps_no_decrypted_record_in_memory) {
+  sealed_world w;
+  w.pass(100);
+  w.world.commit();
+  const auto txn = w.world.env->read();
+  const auto rows = txn.rows_so_far();
+  const auto size = value(w.world.index());
+  slow_root(txn, 0, size);
+  BOOST_TEST(txn.rows_so_far() == rows);
+  for (std::uint64_t index = 1; index <= size; ++index)
+    BOOST_REQUIRE(get<table::log>(txn, {log_index{index}}).has_value());
+  BOOST_TEST(txn.rows_so_far() > rows); // otherwise the first check proves nothing
+}
+
 BOOST_AUTO_TEST_CASE(roots_are_those_of_the_definition_however_the_log_was_sealed) {
   sealed_world w;
   std::uint64_t size = 0;
