@@ -10,7 +10,7 @@ import { isIn, membersOf, ownerOf } from './rosters.js'
  * has the posts of that period, so the owner forwards them.
  *
  * A repair also removes the former members from the room. If another device of the owner has added one of them meanwhile, the room has
- * lost that member in the same way. So it has if a `Leave` or a removal is sent late, after that member has been added again.
+ * lost that member in the same way. This also happens if a `Leave` or a removal is sent after that member has been added again.
  *
  * Durable: `late/ID`: {members, since}. `since` is the local time at which the repair began. `former/ID`: whom the last repair has removed.
  * `leftLate/ID`: the room has had a late `Leave` of this identity.
