@@ -269,7 +269,6 @@ export class Signet {
     const { answered } = await messenger?.takeBack(sent) ?? {}
     const result = await this.#eraseOrAsk(sent)
     await answered
-    if (answered && this.#device.closed) throw this.#device.closed
     return result
   }
 

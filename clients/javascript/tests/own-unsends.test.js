@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { File } from 'node:buffer'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
+import { Groups } from '../src/messenger/groups.js'
 import { Prover } from '../src/prover.js'
 import { Sender } from '../src/sender.js'
 import { has, texts } from './messengers.js'
@@ -87,4 +88,36 @@ test('takeBack() resolves only after the cluster has accepted the request to the
     assert.equal(accepted.splice(0).length, 1)
   }
   await until(() => texts(reader).length === 0)
+})
+
+test('takeBack() of a post fails if its author has been removed from the group meanwhile', async (t) => {
+  const { open } = await start(t)
+  const [owner, member] = await Promise.all([open({ marks: false }), open({ marks: false })])
+  const { id } = await owner.createGroup('Team', [member.permalink])
+  await until(() => member.groups.length === 1)
+  const sent = await member.send(id, 'post')
+  await Promise.all([has(owner, 'post'), has(member, 'post')])
+  // The removal arrives after the unsend has been queued.
+  const { refresh } = Groups.prototype
+  const delayed = t.mock.method(Groups.prototype, 'refresh', async function (...given) {
+    delayed.mock.restore()
+    await owner.changeGroup(id, { remove: [member.permalink] })
+    await until(() => member.groups.length === 0)
+    return refresh.apply(this, given)
+  })
+  await assert.rejects(sent.takeBack(), { code: 'not_a_member' })
+  assert.deepEqual(texts(owner, id), ['post'])
+})
+
+test('erase() fails if the client closes before the cluster has the request to delete the copies', async (t) => {
+  const { open } = await start(t)
+  const [author, reader] = await Promise.all([open({ marks: false }), open({ marks: false })])
+  await reader.close()
+  const sent = await author.send(reader.permalink, 'erased')
+  const flush = t.mock.method(Sender.prototype, 'flush', () => {})
+  const erased = assert.rejects(author.erase(sent), { code: 'closed' })
+  await until(() => texts(author).length === 0)
+  await author.close()
+  flush.mock.restore()
+  await erased
 })

@@ -16,6 +16,15 @@ import { Unconfirmed } from './unconfirmed.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
+/**
+ * The recipient of an unsend cannot read notes, or is not in the cluster. `takeBack()` then sends a person an ordinary request, and
+ * repeats the unsend of a post when the room bot is back.
+ * @param {import('../errors.js').SignetError} error
+ */
+function ignoreIfNoReader(error) {
+  if (!['not_for_here', 'not_private'].includes(error.code)) throw error
+}
+
 /** What `messenger: true` adds, and which of its parts takes which note (docs/protocol.md, 17.1). */
 export class Messenger {
   #device
@@ -162,12 +171,13 @@ export class Messenger {
     if (kept && isNew) this.#device.emit('sent', new Message(this.#device, kept))
   }
 
-  /** Resolves once the notes are queued. `answered` resolves when they have an outcome, or the client has ended. @param {Facts} sent */
+  /** Resolves once the notes are queued. `answered` resolves when the cluster has them, and rejects if it refuses one. @param {Facts} sent */
   async takeBack({ to, link, group }) {
     const { sender, self } = this.#device
     const note = { what: 'back', link }
     const notes = group ? [this.groups.postNote(group, note)] : [sender.note(to, note), this.tellOwn(note)]
-    const answered = Promise.allSettled(notes)
+    const answered = Promise.all(notes.map((each) => each?.catch(ignoreIfNoReader)))
+    answered.catch(() => {}) // The caller may fail before it waits for this.
     await this.history.takeBack(self.permalink, link)
     return { answered }
   }
