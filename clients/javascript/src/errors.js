@@ -1,7 +1,7 @@
 /** What to do about each error. Codes that the protocol has keep the protocol's name. */
 const advice = {
   // A message was refused, and is not sent again.
-  not_for_here: 'The recipient is not published in this cluster: check the permalink, or have the recipient log in once. An erased identity cannot be written to.',
+  not_for_here: 'The recipient is not published in this cluster: check the permalink, or have the recipient log in once. An erased identity cannot be written to. For a group, ask the operator to deploy the room bot again.',
   too_large: 'A message can have about 196,000 bytes, and its type 128. Send larger content as a file, up to the storage.file_bytes_max of the node.',
   malformed: 'The data does not follow the protocol. Please report this as a bug.',
   bad_signature: 'The signature is invalid. Please report this as a bug.',

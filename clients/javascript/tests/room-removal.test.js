@@ -231,6 +231,7 @@ test('no group is created while the room bot is removed', async (t) => {
   assert.deepEqual(owner.groups, [])
   node.deployRooms()
   await assert.rejects(owner.createGroup('Care', ['ab'.repeat(32)]), /is unknown or was erased/)
+  await assert.rejects(owner.createGroup('Care', anna.permalink), { code: 'invalid_argument' })
   await owner.createGroup('Care', [anna.permalink])
   await until(() => anna.groups.length === 1)
   assert.deepEqual(owner.groups, anna.groups)

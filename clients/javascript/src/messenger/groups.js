@@ -34,6 +34,11 @@ const rosterNote = (/** @type {string} */ group, /** @type {Roster} */ { name, b
   bot
 })
 
+/** @param {unknown} members */
+function checkList(members) {
+  if (!Array.isArray(members)) throw wrong('Pass the members of a group as an array of permalinks')
+}
+
 /** Durable: `wish/…`, posts without a key yet. */
 export class Groups {
   #device
@@ -81,6 +86,7 @@ export class Groups {
     } = this.#device
     if (typeof name !== 'string' || join(name).length > nameBytesMax)
       throw wrong(`The name of a group must be a string of at most ${nameBytesMax} bytes`)
+    checkList(members)
     const { bot } = await (await attachment.attached()).ask('readers', { bot: rooms })
     const noRooms = () => new SignetError('no_rooms', `The cluster has no bot named ${rooms}`)
     if (!isHexId(bot)) throw noRooms()
@@ -103,6 +109,7 @@ export class Groups {
     const { attachment, messenger, self } = this.#device
     if (ownerOf(id) !== self.permalink)
       throw new SignetError('not_authorized', 'Only the owner of a group can change its members')
+    for (const list of [add, remove]) checkList(list)
     if (remove.includes(ownerOf(id))) throw wrong('The owner cannot be removed, but can call leaveGroup()')
     // The counts must follow those of the owner's other devices.
     this.#device.receiver.noteCall()
