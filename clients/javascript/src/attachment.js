@@ -17,6 +17,8 @@ const final = ['store_failed', 'invalid_argument', 'closed']
 const farewells = ['taken_over', 'revoked_key']
 /** These end it only if every node says so in turn: one that lies must not keep us from the others. */
 const refusals = ['login_refused', 'not_invited', 'banned', 'node_key', 'other_cluster', 'protocol_error']
+/** A request fails with the error that has ended its connection. After these, it can be repeated on the next connection. */
+export const interruptions = ['disconnected', 'untrue', 'withheld', 'bad_delivery']
 /** The CONNACK code of a node that is running but cannot accept a login now. */
 const serverUnavailable = 0x88
 const unavailableAdvice =

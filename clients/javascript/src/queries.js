@@ -1,4 +1,5 @@
 // docs/protocol.md, section 21: read-only queries of bots.
+import { interruptions } from './attachment.js'
 import { join } from './crypto.js'
 import { SignetError } from './errors.js'
 import { permalinkOf, wrong } from './values.js'
@@ -41,7 +42,7 @@ export async function runQuery(attachment, bot, name, { text = '', actor }) {
       throw new SignetError('not_found', `Cannot run the query: ${answer['answer'].detail}`, {
         advice: 'Check the names of the bot, the query and the actor.'
       })
-    if (answer.code !== 'disconnected' || performance.now() > until) throw answer
+    if (!interruptions.includes(answer.code) || performance.now() > until) throw answer
     await attachment.pause(100)
   }
 }

@@ -1,9 +1,10 @@
+import { interruptions } from './attachment.js'
 import { SignetError } from './errors.js'
 import { temporary } from './outbox.js'
 
 const retryMs = 1000
 const newPostRetriesMax = 5
-const retryable = [...temporary, 'unreachable', 'disconnected', 'untrue']
+const retryable = [...temporary, ...interruptions, 'unreachable']
 
 /** @typedef {import('signet-client').Place & { to: string, group?: string }} Sent */
 

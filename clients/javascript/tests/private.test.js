@@ -224,10 +224,15 @@ test('an unsend that is made offline is finished after a restart', async (t) => 
 test('an unsend outlasts a lost connection', async (t) => {
   const open = peopleAt(t, node)
   const [author, away] = [await open(), await open()]
-  const sent = await author.send(away.permalink, 'unread')
   const { mock } = t.mock.method(Connection.prototype, 'request')
-  mock.mockImplementationOnce(() => Promise.reject(new SignetError('disconnected', 'The connection was lost')))
-  assert.equal(await sent.takeBack(), 'erased')
+  // The client itself ends a connection on which the inbox has changed, as after a restore.
+  for (const code of ['disconnected', 'withheld', 'bad_delivery']) {
+    const sent = await author.send(away.permalink, 'unread')
+    mock.mockImplementationOnce(function () {
+      return Promise.reject(this.drop(new SignetError(code, 'The connection has ended')))
+    })
+    assert.equal(await sent.takeBack(), 'erased')
+  }
 })
 
 test('signals reach who is there, and are not stored', async (t) => {
