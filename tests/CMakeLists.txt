@@ -3,6 +3,7 @@ find_package(rapidcheck REQUIRED)
 # Test programs report their own source lines. Without debug information, they compile and link faster.
 if(NOT SIGNET_SANITIZE)
   add_compile_options($<$<CONFIG:Dev>:-g0>)
+  add_link_options($<$<CONFIG:Dev>:LINKER:--strip-debug>)
 endif()
 add_library(signet_test_main STATIC support/test_main.cpp)
 target_compile_definitions(signet_test_main PUBLIC BOOST_TEST_DYN_LINK)

@@ -29,12 +29,18 @@ def suspend(process):
 
 
 def poll(condition, timeout):
-    """Returns the first true value of the condition, or None after the timeout."""
-    deadline = time.monotonic() + timeout
+    """Returns the first true value of the condition, or None after the timeout.
+
+    A slow condition, such as one that starts a process, is checked less often, so that waiting takes little CPU time.
+    """
+    began = time.monotonic()
+    deadline = began + timeout
     while not (found := condition()):
-        if time.monotonic() > deadline:
+        ended = time.monotonic()
+        if ended > deadline:
             return None
-        time.sleep(0.05)
+        time.sleep(min(max(0.05, 5 * (ended - began)), 0.4))
+        began = time.monotonic()
     return found
 
 
