@@ -42,7 +42,7 @@ const advice = {
   set_aside: 'The message is kept in me.setAside, and later messages are delivered.',
   unreadable: 'Later messages are not affected. Ask the author to send it again.',
   not_delivered: 'The message is larger than this node delivers. The operator can raise limits.outbound_packet_bytes.',
-  withheld: 'The cluster may have been restored from a backup, retention may have deleted data, or the node is withholding it. If you know of no such cause, tell the operator or use another node.',
+  withheld: 'The cluster may have been restored from a backup, retention or an unsend may have deleted data, or the node is withholding it. If you know of no such cause, tell the operator or use another node.',
   untrue: 'The client has discarded the answer and asks again. A restore from a backup can cause this. Otherwise tell the operator; without TLS, anybody on the network path can cause it.',
   bad_delivery: 'The client has discarded the delivery and asks again.',
   // A request has failed.

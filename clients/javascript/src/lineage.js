@@ -27,6 +27,12 @@ export function lineagesOf(versions) {
 }
 
 /**
+ * The keys under which a message can be meant for this device. A recovered device also stands for the recovery key.
+ * @param {{ paper?: string, lineages: Record<string, string> }} identity @param {string} device
+ */
+export const addresseesOf = ({ paper, lineages }, device) => (paper && lineages[device] ? [device, paper] : [device])
+
+/**
  * Whether `device` may read a note with history or old keys for `target`, another device of the same identity.
  * @param {Record<string, string>} lineages @param {string} device @param {string} target
  */

@@ -7,6 +7,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { memoryStore } from 'signet-client'
+import { GroupKeys } from '../src/messenger/group-keys.js'
+import { Posts } from '../src/messenger/posts.js'
+import { Readers } from '../src/readers.js'
 import { dayMs } from './lifecycle/calendar.js'
 import { Server, findFaketime } from './lifecycle/server.js'
 import { changeAnswers, has, messengers, rowsOf, texts } from './messengers.js'
@@ -215,6 +218,63 @@ test('a recovered device holds a file that no device had acknowledged', async (t
   const unprotected = await open({ store: otherStore, holdFilesMs: 0 })
   await until(async () => (await contentsAt(unprotected)) === 'not_found')
   assert.equal(await contentsAt(await open({ store })), 'result')
+})
+
+/** A member reads one post, empties the inbox, and loses the device. The author then posts a file with the same group key. */
+async function loseDeviceBeforePost(open, { history }) {
+  const authorStore = memoryStore()
+  const [author, lost] = [await open({ store: authorStore, marks: false }), await open({ marks: false })]
+  const recoveryKey = await lost.makeRecoveryKey({ history })
+  const { id } = await author.createGroup('Team', [lost.permalink])
+  await author.send(id, 'read')
+  await has(lost, 'read')
+  await lost.send(lost.permalink, 'follows the post')
+  await has(lost, 'follows the post')
+  await lost.emptyInbox()
+  await lost.close()
+  await author.send(id, new File(['result'], 'result.pdf'), { text: 'unread' })
+  await has(author, 'unread')
+  await author.close()
+  return { authorStore, recoveryKey, id, lostDevice: lost.device }
+}
+
+test('a recovery key with history gets the deleted group key of an unread post, and its file waits for it', async (t) => {
+  const open = messengers(t, node)
+  const { authorStore, recoveryKey, id, lostDevice } = await loseDeviceBeforePost(open, { history: true })
+  const store = memoryStore()
+  const recovered = await open({ store, recoveryKey })
+  await until(() => recovered.missing.some(({ chat }) => chat === id))
+  await recovered.removeDevice(lostDevice)
+  await recovered.close()
+  await visit(open, store)
+  assert.equal((await rowsOf(store, 'heldfile/')).length, 1)
+  await open({ store: authorStore })
+  const again = await open({ store })
+  await has(again, 'unread')
+  assert.equal(await contentsAt(again, id), 'result')
+  assert.deepEqual(again.missing, [])
+  await until(async () => (await rowsOf(store, 'heldfile/')).length === 0)
+})
+
+test('a recovery key without history gets no earlier group key, even if its device asks', async (t) => {
+  const open = messengers(t, node)
+  const { authorStore, recoveryKey, id } = await loseDeviceBeforePost(open, { history: false })
+  const { of } = Readers.prototype
+  const { askForEarlierKeys } = Posts.prototype
+  t.mock.method(Posts.prototype, 'askForEarlierKeys', function () {
+    Readers.prototype.of = () => ({ able: { includes: () => true } })
+    askForEarlierKeys.call(this)
+    Readers.prototype.of = of
+  })
+  const answer = t.mock.method(GroupKeys.prototype, 'answer')
+  const store = memoryStore()
+  const [recovered, author] = [await open({ store, recoveryKey }), await open({ store: authorStore })]
+  await until(() => answer.mock.calls.length > 0)
+  await answer.mock.calls[0].result
+  await author.send(recovered.permalink, 'follows any answer')
+  await has(recovered, 'follows any answer')
+  assert.deepEqual(texts(recovered, id), [])
+  assert.deepEqual(await rowsOf(store, 'heldfile/'), [])
 })
 
 test("a device holds a file that the person's other device has posted", async (t) => {

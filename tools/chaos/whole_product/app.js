@@ -57,6 +57,7 @@ const commands = {
   async erase(location) {
     await me.erase(location)
   },
+  emptyInbox: () => me.emptyInbox(),
   async invite() {
     return { identity: await me.addDevice() }
   },

@@ -1,6 +1,7 @@
 import { nameOfKey } from '../box.js'
 import { earliest, hasPassed } from '../clock.js'
 import { hash, hex, number, random, unhex } from '../crypto.js'
+import { addresseesOf } from '../lineage.js'
 import { graceMs } from '../reading-keys.js'
 import { dayMs, fingerprintOf, isHexId } from '../values.js'
 import { changesOf, membersOf, ownerOf } from './rosters.js'
@@ -129,7 +130,11 @@ export class GroupKeys {
     }
   }
 
-  /** Sends a key again to a current device of a current member, if it was made for that device or the member is this identity. @param {string} group @param {unknown} name @param {Facts} by */
+  /**
+   * Sends a key again to a current device of a current member, if it was made for that device or its recovery key, or the member is this
+   * identity.
+   * @param {string} group @param {unknown} name @param {Facts} by
+   */
   async answer(group, name, { from, device }) {
     const { attachment, directory, messenger, readers, sender, self } = this.#device
     const { rosters } = messenger.groups
@@ -137,9 +142,10 @@ export class GroupKeys {
     if (key?.group !== group || device === self.key || !rosters.isMember(group, from)) return
     const members = membersOf(rosters.find(group))
     await readers.refresh(await attachment.attached(), key.devices ? [from] : members)
+    const addressees = addresseesOf(directory.known(from), device).map(fingerprintOf)
     const isEntitled =
       from === self.permalink ||
-      (key.devices?.includes(fingerprintOf(device)) ??
+      (key.devices?.some((each) => addressees.includes(each)) ??
         this.#audienceOf(this.#recipientsOf(rosters.find(group))).audience === key.audience)
     if (!isEntitled || !directory.known(from).devices.includes(device)) return
     sender.note(from, { what: 'key', group, changes: key.changes, isResent: true }, unhex(key.secret), {

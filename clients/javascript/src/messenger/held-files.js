@@ -28,6 +28,12 @@ export class HeldFiles {
     return max
   }
 
+  /** A recovered device also holds the earlier files that no device has acknowledged. @param {import('../message.js').Facts} facts */
+  isUnacknowledged({ position }) {
+    const { old = 0, read = old } = this.#device.self.stored.joined ?? {}
+    return position > Math.min(old, read)
+  }
+
   /** The rule may have been set since the node was last asked. One answer covers all messages that were in the inbox then. */
   async refreshRule() {
     const { readers, inbox, attachment, options } = this.#device

@@ -98,6 +98,7 @@ export class Messenger {
   caughtUp(time) {
     this.handover.caughtUp()
     this.posts.finishRecheck()
+    this.posts.askForEarlierKeys()
     this.unconfirmed.dropExpired()
     for (const { id } of this.#hasMissedMessages ? this.groups.rosters.all : []) this.groups.askOwner(id)
     this.#hasMissedMessages = false
@@ -198,10 +199,8 @@ export class Messenger {
     if (facts.private && facts.type === noteType) return this.#takeNote(facts, standing)
     if (await this.unconfirmed.takeRefusal(facts)) return
     const isOwnPost = facts.group && facts.from === self.permalink
-    const { old = 0, read = old } = self.stored.joined ?? {}
-    const isOld = position <= old
-    // A recovered device also holds the earlier files that no device has acknowledged.
-    const isUnacknowledged = position > Math.min(old, read)
+    const isOld = position <= (self.stored.joined?.old ?? 0)
+    const isUnacknowledged = this.heldFiles.isUnacknowledged(facts)
     const isNewFile = isUnacknowledged && facts.type === fileType && !(isOwnPost && facts.device === self.key)
     if (isNewFile) await this.heldFiles.refreshRule()
     if (isOwnPost) return this.#keepOwn(facts, isNewFile)

@@ -10,8 +10,9 @@ import { changesOf, ownerOf } from './rosters.js'
 
 /**
  * `wasMember`: its author was in the roster when it arrived. `key`: the name of its key. `isForwarded`: it came from the owner.
+ * `isAsked`: it precedes the recovery of this device, and its key has been requested.
  * @typedef {{ id: string, signed: string, number: number, bot: string, index: number, position: number, wasMember?: boolean, key?: string,
- *   isForwarded?: boolean }} Post
+ *   isForwarded?: boolean, isAsked?: boolean }} Post
  * @typedef {import('../message.js').Facts} Facts
  */
 
@@ -115,6 +116,38 @@ export class Posts {
     } finally {
       this.#isReleasing = false
     }
+  }
+
+  /** Whether this device was recovered with a key to which earlier messages were encrypted. */
+  get #isRecoveredWithHistory() {
+    const { self, readers } = this.#device
+    const { as, read } = self.stored.joined ?? {}
+    return read !== undefined && readers.of(self.permalink).able.includes(as)
+  }
+
+  /**
+   * The inbox has been read to its end. The note with a group key precedes the posts that use it, so `--read` or `emptyInbox()` can have
+   * deleted it while the nodes still hold an unread post.
+   */
+  askForEarlierKeys() {
+    const { state, missing, messenger } = this.#device
+    const unasked = state.under('held/').filter(([, { key, isAsked }]) => !isAsked && !messenger.groups.keys.find(key))
+    if (unasked.length === 0 || !this.#isRecoveredWithHistory) return
+    const earlier = missing.all.filter(({ reason }) => reason === 'sent_before_joining')
+    for (const [name, post] of unasked) {
+      const entries = earlier.filter(({ chat, index }) => chat === post.id && index === post.index)
+      for (const { from } of entries) messenger.groups.keys.ask(post.id, post.key, from)
+      if (entries.length > 0) state.set({ [`held/${name}`]: { ...post, isAsked: true } })
+    }
+  }
+
+  /** The rule for read messages must not delete a file while its post waits for the key. @param {Facts} post */
+  async #holdFile(post) {
+    const { self, messenger } = this.#device
+    const isUnreadable = post.position <= self.stored.joined?.old && !this.#isRecoveredWithHistory
+    if (isUnreadable || !messenger.heldFiles.isUnacknowledged(post)) return
+    await messenger.heldFiles.refreshRule()
+    messenger.heldFiles.hold(post)
   }
 
   /** The names of the keys that held posts need. @returns {string[]} */
@@ -254,6 +287,7 @@ export class Posts {
       if (membership && (await groups.takeMembership(membership, outside, standing))) return true
 
       if (!(position <= self.stored.joined?.old)) groups.keys.ask(id, post.key, outside.from)
+      if (groups.rosters.find(id) && entry.object.file.length > 0) await this.#holdFile(outside)
       if (groups.rosters.find(id)) refuse('not_for_this_device', 'A post is waiting for its key')
       else if (!(position <= self.stored.joined?.old)) missing.add(outside, 'not_for_this_device')
       return false
@@ -286,6 +320,7 @@ export class Posts {
       { ...facts, fromRemovedDevice: facts.fromRemovedDevice || isUnproven },
       isUnproven && ['current', 'proven'].includes(standing) ? 'before' : standing
     )
+    if (wasHeld && !(await history.find(facts.link))) messenger.heldFiles.release(facts.link)
     return true
   }
 }

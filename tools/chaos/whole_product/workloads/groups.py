@@ -1,7 +1,7 @@
 """Posts in a private group of messengers, while its members change and one of them recovers from the loss of her device."""
 import random
 
-from .. import late_recovery_key
+from .. import recovery_keys
 from ..environment import Environment
 from ..private_group import PrivateGroup
 
@@ -23,5 +23,5 @@ def check(env: Environment) -> None:
     """The common checks have covered the delivery of posts. Changes start again with the next operation."""
     group: PrivateGroup = env.state["groups"]
     env.eventually(group.check_unsent, 70)
-    late_recovery_key.after_operation(env)
+    recovery_keys.after_operation(env)
     group.may_change = True

@@ -1,4 +1,4 @@
-"""A recovery key with history is made after a backup. After a restore, it must recover both earlier and later messages."""
+"""A recovery key with history must recover the messages that the nodes hold, also after a restore or an emptied inbox."""
 import contextlib
 
 from .environment import Environment
@@ -21,10 +21,15 @@ class UnmodelledMessenger(App):
     def connect(self) -> None:
         self.env.until(f"{self.name} attaches", self.attach, 90)
 
+    def call(self, command: str, **options: object) -> Json:
+        if (answer := self.ask(command, timeout_s=60, **options)) is None:
+            raise Finding("messenger-fails", f"{command} of {self.name}: {self.last_error}")
+        return answer
+
     def check_history(self, *expected: str) -> None:
         texts = (self.ask("history") or {}).get("texts", [])
         if missing := [each for each in expected if each not in texts]:
-            raise Finding("lost/late-recovery-key", f"the history of {self.name} lacks '{missing[0]}'")
+            raise Finding("lost/recovery-key", f"the history of {self.name} lacks '{missing[0]}'")
 
 
 def deliver(env: Environment, reader: UnmodelledMessenger, text: str) -> None:
@@ -36,13 +41,11 @@ def deliver(env: Environment, reader: UnmodelledMessenger, text: str) -> None:
 
 
 def make_key(env: Environment) -> None:
+    """The key is newer than the backup."""
     with contextlib.closing(UnmodelledMessenger(env, f"reader-{env.now()}")) as reader:
         reader.connect()
         deliver(env, reader, EARLIER)
-        answer = reader.ask("makeRecoveryKey", timeout_s=60)
-    if not answer:
-        raise Finding("messenger-fails", f"makeRecoveryKey of {reader.name}: {reader.last_error}")
-    env.state["late recovery key"] = reader, answer["recoveryKey"]
+        env.state["late recovery key"] = reader, reader.call("makeRecoveryKey")["recoveryKey"]
 
 
 def check_recovery(env: Environment) -> None:
@@ -56,7 +59,29 @@ def check_recovery(env: Environment) -> None:
         env.eventually(lambda: recovered.check_history(EARLIER, LATER), 70)
 
 
+def check_unread_post(env: Environment) -> None:
+    """The member has emptied the inbox, so the nodes hold a post but not its group key."""
+    env.counts["recoveries of an unread post"] += 1
+    author, member = (UnmodelledMessenger(env, f"{name}-{env.now()}") for name in ("author", "member"))
+    with contextlib.closing(author):
+        with contextlib.closing(member):
+            author.connect()
+            member.connect()
+            key = member.call("makeRecoveryKey")["recoveryKey"]
+            group = author.call("createGroup", members=[member.permalink])["group"]
+            author.call("send", to=group, text="read")
+            env.eventually(lambda: member.check_history("read"), 70)
+            member.call("emptyInbox")
+        author.call("send", to=group, text="unread")
+        env.eventually(lambda: author.check_history("unread"), 70)
+        with contextlib.closing(UnmodelledMessenger(env, f"recovered-{env.now()}", recoveryKey=key)) as recovered:
+            recovered.connect()
+            env.eventually(lambda: recovered.check_history("unread"), 70)
+
+
 def after_operation(env: Environment) -> None:
+    if env.operation == "retention" and not env.newer:
+        check_unread_post(env)
     # The rule for read messages deletes what a recovery key would read.
     if env.newer or env.model.deletes_read:
         env.state.pop("late recovery key", None)
