@@ -32,15 +32,9 @@ def attach(identity, member, timeout=30):
 
 class ThreeNodes(unittest.TestCase):
     def setUp(self):
-        self.cluster = Cluster("abc")
-        self.cluster.__enter__()
-        self.addCleanup(self.close)
+        self.cluster = self.enterContext(Cluster("abc"))
         self.alice, self.bob = envelope.Identity(), envelope.Identity()
         self.leader = self.cluster.leader()
-
-    def close(self):
-        failed = not self._outcome.success
-        self.cluster.__exit__(RuntimeError if failed else None, None, None)
 
     def send(self, client, lane, texts):
         """One batch, all of it accepted. Returns the log indexes."""

@@ -141,9 +141,12 @@ class Cluster(Workspace):
     def __exit__(self, kind, value, trace):
         for each in self.members:
             each.shut_down()
-            if kind is not None:
-                sys.stderr.write(f"--- last lines of the log of {each.name}\n{each.words()[-4000:]}")
+        if kind is not None:
+            sys.stderr.write(self.log_tails())
         shutil.rmtree(self.directory, ignore_errors=True)
+
+    def log_tails(self):
+        return "".join(f"--- last lines of the log of {each.name}\n{each.words()[-4000:]}" for each in self.members)
 
     def __getitem__(self, name):
         return next(each for each in self.members if each.name == name)
@@ -206,7 +209,10 @@ class Cluster(Workspace):
         return poll(newest, timeout)
 
     def leader(self, timeout=30):
-        return wait_for("a leader", self.find_leader, timeout)
+        if found := poll(self.find_leader, timeout):
+            return found
+        running = [each.name for each in self.running()]
+        raise RuntimeError(f"a leader: not within {timeout} s; running nodes: {running}\n{self.log_tails()}")
 
     def followers(self):
         leader = self.leader()
