@@ -23,16 +23,18 @@ namespace signet::testing {
 
 inline constexpr std::chrono::seconds link_patience{20};
 
-/// A port that was free a moment ago, so that peers can be told of it before its owner listens.
+/// A free port, so that peers can be told of it before its owner listens. The socket stays bound without listening:
+/// connections are refused, the owner can still bind the port, and the kernel gives it to no other process.
 inline std::uint16_t free_port() {
-  const int fd = ::socket(AF_INET, SOCK_STREAM, 0);
+  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const int enabled = 1;
+  BOOST_REQUIRE(::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &enabled, sizeof enabled) == 0);
   sockaddr_in at{};
   at.sin_family = AF_INET;
   at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   socklen_t size = sizeof at;
   BOOST_REQUIRE(::bind(fd, reinterpret_cast<sockaddr*>(&at), size) == 0);
   ::getsockname(fd, reinterpret_cast<sockaddr*>(&at), &size);
-  ::close(fd);
   return ntohs(at.sin_port);
 }
 inline std::string loopback(std::uint16_t port) { return "127.0.0.1:" + std::to_string(port); }

@@ -8,6 +8,7 @@ import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { Signet, memoryStore } from 'signet-client'
+import { freePort } from './ports.js'
 
 const binary = process.env.SIGNET_BINARY
 if (!binary) throw new Error('SIGNET_BINARY must name the signet program under test')
@@ -17,7 +18,7 @@ export class Node {
   directory = mkdtempSync(join(tmpdir(), 'signet-js-'))
   #settings
   #process
-  #ports = { mqtt: 0, ws: 0 }
+  #ports
 
   /** settings: {SIGNET_SESSIONS_IDLE_S: '20'} and so on. */
   static async start (settings = {}) {
@@ -37,11 +38,11 @@ export class Node {
 
   /** Starts it, again on the same ports, and waits until it is ready. */
   async start () {
+    this.#ports ??= { mqtt: await freePort(), ws: await freePort() }
     const args = ['dev', '--json', '--data', this.path('data'), '--mqtt', this.#ports.mqtt, '--ws', this.#ports.ws]
     this.#process = spawn(binary, args.map(String), { env: this.#environment, stdio: ['ignore', 'pipe', 'ignore'] })
     const [line] = await once(createInterface(this.#process.stdout), 'line')
     this.ready = JSON.parse(line)
-    for (const url of this.ready.listening) this.#ports[url.split(':')[0]] = Number(url.split(':').at(-1))
   }
 
   get ws () {

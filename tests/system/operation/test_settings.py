@@ -91,7 +91,7 @@ class Files(unittest.TestCase):
             )
         self.assertRegex(
             self.node.signet("config", "show", "--data", self.node.data).stdout,
-            r'listen.mqtt = "127.0.0.1:0" +# --mqtt',
+            rf'listen.mqtt = "127.0.0.1:{self.node.address[1]}" +# --mqtt',
         )
 
     def test_the_same_words_open_it_whoever_saved_them(self):

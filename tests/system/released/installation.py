@@ -10,7 +10,7 @@ from typing import Any
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path += [str(HERE.parent / each) for each in ("support", "bucket", "gateway")]
 from node import SOURCE, Node
-from processes import free_ports, wait_for
+from processes import wait_for
 from talking import lines
 
 Json = dict[str, Any]
@@ -109,7 +109,6 @@ class Installation(Node):
         self.data.mkdir(0o700)
         (old / "keys").rename(self.data / "keys")
         self.order("restore", backup, *flags)
-        self.ports["mqtt"] = self.ports["mqtt"] or free_ports(1)[0]  # a restored node may listen only later
         self.start()
         wait_for("the restored node", lambda: self.status()["ready"])
 

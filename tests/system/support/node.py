@@ -12,7 +12,7 @@ import sys
 import time
 
 from commands import Workspace, binary, temporary_directory
-from processes import Server
+from processes import Server, free_ports
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(SOURCE / "tests/system/client"))
@@ -71,7 +71,7 @@ class Node(NodeProcess):
         self.settings = settings or {}
         self.echo = echo
         self.keep = keep
-        self.ports = {"mqtt": 0, "ws": 0}
+        self.ports = dict(zip(("mqtt", "ws"), free_ports(2)))
 
     def __enter__(self):
         try:

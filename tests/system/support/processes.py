@@ -1,25 +1,52 @@
 """Server processes on loopback, for system tests, chaos runs and benchmarks: ports, start, signals and resource usage."""
+import contextlib
+import errno
 import os
 import pathlib
+import random
 import re
 import signal
 import socket
 import subprocess
+import threading
 import time
 
-ports_given = set()
+# The range is below the ephemeral ports, which the kernel can give to another process while a node is down.
+# clients/javascript/tests/ports.js reserves blocks of the same range in the same way.
+PORT_BLOCKS = range(20000, 28800, 16)
+port_lock = threading.Lock()
+
+
+def listen(port):
+    """Returns a listening socket, or None if the port is in use."""
+    try:
+        return socket.create_server(("127.0.0.1", port))
+    except OSError as error:
+        if error.errno != errno.EADDRINUSE:
+            raise
+        return None
+
+
+def reserved_ports():
+    """A process owns a block for as long as it listens on the block's first port."""
+    with contextlib.ExitStack() as reservations:
+        for block in random.SystemRandom().sample(PORT_BLOCKS, len(PORT_BLOCKS)):
+            if reservation := listen(block):
+                reservations.enter_context(reservation)
+                for port in range(block + 1, block + PORT_BLOCKS.step):
+                    if probe := listen(port):
+                        probe.close()
+                        yield port
+    raise RuntimeError("all test ports are in use")
+
+
+unused_ports = reserved_ports()
 
 
 def free_ports(count):
-    """Ports that were free a moment ago, none of them twice: an earlier one may not be in use yet."""
-    found = []
-    while len(found) < count:
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            if (port := probe.getsockname()[1]) not in ports_given:
-                ports_given.add(port)
-                found.append(port)
-    return found
+    """Free ports that no other test gets while this process runs."""
+    with port_lock:
+        return [next(unused_ports) for _ in range(count)]
 
 
 def suspend(process):
