@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { SignetError } from 'signet-client'
+import { Connection } from '../src/connection.js'
 import { Node, next, peopleAt } from './support.js'
 
 let node
@@ -45,4 +47,14 @@ test('a query waits for the connection', async (t) => {
   const reply = me.query(bot, 'echo', { text: 'again' })
   await node.start()
   assert.equal(await reply, 'again')
+})
+
+test('a query is repeated if the client ends its connection, as it does after a restore', async (t) => {
+  const me = await peopleAt(t, node)()
+  const { mock } = t.mock.method(Connection.prototype, 'askUntil')
+  mock.mockImplementationOnce(function () {
+    return Promise.reject(this.drop(new SignetError('withheld', 'The inbox has changed')))
+  })
+  assert.equal(await me.query(bot, 'echo', { text: 'again' }), 'again')
+  assert.equal(mock.calls.filter((call) => call.arguments[1] === 'query').length, 2)
 })
