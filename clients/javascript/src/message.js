@@ -27,7 +27,7 @@ export function draftOf(
   content,
   { type, contentType = '', thread = '', replyTo = '', tag = '', expires, privacy, version } = {}
 ) {
-  if (!isHexId(to)) throw wrong(`The recipient must be a permalink of 64 hexadecimal digits, not ${to}`)
+  if (!isHexId(to)) throw wrong(`The recipient must be a permalink of 64 lowercase hexadecimal digits, not ${to}`)
   if (![thread, replyTo].every((link) => link === '' || isHexId(link)))
     throw wrong('thread and replyTo must be links of messages')
   const end = expires === undefined ? undefined : Math.round(Number(expires))

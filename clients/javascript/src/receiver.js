@@ -12,6 +12,7 @@ const handlerRetryMs = [500, 60000]
 const [callerMsMax, handlerMsMax] = [250, 10000]
 /** A message fails for these now, and maybe not on the next connection. */
 export const temporary = ['rate_limited', 'overloaded', 'unreachable', 'store_failed']
+const keyRequestedAdvice = 'The client has asked for the key, and delivers the post if a member sends it.'
 
 /** The body of a message in which a room forwards a post. @param {import('./message.js').Facts} facts */
 function postIn({ toMany, type, bytes }) {
@@ -75,8 +76,9 @@ export class Receiver {
     const { old = 0, read = old } = self.stored.joined ?? {}
     if (position > old) {
       missing.add(facts, reason)
+      const advice = group && reason === 'not_for_this_device' ? keyRequestedAdvice : undefined
       this.#device.report(
-        new SignetError('unreadable', `${what} (${reason})`, { reason, from, position, index, link, group })
+        new SignetError('unreadable', `${what} (${reason})`, { reason, from, position, index, link, group, advice })
       )
     } else if (position > read || state.get('isHandedOver')) {
       missing.add(facts, 'sent_before_joining')

@@ -341,6 +341,8 @@ export class Self {
       if (add && !remove && previous.devices.length === devicesMax)
         throw new SignetError('too_large', `An identity has at most ${devicesMax} devices: remove one`)
       const devices = [...previous.devices.filter((each) => each !== remove), ...(add ? [hex(add.publicKey)] : [])]
+      if (devices.length === 0)
+        throw wrong('The last device of an identity cannot be removed; add another device or a recovery key first')
       const pairs = new Map(
         [...seeds.map(pairOf), add, also].filter(Boolean).map((pair) => [hex(pair.publicKey), pair])
       )

@@ -38,7 +38,7 @@ export const wrong = (/** @type {string} */ what) => new SignetError('invalid_ar
 
 /** @param {string} value */
 export function permalinkOf(value) {
-  if (!isHexId(value)) throw wrong(`A permalink must be 64 hexadecimal digits, not ${value}`)
+  if (!isHexId(value)) throw wrong(`A permalink must be 64 lowercase hexadecimal digits, not ${value}`)
   return value
 }
 

@@ -55,6 +55,11 @@ test('the owner of a group recovers without history, and goes on as its owner', 
   assert.equal(found.missing.find(({ link }) => link === unseen.link).reason, 'sent_before_joining')
 })
 
+test('the last device cannot be removed', async (t) => {
+  const me = await messengers(t, node)()
+  await assert.rejects(me.removeDevice(me.device), { code: 'invalid_argument', message: /The last device/ })
+})
+
 test('a recovery key brings back the history that a removed device gave it', async (t) => {
   const open = messengers(t, node)
   const [one, friend] = [await open(), await open()]
