@@ -201,7 +201,9 @@ class PrivateGroup:
             self.env.counts["group leaves"] += 1
             command = functools.partial(self.visitor.ask, "leaveGroup", group=self.id)
         else:
-            change = {"add" if self.is_visitor_in else "remove": [self.visitor.permalink]}
+            # Adding a present member again must not cost that member any post.
+            added = [self.visitor.permalink, self.anna.permalink]
+            change = {"add": added} if self.is_visitor_in else {"remove": [self.visitor.permalink]}
             command = functools.partial(
                 rng.choice((self.phone, self.laptop)).ask, "changeGroup", group=self.id, **change
             )

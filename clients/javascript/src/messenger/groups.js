@@ -105,7 +105,10 @@ export class Groups {
   }
 
   /** @param {string} id @param {{ add?: string[], remove?: string[] }} change */
-  async change(id, { add = [], remove = [] }) {
+  async change(id, change) {
+    const { add = [], remove = [], ...others } = change
+    const [unknown] = Object.keys(others)
+    if (unknown && !change.add && !change.remove) throw wrong(`A change of a group has add or remove, not ${unknown}`)
     const { attachment, messenger, self } = this.#device
     if (ownerOf(id) !== self.permalink)
       throw new SignetError('not_authorized', 'Only the owner of a group can change its members')
@@ -123,7 +126,10 @@ export class Groups {
     const { name, bot } = roster
     const countOf = (/** @type {string} */ who) => this.rosters.find(id)?.counts[who] ?? 0
     remove = [...new Set(remove.map(permalinkOf))].filter((who) => isIn(countOf(who)))
-    add = [...new Set(add.map(permalinkOf))].filter((who) => !isIn(countOf(who)))
+    const named = [...new Set(add.map(permalinkOf))]
+    add = named.filter((who) => !isIn(countOf(who)))
+    // A listed member may have left without the owner's knowledge, so their count must exceed that of a leave.
+    const renewed = named.filter((who) => isIn(countOf(who)) && who !== ownerOf(id) && !remove.includes(who))
     if (membersOf(roster).length + add.length - remove.length > membersMax)
       throw wrong(`A group has at most ${membersMax} members`)
     if (add.length > 0) await readers.refresh(await attachment.attached(), add)
@@ -136,20 +142,27 @@ export class Groups {
         advice: 'Check the permalink. Each member must have logged in once with the JavaScript client.'
       })
     }
+    const admitted = [...add, ...renewed]
+    const stepOf = (/** @type {string} */ who) => Number(admitted.includes(who)) + Number(isIn(countOf(who)))
     /** @type {[string, number][]} */
-    const changed = [...add, ...remove].map((who) => [
-      who,
-      countOf(who) + Number(isIn(countOf(who)) !== add.includes(who))
-    ])
-    this.#admit(id, bot, add, remove)
+    const changed = [...admitted, ...remove].map((who) => [who, countOf(who) + stepOf(who)])
+    // The application may be repeating a call that has changed the roster and then failed.
+    const isRepeated = add.length + remove.length === 0 && this.#unannounced.has(id)
+    this.#admit(id, bot, admitted, remove)
     this.rosters.apply(id, { name, bot, counts: Object.fromEntries(changed) }, { isFinal: false })
     for (const who of remove) this.#tellRemoval(id, who)
     this.#unannounced.add(id, Object.fromEntries(changed))
-    // The application may be repeating a call that has changed the roster and then failed.
-    const isRepeated = changed.length === 0 && this.#unannounced.has(id)
     if (isRepeated) this.#admitAll(id)
-    await this.#postRoster(id, add.length > 0 || isRepeated ? undefined : changed)
+    await this.#postRoster(id, admitted.length > 0 || isRepeated ? undefined : changed)
     await account.flush()
+  }
+
+  /** Another device may have added a member again before this one, without knowing that, removed them. @param {string} id */
+  #repeatOverriddenRemovals(id) {
+    const overridden = this.#unannounced.takeUnsentRemovals(id).filter((who) => this.rosters.isMember(id, who))
+    // If the room refuses the change, its repair announces it.
+    if (overridden.length > 0 && this.rosters.isMember(id))
+      this.#change(id, this.rosters.find(id), [], overridden).catch(() => {})
   }
 
   /** @param {string} id @param {string} who */
@@ -205,10 +218,16 @@ export class Groups {
 
   /** @param {string} id */
   async leave(id) {
-    const count = this.rosters.joined(id).counts[this.#device.self.permalink] + 1
-    const membership = base64(packed([[this.#device.self.permalink, count]]))
-    await this.postNote(id, { what: 'leave', count }, undefined, { isLast: true, membership })
+    await this.post(this.#leaveDraft(id))
     await this.#device.account.flush()
+  }
+
+  /** @param {string} id */
+  #leaveDraft(id) {
+    const { permalink } = this.#device.self
+    const count = this.rosters.joined(id).counts[permalink] + 1
+    const membership = base64(packed([[permalink, count]]))
+    return { ...this.#noteDraft(id, { what: 'leave', count }), isLast: true, membership }
   }
 
   /** This identity has left, but the room has not forwarded that. The owner tells the members. @param {string} id */
@@ -242,12 +261,13 @@ export class Groups {
 
   /** @param {string} id @param {object} fields @param {Uint8Array} [bytes] @param {object} [more] */
   postNote(id, fields, bytes, more) {
-    return this.post({
-      ...draftOf(this.rosters.joined(id).bot, join(JSON.stringify(fields), '\n', bytes ?? ''), { type: noteType }),
-      group: id,
-      isQuiet: true,
-      ...more
-    })
+    return this.post({ ...this.#noteDraft(id, fields, bytes), ...more })
+  }
+
+  /** @param {string} id @param {object} fields @param {Uint8Array} [bytes] */
+  #noteDraft(id, fields, bytes) {
+    const body = join(JSON.stringify(fields), '\n', bytes ?? '')
+    return { ...draftOf(this.rosters.joined(id).bot, body, { type: noteType }), group: id, isQuiet: true }
   }
 
   /** @param {import('../message.js').Draft} draft @param {boolean} [isOfEarlierRun] */
@@ -312,6 +332,7 @@ export class Groups {
       const ids = [...new Set(drafts.map(([, { group }]) => group))]
       await this.refresh(connection, ids)
       if (this.#device.closed) return
+      for (const id of ids) this.#repeatOverriddenRemovals(id)
       // Posts that the room has refused are older than the others, even if the refresh has only just queued them again.
       const refused = state.under('wish/').filter(([, { group, replaces }]) => replaces && ids.includes(group))
       for (const [name, draft] of [...refused, ...drafts]) {
@@ -335,6 +356,8 @@ export class Groups {
     const { group: id, to, tag, isQuiet } = draft
     const reject = waiter?.reject ?? ((error) => error === this.#device.closed || this.#device.report(error))
     try {
+      // The owner may have raised this member's count while the leave was waiting.
+      if (draft.isLast) draft = this.#leaveDraft(id)
       sender.send({ ...draft, ...encryption.choose(draft) }, isOfEarlierRun).then(waiter?.resolve, reject)
     } catch (error) {
       reject(error)
@@ -384,6 +407,10 @@ export class Groups {
       await this.keys.answer(id, note.key, facts)
     } else if (note.what === 'leave' && !isIn(note.count) && note.count === roster?.counts[facts.from] + 1) {
       this.#takeLeave(id, note.count, facts)
+    } else if (note.what === 'leave' && facts.group && isOwner && note.count < roster?.counts[facts.from]) {
+      this.#takeOutdatedLeave(id, facts)
+    } else if (note.what === 'who' && !isOwner && facts.from === ownerOf(id)) {
+      this.repeatLeave(id)
     } else if (note.what === 'who' && isOwner && roster?.counts[facts.from] > 0) {
       const needsRepair = note.isRefused && isIn(roster.counts[facts.from])
       if (needsRepair && note.hasLeft) messenger.lateMembers.add(id, [facts.from])
@@ -425,6 +452,14 @@ export class Groups {
     if (canPost) this.#postRoster(id, [[from, count]]).catch(() => {})
   }
 
+  /** The member has been added again meanwhile, but the `Leave` behind this post takes them out of the room. @param {string} id @param {Facts} facts */
+  #takeOutdatedLeave(id, { from, position }) {
+    const { self, messenger } = this.#device
+    if (from === self.permalink || !this.rosters.isMember(id, from) || position <= self.stored.joined?.old) return
+    messenger.lateMembers.add(id, [from])
+    this.requestRepair(id)
+  }
+
   /** A former member learns only that it is out. @param {string} id @param {string} who */
   #tellRoster(id, who) {
     const roster = this.rosters.find(id)
@@ -446,12 +481,33 @@ export class Groups {
     if (entries.some(([who, count]) => who === permalink && count < known[who])) this.repeatLeave(id)
   }
 
-  /** Once for each state of the roster. Returns whether it has asked. @param {string} id */
-  askOwner(id) {
+  /**
+   * There is evidence that a change of this group has not arrived. The owner can have missed a leave, which only that member can repeat.
+   * Returns whether it has asked anybody.
+   * @param {string} id
+   */
+  askForMissedChange(id) {
+    const { self, sender } = this.#device
+    const hasAskedOwner = this.askOwner(id)
     const roster = this.rosters.find(id)
-    const occasion = `${id} ${roster && changesOf(roster)}`
+    if (ownerOf(id) !== self.permalink || !this.#isFirstRequest('members', id)) return hasAskedOwner
+    for (const who of membersOf(roster)) if (who !== self.permalink) sender.note(who, { what: 'who', group: id })
+    return true
+  }
+
+  /** Each request is made once for each state of the roster. @param {'owner' | 'members'} whom @param {string} id */
+  #isFirstRequest(whom, id) {
+    const roster = this.rosters.find(id)
+    const occasion = `${whom} ${id} ${roster && changesOf(roster)}`
     if (this.#asked.has(occasion)) return false
     this.#asked.add(occasion)
+    return true
+  }
+
+  /** Returns whether it has asked. @param {string} id */
+  askOwner(id) {
+    if (!this.#isFirstRequest('owner', id)) return false
+    const roster = this.rosters.find(id)
     this.#device.sender.note(ownerOf(id), {
       what: 'who',
       group: id,

@@ -48,7 +48,7 @@ export class Posts {
     if (isMember && !mayRejoin && hasGap) {
       const what = `Post ${post.number} of a group follows post ${last}, so those in between are missing`
       this.#device.report(new SignetError('withheld', what, { group: id }))
-      messenger.groups.askOwner(id)
+      messenger.groups.askForMissedChange(id)
     }
     state.set({ [`post/${id}`]: post.number })
     messenger.lateMembers.forward(post, file)
@@ -307,8 +307,8 @@ export class Posts {
       if (!isNote && !(position <= self.stored.joined?.old)) missing.add(outside, 'not_a_member')
       return false
     }
-    if (!isNote && key.changes > changesOf(groups.rosters.find(id)) && groups.askOwner(id)) {
-      const next = ownerOf(id) === self.permalink ? 'review its members' : 'its owner is asked'
+    if (!isNote && key.changes > changesOf(groups.rosters.find(id)) && groups.askForMissedChange(id)) {
+      const next = ownerOf(id) === self.permalink ? 'its members are asked' : 'its owner is asked'
       const what = `A member knows of a change of the group that has not arrived here; ${next}`
       this.#device.report(new SignetError('withheld', what, { group: id }))
     }

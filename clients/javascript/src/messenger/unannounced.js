@@ -1,8 +1,10 @@
+import { isIn } from './rosters.js'
+
 /**
  * The changes of members that this device has made, until the room has forwarded a roster that includes them. The removal of the room bot
  * can lose a change, and another device of the owner may then repair the room without knowing of it.
  *
- * Durable: `unannounced/ID`, the new count of each person.
+ * Durable: `unannounced/ID`, the new count of each person; and `unsentRemovals/ID`, those whose removal has not been posted yet.
  */
 export class Unannounced {
   #state
@@ -20,6 +22,16 @@ export class Unannounced {
   /** @param {string} id @param {Record<string, number>} counts */
   add(id, counts) {
     this.#put(id, Object.entries({ ...this.#state.get(`unannounced/${id}`), ...counts }))
+    const people = new Set([...this.takeUnsentRemovals(id), ...Object.keys(counts)])
+    const removed = [...people].filter((who) => !isIn(counts[who]))
+    if (removed.length > 0) this.#state.set({ [`unsentRemovals/${id}`]: removed })
+  }
+
+  /** @param {string} id @returns {string[]} */
+  takeUnsentRemovals(id) {
+    const removed = this.#state.get(`unsentRemovals/${id}`)
+    if (removed) this.#state.set({ [`unsentRemovals/${id}`]: null })
+    return removed ?? []
   }
 
   /** @param {string} id @param {Record<string, number>} counts of a roster that the room has forwarded */

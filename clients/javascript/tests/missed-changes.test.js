@@ -1,0 +1,113 @@
+// A device can miss a change of a group. Its own changes must still take effect.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { memoryStore } from 'signet-client'
+import { has, texts, watchDevices } from './messengers.js'
+import { start } from './restores.js'
+import { until } from './support.js'
+
+const isListed = (client, { permalink }) => client.groups[0].members.includes(permalink)
+
+async function startGroup(t) {
+  const { node, open: openAny } = await start(t)
+  const stores = { owner: memoryStore(), member: memoryStore(), other: memoryStore() }
+  const open = (name) => openAny({ store: stores[name], marks: false })
+  const [owner, member, other] = await Promise.all(Object.keys(stores).map(open))
+  const { id } = await owner.createGroup('Team', [member.permalink, other.permalink])
+  await owner.send(id, 'first')
+  await Promise.all([owner, member, other].map((each) => has(each, 'first')))
+  return { node, open, owner, member, other, id }
+}
+
+/** The member leaves, and that post is deleted before the owner has read it, as it would be by retention. */
+async function missLeave(t) {
+  const deviceOf = watchDevices(t)
+  const group = await startGroup(t)
+  const { open, owner, member, other, id } = group
+  const skipped = t.mock.method(deviceOf(owner).messenger.posts, 'take', async () => {}).mock
+  await member.leaveGroup(id)
+  await until(() => !isListed(other, member) && skipped.callCount() > 0)
+  await owner.emptyInbox()
+  await Promise.all([owner.close(), member.close()])
+  const returned = await open('owner')
+  assert.ok(isListed(returned, member))
+  return { ...group, owner: returned }
+}
+
+test('an owner who has missed a leave learns of it from the former member', async (t) => {
+  const { open, owner, member, id } = await missLeave(t)
+  await owner.send(id, 'after the leave')
+  const former = await open('member')
+  await until(() => !isListed(owner, member))
+  assert.deepEqual(former.groups, [])
+  assert.deepEqual(texts(former, id), ['first'])
+})
+
+test('an owner who has missed a leave can add that member again', async (t) => {
+  const { open, owner, member, other, id } = await missLeave(t)
+  await owner.changeGroup(id, { add: [member.permalink] })
+  await owner.send(id, 'from the owner')
+  await has(other, 'from the owner')
+  await other.send(id, 'from another member')
+  const returned = await open('member')
+  await has(returned, 'from another member')
+  await returned.send(id, 'back')
+  await has(owner, 'back')
+  assert.deepEqual(texts(returned, id), ['first', 'from the owner', 'from another member', 'back'])
+})
+
+test('a member whose leave follows a new addition in the room gets later posts', async (t) => {
+  const { node, owner, member, other, id } = await startGroup(t)
+  const room = (command) => node.run(['bot', command, 'room', '--data', node.path('data')])
+  await room('pause')
+  await owner.changeGroup(id, { add: [member.permalink] })
+  await member.leaveGroup(id)
+  await other.send(id, 'behind the leave')
+  await room('resume')
+  await has(member, 'behind the leave')
+  await owner.send(id, 'still a member')
+  await has(member, 'still a member')
+})
+
+test('a leave that has waited for a connection follows a new addition', async (t) => {
+  const deviceOf = watchDevices(t)
+  const { owner, member, other, id } = await startGroup(t)
+  const { groups } = deviceOf(member).messenger
+  const { mock } = t.mock.method(groups, 'flush', () => {})
+  const left = member.leaveGroup(id)
+  await owner.changeGroup(id, { add: [member.permalink] })
+  await owner.send(id, 'before the leave')
+  await has(member, 'before the leave')
+  mock.restore()
+  const repairs = t.mock.method(deviceOf(owner).messenger.groups, 'requestRepair').mock
+  groups.flush()
+  await left
+  await until(() => !isListed(owner, member) && !isListed(other, member))
+  assert.equal(repairs.callCount(), 0)
+})
+
+test("an offline removal takes effect after the owner's other device has added that member again", async (t) => {
+  const { node, open } = await start(t)
+  const store = memoryStore()
+  const [phone, member, other] = await Promise.all([open({ store }), open(), open()])
+  const laptop = await open({ identity: await phone.addDevice() })
+  const { id } = await phone.createGroup('Team', [member.permalink, other.permalink])
+  await until(() => laptop.groups.length === 1)
+  await phone.close()
+  await laptop.changeGroup(id, { add: [member.permalink] })
+  await node.kill()
+  const offline = await open({ store, timeoutMs: 0 })
+  const done = [offline.changeGroup(id, { remove: [member.permalink] }), offline.send(id, 'after the removal')]
+  await node.start()
+  await Promise.all([...done, has(other, 'after the removal')])
+  await until(() => member.groups.length === 0 && [offline, laptop, other].every((each) => !isListed(each, member)))
+  assert.deepEqual(texts(member, id), [])
+})
+
+test('adding a person twice at the same time adds them', async (t) => {
+  const { owner, member, id } = await startGroup(t)
+  await owner.changeGroup(id, { remove: [member.permalink] })
+  await Promise.all([1, 2].map(() => owner.changeGroup(id, { add: [member.permalink] })))
+  await owner.send(id, 'added')
+  await has(member, 'added')
+})
