@@ -75,7 +75,8 @@ export class IndexedRows {
 
   /** Runs one operation at a time. @type {<T>(work: () => Promise<T>) => Promise<T>} */
   #run(work) {
-    if (this.#isClosed) return Promise.reject(new SignetError('closed', 'The store is closed'))
+    const advice = "The client was closed, or has stopped with the error of its last 'state' event."
+    if (this.#isClosed) return Promise.reject(new SignetError('closed', 'The store is closed', { advice }))
     return this.#inTurn(work)
   }
 
