@@ -234,7 +234,7 @@ export class Device {
       this.#interrupt()
       await Promise.all([this.inbox.stop(closingMsMax), this.messenger?.contacts.sayGoodbye()])
       const late = this.attachment.pause(closingMsMax)
-      await Promise.race([this.account.flush(), late])
+      await Promise.race([Promise.all([this.account.flush(), this.sender?.whenOwnNotesSent(closingMsMax)]), late])
       await this.attachment.connection?.close(error)
     }
     await this.stop(error)

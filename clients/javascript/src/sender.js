@@ -119,6 +119,13 @@ export class Sender {
     })
   }
 
+  /** Notes to the person's other devices hold the copies of accepted messages, which nobody else can send. @param {number} ms */
+  async whenOwnNotesSent(ms) {
+    const { permalink } = this.#device.self
+    if (this.#outbox.some(({ to, isQuiet, outcome }) => isQuiet && !outcome && to === permalink))
+      await this.whenIdle(ms)
+  }
+
   /** The text of a disappearing message must not outlive it in the store. */
   dropExpired() {
     const changes = this.#outbox.dropExpired(this.#device.clock.reached)

@@ -49,6 +49,17 @@ test('the history for an invited device cannot be decrypted by a device that was
   assert.deepEqual(foundAgain.missing, [])
 })
 
+test('the other devices get the copies of messages that were accepted right before close()', async (t) => {
+  const open = messengers(t, node)
+  const [phone, friend] = [await open(), await open()]
+  const laptop = await open({ identity: await phone.addDevice() })
+  const sent = Array.from({ length: 50 }, (_, number) => String(number))
+  await Promise.all(sent.map((text) => phone.send(friend.permalink, text)))
+  await phone.close()
+  await has(laptop, sent.at(-1))
+  assert.deepEqual(texts(laptop), sent)
+})
+
 test('a group key that is sent again reaches no device that was recovered after its posts', async (t) => {
   const open = messengers(t, node)
   const [store, foundStore] = [memoryStore(), memoryStore()]
