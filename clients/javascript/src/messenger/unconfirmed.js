@@ -127,7 +127,8 @@ export class Unconfirmed {
       }
       this.#repairing.set(id, { retryMs: repairRetryMsMin })
       groups.requestRepair(id)
-      const what = 'The room has refused a post, which is sent again when the owner of the group has been online'
+      const what =
+        'The room has refused a post or an unsend, which is sent again when the owner of the group has been online'
       this.#device.report(new SignetError('delayed', what, { group: id }))
     }
     // Every device of the author gets the refusal. It is a message only if the person also writes to that bot directly.
