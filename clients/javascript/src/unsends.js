@@ -73,10 +73,17 @@ export class Unsends {
     for (const [, sent] of this.#device.state.under('unsend/')) this.#start(sent)
   }
 
-  /** Another device has unsent this message. Only this one knows whether it was resent under a new link. @param {import('./message.js').Facts} [sent] */
-  followResend(sent) {
-    const resent = sent && this.#device.resends.find(sent.link)
+  /**
+   * Another device has unsent this message. Only this one knows whether it is resent under a new link.
+   * @param {string} link @param {import('./message.js').Facts} note that holds the unsend
+   */
+  async followOtherDevice(link, note) {
+    const { messenger, resends, sender } = this.#device
+    // A post is not in the history if it was erased before it came back.
+    const sent = note.group ? note : await messenger.history.find(link)
+    const resent = sent && resends.find(link)
     if (resent) this.#start({ to: sent.to, group: sent.group, ...resent })
+    await sender.noteErased(link)
   }
 
   /** @param {Sent} sent */

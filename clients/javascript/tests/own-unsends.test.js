@@ -63,6 +63,31 @@ test("an unsend by the author's other device finds a message that a restore has 
   await until(() => texts(reader).join() === 'lost,kept')
 })
 
+test("an unsend by the author's other device finds a resent post whose original never came back", async (t) => {
+  const { node, open } = await start(t)
+  const stores = { phone: memoryStore(), laptop: memoryStore() }
+  const [owner, phone] = [await open({ marks: false }), await open({ store: stores.phone })]
+  const laptop = await open({ store: stores.laptop, identity: await phone.addDevice() })
+  const { id } = await owner.createGroup('Team', [phone.permalink])
+  await until(() => phone.groups.length === 1)
+  const room = (command) => node.run(['bot', command, 'room', '--data', node.path('data')])
+  await room('pause')
+  await phone.send(id, 'regretted')
+  await phone.close()
+  await room('resume')
+  await Promise.all([has(laptop, 'regretted'), has(owner, 'regretted')])
+  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
+  // The unsend erases the nodes' copies at once, but its note waits for the repair of the room.
+  await laptop.history(id)[0].takeBack()
+  await laptop.close()
+  node.deployRooms()
+  const returned = await open({ store: stores.phone })
+  await returned.send(id, 'refused')
+  await until(() => texts(owner).filter((text) => text === 'regretted').length === 2)
+  const unsender = await open({ store: stores.laptop })
+  await until(() => [owner, unsender, returned].every((each) => !texts(each).includes('regretted')))
+})
+
 test('takeBack() resolves only after the cluster has accepted the request to the recipients', async (t) => {
   const { open } = await start(t)
   const [author, reader] = await Promise.all([open({ marks: false }), open({ marks: false })])

@@ -251,10 +251,8 @@ export class Messenger {
     if (note.what === 'marks') await this.marks.take(note, facts)
     if (note.what === 'back' && isHexId(note.link)) {
       this.#device.keyRequests.drop(note.link, from)
-      const isOfOtherDevice = isOwn && device !== this.#device.self.key
-      if (isOfOtherDevice) this.#device.unsends.followResend(await this.history.find(note.link))
+      if (isOwn && device !== this.#device.self.key) await this.#device.unsends.followOtherDevice(note.link, facts)
       await this.history.takeBack(from, note.link)
-      if (isOfOtherDevice) await this.#device.sender.noteErased(note.link)
     }
     if (note.what === 'contact' && isOwn) this.contacts.merge(note)
   }
