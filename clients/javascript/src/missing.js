@@ -19,12 +19,12 @@ export class Missing {
     return this.#device.state.under('missing/').map(([, stored]) => ({ ...stored, time: new Date(stored.time) }))
   }
 
-  /** @param {import('./message.js').Facts} facts @param {string} reason */
-  add({ link, from, group, index, time }, reason) {
+  /** @param {import('./message.js').Facts} facts @param {string} reason @param {string} [chat] */
+  add({ link, from, group, index, time }, reason, chat = group ?? from) {
     const { state } = this.#device
     const key = `missing/${sortable(index)} ${link}`
     if (state.get(key)?.reason === reason) return
-    const entry = { link, from, chat: group ?? from, index, time, reason }
+    const entry = { link, from, chat, index, time, reason }
     const dropped = state.under('missing/').slice(0, 1 - listedMax)
     state.set({ ...Object.fromEntries(dropped.map(([name]) => [`missing/${name}`, null])), [key]: entry })
     this.#device.emit('missing', { ...entry, time: new Date(time) })

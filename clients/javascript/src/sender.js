@@ -384,6 +384,7 @@ export class Sender {
     const waiter = this.#waiters.get(message.id)
     this.#waiters.delete(message.id)
     if (error) this.#met.delete(to)
+    if (error && isQuiet) this.#device.messenger?.ownCopies.noteRefusal(message, error)
     const facts = error
       ? { to, tag, status: 'refused', error }
       : {

@@ -60,6 +60,31 @@ test('the other devices get the copies of messages that were accepted right befo
   assert.deepEqual(texts(laptop), sent)
 })
 
+test("every accepted message near the size limit is on the author's other device, or listed as missing there", async (t) => {
+  const open = messengers(t, node)
+  const [phone, friend] = [await open(), await open()]
+  const laptop = await open({ identity: await phone.addDevice() })
+  for (const privacy of ['required', 'off']) {
+    const accepted = []
+    for (let size = 195_400; size <= 196_800; size += 200) {
+      const sent = phone.send(friend.permalink, 'x'.repeat(size), { privacy })
+      await sent.then(
+        ({ link }) => accepted.push(link),
+        ({ code }) => assert.equal(code, 'too_large')
+      )
+    }
+    const isAt = (entries, link) => entries.some((each) => each.link === link)
+    await until(() => accepted.every((link) => isAt(laptop.history(), link) || isAt(laptop.missing, link)))
+    assert.ok(isAt(laptop.history(), accepted[0]) && isAt(laptop.missing, accepted.at(-1)))
+  }
+  assert.ok(laptop.missing.every(({ chat, reason }) => chat === friend.permalink && reason === 'too_large'))
+  assert.deepEqual(phone.missing, [])
+  assert.deepEqual(
+    open.errors.splice(0).map(({ code, link }) => [code, link]),
+    laptop.missing.map(({ link }) => ['too_large', link])
+  )
+})
+
 test('a group key that is sent again reaches no device that was recovered after its posts', async (t) => {
   const open = messengers(t, node)
   const [store, foundStore] = [memoryStore(), memoryStore()]

@@ -193,10 +193,10 @@ export interface Message {
 /** A message that has arrived and cannot be shown. It may also be a control message, such as a read mark. */
 export interface Missing extends Place {
   readonly from: string
-  /** The author, or the group. */
+  /** The other person, or the group. */
   readonly chat: string
   readonly time: Date
-  /** not_for_this_device, sent_before_joining, sent_after_removal, forked_identity, not_a_member, or the reason why its box is invalid. */
+  /** not_for_this_device, sent_before_joining, sent_after_removal, forked_identity, not_a_member, too_old, too_large, or the reason why its box is invalid. */
   readonly reason: string
 }
 

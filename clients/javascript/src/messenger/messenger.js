@@ -11,6 +11,7 @@ import { HeldFiles } from './held-files.js'
 import { History } from './history.js'
 import { LateMembers } from './late-members.js'
 import { Marks } from './marks.js'
+import { OwnCopies } from './own-copies.js'
 import { Posts } from './posts.js'
 import { Unconfirmed } from './unconfirmed.js'
 
@@ -35,6 +36,7 @@ export class Messenger {
     this.#device = device
     this.history = new History(device)
     this.marks = new Marks(device)
+    this.ownCopies = new OwnCopies(device)
     this.contacts = new Contacts(device)
     this.groups = new Groups(device)
     this.posts = new Posts(device)
@@ -157,12 +159,7 @@ export class Messenger {
       private: Boolean(sealed)
     }
     await this.#keepOwn({ ...message, bytes: unbase64(body), from: permalink, device: key })
-    try {
-      // The end has passed if the message has waited for long, and then there is nothing to tell.
-      if (!(expires <= this.#device.clock.reached)) this.tellOwn({ what: 'sent', message }, unbase64(body), { expires })
-    } catch (error) {
-      this.#device.report(error) // too large with what the note adds
-    }
+    this.ownCopies.send(message, unbase64(body))
   }
 
   async #keepOwn(facts, holdsFile = false) {
@@ -215,32 +212,11 @@ export class Messenger {
   /** @param {Facts} facts @param {import('../cutoff.js').Standing} standing */
   async #takeNote(facts, standing) {
     const { fields: note, bytes } = readLine(facts.bytes)
-    const { from, device, fromRemovedDevice, index, link } = facts
+    const { from, device } = facts
     const isOwn = from === this.#device.self.permalink
-    if (note.what === 'sent' && isOwn && isHexId(note.message?.link)) {
-      const { to, type, contentType, thread, replyTo, time, expires, version, n } = note.message
-      const place = {
-        link: note.message.link,
-        index: note.message.index,
-        private: note.message.private,
-        copy: { index, link }
-      }
-      await this.#keepOwn({
-        to,
-        type,
-        contentType,
-        thread,
-        replyTo,
-        time,
-        expires,
-        version,
-        n,
-        ...place,
-        bytes,
-        from,
-        device,
-        fromRemovedDevice
-      })
+    if (isOwn && isHexId(note.message?.link)) {
+      if (note.what === 'sent') await this.#keepOwn(this.ownCopies.read(note, bytes, facts))
+      if (note.what === 'uncopied') await this.ownCopies.takeUncopied(note, facts)
     }
     await this.groups.takeNote(note, bytes, facts, standing)
     if (note.what === 'handover' && isOwn) await this.handover.take(note, bytes, facts)

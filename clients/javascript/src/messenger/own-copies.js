@@ -1,0 +1,59 @@
+// docs/protocol.md, section 17.1: the `sent` and `uncopied` notes.
+import { unbase64 } from '../crypto.js'
+import { SignetError } from '../errors.js'
+import { isHexId, readLine } from '../values.js'
+
+/** @typedef {import('../message.js').Facts} Facts */
+
+/** The copies of a sent message for the author's other devices. A copy is a little larger than its message, so it can be too large. */
+export class OwnCopies {
+  #device
+
+  /** @param {import('../device.js').Device} device */
+  constructor(device) {
+    this.#device = device
+  }
+
+  /** @param {Partial<Facts>} message @param {Uint8Array} bytes */
+  send(message, bytes) {
+    const { clock, messenger } = this.#device
+    const { expires } = message
+    // The end has passed if the message has waited for long, and then there is nothing to tell.
+    if (expires <= clock.reached) return
+    try {
+      messenger.tellOwn({ what: 'sent', message }, bytes, { expires })
+    } catch (error) {
+      if (error.code === 'too_large') this.#announceMissing(message)
+      else this.#device.report(error)
+    }
+  }
+
+  /** A control message was refused, as one can be once it is encrypted. @param {import('../message.js').Draft} draft @param {SignetError} error */
+  noteRefusal({ body }, { code }) {
+    const note = code === 'too_large' && readLine(unbase64(body)).fields
+    if (note?.what === 'sent' && !this.#device.closed) this.#announceMissing(note.message)
+  }
+
+  /** @param {Partial<Facts>} message */
+  #announceMissing({ to, link, index, time, expires }) {
+    this.#device.messenger.tellOwn({ what: 'uncopied', message: { to, link, index, time } }, undefined, { expires })
+    const what = 'A message was accepted, but its copy for the other devices of its author is too large'
+    const advice = 'Those devices list it as missing. Send content of this size as a file.'
+    this.#device.report(new SignetError('too_large', what, { to, link, advice }))
+  }
+
+  /** Returns the message that a `sent` note of this identity holds. @param {any} note @param {Uint8Array} bytes @param {Facts} facts */
+  read({ message }, bytes, { from, device, fromRemovedDevice, index, link }) {
+    const { to, type, contentType, thread, replyTo, time, expires, version, n } = message
+    const place = { link: message.link, index: message.index, private: message.private, copy: { index, link } }
+    const contents = { type, contentType, thread, replyTo, time, expires, version, bytes }
+    return { to, n, ...place, ...contents, from, device, fromRemovedDevice }
+  }
+
+  /** @param {any} note of this identity @param {Facts} facts */
+  async takeUncopied({ message: { to, link, index, time } }, facts) {
+    const { messenger, missing } = this.#device
+    if (!isHexId(to) || ![index, time].every(Number.isSafeInteger) || (await messenger.history.find(link))) return
+    missing.add({ ...facts, link, index, time }, 'too_large', to)
+  }
+}
