@@ -214,7 +214,7 @@ export class Self {
 
   /** A messenger hands its history over with the position at which that ends. @returns {Promise<Connection>} */
   #attachedForHandover() {
-    return this.#device.messenger ? this.#device.confirmed() : this.#device.attachment.attached()
+    return this.#device.messenger?.handover.prepare() ?? this.#device.attachment.attached()
   }
 
   async addDevice() {
@@ -278,7 +278,7 @@ export class Self {
     if (history)
       await keys
         .publish(connection, paper.pair, paper.reading)
-        .then(() => messenger?.handover.give(hex(paper.pair.publicKey), true))
+        .then(() => messenger?.handover.giveToRecoveryKey(hex(paper.pair.publicKey)))
         .catch(unsure)
     await account.save(connection)
     return paper.text

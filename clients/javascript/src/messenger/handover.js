@@ -10,6 +10,7 @@ const prefixes = ['chain/', 'readers/', 'contact/', 'group/', 'groupkey/', 'post
 const partBytes = 160000
 const lifeMs = 30 * dayMs
 const lineFeed = 10
+const retryMs = 1000
 
 const digestOf = (/** @type {Uint8Array} */ part) => fingerprintOf(hex(hash('handover', part)))
 
@@ -18,7 +19,7 @@ const digestOf = (/** @type {Uint8Array} */ part) => fingerprintOf(hex(hash('han
  * so neither side holds more than a part in memory.
  *
  * Durable: `handover/PART`, the beginning of an unfinished line; `handoverProgress`; `isHandedOver`; `post/skipped`; `repeatHandover`, the
- * recovery key whose handover a restore has lost; and `recoveryParts`, the digests of the parts for the recovery key, which the account
+ * recovery key whose handover is deferred, or was lost in a restore; and `recoveryParts`, the digests of the parts for the recovery key, which the account
  * snapshot carries because their sender may be removed before they are read.
  */
 export class Handover {
@@ -48,6 +49,39 @@ export class Handover {
       this.#device.state.set({ recoveryParts: parts })
   }
 
+  /** Waits until the history is complete. `isRead` is false if a message handler, which may be the caller, prevents that. */
+  async #readInbox() {
+    const { messenger } = this.#device
+    for (;;) {
+      const connection = await this.#device.confirmed()
+      const isRead = await messenger.catchUp(connection).catch((error) => {
+        if (!connection.isOver) throw error
+      })
+      if (!connection.isOver) return { connection, isRead }
+    }
+  }
+
+  /** Call it before a new key is published. Nobody else can read the history that is still on its way to this device. */
+  async prepare() {
+    const { inbox, receiver, self, state } = this.#device
+    receiver.noteCall()
+    const { connection, isRead } = await this.#readInbox()
+    const { old, expectsHistory } = self.stored.joined ?? {}
+    if (!isRead && (inbox.handled < old || (expectsHistory && !state.get('isHandedOver')))) {
+      throw new SignetError('delayed', 'This device has not received all of its history yet, so nothing was changed', {
+        advice: 'Call this again when no message handler is running.'
+      })
+    }
+    return connection
+  }
+
+  /** The key cannot decrypt the messages that precede it, so the handover must include the unread ones too. @param {string} paper */
+  async giveToRecoveryKey(paper) {
+    if ((await this.#readInbox()).isRead) return void (await this.give(paper, true))
+    await this.requestRepeat(paper)
+    this.#repeatIfRequested()
+  }
+
   /** Stores the history for this recovery key again, once the inbox has been read to its end. @param {string} paper */
   requestRepeat(paper) {
     return this.#device.state.save({ repeatHandover: paper })
@@ -55,13 +89,15 @@ export class Handover {
 
   /** After a failure, it is tried again when the inbox has next been read to its end. */
   async #repeatIfRequested() {
-    const { state, directory, self } = this.#device
-    const paper = state.get('repeatHandover')
-    if (!paper || this.#isRepeating) return
+    const { attachment, state, directory, self } = this.#device
+    if (!state.get('repeatHandover') || this.#isRepeating) return
     this.#isRepeating = true
     try {
-      if (paper === directory.known(self.permalink).paper) await this.give(paper, true)
-      await state.save({ repeatHandover: null })
+      for (let paper; (paper = state.get('repeatHandover')); ) {
+        while (!(await this.#readInbox()).isRead) await attachment.pause(retryMs)
+        if (paper === directory.known(self.permalink).paper) await this.give(paper, true)
+        if (paper === state.get('repeatHandover')) await state.save({ repeatHandover: null })
+      }
     } catch (error) {
       if (!this.#device.isClosing) this.#device.report(error)
     }

@@ -121,14 +121,18 @@ export class Messenger {
     for (const part of [this.marks, this.contacts, this.groups]) part.end(error)
   }
 
-  /** Waits until what is in the inbox now has been read. @param {import('../connection.js').Connection} connection */
+  /**
+   * Waits until what is in the inbox now has been read. Resolves with false if the connection ends first, or a handler may be waiting.
+   * @param {import('../connection.js').Connection} connection
+   */
   async catchUp(connection) {
     const { readers, inbox, receiver, attachment } = this.#device
     await readers.refresh(connection, [])
     const isBehind = (/** @type {number} */ end) =>
       receiver.isHolding ? inbox.begun < end : inbox.handled < end || inbox.isUnconfirmed
-    for (const end = readers.inboxEnd; isBehind(end) && !receiver.mayBeWaiting && !connection.isOver; )
-      await attachment.pause(10)
+    const end = readers.inboxEnd
+    while (isBehind(end) && !receiver.mayBeWaiting && !connection.isOver) await attachment.pause(10)
+    return !isBehind(end)
   }
 
   /** A note to our other devices, if there are any. @param {object} fields @param {Uint8Array} [bytes] @param {object} [more] */

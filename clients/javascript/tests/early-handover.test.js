@@ -1,0 +1,72 @@
+// An invitation or a recovery key that is made while its device is still reading its inbox gets the whole history.
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import { memoryStore } from 'signet-client'
+import { messengers, texts } from './messengers.js'
+import { Node, until } from './support.js'
+
+let node
+before(async () => {
+  node = await Node.start()
+})
+after(() => node.end())
+
+const received = Array.from({ length: 150 }, (_, number) => `received ${number}`)
+const all = [...received, 'sent']
+
+/** A person with a history, and the options for three more devices that have read none of it. */
+async function startPerson(t) {
+  const open = messengers(t, node)
+  const [phone, friend] = [await open({ marks: false }), await open({ marks: false })]
+  const recoveryKey = await phone.makeRecoveryKey({ history: true })
+  const store = memoryStore()
+  const absent = await open({ store, identity: await phone.addDevice() })
+  await until(async () => (await store.load()).isHandedOver)
+  await absent.close()
+  await Promise.all(received.map((text) => friend.send(phone.permalink, text)))
+  await until(() => phone.history().length === received.length)
+  await phone.send(friend.permalink, 'sent')
+  const devices = { absent: { store }, recovered: { recoveryKey }, invited: { identity: await phone.addDevice() } }
+  await phone.close()
+  const replaceKey = async (me) => ({ recoveryKey: await me.makeRecoveryKey({ history: true, replace: recoveryKey }) })
+  return { open: (options) => open({ marks: false, ...options }), devices, replaceKey }
+}
+
+async function assertWholeHistory(client) {
+  await until(() => client.history().length === all.length)
+  assert.deepEqual(texts(client), all)
+}
+
+for (const name of ['absent', 'recovered', 'invited']) {
+  test(`a recovery key has the whole history if a device that was ${name} makes it at once`, async (t) => {
+    const { open, devices, replaceKey } = await startPerson(t)
+    await assertWholeHistory(await open(await replaceKey(await open(devices[name]))))
+  })
+}
+
+test('an invitation has the whole history if a device that was recovered makes it at once', async (t) => {
+  const { open, devices } = await startPerson(t)
+  const recovered = await open(devices.recovered)
+  await assertWholeHistory(await open({ identity: await recovered.addDevice() }))
+})
+
+/** Resolves with the outcome of the call, which the handler of the first message awaits. */
+const callInHandler = (client, call) =>
+  new Promise((resolve) => {
+    let outcome
+    client.on('message', () => (outcome ??= call().then(resolve, resolve)))
+  })
+
+test('a recovery key that a handler makes gets its history once the inbox has been read', async (t) => {
+  const { open, devices, replaceKey } = await startPerson(t)
+  const me = await open(devices.absent)
+  const replaced = await callInHandler(me, () => replaceKey(me))
+  await until(async () => !(await devices.absent.store.load()).repeatHandover)
+  await assertWholeHistory(await open(replaced))
+})
+
+test('a handler cannot invite a device while its own history is arriving', async (t) => {
+  const { open, devices } = await startPerson(t)
+  const me = await open(devices.recovered)
+  assert.equal((await callInHandler(me, () => me.addDevice())).code, 'delayed')
+})
