@@ -1,7 +1,9 @@
 // An invitation or a recovery key that is made while its device is still reading its inbox gets the whole history.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { memoryStore } from 'signet-client'
+import { Receiver } from '../src/receiver.js'
 import { messengers, texts } from './messengers.js'
 import { Node, until } from './support.js'
 
@@ -11,7 +13,7 @@ before(async () => {
 })
 after(() => node.end())
 
-const received = Array.from({ length: 150 }, (_, number) => `received ${number}`)
+const received = Array.from({ length: 20 }, (_, number) => `received ${number}`)
 const all = [...received, 'sent']
 
 /** A person with a history, and the options for three more devices that have read none of it. */
@@ -28,6 +30,12 @@ async function startPerson(t) {
   await phone.send(friend.permalink, 'sent')
   const devices = { absent: { store }, recovered: { recoveryKey }, invited: { identity: await phone.addDevice() } }
   await phone.close()
+  // Reading the inbox now takes longer than publishing a key.
+  const { take } = Receiver.prototype
+  t.mock.method(Receiver.prototype, 'take', async function (entry) {
+    await sleep(30)
+    return take.call(this, entry)
+  })
   const replaceKey = async (me) => ({ recoveryKey: await me.makeRecoveryKey({ history: true, replace: recoveryKey }) })
   return { open: (options) => open({ marks: false, ...options }), devices, replaceKey }
 }
