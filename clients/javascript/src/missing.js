@@ -5,6 +5,9 @@ import { sortable } from './values.js'
 /** Anybody can send a message that cannot be read, so only the newest are listed. */
 const listedMax = 1000
 
+/** @param {{ index: number, link: string }} place */
+const keyOf = ({ index, link }) => `missing/${sortable(index)} ${link}`
+
 /** The messages that have arrived and cannot be shown, under `missing/INDEX LINK`. */
 export class Missing {
   #device
@@ -22,7 +25,7 @@ export class Missing {
   /** @param {import('./message.js').Facts} facts @param {string} reason @param {string} [chat] */
   add({ link, from, group, index, time }, reason, chat = group ?? from) {
     const { state } = this.#device
-    const key = `missing/${sortable(index)} ${link}`
+    const key = keyOf({ index, link })
     if (state.get(key)?.reason === reason) return
     const entry = { link, from, chat, index, time, reason }
     const dropped = state.under('missing/').slice(0, 1 - listedMax)
@@ -30,9 +33,13 @@ export class Missing {
     this.#device.emit('missing', { ...entry, time: new Date(time) })
   }
 
+  /** @param {import('./message.js').Facts} facts */
+  has(facts) {
+    return Boolean(this.#device.state.get(keyOf(facts)))
+  }
+
   /** The message has been read after all. @param {import('./message.js').Facts} facts */
-  remove({ link, index }) {
-    const key = `missing/${sortable(index)} ${link}`
-    if (this.#device.state.get(key)) this.#device.state.set({ [key]: null })
+  remove(facts) {
+    if (this.has(facts)) this.#device.state.set({ [keyOf(facts)]: null })
   }
 }

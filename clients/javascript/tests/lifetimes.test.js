@@ -221,7 +221,7 @@ test('a recovered device holds a file that no device had acknowledged', async (t
 })
 
 /** A member reads one post, empties the inbox, and loses the device. The author then posts a file with the same group key. */
-async function loseDeviceBeforePost(open, { history }) {
+async function loseDeviceBeforePost(open, { history, isRead }) {
   const authorStore = memoryStore()
   const [author, lost] = [await open({ store: authorStore, marks: false }), await open({ marks: false })]
   const recoveryKey = await lost.makeRecoveryKey({ history })
@@ -231,6 +231,10 @@ async function loseDeviceBeforePost(open, { history }) {
   await lost.send(lost.permalink, 'follows the post')
   await has(lost, 'follows the post')
   await lost.emptyInbox()
+  if (isRead) {
+    await author.send(id, 'read later')
+    await has(lost, 'read later')
+  }
   await lost.close()
   await author.send(id, new File(['result'], 'result.pdf'), { text: 'unread' })
   await has(author, 'unread')
@@ -254,6 +258,17 @@ test('a recovery key with history gets the deleted group key of an unread post, 
   assert.equal(await contentsAt(again, id), 'result')
   assert.deepEqual(again.missing, [])
   await until(async () => (await rowsOf(store, 'heldfile/')).length === 0)
+})
+
+test('a recovery key with history gets the deleted group key of a post that the lost device has read', async (t) => {
+  const open = messengers(t, node)
+  const { authorStore, recoveryKey, id } = await loseDeviceBeforePost(open, { history: true, isRead: true })
+  const recovered = await open({ recoveryKey })
+  await until(() => recovered.missing.filter(({ chat }) => chat === id).length === 2)
+  await open({ store: authorStore })
+  await has(recovered, 'unread')
+  assert.deepEqual(texts(recovered, id), ['read later', 'unread'])
+  assert.deepEqual(recovered.missing, [])
 })
 
 test('a recovery key without history gets no earlier group key, even if its device asks', async (t) => {

@@ -60,7 +60,7 @@ def check_recovery(env: Environment) -> None:
 
 
 def check_unread_post(env: Environment) -> None:
-    """The member has emptied the inbox, so the nodes hold a post but not its group key."""
+    """The member has emptied the inbox, so the nodes hold posts but not their group key."""
     env.counts["recoveries of an unread post"] += 1
     author, member = (UnmodelledMessenger(env, f"{name}-{env.now()}") for name in ("author", "member"))
     with contextlib.closing(author):
@@ -72,11 +72,13 @@ def check_unread_post(env: Environment) -> None:
             author.call("send", to=group, text="read")
             env.eventually(lambda: member.check_history("read"), 70)
             member.call("emptyInbox")
+            author.call("send", to=group, text="read later")
+            env.eventually(lambda: member.check_history("read later"), 70)
         author.call("send", to=group, text="unread")
         env.eventually(lambda: author.check_history("unread"), 70)
         with contextlib.closing(UnmodelledMessenger(env, f"recovered-{env.now()}", recoveryKey=key)) as recovered:
             recovered.connect()
-            env.eventually(lambda: recovered.check_history("unread"), 70)
+            env.eventually(lambda: recovered.check_history("read later", "unread"), 70)
 
 
 def after_operation(env: Environment) -> None:

@@ -98,9 +98,9 @@ export class Messenger {
 
   /** All that was in the inbox at this time has been read. @param {import('../clock.js').Times | undefined} time */
   caughtUp(time) {
+    this.posts.askForEarlierKeys() // before an incomplete handover counts as finished
     this.handover.caughtUp()
     this.posts.finishRecheck()
-    this.posts.askForEarlierKeys()
     this.unconfirmed.dropExpired()
     for (const { id } of this.#hasMissedMessages ? this.groups.rosters.all : []) this.groups.askOwner(id)
     this.#hasMissedMessages = false

@@ -1,6 +1,7 @@
 // docs/protocol.md, section 17.3: reading what a room passes on.
 import { keyNamedIn, noteType } from '../box.js'
 import { base64, unbase64, unhex } from '../crypto.js'
+import { readDelivery } from '../envelope.js'
 import { SignetError } from '../errors.js'
 import { factsOf } from '../message.js'
 import { temporary } from '../receiver.js'
@@ -127,12 +128,17 @@ export class Posts {
 
   /**
    * The inbox has been read to its end. The note with a group key precedes the posts that use it, so `--read` or `emptyInbox()` can have
-   * deleted it while the nodes still hold an unread post.
+   * deleted it while the nodes still hold a post.
    */
   askForEarlierKeys() {
     const { state, missing, messenger } = this.#device
     const unasked = state.under('held/').filter(([, { key, isAsked }]) => !isAsked && !messenger.groups.keys.find(key))
     if (unasked.length === 0 || !this.#isRecoveredWithHistory) return
+    // Posts that another device has read were expected in the handover, which can have been deleted in the same way.
+    for (const [, { id, signed, index }] of state.get('isHandedOver') ? [] : unasked) {
+      const facts = { ...factsOf(readDelivery(unbase64(signed))[0]), group: id, index }
+      if (!missing.has(facts)) missing.add(facts, 'sent_before_joining')
+    }
     const earlier = missing.all.filter(({ reason }) => reason === 'sent_before_joining')
     for (const [name, post] of unasked) {
       const entries = earlier.filter(({ chat, index }) => chat === post.id && index === post.index)
