@@ -5,7 +5,7 @@ import { sortable } from './values.js'
 /** Anybody can send a message that cannot be read, so only the newest are listed. */
 const listedMax = 1000
 
-/** @param {{ index: number, link: string }} place */
+/** @param {import('./message.js').Facts} facts */
 const keyOf = ({ index, link }) => `missing/${sortable(index)} ${link}`
 
 /** The messages that have arrived and cannot be shown, under `missing/INDEX LINK`. */
