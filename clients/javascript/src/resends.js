@@ -55,6 +55,11 @@ export class Resends {
     return this.#device.state.get(`moved/${link}`)?.index ?? index
   }
 
+  /** Whether another message replaces this one, or is about to. @param {string} earlier */
+  has(earlier) {
+    return Boolean(this.#device.state.get(`resent/${earlier}`))
+  }
+
   /** The place of the message that has replaced this one, if any. @param {string} earlier */
   find(earlier) {
     const { link, index } = this.#device.state.get(`resent/${earlier}`) ?? {}

@@ -65,11 +65,13 @@ test("an unsend by the author's other device finds a message that a restore has 
 
 test("an unsend by the author's other device finds a resent post whose original never came back", async (t) => {
   const { node, open } = await start(t)
-  const stores = { phone: memoryStore(), laptop: memoryStore() }
+  const stores = { phone: memoryStore(), laptop: memoryStore(), absent: memoryStore() }
   const [owner, phone] = [await open({ marks: false }), await open({ store: stores.phone })]
+  const absent = await open({ store: stores.absent })
   const laptop = await open({ store: stores.laptop, identity: await phone.addDevice() })
-  const { id } = await owner.createGroup('Team', [phone.permalink])
-  await until(() => phone.groups.length === 1)
+  const { id } = await owner.createGroup('Team', [phone.permalink, absent.permalink])
+  await until(() => phone.groups.length === 1 && absent.groups.length === 1)
+  await absent.close()
   const room = (command) => node.run(['bot', command, 'room', '--data', node.path('data')])
   await room('pause')
   await phone.send(id, 'regretted')
@@ -83,9 +85,10 @@ test("an unsend by the author's other device finds a resent post whose original 
   node.deployRooms()
   const returned = await open({ store: stores.phone })
   await returned.send(id, 'refused')
-  await until(() => texts(owner).filter((text) => text === 'regretted').length === 2)
+  const member = await open({ store: stores.absent })
+  await has(member, 'regretted')
   const unsender = await open({ store: stores.laptop })
-  await until(() => [owner, unsender, returned].every((each) => !texts(each).includes('regretted')))
+  await until(() => [owner, member, unsender, returned].every((each) => !texts(each).includes('regretted')))
 })
 
 test('takeBack() resolves only after the cluster has accepted the request to the recipients', async (t) => {

@@ -192,33 +192,6 @@ for (const isRenumbered of [false, true]) {
   })
 }
 
-test('the refusal of a post that is resent after a restore is reported, and is not a message', async (t) => {
-  const { open, errors, backUp, restore } = await start(t)
-  const stores = [memoryStore(), memoryStore()]
-  const [owner, anna] = await Promise.all(stores.map((store) => open({ store, marks: false })))
-  backUp()
-  const { id } = await owner.createGroup('Young', [anna.permalink])
-  await until(() => anna.groups.length === 1)
-  await until(async () => (await rowsOf(stores[0], 'answered/')).length === 0)
-  const unproven = t.mock.method(Prover.prototype, 'ask', () => {}).mock
-  const { index } = await anna.send(id, 'rolled back', { tag: 'lost' })
-  await Promise.all([has(anna, 'rolled back'), has(owner, 'rolled back')])
-  await Promise.all([owner.close(), anna.close()])
-  unproven.restore()
-  await restore()
-  // While its log is shorter than that index, the node answers that it may be behind, and the client waits for minutes.
-  const other = await open({ messenger: false })
-  await until(async () => (await other.send(other.permalink, 'filler')).index > index)
-  const again = await open({ store: stores[1], marks: false })
-  await until(() => texts(again).length > 1 || errors.some(({ code, group }) => code === 'delayed' && group === id))
-  assert.deepEqual(texts(again), ['rolled back'])
-  // The report is also due if the author's app is restarted before the owner returns.
-  await again.close()
-  await open({ store: stores[1], marks: false })
-  await open({ store: stores[0], marks: false })
-  await until(() => errors.some(({ code, tag }) => code === 'gap' && tag === 'lost'))
-})
-
 for (const pagedHistory of [false, true]) {
   test(`new messages follow those that a restore has rolled back, with pagedHistory ${pagedHistory}`, async (t) => {
     const { node, open, backUp, restore } = await start(t)

@@ -19,6 +19,8 @@ const copySearchRows = 1000
 /**
  * The messages that this device keeps until they expire or are unsent. A message expires when both the local clock and the cluster's
  * have reached its expiry. If no node tells the time, the local clock decides, so that messages also disappear offline.
+ *
+ * Durable, besides the messages: `repeat/LINK`, the earlier link under which this device has a post that was sent again.
  */
 export class History {
   #device
@@ -75,6 +77,21 @@ export class History {
       (row) =>
         (row.restores ?? 0) < count && row.device === device && row.n > n && row.time === time && row.bytes === bytes
     )
+  }
+
+  /**
+   * Returns whether this device has had the post under an earlier link. An unsend can then name either link.
+   * @param {Facts} post @param {string[]} earlier links that its author has named
+   */
+  async noteRepeat({ link, from }, earlier) {
+    const { state } = this.#device
+    for (const each of earlier.filter((named) => named !== link)) {
+      if (state.get(`back/${each}${from}`)) return true
+      if ((await this.find(each))?.from !== from) continue
+      state.set({ [`repeat/${link}`]: each })
+      return true
+    }
+    return false
   }
 
   /**
@@ -149,11 +166,12 @@ export class History {
     return rows.map((stored) => new Message(this.#device, fromStored(stored)))
   }
 
-  /** @param {string} from @param {string} link */
-  takeBack(from, link) {
+  /** @param {string} from @param {string} named the link of the message, or of its repetition */
+  takeBack(from, named) {
     const { state, self } = this.#device
+    const link = state.get(`repeat/${named}`) ?? named
     return this.withRow(link, (stored) => {
-      state.set({ [`back/${link}${from}`]: { expires: Date.now() + rememberedMs } })
+      for (const each of [named, link]) state.set({ [`back/${each}${from}`]: { expires: Date.now() + rememberedMs } })
       if (stored?.from !== from) return
       this.#delete(stored, 'taken_back')
       this.#eraseAtNodes(stored)

@@ -5,7 +5,7 @@ import { readDelivery } from '../envelope.js'
 import { SignetError } from '../errors.js'
 import { factsOf } from '../message.js'
 import { temporary } from '../receiver.js'
-import { attempt, fingerprintOf, isGroupId, readLine, sortable, textOf } from '../values.js'
+import { attempt, fingerprintOf, isGroupId, isHexId, readLine, sortable, textOf } from '../values.js'
 import { rememberedMs } from './history.js'
 import { changesOf, ownerOf } from './rosters.js'
 
@@ -255,7 +255,8 @@ export class Posts {
         entry,
         outside,
         box: unbase64(say.text),
-        membership: typeof say.membership === 'string' ? say.membership : ''
+        membership: typeof say.membership === 'string' ? say.membership : '',
+        repeats: Array.isArray(say.repeats) ? say.repeats.filter(isHexId) : []
       }
     } catch (cause) {
       if (!connection || connection.isOver || temporary.includes(cause.code)) throw cause
@@ -274,7 +275,7 @@ export class Posts {
     const { id, number, index, position } = post
     const checked = await this.#check(post, wasHeld)
     if (!checked) return true
-    const { entry, outside, box, membership } = checked
+    const { entry, outside, box, membership, repeats } = checked
     const refuse = (/** @type {string} */ reason, /** @type {string} */ what) =>
       void receiver.refuse(outside, reason, what)
     const isKept = wasHeld && (await history.find(outside.link))
@@ -321,6 +322,7 @@ export class Posts {
     missing.remove(outside)
     groups.keys.noteUse(key, facts.device)
     if (post.isForwarded && (await this.#isRenumbered(facts))) return true
+    if (await history.noteRepeat(facts, repeats)) return true
     const isUnproven = wasMember === 'unproven'
     await messenger.take(
       { ...facts, fromRemovedDevice: facts.fromRemovedDevice || isUnproven },

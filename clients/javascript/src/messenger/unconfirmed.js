@@ -7,6 +7,7 @@ import { attempt, readLine, sortable, textOf } from '../values.js'
 const receiptMsMax = 5000
 const repairRetryMsMin = 2000
 const repairRetryMsMax = 600000
+const repeatsMax = 8
 
 /** @typedef {{ link: string, index: number, n: number }} Place */
 
@@ -16,9 +17,32 @@ const groupOf = (/** @type {string} */ name) => name.slice(0, name.lastIndexOf('
 /** @param {{ isQuiet?: boolean, body: string }} draft */
 const isUnsend = ({ isQuiet, body }) => isQuiet && readLine(unbase64(body)).fields.what === 'back'
 
+/** What is needed to post a message of the outbox again. @param {any} message */
+function draftFrom({
+  to,
+  type,
+  contentType,
+  body,
+  thread,
+  replyTo,
+  time,
+  expires,
+  tag,
+  group,
+  file,
+  isQuiet,
+  repeats
+}) {
+  return { to, type, contentType, body, thread, replyTo, time, expires, tag, group, file, isQuiet, repeats }
+}
+
+/** Names a link under which members may already have this post. @param {any} draft @param {string} link */
+const repeating = (draft, link) =>
+  draft.isQuiet ? draft : { ...draft, repeats: [...new Set([...(draft.repeats ?? []), link])].slice(-repeatsMax) }
+
 /**
  * The cluster accepts a post before the room has seen it. A room refuses it if it has lost the member, as after a restore of the cluster
- * or a removal of its bot. So a post is kept until it comes back, under `unconfirmed/ID/INDEX.N LINK`: {draft, isRefused, lost}.
+ * or a removal of its bot. So a post is kept until it comes back, under `unconfirmed/ID/INDEX.N LINK`: {draft, isRefused, hadArrived}.
  *
  * A refused post is sent again if it is still unconfirmed when the owner has repaired the room.
  */
@@ -35,34 +59,31 @@ export class Unconfirmed {
   /** @param {any} message of the outbox @param {Place} place */
   add(message, place) {
     const { state, messenger } = this.#device
-    const { to, type, contentType, body, thread, replyTo, time, expires, tag, group, file, isQuiet, membership } =
-      message
+    const { time, expires, group, membership } = message
     // After a crash, a whole batch can come back before its receipt.
     if (messenger.posts.hasArrived(group, place.link) || messenger.posts.isOvertaken(group, { n: place.n, time }))
       return
     // A roster is not sent again, because the repair posts the present one. A refused leave goes to the owner instead.
-    const draft = membership
-      ? undefined
-      : { to, type, contentType, body, thread, replyTo, time, expires, tag, group, file, isQuiet }
+    const draft = membership ? undefined : draftFrom(message)
     state.set({ [keyOf(group, place)]: { draft, expires } })
   }
 
   /**
-   * For a post that the outbox has sent again. If it has not come back, its row moves to the new place. If it has, the new row has no draft,
-   * because a new post would be a duplicate for every member who has read it. `lost` then holds the tag for the report of a refusal.
+   * For a post that the outbox has sent again after a restore. If it has not come back, its row moves to the new place. If it has, it needs
+   * a row again, because some members may not have read it before the restore.
    * @param {any} message of the outbox, with its earlier link @param {Place} place
    */
   addResent(message, place) {
-    const { state, messenger } = this.#device
-    const { group, tag, isQuiet } = message
+    const { state, messenger, resends } = this.#device
+    const { group, expires, isQuiet, isErased } = message
     const { link } = place
     const key = keyOf(group, place)
     const earlier = state.keysUnder(`unconfirmed/${group}/`).find((each) => each.endsWith(message.link)) ?? key
-    const row = { ...state.get(earlier), isRefused: undefined }
+    const isRepeatable = (!isQuiet || isUnsend(message)) && !isErased && !resends.has(message.link)
+    const { draft, hadArrived } = state.get(earlier) ?? { draft: isRepeatable && draftFrom(message), hadArrived: true }
     state.set({ [earlier]: null })
     if (link !== message.link && messenger.posts.hasArrived(group, link)) return // It has overtaken its receipt.
-    const hadArrived = !isQuiet && messenger.posts.hasArrived(group, message.link)
-    state.set({ [key]: { ...row, ...(hadArrived && { lost: { tag } }) } })
+    state.set({ [key]: { draft: draft ? repeating(draft, message.link) : undefined, expires, hadArrived } })
   }
 
   /**
@@ -70,9 +91,10 @@ export class Unconfirmed {
    * copy is deleted by now, so the application cannot repeat the unsend, and it waits for the repair like a post that the room has refused.
    * @param {any} message of the outbox
    */
-  keepUnsend({ id, to, type, contentType, body, thread, replyTo, time, tag, group, isQuiet }) {
-    if (!group || !isUnsend({ isQuiet, body })) return
-    const draft = { to, type, contentType, body, thread, replyTo, time, tag, group, isQuiet }
+  keepUnsend(message) {
+    const { id, group } = message
+    if (!group || !isUnsend(message)) return
+    const draft = draftFrom(message)
     this.#device.state.set({ [keyOf(group, { link: id, index: 0, n: 0 })]: { draft, isRefused: true } })
     const what = 'The room bot has been removed, so the members still have a post that was unsent'
     const advice = 'Ask the operator to deploy the bot again. The unsend is repeated when the group works again.'
@@ -90,10 +112,10 @@ export class Unconfirmed {
     const at = rows.findIndex(([name]) => name.endsWith(link))
     const done = rows.filter(([, { isRefused }], i) => i === at || (i < at && !isRefused))
     if (done.length > 0) state.set(Object.fromEntries(done.map(([name]) => [`unconfirmed/${group}/${name}`, null])))
-    for (const [name, { draft }] of done) {
+    for (const [name, { draft, hadArrived }] of done) {
       if (name.endsWith(link) || !draft) continue
       if (isUnsend(draft) && messenger.groups.rosters.isMember(group)) messenger.groups.postAgain(draft)
-      if (draft.isQuiet || draft.expires <= clock.reached) continue
+      if (draft.isQuiet || hadArrived || draft.expires <= clock.reached) continue
       const what = 'A post has not come back from its room, so the members may not have it'
       const advice = 'The room bot may have been removed. Ask a member, and send the post again if it is missing.'
       this.#device.report(new SignetError('gap', what, { group, tag: draft.tag, link: name.split(' ')[1], advice }))
@@ -170,18 +192,14 @@ export class Unconfirmed {
     const { state, messenger, clock, resends } = this.#device
     const { groups } = messenger
     this.#repairing.delete(id)
-    for (const [name, { draft, isRefused, lost }] of state.under(`unconfirmed/${id}/`)) {
+    for (const [name, { draft, isRefused }] of state.under(`unconfirmed/${id}/`)) {
       if (!isRefused) continue
       state.set({ [`unconfirmed/${id}/${name}`]: null })
-      if (lost) {
-        const what = 'The cluster has lost a post, and the room has refused it when it was sent again'
-        this.#device.report(new SignetError('gap', what, { group: id, tag: lost.tag }))
-      }
       if (!draft || draft.expires <= clock.reached) continue
       const replaces = name.split(' ')[1]
       if (!draft.isQuiet) resends.begin(replaces, draft.expires)
       // If this identity is no longer a member, this reports the refusal.
-      groups.postAgain({ ...draft, replaces })
+      groups.postAgain({ ...repeating(draft, replaces), replaces })
     }
   }
 
