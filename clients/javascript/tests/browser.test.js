@@ -64,7 +64,6 @@ async function serve (results) {
 
 test('the example page talks with a program, is the same person after a reload, and lives in one tab', { timeout: 120000 }, async (t) => {
   const node = await Node.start()
-  t.after(() => node.end())
   const friend = await Signet.open({ url: node.ws, store: memoryStore() })
   t.after(() => friend.close())
   friend.on('message', (message) => message.reply(`${message.text}, number ${message.n}`))
@@ -82,6 +81,7 @@ test('the example page talks with a program, is the same person after a reload, 
     chromium.kill()
     await ended
   })
+  t.after(() => node.end())  // This deletes Chromium's profile, so it has to come last.
   while (results.length < 4) {
     const end = await Promise.race([once(server, 'result').then(() => null), ended])
     assert.equal(end, null, 'Chromium ended by itself')
