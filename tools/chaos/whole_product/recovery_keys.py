@@ -78,7 +78,8 @@ def check_unread_post(env: Environment) -> None:
         env.eventually(lambda: author.check_history("unread"), 70)
         with contextlib.closing(UnmodelledMessenger(env, f"recovered-{env.now()}", recoveryKey=key)) as recovered:
             recovered.connect()
-            env.eventually(lambda: recovered.check_history("read later", "unread"), 70)
+            held = ["unread"] if env.model.deletes_read else ["read later", "unread"]
+            env.eventually(lambda: recovered.check_history(*held), 70)
 
 
 def after_operation(env: Environment) -> None:
