@@ -18,21 +18,8 @@ const groupOf = (/** @type {string} */ name) => name.slice(0, name.lastIndexOf('
 const isUnsend = ({ isQuiet, body }) => isQuiet && readLine(unbase64(body)).fields.what === 'back'
 
 /** What is needed to post a message of the outbox again. @param {any} message */
-function draftFrom({
-  to,
-  type,
-  contentType,
-  body,
-  thread,
-  replyTo,
-  time,
-  expires,
-  tag,
-  group,
-  file,
-  isQuiet,
-  repeats
-}) {
+function draftFrom(message) {
+  const { to, type, contentType, body, thread, replyTo, time, expires, tag, group, file, isQuiet, repeats } = message
   return { to, type, contentType, body, thread, replyTo, time, expires, tag, group, file, isQuiet, repeats }
 }
 
