@@ -120,10 +120,10 @@ child_specs node::state::jobs() {
     every_second("backups", [this] { backups.poll(running()); });
   if (is_restore_unrecorded(store->store().read())) {
     static constexpr std::chrono::microseconds pause = 200ms;
-    out.push_back(
-        supervision::periodic("restore-event", pause, [this, recorder = std::make_shared<restore_recorder>()] {
-          return recorder->poll(running()) ? std::chrono::microseconds{24h} : pause;
-        }));
+    const auto recorder = std::make_shared<restore_recorder>(store->store().read());
+    out.push_back(supervision::periodic("restore-event", pause, [this, recorder] {
+      return recorder->poll(running()) ? std::chrono::microseconds{24h} : pause;
+    }));
   }
   if (disk_watch)
     out.push_back(supervision::periodic("store-scrub", {}, [this] { return disk_watch->step(); }));

@@ -17,10 +17,13 @@ bool is_restore_unrecorded(const storage::read_txn& txn);
 /// so a second one would undo a takeover. The leader therefore records it for all restored nodes.
 class restore_recorder {
 public:
+  /// Construct it before the node can prune the end of the backup, whose time the event gives.
+  explicit restore_recorder(const storage::read_txn& txn);
   /// Call it until it returns true, which means that the log has the event.
   bool poll(const running_node& at);
 
 private:
+  std::string detail_;
   bool has_proposed_ = false;
   std::optional<steady_ms> waiting_since_;
 };

@@ -1,5 +1,6 @@
 #include "storage/backup/erasure_list.hpp"
 
+#include "messages/security_events.hpp"
 #include "messages/util/json_input.hpp"
 #include "storage/retention/copies.hpp"
 #include "storage/retention/erasure.hpp"
@@ -7,6 +8,7 @@
 #include "storage/views/pruned.hpp"
 #include "storage/views/read.hpp"
 
+#include <charconv>
 #include <set>
 #include <tuple>
 
@@ -52,6 +54,22 @@ std::optional<erasure::kind> erasure_kind_of(retention_command::kind what) {
   }
 }
 
+/// Identifies an erasure in every log that repeats it. Its place is left out, because a restore can change that.
+using erasure_id = std::tuple<erasure::kind, permalink, link, wall_ms>;
+erasure_id id_of(const erasure& what) { return {what.what, what.who, what.message, what.time}; }
+
+void add_restores(std::vector<rollback>& out, const entry_content& entry) {
+  const auto* events = std::get_if<std::vector<security_event>>(&entry.what);
+  if (events == nullptr)
+    return;
+  for (const auto& [event, count] : *events) {
+    std::uint64_t backup_ms = 0;
+    if (event.kind == name(security_kind::restore) &&
+        std::from_chars(event.detail.data(), event.detail.data() + event.detail.size(), backup_ms).ec == std::errc{})
+      out.push_back({wall_ms{backup_ms}, entry.time});
+  }
+}
+
 template <class Id>
 Id id_in(const nlohmann::json& from, const char* field) {
   const auto id = Id::parse(from.at(field).get<std::string>());
@@ -93,6 +111,7 @@ erasure_list export_erasures(const environment& store) {
   each_kept_record(store, applied.index, [&](const read_txn& txn, const past_record& record) {
     if (const auto* restored = std::get_if<std::vector<erasure>>(&record.entry.what))
       std::ranges::for_each(*restored, add);
+    add_restores(out.restores, record.entry);
     const auto* said = std::get_if<retention_command>(&record.entry.what);
     if (const auto kind = said ? erasure_kind_of(said->what) : std::nullopt; kind && took_effect(txn, *said))
       add({*kind, said->who, said->message, said->place, record.entry.time});
@@ -105,7 +124,19 @@ erasure_list export_erasures(const environment& store) {
   return out;
 }
 
+std::vector<erasure> erasures_for_backup(const erasure_list& list, wall_ms backup_time) {
+  auto out = list.erasures;
+  for (const auto& restore : list.restores)
+    if (restore.backup_time < backup_time && backup_time < restore.time)
+      for (auto& each : out)
+        if (each.what == erasure::kind::inbox && each.time >= restore.time)
+          each.time = restore.backup_time;
+  return out;
+}
+
 std::vector<erasure> find_unapplied(const environment& restored, std::vector<erasure> erasures) {
+  if (erasures.empty())
+    return erasures;
   const auto applied = read_applied(restored.read());
   // An earlier restore may have given a message another log index than it had when it was erased.
   std::map<link, log_index> readable;
@@ -122,11 +153,17 @@ std::vector<erasure> find_unapplied(const environment& restored, std::vector<era
   for (auto& each : erasures)
     if (each.what == erasure::kind::message && value(readable.at(each.message)) != 0)
       each.place = value(readable.at(each.message));
+  // An erasure that is older than the backup may still be missing from it, if an earlier restore had an older list.
+  const auto own = export_erasures(restored);
+  std::set<erasure_id> recorded;
+  for (const auto& each : own.erasures)
+    recorded.insert(id_of(each));
   std::erase_if(erasures, [&, txn = restored.read()](const erasure& each) {
     if (each.what == erasure::kind::person)
       return is_erased(txn, each.who);
-    return each.time < applied.last_time &&
-           (each.what == erasure::kind::inbox || value(readable.at(each.message)) == 0);
+    if (each.what == erasure::kind::inbox)
+      return recorded.contains(id_of(each)) && inbox_position{each.place} <= inbox_gone(txn, each.who);
+    return recorded.contains(id_of(each)) && value(readable.at(each.message)) == 0;
   });
   return erasures;
 }
@@ -146,11 +183,11 @@ nlohmann::json to_json(const erasure_list& what) {
   auto erasures = nlohmann::json::array();
   for (const auto& each : what.erasures)
     erasures.push_back(to_json(each));
-  return {{"format", erasure_list_format},
-          {"cluster", what.cluster.hex()},
-          {"since_ms", value(what.since)},
-          {"time_ms", value(what.time)},
-          {"erasures", std::move(erasures)}};
+  auto restores = nlohmann::json::array();
+  for (const auto& each : what.restores)
+    restores.push_back({{"backup_time_ms", value(each.backup_time)}, {"time_ms", value(each.time)}});
+  return {{"format", erasure_list_format}, {"cluster", what.cluster.hex()},   {"since_ms", value(what.since)},
+          {"time_ms", value(what.time)},   {"erasures", std::move(erasures)}, {"restores", std::move(restores)}};
 }
 
 result<erasure_list> read_erasure_list(std::string_view text) try {
@@ -164,6 +201,9 @@ result<erasure_list> read_erasure_list(std::string_view text) try {
                    wall_ms{said.at("time_ms").get<std::uint64_t>()}};
   for (const auto& each : said.at("erasures"))
     out.erasures.push_back(erasure_in(each));
+  for (const auto& each : said.value("restores", nlohmann::json::array()))
+    out.restores.push_back(
+        {wall_ms{each.at("backup_time_ms").get<std::uint64_t>()}, wall_ms{each.at("time_ms").get<std::uint64_t>()}});
   return out;
 } catch (const nlohmann::json::exception&) {
   return fail(ec::malformed, "a field is missing or has the wrong type");

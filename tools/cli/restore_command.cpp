@@ -101,7 +101,9 @@ result<public_key> install_keys(const key_folder& keys, const backup_keys& from)
 }
 
 /// All lists as one. Its time is that of the newest, and it is complete since the earliest time of any.
-result<storage::erasure_list> read_erasures(const std::vector<std::string>& files, const cluster_id& cluster) {
+result<storage::erasure_list> read_erasures(const std::vector<std::string>& files,
+                                            const storage::backup_manifest& manifest) {
+  const auto& cluster = manifest.cluster;
   constexpr std::size_t list_bytes_max = 1 << 30;
   storage::erasure_list out{cluster, wall_ms{UINT64_MAX}};
   for (const auto& file : files) {
@@ -116,7 +118,7 @@ result<storage::erasure_list> read_erasures(const std::vector<std::string>& file
                                          ", but the backup belongs to cluster " + cluster.hex());
     out.since = std::min(out.since, list->since);
     out.time = std::max(out.time, list->time);
-    out.erasures.insert(out.erasures.end(), list->erasures.begin(), list->erasures.end());
+    std::ranges::copy(storage::erasures_for_backup(*list, manifest.time), std::back_inserter(out.erasures));
   }
   return out;
 }
@@ -140,7 +142,7 @@ int restore(const restore_flags& flags, const common_flags& common) {
   if (!heads)
     return report(heads.error(), common);
   how.heads = std::move(*heads);
-  const auto erased = read_erasures(flags.erasures, manifest.cluster);
+  const auto erased = read_erasures(flags.erasures, manifest);
   if (!erased)
     return report(erased.error(), common);
   if (auto made = make_private_directory(how.data); !made)

@@ -102,6 +102,67 @@ class Deletions(Operating):
         self.assertEqual(len(before["erasures"]), 3)
         self.assertCountEqual(self.order("retention", "erasures")[0]["erasures"], before["erasures"])
 
+    def export(self, name):
+        (self.here / name).write_text(self.try_order("retention", "erasures").stdout)
+        return self.here / name
+
+    def restore_and_serve(self, backup, *lists):
+        done = self.restore(self.here / backup, *(word for each in lists for word in ("--erasures", each)))
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.serving(self.node)
+
+    def test_erasures_that_an_earlier_restore_missed_are_applied_to_a_later_backup(self):
+        (a,) = self.found("a")
+        self.send("alice", "bob", "emptied")
+        self.order("backup", self.here / "old")
+        self.send("alice", "bob", "--count", 2, "rolled back")
+        unsent = self.send("him", "alice", "unsent")
+        self.talk("erase", "--as", "him", "--index", unsent["index"])
+        self.talk("erase", "--as", "bob", "--inbox")
+        listed = self.export("list")
+        self.restore_and_serve("old")
+        self.send("bob", "bob", "at a position that the erasure names")
+        self.order("backup", self.here / "later")
+        self.restore_and_serve("later", listed)
+        self.assertEqual(self.inbox("bob"), ["gone", "at a position that the erasure names"])
+        self.assertIn(unsent["link"], [each.get("link") for each in self.order("retention", "erasures")[0]["erasures"]])
+        a.stop()
+        a.verify()
+
+    def test_an_inbox_that_was_emptied_after_a_restore_spares_what_that_restore_rolled_back(self):
+        (a,) = self.found("a")
+        self.send("alice", "bob", "emptied")
+        self.order("backup", self.here / "old")
+        self.send("alice", "bob", "only in the newer backup")
+        self.order("backup", self.here / "newer")
+        self.restore_and_serve("old")
+        wait_for("the restore event", lambda: a.events("restore"))
+        self.send("him", "bob", "--count", 2, "emptied too")
+        self.order("backup", self.here / "since")
+        self.talk("erase", "--as", "bob", "--inbox")
+        listed = self.export("list")
+        self.restore_and_serve("newer", listed)
+        self.assertEqual(self.inbox("bob"), ["gone", "only in the newer backup"])
+        self.restore_and_serve("since", listed)
+        self.assertEqual(self.inbox("bob"), ["gone"] * 3)
+
+    def test_a_node_that_starts_late_erases_no_message_that_is_newer_than_the_restore(self):
+        a, b, c = self.found("abc")
+        self.send("alice", "bob", "emptied")
+        self.order("backup", self.here / "old")
+        self.send("alice", "bob", "--count", 2, "rolled back")
+        self.talk("erase", "--as", "bob", "--inbox")
+        listed = self.export("list")
+        for self.node in c, b, a:
+            self.assertEqual(
+                self.restore(self.here / "old", "--name", self.node.name, "--erasures", listed).returncode, 0
+            )
+        self.serving(a, b)
+        self.send("him", "bob", "new")
+        self.serving(c)
+        self.send("him", "bob", "newer")
+        self.assertEqual(self.inbox("bob"), ["gone", "new", "newer"])
+
     def test_a_bad_list_restores_nothing(self):
         (a,) = self.found("a")
         self.order("backup", self.here / "old")

@@ -1,11 +1,12 @@
 """Loses every store, and restores all nodes from a backup that is some rounds old."""
 import random
 import shutil
+import time
 
 from ..bucket_checks import note_rolled_back_objects
 from ..model import Finding
 from ..environment import Environment
-from . import backup, retention, take_over
+from . import backup, empty_inbox, retention, take_over
 
 
 def usable_backups(env: Environment) -> list[tuple[str, float, list[str]]]:
@@ -18,6 +19,9 @@ def is_possible(env: Environment) -> bool:
 
 def run(env: Environment, rng: random.Random) -> None:
     file, began, _ = rng.choice(usable_backups(env))
+    has_late_node = len(env.cluster.nodes) > 1 and rng.random() < 0.5
+    if has_late_node:
+        empty_inbox.run(env, rng)
     erasures = env.try_command("retention", "erasures")  # older releases lack this command
     listed = env.cluster.directory / "erasures.json"
     listed.write_text(erasures.stdout)
@@ -43,8 +47,12 @@ def run(env: Environment, rng: random.Random) -> None:
     env.model.restore(*env.state["restore"])  # clients have handled answers that were under way
     env.state["restored_at"] = env.now()
     env.model.deletes_unread = True  # the backup may be from a time with any rule
-    for node in env.cluster.nodes:
+    *first, last = env.cluster.nodes
+    for node in first:
         node.start()
+    if has_late_node:  # it repeats the erasures after new messages have taken their positions
+        time.sleep(10)
+    last.start()
     env.state["backup"] = [each for each in env.state["backup"] if each[1] <= began]
 
 
