@@ -40,7 +40,7 @@ void show_device_lanes(const storage::read_txn& txn, const client_request& reque
   if (const auto key = storage::find_key(txn, device); !key || key->identity != request.who)
     return request.answer(ec::not_authorized);
   std::map<std::pair<log_index, permalink>, storage::lane_state, std::greater<>> newest_first;
-  for (const auto& to : recipients_of_device(txn, device)) {
+  for (const auto& to : request.has("to") ? request.people("to") : recipients_of_device(txn, device)) {
     const auto lane = storage::read_lane(txn, {device, to});
     newest_first[{lane.index, to}] = lane;
   }
@@ -73,7 +73,8 @@ void save_account(request_context& context, const client_request& request) {
 void handle_account_request(request_context& context, const client_request& request) {
   if (request.has("save"))
     return save_account(context, request);
-  if (!context.admit(context.lookups, request, request.has("lanes_of") ? 1'000 : 1))
+  const bool reads_all_lanes = request.has("lanes_of") && !request.has("to");
+  if (!context.admit(context.lookups, request, reads_all_lanes ? 1'000 : 1 + request.people("to").size()))
     return;
   const auto txn = context.services.disk->read();
   if (request.has("lanes_of"))

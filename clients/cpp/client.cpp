@@ -259,7 +259,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   if (!said || said->code != mqtt::reason_code::success)
     return said ? refused(*said) : fail(ec::malformed, "the node sent AUTH instead of CONNACK");
   me.packet_bytes_max_ = said->props.find_number(mqtt::property_id::maximum_packet_size).value_or(batch_bytes_max);
-  for (const std::string topic : {"readers", "file", "query"})
+  for (const std::string topic : {"readers", "file", "query", "account"})
     if (said->props.find_user("offers").value_or("").find(topic) != std::string_view::npos)
       me.json_topics_.insert("signet/v1/" + topic);
   if (auto pinned = known ? status{} : where.pin(options.url, me.node_); !pinned)
@@ -270,6 +270,10 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
 }
 
 result<std::unique_ptr<client>> client::connect(const home& where, const own_identity& who, const client_options& options) {
+  // A restored cluster would accept the replaced key again.
+  if (options.needs_newest_keys)
+    if (const auto saved = where.load(who.name); saved && saved->newest().link() != who.newest().link())
+      return fail(ec::not_authorized, std::string(mqtt::name(mqtt::reason_code::not_authorized)) + ": " + who.name + " has new keys");
   auto key = where.load_key(who, key_purpose::sign);
   if (!key)
     return tl::make_unexpected(key.error());
@@ -279,18 +283,18 @@ result<std::unique_ptr<client>> client::connect(const home& where, const own_ide
   auto out = open(where, who, options, *key, !known, false);
   if (!out && known && out.error().code == ec::not_authorized)
     out = open(where, who, options, *key, true, false);  // the cluster may have been founded anew
-  if (!out && out.error().code == ec::not_authorized && who.versions.size() > 1) {
-    // The newest version may not be published: a rotation that was cut off, or that a node only said to have taken. The version
-    // before can still log in, and finishes it.
-    const auto& before = who.versions[who.versions.size() - 2];
-    if (auto older = where.load_key(who, before, key_purpose::sign))
-      if (auto with_older = open(where, who, options, *older, !known, false)) {
+  for (auto k = who.versions.size() - 1; k-- > 0 && !out && is_login_denied(out.error());) {
+    // The newest versions may not be published: a rotation was cut off, a node only said that it had taken it, or a restore has
+    // rolled rotations back. An earlier version can still log in, and publishes them.
+    if (auto older = where.load_key(who, who.versions[k], key_purpose::sign))
+      if (auto with_older = open(where, who, options, *older, !known || k == 0, false)) {
         if (publish_missing(**with_older, who)) {
           (*with_older)->leave();
           out = open(where, who, options, *key, false, false);
         } else {
           out = std::move(with_older);
         }
+        break;
       }
   }
   if (out && !known)

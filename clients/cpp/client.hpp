@@ -22,6 +22,7 @@ struct client_options {
   std::string invitation{};                    ///< the word, for an identity that is handed in
   std::optional<cluster_id> cluster{};         ///< a node of another cluster is neither pinned nor logged in to
   connection_advice advice{};
+  bool needs_newest_keys = false;              ///< the login is denied if the home has rotated the identity since it was loaded
 };
 
 /// Receives what the user should know although the operation continues. The text may contain words from a node.

@@ -9,6 +9,7 @@ namespace {
 
 client_core::client_options options_for_account(client_core::client_options options, const permalink& account) {
   options.advice.uninvited = readmission_advice(account);
+  options.needs_newest_keys = true;
   return options;
 }
 

@@ -66,6 +66,7 @@ status outgoing_lane::find_readers(client& node, const std::string& privacy) {
 }
 
 status outgoing_lane::send(client& node, std::vector<submission> messages) {
+  first_links_.clear();
   std::vector<unsigned_message> to_sign;
   for (auto& each : messages) {
     const auto id = submission_in(each.message.tag);
@@ -111,8 +112,7 @@ void outgoing_lane::on_outcome(const message_outcome& said) {
   if (!outcome.good())
     last_refusal_ = refusal_for(outcome.code);
   if (is_resent(message) && is_about_contents(outcome.code))
-    log_warning("cluster_lost_messages", subject() + " message=" + message.link.hex(),
-                log_field("reason", reason_of(last_refusal_)));
+    report_lost_contents(said);
   if (!outcome.good() || message.tag.empty() || undecided_.erase(submission_in(message.tag)) == 0)
     return;
   SIGNET_FAILPOINT("gateway_accepted");
@@ -120,6 +120,16 @@ void outgoing_lane::on_outcome(const message_outcome& said) {
   outcomes_.push_back({submission_in(message.tag), std::nullopt, message.link, was_private});
   if (auto key = key_in(message.tag))
     stored_.note_accepted(std::move(key->name), {key->fingerprint, message.link, was_private});
+}
+
+/// A refusal renumbers the messages behind it, but the client knows them by their first ids.
+void outgoing_lane::report_lost_contents(const message_outcome& said) {
+  if (first_links_.empty())
+    std::ranges::transform(delivery_.waiting(), std::back_inserter(first_links_), &lane_file::pending::link);
+  const auto& id =
+      said.behind < first_links_.size() ? first_links_[first_links_.size() - 1 - said.behind] : said.message.link;
+  log_warning("cluster_lost_messages", subject() + " message=" + id.hex(),
+              log_field("reason", reason_of(last_refusal_)));
 }
 
 status outgoing_lane::resolve(client& node, const delivery_stop& stop) {

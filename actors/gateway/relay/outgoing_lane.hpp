@@ -29,6 +29,7 @@ public:
 
 private:
   void on_outcome(const client_core::message_outcome& said);
+  void report_lost_contents(const client_core::message_outcome& said);
   /// What to do about a lane that has stopped. Success: try again at once.
   status resolve(client_core::client& node, const client_core::delivery_stop& stop);
   status resolve_full_disk();
@@ -47,6 +48,7 @@ private:
   std::string readers_for_; // the privacy setting for which stored_.readers is valid
   std::optional<error> cannot_encrypt_;
   std::set<std::uint64_t> undecided_;
+  std::vector<link> first_links_; // of the waiting messages, before a lost file made them change
   error last_refusal_;
   std::size_t full_nodes_ = 0;              // refusals of the waiting messages because of a full disk
   client_core::deadline uncertain_until_{}; // an unanswered batch may still be committed before then

@@ -1,5 +1,6 @@
 #include "actors/gateway/relay/sender.hpp"
 
+#include "actors/gateway/relay/earlier_keys.hpp"
 #include "actors/gateway/relay/monitoring.hpp"
 
 namespace signet::gateway {
@@ -65,6 +66,8 @@ status message_sender::prepare(const account_config& account, client& node) {
   if (prepared_generation_ != connection_->nodes.generation()) {
     if (auto subscribed = node.subscribe({client_core::receipts_topic}); !subscribed)
       return subscribed;
+    if (auto reported = report_losses_of_earlier_keys(store_, account, node); !reported)
+      return reported;
     prepared_generation_ = connection_->nodes.generation();
     keys_known_at_.reset();
     next_key_check_ = next_announcement_ = {};
@@ -124,7 +127,7 @@ status message_sender::finish_lanes(const account_config& account, client& node)
 void message_sender::abandon(const waiting_lane& lane) {
   const error why{ec::unknown_outcome,
                   "the account's key or cluster has changed, so the outcome of this message is unknown"};
-  store_.write_and_wait([address = lane.address](storage::write_txn& txn) { erase_lane(txn, address); });
+  store_.write_and_wait([address = lane.address](storage::write_txn& txn) { close_lane(txn, address); });
   for (const auto& tag : lane.tags)
     if (!tag.empty())
       round_.outcomes.push_back({submission_in(tag), why});

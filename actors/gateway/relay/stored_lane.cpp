@@ -51,6 +51,12 @@ lane_file decode_lane(bytes_view raw) {
   return out;
 }
 
+/// A waiting message without a tag was accepted before a restore.
+lane_number last_accepted(const lane_file& lane) {
+  const auto undecided = std::ranges::count_if(lane.waiting, [](const auto& each) { return !each.tag.empty(); });
+  return lane_number{value(lane.tail.n) - static_cast<std::uint64_t>(undecided)};
+}
+
 /// Erases the rows that hold only messages before number `first`.
 void erase_taken_before(storage::write_txn& txn, bytes_view lane, std::uint64_t first) {
   while (const auto oldest = txn.at_or_after(table::taken, lane)) {
@@ -108,8 +114,25 @@ std::vector<waiting_lane> find_waiting_lanes(const storage::read_txn& txn, const
   return out;
 }
 
-void erase_lane(storage::write_txn& txn, const lane_address& which) {
-  txn.erase(table::lanes, which.key());
+std::vector<accepted_end> find_lanes_of_earlier_keys(const storage::read_txn& txn, const account_id& account,
+                                                     const public_key& signer, const cluster_id& cluster) {
+  std::vector<accepted_end> out;
+  scan_prefix(txn, table::lanes, account.view(), [&](const storage::row& row) {
+    const auto address = address_in(row.key);
+    if (address.signer != signer && address.cluster == cluster)
+      out.push_back({address, last_accepted(decode_lane(row.value))});
+  });
+  return out;
+}
+
+void close_lane(storage::write_txn& txn, const lane_address& which, lane_number end_max) {
+  lane_file closed;
+  if (const auto row = txn.get(table::lanes, which.key()))
+    closed.tail.n = std::min(last_accepted(decode_lane(*row)), end_max);
+  if (value(closed.tail.n) == 0)
+    txn.erase(table::lanes, which.key());
+  else
+    txn.put(table::lanes, which.key(), encode_lane(closed));
   erase_prefix(txn, table::taken, which.key());
 }
 

@@ -27,7 +27,16 @@ struct waiting_lane {
   std::vector<std::string> tags; ///< of its waiting messages
 };
 std::vector<waiting_lane> find_waiting_lanes(const storage::read_txn& txn, const account_id& account);
-void erase_lane(storage::write_txn& txn, const lane_address& which);
+struct accepted_end {
+  lane_address address;
+  lane_number n; ///< of the last message that the cluster has accepted
+};
+/// The account's lanes in this cluster that have another signing key than `signer`.
+std::vector<accepted_end> find_lanes_of_earlier_keys(const storage::read_txn& txn, const account_id& account,
+                                                     const public_key& signer, const cluster_id& cluster);
+/// For a lane that cannot be continued. Erases its messages, and keeps the number of the last accepted one, so that a
+/// later loss is noticed. That number becomes at most `end_max`.
+void close_lane(storage::write_txn& txn, const lane_address& which, lane_number end_max = lane_number{UINT64_MAX});
 std::vector<lane_address> find_lanes(const storage::read_txn& txn);
 /// Erases the accepted messages to the lane's recipient and the stored replies from it. The end of the lane remains, so
 /// that a later loss of those messages is noticed.

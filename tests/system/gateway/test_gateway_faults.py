@@ -216,13 +216,36 @@ class ClusterFaults(FaultTest):
     def test_a_file_that_a_restore_has_lost_is_reported(self) -> None:
         client, reader = self.client(), self.client()
         backup = self.back_up("without-file.backup")
-        lost = client.post(reader.account.name, b"contents", name="note.txt").json
+        lost = [client.post(reader.account.name, b"contents %d" % each, name="note.txt").json for each in range(3)]
         client.post(reader.account.name, b"behind the file")
         self.restore(backup)
         client.post(reader.account.name, b"after the restore")
         self.assertEqual(texts(reader.drain()), ["behind the file", "after the restore"])
-        (line,) = self.gateway.log_lines("cluster_lost_messages", client.account.name)
-        self.assertIn(f"message={lost['id']}", line)
+        lines = self.gateway.log_lines("cluster_lost_messages", client.account.name)
+        self.assertEqual([line.split("message=")[1].split()[0] for line in lines], [each["id"] for each in lost])
+
+    def test_a_restore_that_loses_messages_of_an_earlier_key_is_reported(self) -> None:
+        def rotate(client: Client) -> None:
+            self.gateway.talk("id", "rotate", client.account.name, "--home", self.node.home / "gateway")
+
+        reader, idle, twice, afterwards, unharmed = (self.client() for _ in range(5))
+        for client in idle, twice, afterwards, unharmed:
+            client.post(reader.account.name, b"in the backup")
+        backup = self.back_up("before-rotation.backup")
+        newer = self.client()
+        for client in idle, twice, afterwards, newer:
+            client.post(reader.account.name, b"lost")
+        for client in idle, twice, twice, newer, unharmed:
+            rotate(client)
+        self.restore(backup)
+        rotate(afterwards)
+        for client, counts in (idle, (1, 2)), (twice, (1, 2)), (afterwards, (1, 2)), (newer, (0, 1)), (unharmed, None):
+            client.post(reader.account.name, b"after the restore")
+            lines = self.gateway.log_lines("cluster_lost_messages", f'"{client.account.name}"')
+            self.assertEqual(len(lines), 1 if counts else 0, lines)
+            if counts:
+                self.assertIn("cluster_has=%d gateway_had=%d" % counts, lines[0])
+        self.assertEqual(texts(reader.drain()), ["in the backup"] * 4 + ["after the restore"] * 5)
 
     def test_a_quota_postpones_the_messages_that_a_restore_has_lost(self) -> None:
         client, reader = self.client(), self.client()

@@ -72,10 +72,8 @@ class Gateway(Server):
     def command(self, *words: object) -> list[str]:
         return [self.program, "gateway", *map(str, words), "--node", self.urls, "--home", str(self.home), "--json"]
 
-    def add_account(self, name: str, privacy: str | None = None) -> Account:
-        privacy = privacy or self.env.rng.choice(("off", "preferred"))
-        command = self.command("add", name, "--allow", "*", "--privacy", privacy)
-        done = subprocess.run(
+    def execute(self, command: list[str]) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(
             command,
             env=self.env.cluster.environment(),
             stdin=subprocess.DEVNULL,
@@ -83,6 +81,10 @@ class Gateway(Server):
             text=True,
             timeout=120,
         )
+
+    def add_account(self, name: str, privacy: str | None = None) -> Account:
+        privacy = privacy or self.env.rng.choice(("off", "preferred"))
+        done = self.execute(self.command("add", name, "--allow", "*", "--privacy", privacy))
         if done.returncode != 0:
             raise Finding("gateway-add-fails", f"{name}: {done.stderr}")
         added = json_lines(done.stdout)[-1]
@@ -134,6 +136,16 @@ class Gateway(Server):
 
     def add_idle_account(self) -> None:
         self.idle_accounts.append(self.add_account(f"idle{len(self.idle_accounts)}", privacy="required"))
+        for _ in range(self.env.rng.choice((0, 2))):
+            self.rotate_keys(self.idle_accounts[-1])
+
+    def rotate_keys(self, account: Account) -> None:
+        home = str(self.home / "gateway")
+        done = self.execute(
+            [self.program, "id", "rotate", account.name, "--node", self.env.any_node().url, "--home", home]
+        )
+        if done.returncode != 0:
+            raise Finding("rotation-fails", f"{account.name}: {done.stderr}")
 
     def check_idle_account_is_restored(self) -> None:
         """The newest idle account must be able to receive a private message, although no client has used it."""
