@@ -72,9 +72,17 @@ bot_file_access::bot_file_access(file_service& service, const file_service_handl
 bot_file_access::~bot_file_access() { empty_lending_place(place_); }
 
 void bot_file_access::take_back() {
+  const auto txn = service_.ports().disk.read();
   std::erase_if(lent_, [&](const auto& each) {
-    return each.second <= service_.ports().clock.steady() && (::unlink(each.first.c_str()) == 0 || errno == ENOENT);
+    const auto& [until, bot, file] = each.second;
+    const bool has_ended =
+        until <= service_.ports().clock.steady() || (!file.is_zero() && !storage::find_file_for(txn, file, bot));
+    return has_ended && (::unlink(each.first.c_str()) == 0 || errno == ENOENT);
   });
+}
+
+void bot_file_access::extend_loan(const work& what, const digest& file) {
+  lent_[what.path] = lent_[what.written] = {service_.ports().clock.steady() + lent_for_ms, what.asked.bot, file};
 }
 
 void bot_file_access::go_on(void (bot_file_access::*step)(const work_ptr&), const work_ptr& what) const {
@@ -88,7 +96,7 @@ void bot_file_access::serve(const job& asked) {
   const auto what = std::make_shared<work>(
       work{asked, name, path,
            request.method == "GET" ? path.string() + "." + std::to_string(asked.order.id) : path.string()});
-  lent_[what->path] = lent_[what->written] = service_.ports().clock.steady() + lent_for_ms;
+  extend_loan(*what);
   if (const auto opened = what->open(); !opened)
     return what->answer(tl::make_unexpected(opened.error()));
   if (request.method == "GET")
@@ -104,7 +112,7 @@ void bot_file_access::lend(const work_ptr& what) {
   if (!row || !service_.has_room(0))
     return what->answer(row ? fail(ec::disk_full)
                             : fail(ec::not_found, "the file has gone, or was never sent to this bot"));
-  lent_[what->path] = lent_[what->written] = service_.ports().clock.steady() + lent_for_ms;
+  extend_loan(*what, what->name);
   if (what->block == row->name.blocks())
     return what->answer(::rename(what->written.c_str(), what->path.c_str()) == 0 ? result<std::string>{}
                                                                                  : io_failure("lending a file"));
@@ -142,10 +150,13 @@ status bot_file_access::gather(work& what) {
 void bot_file_access::store(const work_ptr& what) {
   const auto& name = what->tree->name();
   service_.begin(name, [this, what, &name](const result<upload_standing>& standing) {
-    if (standing && standing->stored)
+    if (standing && standing->stored) {
+      handle_.post(
+          [what, &name](file_service&, bot_file_access& bot_access) { bot_access.extend_loan(*what, name.id()); });
       return what->answer(nlohmann::json{
           {"file", name.id().hex()}, {"owner", name.owner.hex()}, {"root", name.root.hex()}, {"size", name.size_bytes}}
                               .dump());
+    }
     if (!standing)
       return what->answer(tl::make_unexpected(standing.error()));
     handle_.post([what, &name, first = standing->held](file_service& service, bot_file_access& bot_access) {

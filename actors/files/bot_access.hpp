@@ -27,13 +27,14 @@ public:
     std::function<void(bot_fetched)> tell;
   };
   void serve(const job& asked);
-  /// What has been there for too long.
+  /// What has been there for too long, and the copies of files that the bot has lost through a deletion.
   void take_back();
 
 private:
   /// A piece at a time, each a job of its own.
   struct work;
   using work_ptr = std::shared_ptr<work>;
+  void extend_loan(const work& what, const digest& file = {});
   void lend(const work_ptr& what);
   void store(const work_ptr& what);
   status gather(work& what);
@@ -42,7 +43,12 @@ private:
   file_service& service_;
   const file_service_handle& handle_;
   std::filesystem::path place_;
-  std::map<std::filesystem::path, steady_ms> lent_;
+  struct loan {
+    steady_ms until{};
+    permalink bot{};
+    digest file{}; ///< zero while the bot is still making the file
+  };
+  std::map<std::filesystem::path, loan> lent_;
 };
 
 } // namespace signet

@@ -1,4 +1,5 @@
 """Every file has verified copies on a majority of the voters: scrub, repair, membership changes, backup and restore."""
+import contextlib
 import json
 import pathlib
 import re
@@ -102,7 +103,33 @@ class Copies(Operating):
         wait_for("the deletion", lambda: not any(list(node.data.glob("files/*")) for node in self.cluster.members))
 
 
+MIRROR = """
+import signet_bot
+bot = signet_bot.Bot("mirror")
+@bot.on("signet.file")
+def reverse(c):
+    with open(c.file(), "rb") as file:
+        c.reply_file("reversed", file.read()[::-1])
+bot.run()
+"""
+
+
 class OneNode(Operating):
+    def test_an_erasure_deletes_the_copies_of_files_that_a_bot_has_read_and_made(self):
+        (a,) = self.found("a")
+        self.deploy_python(self.here, "mirror", MIRROR)
+        for who in "alice", "him":
+            self.send_file(who, "mirror", size=1000 * len(who))
+            wait_for("the reply", lambda who=who: self.inbox(who))
+
+        def sizes():
+            with contextlib.suppress(FileNotFoundError):
+                return [each.stat().st_size for each in a.data.glob("lent/mirror/*")]
+
+        self.assertCountEqual(sizes(), [3000, 3000, 5000, 5000])
+        self.order("member", "erase", "him")
+        wait_for("the deletion of the copies", lambda: sizes() == [5000, 5000], 60)
+
     def test_an_unavailable_file_holds_its_message_back_and_is_saved_later(self):
         (a,) = self.found("a")
         content = self.send_file("alice", "bob")
