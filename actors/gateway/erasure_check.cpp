@@ -1,5 +1,7 @@
 #include "actors/gateway/erasure_check.hpp"
 
+#include "actors/gateway/relay/earlier_keys.hpp"
+
 namespace signet::gateway {
 namespace {
 
@@ -39,7 +41,9 @@ permalink permalink_of(const account_config& account) { return permalink::parse(
 
 enum class lane_state { accepted, rolled_back, unusable, undecided };
 
-/// Only the device that has signed a lane can ask where it ends.
+lane_state state_for(lane_number end) { return value(end) == 0 ? lane_state::rolled_back : lane_state::accepted; }
+
+/// Only the identity that has signed a lane can ask where it ends.
 lane_state ask_about(const lane_address& lane, const node_access& access, const account_config& account) {
   auto out = lane_state::undecided;
   const auto connection = account_connection::open(access, account.name);
@@ -47,10 +51,14 @@ lane_state ask_about(const lane_address& lane, const node_access& access, const 
     return lane_state::unusable;
   const auto login = (*connection)->nodes.run([&](client_core::client& node) {
     (*connection)->announce_key(account, node);
-    if (node.device() != lane.signer)
+    if (node.device() == lane.signer) {
+      if (const auto end = client_core::ask_lane_end(node, lane.recipient))
+        out = state_for(end->n);
+    } else if (const auto ends = ask_lane_ends(node, lane.signer, std::array{lane.recipient})) {
+      out = state_for(ends->at(lane.recipient));
+    } else if (ends.error().code == ec::wrong_format) {
       out = lane_state::unusable;
-    else if (const auto end = client_core::ask_lane_end(node, lane.recipient))
-      out = value(end->n) == 0 ? lane_state::rolled_back : lane_state::accepted;
+    }
     return status{};
   });
   // A published identity is always admitted, so the cluster has no message from this one.

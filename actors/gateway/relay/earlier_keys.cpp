@@ -14,19 +14,14 @@ struct lane_answer {
 /// All lanes have the same signing key.
 status report_lost(store& in, const account_config& account, client_core::client& node,
                    std::span<const accepted_end> lanes) {
-  std::vector<std::string> recipients;
+  std::vector<permalink> recipients;
   for (const auto& each : lanes)
-    recipients.push_back(each.address.recipient.hex());
-  auto answer = node.ask_json("account", {{"lanes_of", lanes.front().address.signer.hex()}, {"to", recipients}});
-  // wrong_format: a node of 0.2.0 cannot tell. not_authorized: the cluster does not know the key.
-  if (!answer && answer.error().code == ec::wrong_format)
-    return {};
-  if (!answer && answer.error().code != ec::not_authorized)
-    return tl::make_unexpected(answer.error());
-  const auto ends = answer ? read_json<std::vector<lane_answer>>(answer->fields["lanes"]) : std::vector<lane_answer>{};
+    recipients.push_back(each.address.recipient);
+  auto ends = ask_lane_ends(node, lanes.front().address.signer, recipients);
+  if (!ends)
+    return ends.error().code == ec::wrong_format ? status{} : tl::make_unexpected(ends.error());
   for (const auto& [address, n] : lanes) {
-    const auto end = std::ranges::find(ends, address.recipient.hex(), &lane_answer::to);
-    const auto cluster_has = end == ends.end() ? 0 : end->n;
+    const auto cluster_has = value((*ends)[address.recipient]);
     if (cluster_has >= value(n))
       continue;
     log_warning("cluster_lost_messages",
@@ -40,6 +35,24 @@ status report_lost(store& in, const account_config& account, client_core::client
 }
 
 } // namespace
+
+result<std::map<permalink, lane_number>> ask_lane_ends(client_core::client& node, const public_key& signer,
+                                                       std::span<const permalink> recipients) {
+  std::vector<std::string> asked;
+  std::map<permalink, lane_number> out;
+  for (const auto& each : recipients) {
+    asked.push_back(each.hex());
+    out[each] = {};
+  }
+  auto answer = node.ask_json("account", {{"lanes_of", signer.hex()}, {"to", asked}});
+  if (!answer && answer.error().code == ec::not_authorized) // the cluster does not know the key
+    return out;
+  if (!answer)
+    return tl::make_unexpected(answer.error());
+  for (const auto& each : read_json<std::vector<lane_answer>>(answer->fields["lanes"]))
+    out[permalink::parse(each.to).value_or(permalink{})] = lane_number{each.n};
+  return out;
+}
 
 status report_losses_of_earlier_keys(store& in, const account_config& account, client_core::client& node) {
   constexpr std::size_t recipients_max = 100;

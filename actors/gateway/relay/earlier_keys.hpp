@@ -6,6 +6,9 @@
 
 namespace signet::gateway {
 
+/// Where the lanes of a key of the account to at most 100 recipients end. wrong_format: the node is too old to say.
+result<std::map<permalink, lane_number>> ask_lane_ends(client_core::client& node, const public_key& signer,
+                                                       std::span<const permalink> recipients);
 /// Logs cluster_lost_messages once for each such lane. It blocks.
 status report_losses_of_earlier_keys(store& in, const account_config& account, client_core::client& node);
 

@@ -275,6 +275,16 @@ class ClusterFaults(FaultTest):
         client.post("heidi", b"after the restore")
         self.assertEqual(self.gateway.bodies("heidi"), [b"lost", b"after the restore"])
 
+    def test_a_lost_message_of_an_earlier_key_to_a_recipient_who_is_newer_than_the_backup_is_reported(self) -> None:
+        client, erased = self.client(), self.client()
+        backup = self.back_up("without-judy.backup")
+        judy = self.gateway.add_person("judy")
+        client.post("judy", b"lost")
+        self.gateway.talk("id", "rotate", client.account.name, "--home", self.node.home / "gateway")
+        self.restore_and_check_erasures(backup, erased)
+        client.post(client.account.name, b"after the restore")
+        self.gateway.wait_for_log("cluster_lost_messages", judy, "cluster_has=0 gateway_had=1")
+
     def test_an_idle_account_that_is_newer_than_the_backup_gets_private_messages(self) -> None:
         erased = self.client()
         backup = self.back_up("without-accounts.backup")
