@@ -34,7 +34,39 @@ public_key lane_key_of(const delivered_message& message) {
   return key;
 }
 
+std::string file_prefix(const public_key& device) { return device.hex().substr(0, 16) + "-"; }
+
+/// Existing files are kept.
+status copy_histories(const std::filesystem::path& directory, const public_key& from, const public_key& to) {
+  std::error_code none; // the directory exists once a message has been read
+  const std::vector<std::filesystem::path> files(std::filesystem::directory_iterator{directory, none}, {});
+  const auto prefix = file_prefix(from);
+  for (const auto& file : files) {
+    const auto name = file.filename().string();
+    if (!name.starts_with(prefix) || !cluster_id::parse(name.substr(prefix.size())))
+      continue;
+    const auto copy = directory / (file_prefix(to) + name.substr(prefix.size()));
+    if (std::filesystem::exists(copy, none))
+      continue;
+    const auto copied =
+        read_file(file, file_bytes_max).and_then([&](const bytes& raw) { return write_file(copy, raw, true); });
+    if (!copied)
+      return copied;
+  }
+  return {};
+}
+
 } // namespace
+
+status read_history::inherit(const home& where, const own_identity& reader) {
+  return where.load_key(reader, key_purpose::sign).and_then([&](const signing_key& newest) {
+    status copied;
+    for (auto each = reader.versions.rbegin() + 1; copied && each != reader.versions.rend(); ++each)
+      if (const auto earlier = where.load_key(reader, *each, key_purpose::sign))
+        copied = copy_histories(reader.directory / "read", earlier->public_half(), newest.public_half());
+    return copied;
+  });
+}
 
 result<std::vector<inbox_entry>> open_entries(bytes_view raw) {
   auto items = open_delivery(raw);
@@ -56,7 +88,7 @@ result<std::vector<inbox_entry>> open_entries(bytes_view raw) {
 
 result<read_history> read_history::begin(const permalink& reader, const std::filesystem::path& directory,
                                          const public_key& device, const cluster_id& cluster) {
-  read_history out{reader, cluster, directory / "read" / (device.hex().substr(0, 16) + "-" + cluster.hex())};
+  read_history out{reader, cluster, directory / "read" / (file_prefix(device) + cluster.hex())};
   const auto raw = read_file(out.file_, file_bytes_max);
   if (!raw && raw.error().code == ec::not_found)
     return out;

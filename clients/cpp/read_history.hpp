@@ -25,6 +25,9 @@ public:
   static result<read_history> begin(const permalink& reader, const std::filesystem::path& directory,
                                     const public_key& device, const cluster_id& cluster);
 
+  /// Gives the newest signing key a copy of each history of an earlier key, for the clusters in which it has none.
+  static status inherit(const home& where, const own_identity& reader);
+
   /// Takes the next entry of the inbox. If an honest node cannot have delivered it here: why not.
   std::optional<std::string> follow(const inbox_entry& entry);
   bool was_processed(const delivered_message& message) const;

@@ -3,8 +3,7 @@
 // erase it again.
 //
 //   {"format": "signet-erasures-1", "cluster": HEX, "since_ms": N, "time_ms": N,
-//    "erasures": [{"what": "person" | "inbox" | "message", "who": HEX, "time_ms": N, "place": N, "link": HEX}],
-//    "restores": [{"backup_time_ms": N, "time_ms": N}]}
+//    "erasures": [{"what": "person" | "inbox" | "message", "who": HEX, "time_ms": N, "place": N, "link": HEX}]}
 //
 // It names identities and links, and no contents.
 
@@ -15,25 +14,15 @@
 
 namespace signet::storage {
 
-/// An earlier restore. The log has nothing that the cluster accepted between these two times.
-struct rollback {
-  wall_ms backup_time{}; ///< of the last entry in the backup
-  wall_ms time{};
-};
-
 struct erasure_list {
   cluster_id cluster{};
   wall_ms since{}; ///< erasures of messages and inboxes before this time may be missing
   wall_ms time{};  ///< later erasures are missing
   std::vector<erasure> erasures{};
-  std::vector<rollback> restores{};
 };
 
 /// Reads the whole log in short transactions, also beside a running node. Throws storage_failure.
 erasure_list export_erasures(const environment& store);
-/// The erasures of the list for a backup of that time. If an earlier restore has rolled back part of the backup, an
-/// inbox that was emptied later never held that part, so its erasure gets the time at which the two logs diverge.
-std::vector<erasure> erasures_for_backup(const erasure_list& list, wall_ms backup_time);
 /// Those erasures that a restored store has not applied, with the places that their messages have there. Throws
 /// storage_failure.
 std::vector<erasure> find_unapplied(const environment& restored, std::vector<erasure> erasures);

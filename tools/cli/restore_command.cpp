@@ -101,9 +101,7 @@ result<public_key> install_keys(const key_folder& keys, const backup_keys& from)
 }
 
 /// All lists as one. Its time is that of the newest, and it is complete since the earliest time of any.
-result<storage::erasure_list> read_erasures(const std::vector<std::string>& files,
-                                            const storage::backup_manifest& manifest) {
-  const auto& cluster = manifest.cluster;
+result<storage::erasure_list> read_erasures(const std::vector<std::string>& files, const cluster_id& cluster) {
   constexpr std::size_t list_bytes_max = 1 << 30;
   storage::erasure_list out{cluster, wall_ms{UINT64_MAX}};
   for (const auto& file : files) {
@@ -118,7 +116,7 @@ result<storage::erasure_list> read_erasures(const std::vector<std::string>& file
                                          ", but the backup belongs to cluster " + cluster.hex());
     out.since = std::min(out.since, list->since);
     out.time = std::max(out.time, list->time);
-    std::ranges::copy(storage::erasures_for_backup(*list, manifest.time), std::back_inserter(out.erasures));
+    out.erasures.insert(out.erasures.end(), list->erasures.begin(), list->erasures.end());
   }
   return out;
 }
@@ -142,7 +140,7 @@ int restore(const restore_flags& flags, const common_flags& common) {
   if (!heads)
     return report(heads.error(), common);
   how.heads = std::move(*heads);
-  const auto erased = read_erasures(flags.erasures, manifest);
+  const auto erased = read_erasures(flags.erasures, manifest.cluster);
   if (!erased)
     return report(erased.error(), common);
   if (auto made = make_private_directory(how.data); !made)

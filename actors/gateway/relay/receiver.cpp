@@ -13,11 +13,15 @@ struct inbox_extent {
 } // namespace
 
 status message_receiver::open(const account_config& account) {
-  return inbox_ ? status{} : account_connection::open(access_, account.name).map([&](auto opened) {
+  return inbox_ ? status{} : account_connection::open(access_, account.name).and_then([&](auto opened) {
+    // Acknowledgements are saved under the key that has read the message, also after that key was replaced.
+    if (auto inherited = client_core::read_history::inherit(opened->where, opened->who); !inherited)
+      return inherited;
     connection_ = std::move(opened);
     auto& to = *connection_;
     inbox_.emplace(to.where, to.who, to.nodes, account.settings.privacy != "off", to.warn);
     may_repeat_ = to.who.versions.size() > 1;
+    return status{};
   });
 }
 

@@ -363,6 +363,20 @@ class ClusterFaults(FaultTest):
         self.assertEqual(self.gateway.bodies(), [b"old key", b"new key"])
         self.assertEqual(texts(client.drain()), ["unread", "to the new key"])
 
+    def test_acknowledgements_hold_across_key_rotations(self) -> None:
+        client = self.client()
+        self.gateway.send(client.account.name, "--lines", input="unread\nbefore\nafter\n")
+        _, before, after = client.inbox()
+        client.acknowledge(before)
+        for _ in range(2):
+            self.gateway.talk("id", "rotate", client.account.name, "--home", self.node.home / "gateway")
+        wait_for(
+            "the acknowledgement",
+            lambda: client.request("DELETE", f"/v1/inbox/{after['id']}", status=None).status == 204,
+        )
+        self.gateway.restart()
+        self.assertEqual(texts(client.drain()), ["unread"])
+
 
 class Erasure(FaultTest):
     def retained(self, account: Account) -> list[bytes]:
