@@ -30,6 +30,7 @@ bytes erasures_restored_entry(std::span<const erasure> what) {
       out.setMessage(entry_builder::octets(each->message.is_zero() ? bytes_view{} : each->message.view()));
       out.setPlace(each->place);
       out.setTimeMs(value(each->time));
+      out.setSinceMs(value(each->since));
       ++each;
     }
   });
@@ -54,7 +55,8 @@ std::vector<erasure> read_erasures_restored(field_reader& fields, capnp::List<sc
   for (unsigned i = 0; fields.good && i < in.size(); ++i) {
     fields.good = in[i].getWhat() <= schema::Erasure::What::MESSAGE;
     out.push_back({static_cast<erasure::kind>(in[i].getWhat()), fields.as<permalink>(in[i].getWho()),
-                   fields.as_or_none<link>(in[i].getMessage()), in[i].getPlace(), wall_ms{in[i].getTimeMs()}});
+                   fields.as_or_none<link>(in[i].getMessage()), in[i].getPlace(), wall_ms{in[i].getTimeMs()},
+                   wall_ms{in[i].getSinceMs()}});
   }
   return out;
 }

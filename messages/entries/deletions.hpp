@@ -37,6 +37,9 @@ struct erasure {
   link message{};
   std::uint64_t place = 0; ///< message: its log index. inbox: the last position
   wall_ms time{};
+  /// inbox: it applies only if the inbox has received a message between this time and `time`. A log that has been
+  /// restored lists one erasure for each period that the restores have left.
+  wall_ms since{};
   bool operator==(const erasure&) const = default;
 };
 inline constexpr std::array<std::string_view, 3> erasure_names{"person", "inbox", "message"};

@@ -398,6 +398,7 @@ struct Erasure {
   message @2 :Identity.Link;
   place @3 :UInt64;          # message: its log index. inbox: the last position.
   timeMs @4 :UInt64;         # Of the original erasure.
+  sinceMs @5 :UInt64;        # inbox: it applies only if the inbox has received a message between this time and timeMs.
   enum What { person @0; inbox @1; message @2; }
 }
 

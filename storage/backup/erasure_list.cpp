@@ -54,20 +54,45 @@ std::optional<erasure::kind> erasure_kind_of(retention_command::kind what) {
   }
 }
 
-/// Identifies an erasure in every log that repeats it. Its place is left out, because a restore can change that.
-using erasure_id = std::tuple<erasure::kind, permalink, link, wall_ms>;
-erasure_id id_of(const erasure& what) { return {what.what, what.who, what.message, what.time}; }
+/// Identifies an erasure in every log that repeats it. A restore can change the place of a message.
+using erasure_id = std::tuple<erasure::kind, permalink, link, std::uint64_t, wall_ms, wall_ms>;
+erasure_id id_of(const erasure& what) {
+  const auto position = what.what == erasure::kind::inbox ? what.place : 0;
+  return {what.what, what.who, what.message, position, what.since, what.time};
+}
 
-void add_restores(std::vector<rollback>& out, const entry_content& entry) {
-  const auto* events = std::get_if<std::vector<security_event>>(&entry.what);
+/// An earlier restore. Whatever the cluster accepted between these two times is not in this log, but may be in a
+/// backup.
+struct rollback {
+  wall_ms last_before{}, first_after{};
+};
+
+void add_rollbacks(std::vector<rollback>& out, const read_txn& txn, const past_record& record) {
+  const auto* events = std::get_if<std::vector<security_event>>(&record.entry.what);
   if (events == nullptr)
     return;
   for (const auto& [event, count] : *events) {
     std::uint64_t backup_ms = 0;
-    if (event.kind == name(security_kind::restore) &&
-        std::from_chars(event.detail.data(), event.detail.data() + event.detail.size(), backup_ms).ec == std::errc{})
-      out.push_back({wall_ms{backup_ms}, entry.time});
+    if (event.kind != name(security_kind::restore) ||
+        std::from_chars(event.detail.data(), event.detail.data() + event.detail.size(), backup_ms).ec != std::errc{})
+      continue;
+    auto first = first_index_after(txn, wall_ms{backup_ms}, record.index);
+    while (read_past(txn, first).entry.time == wall_ms{})
+      first = next_kept(txn, first);
+    out.push_back({wall_ms{backup_ms}, read_past(txn, first).entry.time});
   }
+}
+
+/// An emptied inbox never held the messages that were rolled back, so its erasure leaves those periods out.
+std::vector<erasure> split_at(const std::vector<rollback>& rollbacks, const erasure& whole) {
+  std::vector<erasure> out{whole};
+  if (whole.what != erasure::kind::inbox)
+    return out;
+  for (const auto& each : rollbacks) {
+    out.back().time = each.last_before;
+    out.emplace_back(whole).since = each.first_after;
+  }
+  return out;
 }
 
 template <class Id>
@@ -88,6 +113,8 @@ erasure erasure_in(const nlohmann::json& from) {
     out.place = from.at("place").get<std::uint64_t>();
   if (out.what == erasure::kind::message)
     out.message = id_in<link>(from, "link");
+  if (out.what == erasure::kind::inbox && from.contains("since_ms"))
+    out.since = wall_ms{from.at("since_ms").get<std::uint64_t>()};
   return out;
 }
 
@@ -101,36 +128,26 @@ erasure_list export_erasures(const environment& store) {
     out.since = wall_ms{value(out.time) - std::min(value(out.time), backups_ms)};
   std::set<permalink> people;
   // Every restored node records the list that it was given, so the log holds those erasures several times.
-  std::set<std::tuple<erasure::kind, permalink, link, std::uint64_t, wall_ms>> others;
+  std::set<erasure_id> others;
   const auto add = [&](const erasure& each) {
-    if (each.what == erasure::kind::person
-            ? people.insert(each.who).second
-            : others.emplace(each.what, each.who, each.message, each.place, each.time).second)
+    if (each.what == erasure::kind::person ? people.insert(each.who).second : others.insert(id_of(each)).second)
       out.erasures.push_back(each);
   };
+  std::vector<rollback> rollbacks;
   each_kept_record(store, applied.index, [&](const read_txn& txn, const past_record& record) {
     if (const auto* restored = std::get_if<std::vector<erasure>>(&record.entry.what))
       std::ranges::for_each(*restored, add);
-    add_restores(out.restores, record.entry);
+    add_rollbacks(rollbacks, txn, record);
     const auto* said = std::get_if<retention_command>(&record.entry.what);
     if (const auto kind = said ? erasure_kind_of(said->what) : std::nullopt; kind && took_effect(txn, *said))
-      add({*kind, said->who, said->message, said->place, record.entry.time});
+      std::ranges::for_each(split_at(rollbacks, {*kind, said->who, said->message, said->place, record.entry.time}),
+                            add);
   });
   // A person stays on the list when the record of their erasure is pruned.
   scan<table::erased>(store.read(), {}, [&](const id_key<permalink>& key, const index_row&) {
     add({erasure::kind::person, key.id, {}, 0, out.time});
     return true;
   });
-  return out;
-}
-
-std::vector<erasure> erasures_for_backup(const erasure_list& list, wall_ms backup_time) {
-  auto out = list.erasures;
-  for (const auto& restore : list.restores)
-    if (restore.backup_time < backup_time && backup_time < restore.time)
-      for (auto& each : out)
-        if (each.what == erasure::kind::inbox && each.time >= restore.time)
-          each.time = restore.backup_time;
   return out;
 }
 
@@ -158,12 +175,14 @@ std::vector<erasure> find_unapplied(const environment& restored, std::vector<era
   std::set<erasure_id> recorded;
   for (const auto& each : own.erasures)
     recorded.insert(id_of(each));
+  std::set<erasure_id> seen;
   std::erase_if(erasures, [&, txn = restored.read()](const erasure& each) {
+    if (!seen.insert(id_of(each)).second)
+      return true;
     if (each.what == erasure::kind::person)
       return is_erased(txn, each.who);
-    if (each.what == erasure::kind::inbox)
-      return recorded.contains(id_of(each)) && inbox_position{each.place} <= inbox_gone(txn, each.who);
-    return recorded.contains(id_of(each)) && value(readable.at(each.message)) == 0;
+    return recorded.contains(id_of(each)) &&
+           (each.what == erasure::kind::inbox || value(readable.at(each.message)) == 0);
   });
   return erasures;
 }
@@ -176,6 +195,8 @@ nlohmann::json to_json(const erasure& what) {
     out["place"] = what.place;
   if (what.what == erasure::kind::message)
     out["link"] = what.message.hex();
+  if (what.since != wall_ms{})
+    out["since_ms"] = value(what.since);
   return out;
 }
 
@@ -183,11 +204,11 @@ nlohmann::json to_json(const erasure_list& what) {
   auto erasures = nlohmann::json::array();
   for (const auto& each : what.erasures)
     erasures.push_back(to_json(each));
-  auto restores = nlohmann::json::array();
-  for (const auto& each : what.restores)
-    restores.push_back({{"backup_time_ms", value(each.backup_time)}, {"time_ms", value(each.time)}});
-  return {{"format", erasure_list_format}, {"cluster", what.cluster.hex()},   {"since_ms", value(what.since)},
-          {"time_ms", value(what.time)},   {"erasures", std::move(erasures)}, {"restores", std::move(restores)}};
+  return {{"format", erasure_list_format},
+          {"cluster", what.cluster.hex()},
+          {"since_ms", value(what.since)},
+          {"time_ms", value(what.time)},
+          {"erasures", std::move(erasures)}};
 }
 
 result<erasure_list> read_erasure_list(std::string_view text) try {
@@ -201,9 +222,6 @@ result<erasure_list> read_erasure_list(std::string_view text) try {
                    wall_ms{said.at("time_ms").get<std::uint64_t>()}};
   for (const auto& each : said.at("erasures"))
     out.erasures.push_back(erasure_in(each));
-  for (const auto& each : said.value("restores", nlohmann::json::array()))
-    out.restores.push_back(
-        {wall_ms{each.at("backup_time_ms").get<std::uint64_t>()}, wall_ms{each.at("time_ms").get<std::uint64_t>()}});
   return out;
 } catch (const nlohmann::json::exception&) {
   return fail(ec::malformed, "a field is missing or has the wrong type");

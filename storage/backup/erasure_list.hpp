@@ -3,7 +3,8 @@
 // erase it again.
 //
 //   {"format": "signet-erasures-1", "cluster": HEX, "since_ms": N, "time_ms": N,
-//    "erasures": [{"what": "person" | "inbox" | "message", "who": HEX, "time_ms": N, "place": N, "link": HEX}]}
+//    "erasures": [{"what": "person" | "inbox" | "message", "who": HEX, "time_ms": N, "place": N, "link": HEX,
+//                  "since_ms": N}]}
 //
 // It names identities and links, and no contents.
 
@@ -23,8 +24,8 @@ struct erasure_list {
 
 /// Reads the whole log in short transactions, also beside a running node. Throws storage_failure.
 erasure_list export_erasures(const environment& store);
-/// Those erasures that a restored store has not applied, with the places that their messages have there. Throws
-/// storage_failure.
+/// Those erasures that a restored store has not applied, each once and with the places that their messages have there.
+/// Throws storage_failure.
 std::vector<erasure> find_unapplied(const environment& restored, std::vector<erasure> erasures);
 
 nlohmann::json to_json(const erasure& what);

@@ -77,27 +77,15 @@ bool is_cleared(const read_txn& txn, const permalink& who, inbox_position up_to)
   return up_to <= inbox_gone(txn, who);
 }
 
-/// The first log index from which every kept record before `end` is newer than `time`.
-log_index first_index_after(const read_txn& txn, wall_ms time, log_index end) {
-  log_index low{}, high = end;
-  while (next(low) < high) {
-    const log_index before_middle{(value(low) + value(high)) / 2 - 1};
-    auto probe = next_kept(txn, before_middle);
-    while (probe < high && read_past(txn, probe).entry.time == wall_ms{})
-      probe = next_kept(txn, probe);
-    if (probe < high && read_past(txn, probe).entry.time <= time)
-      low = probe;
-    else
-      high = next(before_middle);
-  }
-  return high;
-}
-
 /// A restore frees inbox positions, and a node that starts late repeats its list after new messages have taken them.
 /// The erasure therefore covers only the messages that are older than itself.
 void empty_inbox_again(applying& at, const erasure& what) {
-  const auto last_older = inbox_head_before(at.txn, what.who, first_index_after(at.txn, what.time, at.index));
-  clear_inbox(at.txn, what.who, std::min(inbox_position{what.place}, last_older));
+  const auto last_until = [&](wall_ms time) {
+    return inbox_head_before(at.txn, what.who, first_index_after(at.txn, time, at.index));
+  };
+  const auto last = last_until(what.time);
+  if (what.since == wall_ms{} || last_until(wall_ms{value(what.since) - 1}) < last)
+    clear_inbox(at.txn, what.who, std::min(inbox_position{what.place}, last));
 }
 
 /// The replicated tables with user content from which erase_person, or the steps that it starts, delete a person's
@@ -166,6 +154,21 @@ void purge_turns(redaction_plan& work, const past_record& record) {
 }
 
 } // namespace
+
+log_index first_index_after(const read_txn& txn, wall_ms time, log_index end) {
+  log_index low{}, high = end;
+  while (next(low) < high) {
+    const log_index before_middle{(value(low) + value(high)) / 2 - 1};
+    auto probe = next_kept(txn, before_middle);
+    while (probe < high && read_past(txn, probe).entry.time == wall_ms{})
+      probe = next_kept(txn, probe);
+    if (probe < high && read_past(txn, probe).entry.time <= time)
+      low = probe;
+    else
+      high = next(before_middle);
+  }
+  return high;
+}
 
 void purge_record(redaction_plan& work, const past_record& record) {
   const auto& txn = work.at.txn;

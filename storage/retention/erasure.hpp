@@ -21,6 +21,9 @@ void keep_only_what_counts(applying& at, const entry_result& out);
 /// Deletes applying::ended_file_keys from their table and from the log.
 void delete_file_keys(applying& at);
 
+/// The first log index from which every kept record before `end` is newer than `time`.
+log_index first_index_after(const read_txn& txn, wall_ms time, log_index end);
+
 /// Deletes what the record holds of erased people. mentions.cpp must list every person for whom this has an effect.
 void purge_record(redaction_plan& work, const past_record& record);
 

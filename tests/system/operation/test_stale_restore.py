@@ -141,10 +141,12 @@ class Deletions(Operating):
         self.order("backup", self.here / "since")
         self.talk("erase", "--as", "bob", "--inbox")
         listed = self.export("list")
-        self.restore_and_serve("newer", listed)
-        self.assertEqual(self.inbox("bob"), ["gone", "only in the newer backup"])
-        self.restore_and_serve("since", listed)
-        self.assertEqual(self.inbox("bob"), ["gone"] * 3)
+        for backup, expected in 2 * (("newer", ["gone", "only in the newer backup"]), ("since", ["gone"] * 3)):
+            self.restore_and_serve(backup, listed)
+            self.assertEqual(self.inbox("bob"), expected)
+            listed = self.export("list")  # only the newest list is kept
+        a.stop()
+        a.verify()
 
     def test_a_node_that_starts_late_erases_no_message_that_is_newer_than_the_restore(self):
         a, b, c = self.found("abc")
