@@ -153,7 +153,7 @@ void supervisor_state::child_ended(const caf::down_msg& down) {
   const auto normal = is_normal(down.reason);
   const auto was_stopping = table_->stopping();
   table_->ended(slot, normal, describe(down.reason), now());
-  if (!normal && !was_stopping)
+  if (!normal && !was_stopping && down.reason != caf::exit_reason::user_shutdown)  // that one was told to stop
     spdlog::warn("child_failed supervisor_id={} child={} kind={} reason=\"{}\"", self_->id(), c.spec->id, c.spec->kind,
                  describe(down.reason));
   remember_failure(down.reason);

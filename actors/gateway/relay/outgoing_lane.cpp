@@ -10,6 +10,8 @@ namespace {
 using namespace client_core;
 
 constexpr std::chrono::seconds uncertainty{30};
+/// The cluster has messages that this lane lacks. If a restore has brought them back, it has lost the lane's own.
+constexpr std::string_view diverged = " diverged=true";
 
 error refusal_for(outcome_code code) {
   switch (code) {
@@ -49,7 +51,11 @@ status outgoing_lane::load(client& node) {
   }
   // The cluster is ahead if the account was restored from a backup, or removed and added again.
   const auto end = ask_lane_end(node, between_.recipient);
-  return end && end->n > delivery_.tail().n ? delivery_.continue_after(*end) : status{};
+  if (!end || end->n <= delivery_.tail().n)
+    return {};
+  if (value(delivery_.tail().n) > 0)
+    report_other_end("cluster_lost_messages", end->n, delivery_.tail().n, diverged);
+  return delivery_.continue_after(*end);
 }
 
 status outgoing_lane::find_readers(client& node, const std::string& privacy) {
@@ -151,10 +157,8 @@ status outgoing_lane::resolve(client& node, const delivery_stop& stop) {
   }
   if (!blocked || (blocked->code == outcome_code::gap && value(blocked->lost_from) == 0))
     return fail(ec::overloaded, *reason);
-  if (blocked->code == outcome_code::gap)
-    return continue_at_node(node, "cluster_lost_messages");
-  if (blocked->code == outcome_code::fork)
-    return continue_at_node(node, "lane_used_elsewhere");
+  if (blocked->code == outcome_code::gap || blocked->code == outcome_code::fork)
+    return continue_at_node(node, blocked->code == outcome_code::fork);
   return refuse_waiting(refusal_for(blocked->code));
 }
 
@@ -177,13 +181,21 @@ std::string outgoing_lane::subject() const {
   return log_field("account", between_.who.name) + " recipient=" + between_.recipient.hex();
 }
 
-status outgoing_lane::continue_at_node(client& node, const char* event) {
+void outgoing_lane::report_other_end(const char* event, lane_number cluster_has, lane_number gateway_had,
+                                     std::string_view more) const {
+  log_warning(event, subject() + std::string{more},
+              " cluster_has=" + to_string(cluster_has) + " gateway_had=" + to_string(gateway_had));
+}
+
+status outgoing_lane::continue_at_node(client& node, bool has_forked) {
   const auto end = ask_lane_end(node, between_.recipient);
   if (!end)
     return fail(ec::unknown_outcome, "the node does not say where the lane ends");
-  log_warning(event, subject(),
-              " cluster_has=" + to_string(end->n) +
-                  " gateway_had=" + std::to_string(value(delivery_.waiting().front().n) - 1));
+  const lane_number had{value(delivery_.waiting().front().n) - 1};
+  if (has_forked && end->n > had)
+    report_other_end("lane_used_elsewhere", end->n, had);
+  if (value(had) > 0)
+    report_other_end("cluster_lost_messages", end->n, had, has_forked ? diverged : "");
   const auto continued = delivery_.continue_after(*end);
   return continued || continued.error().code == ec::io ? continued : refuse_waiting(continued.error());
 }

@@ -36,7 +36,10 @@ private:
   /// Messages that are being resent after a restore are kept for the next attempt.
   status refuse_waiting(error why);
   std::string subject() const;
-  status continue_at_node(client_core::client& node, const char* event);
+  /// `has_forked`: the cluster has other messages than this lane, and not just fewer.
+  status continue_at_node(client_core::client& node, bool has_forked);
+  void report_other_end(const char* event, lane_number cluster_has, lane_number gateway_had,
+                        std::string_view more = {}) const;
   /// Reports the messages that have left the lane without being accepted.
   void report_refused();
 

@@ -247,6 +247,26 @@ class ClusterFaults(FaultTest):
                 self.assertIn("cluster_has=%d gateway_had=%d" % counts, lines[0])
         self.assertEqual(texts(reader.drain()), ["in the backup"] * 4 + ["after the restore"] * 5)
 
+    def test_messages_between_the_restores_of_an_older_and_a_newer_backup_are_reported(self) -> None:
+        reader = self.client()
+        # The newer backup has a shorter, an equal or a longer lane than the gateway.
+        cases = [(self.client(), files) for files in (1, 2, 3, 3)]
+        older = self.back_up("before-files.backup")
+        for client, files in cases:
+            for each in range(files):
+                client.post(reader.account.name, b"%d" % each, name="note.txt")
+        newer = self.back_up("with-files.backup")
+        self.restore(older)
+        for client, _ in cases:
+            for text in b"in between", b"also in between":
+                client.post(reader.account.name, text)
+        self.restore(newer)
+        for client, _ in cases:
+            if client is cases[-1][0]:
+                self.gateway.restart()
+            client.post(reader.account.name, b"last")
+            self.gateway.wait_for_log("cluster_lost_messages", client.account.name, "diverged=true")
+
     def test_a_quota_postpones_the_messages_that_a_restore_has_lost(self) -> None:
         client, reader = self.client(), self.client()
         self.administer("member", "quota", client.account.permalink, "--messages-per-day", 1)
