@@ -122,10 +122,13 @@ erasure erasure_in(const nlohmann::json& from) {
 
 erasure_list export_erasures(const environment& store) {
   const auto applied = read_applied(store.read());
-  const auto backups_ms = std::uint64_t{read_retention(store.read()).rules.backups} * 1'000;
   erasure_list out{find_cluster(store.read()).value_or(cluster_id{}), {}, applied.last_time};
-  if (backups_ms != 0 && has_pruned(store.read()))
-    out.since = wall_ms{value(out.time) - std::min(value(out.time), backups_ms)};
+  // What a shorter TTL has allowed to be pruned does not come back when the TTL is raised.
+  std::uint64_t backups_ms = 0;
+  const auto end_rule = [&, may_lack_records = has_pruned(store.read())](wall_ms time) {
+    if (backups_ms != 0 && may_lack_records)
+      out.since = std::max(out.since, wall_ms{value(time) - std::min(value(time), backups_ms)});
+  };
   std::set<permalink> people;
   // Every restored node records the list that it was given, so the log holds those erasures several times.
   std::set<erasure_id> others;
@@ -139,10 +142,15 @@ erasure_list export_erasures(const environment& store) {
       std::ranges::for_each(*restored, add);
     add_rollbacks(rollbacks, txn, record);
     const auto* said = std::get_if<retention_command>(&record.entry.what);
+    if (said && said->what == retention_command::kind::rules) {
+      end_rule(record.entry.time);
+      backups_ms = std::uint64_t{said->rules.backups} * 1'000;
+    }
     if (const auto kind = said ? erasure_kind_of(said->what) : std::nullopt; kind && took_effect(txn, *said))
       std::ranges::for_each(split_at(rollbacks, {*kind, said->who, said->message, said->place, record.entry.time}),
                             add);
   });
+  end_rule(out.time);
   // A person stays on the list when the record of their erasure is pruned.
   scan<table::erased>(store.read(), {}, [&](const id_key<permalink>& key, const index_row&) {
     add({erasure::kind::person, key.id, {}, 0, out.time});

@@ -15,6 +15,8 @@
 
 #include <algorithm>
 
+#include <map>
+
 namespace signet::cli {
 namespace {
 
@@ -100,10 +102,11 @@ result<public_key> install_keys(const key_folder& keys, const backup_keys& from)
   return link ? result<public_key>{link->public_half()} : tl::make_unexpected(link.error());
 }
 
-/// All lists as one. Its time is that of the newest, and it is complete since the earliest time of any.
+/// All lists as one. Its time is that of the newest, and it is complete as far back as the lists overlap.
 result<storage::erasure_list> read_erasures(const std::vector<std::string>& files, const cluster_id& cluster) {
   constexpr std::size_t list_bytes_max = 1 << 30;
   storage::erasure_list out{cluster, wall_ms{UINT64_MAX}};
+  std::multimap<wall_ms, wall_ms, std::greater<>> since_by_time;
   for (const auto& file : files) {
     const auto list = read_saved_text(file, list_bytes_max).and_then([](const bytes& text) {
       return storage::read_erasure_list(as_text(text));
@@ -114,10 +117,13 @@ result<storage::erasure_list> read_erasures(const std::vector<std::string>& file
     if (list->cluster != cluster)
       return fail(ec::configuration, "the erasure list " + file + " belongs to cluster " + list->cluster.hex() +
                                          ", but the backup belongs to cluster " + cluster.hex());
-    out.since = std::min(out.since, list->since);
+    since_by_time.emplace(list->time, list->since);
     out.time = std::max(out.time, list->time);
     out.erasures.insert(out.erasures.end(), list->erasures.begin(), list->erasures.end());
   }
+  for (const auto& [time, since] : since_by_time)
+    if (time == out.time || time >= out.since)
+      out.since = std::min(out.since, since);
   return out;
 }
 

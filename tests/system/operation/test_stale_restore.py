@@ -165,6 +165,23 @@ class Deletions(Operating):
         self.send("him", "bob", "newer")
         self.assertEqual(self.inbox("bob"), ["gone", "new", "newer"])
 
+    def test_a_restore_warns_of_erasures_that_no_list_covers(self):
+        (a,) = self.found("a")
+        self.order("retention", "set", "--records", "1s", "--backups", "1s")
+        unsent = self.send("alice", "bob", "unsent")
+        self.order("backup", self.here / "old")
+        early = self.export("early")
+        self.talk("erase", "--as", "alice", "--index", unsent["index"])
+        wait_for(
+            "pruning",
+            lambda: self.send("bob", "bob", "later") and not self.order("retention", "erasures")[0]["erasures"],
+            60,
+        )
+        self.order("retention", "set", "--backups", "1y")
+        late = self.export("late")
+        for words in ("--erasures", late), ("--erasures", late, "--erasures", early):
+            self.assertIn("the erasure list may lack", self.restore(self.here / "old", *words).stderr)
+
     def test_a_bad_list_restores_nothing(self):
         (a,) = self.found("a")
         self.order("backup", self.here / "old")
