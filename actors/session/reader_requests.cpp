@@ -1,6 +1,7 @@
 // Handles the topic `readers`: what the sender of a private message asks (docs/protocol.md, 16.2).
 
 #include "actors/session/request_context.hpp"
+#include "storage/retention/copies.hpp"
 #include "storage/views/erased.hpp"
 #include "storage/views/readers.hpp"
 
@@ -30,6 +31,23 @@ inbox_position furthest_cursor(const storage::read_txn& txn, const permalink& wh
   return out;
 }
 
+/// Those of the request's links whose messages would be deleted at once if they were sent again.
+client_request::json show_erased(const storage::read_txn& txn, const client_request& request) {
+  constexpr std::size_t links_max = 100;
+  const auto& asked = request.fields["erased"];
+  if (!asked.is_array() || asked.size() > links_max)
+    throw json_fields::wrong_field{"erased"};
+  auto out = client_request::json::array();
+  for (const auto& each : asked) {
+    const auto message = link::parse(json_fields::text_of(each, "erased"));
+    if (!message)
+      throw json_fields::wrong_field{"erased"};
+    if (storage::has_tombstone(txn, *message))
+      out.push_back(each);
+  }
+  return out;
+}
+
 client_request::json show_readers(const storage::read_txn& txn, const client_request& request, wall_ms now) {
   client_request::json out{{"index", value(storage::read_applied(txn).index)},
                            {"inbox_end", value(storage::read_inbox_head(txn, request.who))}};
@@ -48,6 +66,8 @@ client_request::json show_readers(const storage::read_txn& txn, const client_req
     const auto lane = storage::read_lane(txn, {request.device, to});
     out["lanes"].push_back({{"n", value(lane.n)}, {"link", lane.link.hex()}});
   }
+  if (request.has("erased"))
+    out["erased"] = show_erased(txn, request);
   auto size = out.dump().size() + 64;
   for (const auto& who : request.people("people")) {
     auto one = show_reader(txn, who);
@@ -77,7 +97,8 @@ void announce_key(request_context& context, const client_request& request) {
 void handle_readers_request(request_context& context, const client_request& request) {
   if (request.has("publish"))
     return announce_key(context, request);
-  const auto cost = 1 + 4 * request.people("people").size() + request.people("lanes").size();
+  const auto cost =
+      1 + 4 * request.people("people").size() + request.people("lanes").size() + (request.has("erased") ? 4 : 0);
   if (context.admit(context.lookups, request, cost))
     request.answer(show_readers(context.services.disk->read(), request, context.services.clock->wall()));
 }

@@ -1,6 +1,7 @@
 #include "clients/cpp/lane_delivery.hpp"
 
 #include "clients/cpp/key_renewal.hpp"
+#include "clients/cpp/unsent.hpp"
 
 namespace signet::client_core {
 namespace {
@@ -174,6 +175,9 @@ result<bool> lane_delivery::repair_lane(client& node, const outcome& said) {
   }
   if (went_back_)
     return false;
+  if (said.code == outcome_code::gap && !lane_.taken.empty())
+    if (const auto noted = note_erased_elsewhere(place_.between.who, node, lane_.taken); !noted)
+      return tl::make_unexpected(noted.error());
   if (const auto count = said.code == outcome_code::gap ? lane_.take_back(said.expected) : 0; count > 0) {
     warn_("the node has lost " + std::to_string(count) + (count == 1 ? " message" : " messages") +
           " that it had accepted; resending");

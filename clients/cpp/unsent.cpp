@@ -32,6 +32,26 @@ status note_unsent(const own_identity& who, const std::optional<link>& message, 
   return write_file(who.directory / "unsent" / which->hex(), {}, true);
 }
 
+status note_erased_elsewhere(const own_identity& who, client& node, std::span<const lane_file::pending> messages) {
+  constexpr std::size_t links_max = 100;
+  if (messages.size() > links_max)
+    return note_erased_elsewhere(who, node, messages.first(links_max)).and_then([&] {
+      return note_erased_elsewhere(who, node, messages.subspan(links_max));
+    });
+  std::vector<std::string> links;
+  for (const auto& each : messages)
+    links.push_back(each.link.hex());
+  auto answer = node.ask_json("readers", {{"erased", links}});
+  if (!answer)
+    return answer.error().code == ec::wrong_format ? status{} : tl::make_unexpected(answer.error());
+  const auto& erased = answer->fields["erased"];
+  for (const auto& each : messages)
+    if (std::count(erased.begin(), erased.end(), each.link.hex()) > 0)
+      if (auto noted = note_unsent(who, each.link, {}); !noted)
+        return noted;
+  return {};
+}
+
 bool is_unsent(const own_identity& who, const link& message) {
   std::error_code absent;
   return std::filesystem::exists(who.directory / "unsent" / message.hex(), absent);

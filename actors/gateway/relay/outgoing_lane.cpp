@@ -2,6 +2,7 @@
 
 #include "actors/gateway/relay/monitoring.hpp"
 #include "clients/cpp/recipient_keys.hpp"
+#include "clients/cpp/unsent.hpp"
 #include "messages/util/failpoints.hpp"
 
 namespace signet::gateway {
@@ -130,10 +131,15 @@ void outgoing_lane::on_outcome(const message_outcome& said) {
 
 /// A refusal renumbers the messages behind it, but the client knows them by their first ids.
 void outgoing_lane::report_lost_contents(const message_outcome& said) {
-  if (first_links_.empty())
-    std::ranges::transform(delivery_.waiting(), std::back_inserter(first_links_), &lane_file::pending::link);
-  const auto& id =
-      said.behind < first_links_.size() ? first_links_[first_links_.size() - 1 - said.behind] : said.message.link;
+  auto id = said.message.link;
+  if (said.behind < first_links_.size()) {
+    id = first_links_[first_links_.size() - 1 - said.behind];
+  } else {
+    first_links_.clear();
+    for (const auto& each : delivery_.waiting().last(said.behind))
+      if (!is_unsent(between_.who, each.link)) // an erased message gets no new number
+        first_links_.push_back(each.link);
+  }
   log_warning("cluster_lost_messages", subject() + " message=" + id.hex(),
               log_field("reason", reason_of(last_refusal_)));
 }

@@ -44,6 +44,7 @@ export class Outbox {
   #before               // recipient → where its lane was before it began again at a node's word, until there is proof
   #wentBack = new Set()  // recipients, since the last batch was made
   #leftOut = {}          // what to store, with the next receipt, about erased messages that are not sent again
+  #erasures = new Map()  // link of a message that is sent again → whether the cluster knows it as erased
   #lastId = 0
   #heldUntil = 0
   #delayMs = secondTryMs
@@ -99,6 +100,21 @@ export class Outbox {
   markErased (link) {
     for (const message of this.#messages.values()) message.isErased ||= message.link === link || undefined
     return this.#answered.markErased(link)
+  }
+
+  /** The links of the messages that are sent again, of which the cluster has not said yet whether they were erased. */
+  uncheckedResends () {
+    const resent = [...this.#messages.values()].filter(({ outcome }) => outcome === 'accepted')
+    return resent.map(({ link }) => link).filter((link) => !this.#erasures.has(link))
+  }
+
+  /** Their recipients or the person's other devices may have erased them. */
+  noteErasures (asked, erased) {
+    for (const link of asked) this.#erasures.set(link, erased.includes(link))
+  }
+
+  forgetErasures () {
+    this.#erasures.clear()
   }
 
   /** The node has no such message although one said that it was accepted. What its lane lacks leaves again. Returns what to store. */
@@ -243,7 +259,7 @@ export class Outbox {
       const lane = tails.get(message.to) ?? this.#lanes.get(message.to) ?? { n: 0, link: new Uint8Array(0) }
       const { body, link } = this.#makeBody(message, cluster, lane)
       // After a restore the cluster recognises an erased message by its link, so it must not get another number.
-      if (message.isErased && hex(link) !== message.link) {
+      if ((message.isErased || this.#erasures.get(message.link)) && hex(link) !== message.link) {
         this.#messages.delete(message.id)
         this.#leftOut[`answered/${message.id}`] = null
         continue

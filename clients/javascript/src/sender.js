@@ -8,6 +8,7 @@ import { Prover } from './prover.js'
 import { merged } from './values.js'
 
 const publishHeaderBytes = 32
+const erasuresAskedMax = 100
 /** A batch is as large as the link carries in this time, going by the last one: so little is sent in vain when it breaks. */
 const batchMs = 2000
 const batchBytesMin = 8192
@@ -136,6 +137,7 @@ export class Sender {
   begin() {
     this.#met.clear()
     this.#outbox.doubtKeys()
+    this.#outbox.forgetErasures()
     this.#batchBytes = batchBytesMin
     this.flush()
   }
@@ -153,6 +155,7 @@ export class Sender {
     for (;;) {
       const undecided = this.#outbox.undecided(Date.now())
       if (undecided.length > 0) await this.#decide(connection, undecided)
+      while (this.#outbox.uncheckedResends().length > 0) await this.#askForErasures(connection)
       const batch = this.#outbox.next(
         connection.cluster,
         Math.min(this.#batchBytes, connection.packetBytesMax),
@@ -160,6 +163,15 @@ export class Sender {
       )
       if (batch || !this.#outbox.undecided(Date.now()).some((each) => !undecided.includes(each))) return batch
     }
+  }
+
+  /** @param {import('./connection.js').Connection} connection */
+  async #askForErasures(connection) {
+    const links = this.#outbox.uncheckedResends().slice(0, erasuresAskedMax)
+    const answer = await connection.ask('readers', { erased: links }).catch((cause) => {
+      if (cause.code !== 'wrong_format') throw connection.drop(cause)
+    })
+    this.#outbox.noteErasures(links, Array.isArray(answer?.erased) ? answer.erased : [])
   }
 
   async #decide(connection, messages) {

@@ -63,6 +63,30 @@ test("an unsend by the author's other device finds a message that a restore has 
   await until(() => texts(reader).join() === 'lost,kept')
 })
 
+test('a message that its recipient has erased is not resent under a new number', async (t) => {
+  const { open, backUp, restore } = await start(t)
+  const stores = { author: memoryStore(), reader: memoryStore() }
+  const plain = (store) => open({ store, messenger: false })
+  let [author, reader] = await Promise.all([plain(stores.author), plain(stores.reader)])
+  const heard = []
+  reader.on('message', (message) => heard.push(message))
+  backUp()
+  t.mock.method(Prover.prototype, 'ask', () => {})
+  await author.send(reader.permalink, new File(['lost'], 'lost.txt'))
+  await author.send(reader.permalink, 'erased')
+  await until(() => heard.length === 2)
+  await reader.erase(heard[1])
+  await Promise.all([author.close(), reader.close()])
+  await restore({ withErasures: true })
+  ;[author, reader] = await Promise.all([plain(stores.author), plain(stores.reader)])
+  author.on('outcome', () => {})
+  const later = []
+  reader.on('message', ({ text }) => later.push(text))
+  await author.send(reader.permalink, 'new')
+  await until(() => later.includes('new'))
+  assert.deepEqual(later, ['new'])
+})
+
 test("an unsend by the author's other device finds a resent post whose original never came back", async (t) => {
   const { node, open } = await start(t)
   const stores = { phone: memoryStore(), laptop: memoryStore(), absent: memoryStore() }

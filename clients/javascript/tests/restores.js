@@ -1,6 +1,6 @@
 // What the tests of restores and of the removal of the room bot share.
 import { once } from 'node:events'
-import { mkdirSync, renameSync } from 'node:fs'
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { rowsOf } from './messengers.js'
 import { Node, peopleAt, until } from './support.js'
@@ -8,9 +8,9 @@ import { Node, peopleAt, until } from './support.js'
 /** A node of its own, and messengers that collect their errors. */
 export async function start(t) {
   const node = await Node.start()
-  node.deployRooms()
   const openAt = peopleAt(t, node, { messenger: true })
   t.after(() => node.end())
+  node.deployRooms()
   const errors = []
   const open = async (options) => (await openAt(options)).on('error', (error) => errors.push(error))
   const data = node.path('data')
@@ -19,12 +19,14 @@ export async function start(t) {
     open,
     errors,
     backUp: (...flags) => node.signet(['backup', node.path('backup'), '--data', data, '--clear', ...flags]),
-    async restore() {
+    async restore({ withErasures = false } = {}) {
       await node.kill()
+      const list = node.path('erasures')
+      if (withErasures) writeFileSync(list, node.signet(['retention', 'erasures', '--data', data]))
       renameSync(data, node.path('old'))
       mkdirSync(data, { mode: 0o700 })
       renameSync(node.path('old/keys'), `${data}/keys`)
-      node.signet(['restore', node.path('backup'), '--data', data])
+      node.signet(['restore', node.path('backup'), '--data', data, ...(withErasures ? ['--erasures', list] : [])])
       await node.start()
     }
   }

@@ -249,6 +249,19 @@ class Clients(Operating):
         self.assertIn("1 accepted, 0 refused", self.try_talk("send", "--as", "alice", "--to", "bob", "new").stderr)
         self.assertEqual(self.inbox("bob"), ["first", "kept", "new"])
 
+    def test_a_message_that_its_recipient_has_erased_gets_no_new_link(self):
+        (a,) = self.found("a")
+        self.order("backup", self.here / "old")
+        self.send_file("alice", "bob")
+        erased = self.send("alice", "bob", "erased")
+        self.send("alice", "bob", "kept")
+        self.talk("erase", "--as", "bob", "--index", erased["index"])
+        (self.here / "list").write_text(self.try_order("retention", "erasures").stdout)
+        self.restore(self.here / "old", "--erasures", self.here / "list")
+        self.serving(a)
+        self.assertIn("1 accepted, 0 refused", self.try_talk("send", "--as", "alice", "--to", "bob", "new").stderr)
+        self.assertEqual(self.inbox("bob"), ["kept", "new"])
+
     def test_an_app_reads_an_inbox_that_has_grown_past_its_old_position(self):
         (a,) = self.found("a")
         me = self.app()["me"]
