@@ -23,6 +23,10 @@ store_scrub::slice store_scrub::next(std::uint64_t bytes_max) {
       from_.assign(each.key.begin(), each.key.end());
       ++rows;
       out.bytes += each.key.size() + each.value.size() + 16;
+      // A scan does not read the keys in LMDB's branch pages, by which a lookup finds the row.
+      if (!txn.get(table, from_))
+        throw storage_failure(ec::corrupt,
+                              "table " + std::string{table.name} + ": key " + to_hex(from_) + " cannot be looked up");
       txn.forget_rows();
       return ended = out.bytes < bytes_max;
     });

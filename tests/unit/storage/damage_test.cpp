@@ -170,6 +170,37 @@ BOOST_AUTO_TEST_CASE(a_patrol_reads_every_row_and_names_the_one_that_is_damaged)
   });
 }
 
+BOOST_AUTO_TEST_CASE(a_scrub_finds_a_damaged_key_in_a_branch_page) {
+  scratch_directory scratch;
+  const auto tables = all_tables();
+  const environment_options how{.directory = scratch.path(), .map_bytes = 64 << 20};
+  {
+    auto env = environment::open(how, tables);
+    BOOST_REQUIRE(env.has_value());
+    auto txn = (*env)->write();
+    for (int n = 0; n < rows; ++n)
+      txn.put(tables.front(), as_bytes("key " + std::to_string(1'000 + n)), as_bytes(value_of(n)));
+    txn.commit();
+  }
+  std::fstream file{scratch.path() / "data.mdb", std::ios::binary | std::ios::in | std::ios::out};
+  const std::string raw{std::istreambuf_iterator<char>{file}, {}};
+  file.clear();
+  constexpr std::size_t page_flags_at = 10, last_digit_at = 7;
+  constexpr char branch_page = 1;
+  const auto page_bytes = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
+  auto key_at = raw.find("key 1");
+  while (key_at != std::string::npos && raw[key_at - key_at % page_bytes + page_flags_at] != branch_page)
+    key_at = raw.find("key 1", key_at + 1);
+  BOOST_REQUIRE(key_at != std::string::npos);
+  file.seekp(static_cast<std::streamoff>(key_at + last_digit_at));
+  file.put('~');
+  file.close();
+  auto env = environment::open(how, tables);
+  BOOST_REQUIRE(env.has_value());
+  BOOST_CHECK_EXCEPTION(store_scrub{**env}.next(), storage_failure,
+                        [](const storage_failure& why) { return is_damage(why.code()); });
+}
+
 /// As this program again, with a word that makes it end at once.
 void prepare_rebuild(const fs::path& data) {
   std::string self = "damage_test", word = "--list_content=DOT", quiet = "--log_sink=/dev/null";
