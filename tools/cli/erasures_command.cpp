@@ -36,8 +36,8 @@ result<storage::erasure_list> collect_erasures(const storage::environment& store
       return list;
     for (const auto& pending : note->erasures) {
       const auto is_same = [&](const auto& each) {
-        return each.what == pending.what && each.who == pending.who && each.message == pending.message &&
-               each.place == pending.place;
+        return pending.what == erasure::kind::person ? each.what == pending.what && each.who == pending.who
+                                                     : each == pending;
       };
       if (std::ranges::none_of(list.erasures, is_same))
         list.erasures.push_back(pending);

@@ -145,6 +145,11 @@ class Deletions(Operating):
             self.restore_and_serve(backup, listed)
             self.assertEqual(self.inbox("bob"), expected)
             listed = self.export("list")  # only the newest list is kept
+            self.restore(self.here / "old", "--erasures", listed)
+            self.assertCountEqual(
+                self.order("retention", "erasures")[0]["erasures"], json.loads(listed.read_text())["erasures"]
+            )
+        self.serving(a)
         a.stop()
         a.verify()
 
