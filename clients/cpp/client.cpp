@@ -283,19 +283,30 @@ result<std::unique_ptr<client>> client::connect(const home& where, const own_ide
   auto out = open(where, who, options, *key, !known, false);
   if (!out && known && out.error().code == ec::not_authorized)
     out = open(where, who, options, *key, true, false);  // the cluster may have been founded anew
+  const auto open_as = [&](std::size_t k) {
+    return where.load_key(who, who.versions[k], key_purpose::sign).and_then([&](const signing_key& older) {
+      return open(where, who, options, older, !known || k == 0, false);
+    });
+  };
   for (auto k = who.versions.size() - 1; k-- > 0 && !out && is_login_denied(out.error());) {
     // The newest versions may not be published: a rotation was cut off, a node only said that it had taken it, or a restore has
     // rolled rotations back. An earlier version can still log in, and publishes them.
-    if (auto older = where.load_key(who, who.versions[k], key_purpose::sign))
-      if (auto with_older = open(where, who, options, *older, !known || k == 0, false)) {
-        if (publish_missing(**with_older, who)) {
-          (*with_older)->leave();
-          out = open(where, who, options, *key, false, false);
-        } else {
-          out = std::move(with_older);
-        }
-        break;
-      }
+    auto with_older = open_as(k);
+    if (!with_older)
+      continue;
+    const bool lacks_several = k + 2 < who.versions.size();
+    auto published = publish_missing(**with_older, who);
+    // A rotation ends the session of the key that it replaces, so each one needs another login.
+    while (!published && ++k + 1 < who.versions.size())
+      if (auto next = open_as(k))
+        published = publish_missing(**(with_older = std::move(next)), who);
+    if (published || lacks_several) {
+      (*with_older)->leave();
+      out = open(where, who, options, *key, false, false);
+    } else {
+      out = std::move(with_older);
+    }
+    break;
   }
   if (out && !known)
     (void)write_file(known_marker(who, (*out)->node_.cluster), {}, true);

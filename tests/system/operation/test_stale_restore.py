@@ -267,6 +267,17 @@ class Clients(Operating):
         self.assertIn("1 accepted, 0 refused", self.try_talk("send", "--as", "alice", "--to", "bob", "new").stderr)
         self.assertEqual(self.inbox("bob"), ["kept", "new"])
 
+    def test_one_login_publishes_all_key_rotations_that_a_restore_has_rolled_back(self):
+        (a,) = self.found("a")
+        self.order("backup", self.here / "old")
+        for _ in range(4):
+            self.talk("id", "rotate", "alice")
+        self.restore(self.here / "old")
+        self.serving(a)
+        self.talk("id", "publish", "alice", "--privacy", "required")
+        self.send("bob", "alice", "--privacy", "required", "to the newest key")
+        self.assertEqual(self.inbox("alice"), ["to the newest key"])
+
     def test_an_app_reads_an_inbox_that_has_grown_past_its_old_position(self):
         (a,) = self.found("a")
         me = self.app()["me"]
