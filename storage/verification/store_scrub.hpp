@@ -2,8 +2,8 @@
 // SCRUB: reads all of a store, a slice at a time, so that damage is found while other nodes still hold what it has
 // hit. Without it a record that nobody asks for may be bad for years, and on two nodes by then.
 //
-// Every row's check is looked at, that keys ascend, and that a table has as many rows as it says, if it is short enough
-// for one slice. One thread; the store outlives it.
+// It verifies every row's check, that keys ascend, that a lookup finds each row, and that a table has as many rows as
+// it says, if it is short enough for one slice. One thread; the store outlives it.
 
 #include "storage/lmdb/environment.hpp"
 

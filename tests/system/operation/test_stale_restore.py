@@ -86,7 +86,7 @@ class Deletions(Operating):
             [("person", self.talk("id", "show", "him")[0]["permalink"])],
         )
 
-    def test_an_erasure_that_the_log_holds_twice_is_listed_once(self) -> None:
+    def test_an_erasure_that_a_restore_is_given_twice_is_listed_once(self) -> None:
         (a,) = self.found("a")
         unsent = [self.send("alice", "bob", "unsent") for _ in range(2)]
         self.order("backup", self.here / "old")
@@ -169,6 +169,8 @@ class Deletions(Operating):
         self.serving(c)
         self.send("him", "bob", "newer")
         self.assertEqual(self.inbox("bob"), ["gone", "new", "newer"])
+        # Every node has logged the erasure, but the list has it once.
+        self.assertEqual(self.order("retention", "erasures")[0]["erasures"], json.loads(listed.read_text())["erasures"])
 
     def test_a_restore_warns_of_erasures_that_no_list_covers(self):
         (a,) = self.found("a")
