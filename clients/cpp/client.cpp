@@ -269,6 +269,33 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   return out;
 }
 
+// The newest versions may not be published: a rotation was cut off, a node only said that it had taken it, or a restore has
+// rolled rotations back. An earlier version can still log in, and publishes them.
+result<std::unique_ptr<client>> client::open_with_earlier_keys(const home& where, const own_identity& who, const client_options& options,
+                                                               const signing_key& newest, bool known, const error& denial) {
+  const auto open_as = [&](std::size_t k) {
+    return where.load_key(who, who.versions[k], key_purpose::sign).and_then([&](const signing_key& older) {
+      return open(where, who, options, older, !known || k == 0, false);
+    });
+  };
+  for (auto k = who.versions.size() - 1; k-- > 0;) {
+    auto with_older = open_as(k);
+    if (!with_older)
+      continue;
+    const bool lacks_several = k + 2 < who.versions.size();
+    auto published = publish_missing(**with_older, who);
+    // A rotation ends the session of the key that it replaces, so each one needs another login.
+    while (!published && ++k + 1 < who.versions.size())
+      if (auto next = open_as(k))
+        published = publish_missing(**(with_older = std::move(next)), who);
+    if (!published && !lacks_several)
+      return with_older;
+    (*with_older)->leave();
+    return open(where, who, options, newest, false, false);
+  }
+  return tl::make_unexpected(denial);
+}
+
 result<std::unique_ptr<client>> client::connect(const home& where, const own_identity& who, const client_options& options) {
   // A restored cluster would accept the replaced key again.
   if (options.needs_newest_keys)
@@ -283,31 +310,8 @@ result<std::unique_ptr<client>> client::connect(const home& where, const own_ide
   auto out = open(where, who, options, *key, !known, false);
   if (!out && known && out.error().code == ec::not_authorized)
     out = open(where, who, options, *key, true, false);  // the cluster may have been founded anew
-  const auto open_as = [&](std::size_t k) {
-    return where.load_key(who, who.versions[k], key_purpose::sign).and_then([&](const signing_key& older) {
-      return open(where, who, options, older, !known || k == 0, false);
-    });
-  };
-  for (auto k = who.versions.size() - 1; k-- > 0 && !out && is_login_denied(out.error());) {
-    // The newest versions may not be published: a rotation was cut off, a node only said that it had taken it, or a restore has
-    // rolled rotations back. An earlier version can still log in, and publishes them.
-    auto with_older = open_as(k);
-    if (!with_older)
-      continue;
-    const bool lacks_several = k + 2 < who.versions.size();
-    auto published = publish_missing(**with_older, who);
-    // A rotation ends the session of the key that it replaces, so each one needs another login.
-    while (!published && ++k + 1 < who.versions.size())
-      if (auto next = open_as(k))
-        published = publish_missing(**(with_older = std::move(next)), who);
-    if (published || lacks_several) {
-      (*with_older)->leave();
-      out = open(where, who, options, *key, false, false);
-    } else {
-      out = std::move(with_older);
-    }
-    break;
-  }
+  if (!out && is_login_denied(out.error()))
+    out = open_with_earlier_keys(where, who, options, *key, known, out.error());
   if (out && !known)
     (void)write_file(known_marker(who, (*out)->node_.cluster), {}, true);
   return out;
