@@ -166,6 +166,16 @@ void node_clock::keep() {
     std::filesystem::rename(fresh, file_, ignored);
 }
 
+bool node_clock::awaits_majority() const {
+  const std::lock_guard lock{mutex_};
+  return judged_.awaits_majority();
+}
+
+bool node_clock::awaits_operator() const {
+  const std::lock_guard lock{mutex_};
+  return judged_.asks();
+}
+
 bool node_clock::count_downtime() {
   const std::lock_guard lock{mutex_};
   if (judged_.asks())

@@ -46,6 +46,9 @@ public:
 
   /// The operator says that the machine's clock is right. An error says why it is not followed. Any thread.
   result<admin::clock::accepted> accept();
+  /// A node starts at the time of its log. These say what must happen before it follows the machine. Any thread.
+  bool awaits_majority() const;
+  bool awaits_operator() const;
   /// After a restore, the time in which a lone node did not run counts for deletion. False: the operator must confirm
   /// the clock first. Any thread.
   bool count_downtime();

@@ -35,7 +35,7 @@ void restore_gate::applied() { erasures_done_ = std::min(erasures_.size(), erasu
 std::optional<bytes> restore_gate::step(const storage::read_txn& txn, node_clock& clock, bool has_majority) {
   const auto restored = storage::find_restored(txn).value_or(log_index{});
   // The first entry of a new term commits what the backup held beyond its applied state.
-  if (!has_majority || storage::read_applied(txn).index <= restored)
+  if (!has_majority || clock.awaits_majority() || storage::read_applied(txn).index <= restored)
     return wait("start the other restored nodes: a majority must be running");
   if (!clock.count_downtime())
     return wait("if the clock of this machine is right: signet clock accept");
