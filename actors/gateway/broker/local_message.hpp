@@ -18,4 +18,8 @@ struct local_message {
 };
 using local_message_ptr = std::shared_ptr<const local_message>;
 
+/// For the store: expiry u64 ‖ the PUBLISH packet of MQTT 5.
+bytes encode_local_message(const local_message& message);
+local_message_ptr decode_local_message(bytes_view row);
+
 } // namespace signet::gateway

@@ -1,4 +1,4 @@
-// Connections, sessions and wills. mqtt_packets.cpp handles the packets of a connection.
+// Connections and sessions. mqtt_packets.cpp handles the packets of a connection.
 #include "actors/gateway/broker/mqtt_broker.hpp"
 
 #include "actors/gateway/accounts/topic_rules.hpp"
@@ -9,7 +9,7 @@ namespace {
 
 using mqtt::property_id;
 
-/// While the cluster is away, this much may wait for connections that have ended, and as much again for wills.
+/// While the cluster is away, this much may wait for connections that have ended.
 constexpr std::size_t backlog_bytes_max = 8 << 20;
 
 local_message_ptr will_of(const mqtt::connect& hello) {
@@ -48,7 +48,7 @@ mqtt::properties server_properties(const mqtt::connect& hello, bool has_assigned
 
 mqtt_broker::mqtt_broker(account_context& context, send_queue& outbox, inbox_window& inbox)
     : context_{context}, outbox_{outbox}, inbox_{inbox}, retained_{context}, sessions_{context},
-      publisher_{context, outbox, retained_, subscribers_} {}
+      publisher_{context, outbox, retained_, subscribers_}, wills_{context, publisher_, sessions_} {}
 
 mqtt_broker::~mqtt_broker() { disconnect_all(mqtt::reason_code::server_shutting_down, {}); }
 
@@ -93,7 +93,7 @@ result<session_ptr> mqtt_broker::open_session(const mqtt::connect& hello, bool& 
     log_warning("too_many_sessions", context_.subject());
     return fail(ec::quota, "an account may have 100,000 sessions; reuse client ids, or connect with a clean session");
   }
-  session->delayed_will.reset();
+  wills_.cancel(*session);
   session->expiry_s = std::min(requested_expiry_s(hello), session_expiry_max_s);
   return session;
 }
@@ -146,22 +146,9 @@ void mqtt_broker::remove(const connection_ptr& connection) {
   limit_backlog(connection);
   session->connection = nullptr;
   session->ends = wall_ms{value(system_clock().wall()) + std::uint64_t{session->expiry_s} * 1'000};
-  session->delayed_will = connection->is_accepted() && !context_.shared.is_stopping ? connection->will : nullptr;
-  if (session->expiry_s == 0)
-    return end_session(session);
-  sessions_.save(*session);
-  if (connection->will_delay_s == 0 || !session->delayed_will)
-    return publish_will(session);
-  const std::chrono::seconds delay{std::min(connection->will_delay_s, session->expiry_s)};
-  session->will_due = in(delay);
-  // A timer cannot be cancelled, so longer delays are left to erase_expired().
-  if (delay <= std::chrono::minutes{5})
-    context_.post(
-        [this, weak = std::weak_ptr{session}] {
-          if (const auto waiting = weak.lock(); waiting && in({}) >= waiting->will_due)
-            publish_will(waiting);
-        },
-        delay);
+  if (connection->will && connection->is_accepted() && !context_.shared.is_stopping)
+    wills_.add(session, connection->will, std::chrono::seconds{std::min(connection->will_delay_s, session->expiry_s)});
+  session->expiry_s == 0 ? end_session(session) : sessions_.save(*session);
 }
 
 /// A client may disconnect without waiting for its answers, and what it has published is still sent. But clients that
@@ -181,27 +168,16 @@ void mqtt_broker::limit_backlog(const connection_ptr& ended) {
 }
 
 void mqtt_broker::end_session(const session_ptr& session) {
-  publish_will(session);
+  wills_.publish_now(session);
   sessions_.erase(session);
-}
-
-void mqtt_broker::publish_will(const session_ptr& session) {
-  const auto will = std::exchange(session->delayed_will, nullptr);
-  if (!will)
-    return;
-  if (will_bytes_ > backlog_bytes_max)
-    return publisher_.report_refusal(*will, {ec::overloaded, "8 MiB of wills are waiting already"});
-  will_bytes_ += will->size_bytes();
-  publisher_.publish(make_local_message(will->packet), session,
-                     [this, size = will->size_bytes()](const status&) { will_bytes_ -= size; });
 }
 
 void mqtt_broker::erase_expired() {
   for (const auto& each : sessions_.find_disconnected())
     if (system_clock().wall() >= each->ends)
       end_session(each);
-    else if (in({}) >= each->will_due)
-      publish_will(each);
+    else
+      wills_.publish_if_due(each);
   retained_.erase_expired();
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 // The MQTT server of one account: connections, sessions, subscriptions and wills. Accounts share no topics.
 
-#include "actors/gateway/broker/publisher.hpp"
+#include "actors/gateway/broker/waiting_wills.hpp"
 
 namespace signet::gateway {
 
@@ -30,7 +30,6 @@ private:
   void remove(const connection_ptr& connection);
   void limit_backlog(const connection_ptr& ended);
   void end_session(const session_ptr& session);
-  void publish_will(const session_ptr& session);
 
   void handle(const connection_ptr& from, mqtt::packet packet, const credit_ptr& credit);
   void on_publish(const connection_ptr& from, mqtt::publish packet, const credit_ptr& credit);
@@ -46,10 +45,10 @@ private:
   session_table sessions_;
   subscriber_index subscribers_;
   publisher publisher_;
+  waiting_wills wills_;
   std::unordered_map<const mqtt_peer*, connection_ptr> connections_;
   std::vector<connection_ptr> failed_;
   std::vector<peer_ptr> backlog_; // ended connections whose publishes have no outcome yet
-  std::size_t will_bytes_ = 0;    // of wills that have no outcome yet
 };
 
 } // namespace signet::gateway

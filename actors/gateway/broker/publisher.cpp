@@ -34,7 +34,8 @@ result<std::optional<submission>> publisher::translate(const local_message& mess
   return complete_message(out.message).map([&] { return std::optional{std::move(out)}; });
 }
 
-std::uint64_t publisher::publish(const local_message_ptr& message, const session_ptr& from, callback then) {
+std::uint64_t publisher::publish(const local_message_ptr& message, const session_ptr& from, callback then,
+                                 std::optional<deduplication_key> key) {
   const auto& packet = message->packet;
   auto translated =
       (packet.retain ? retained_.check_capacity(*message) : status{}).and_then([&] { return translate(*message); });
@@ -49,7 +50,6 @@ std::uint64_t publisher::publish(const local_message_ptr& message, const session
     finish(message, *from, is_exactly_once && !from->unreleased.insert(packet.id).second, std::move(then));
     return 0;
   }
-  std::optional<deduplication_key> key;
   if (is_exactly_once) {
     from->has_packet_keys = true;
     key = packet_key(from->token, packet.id,

@@ -21,8 +21,9 @@ public:
 
   /// The message for the cluster; nothing if the topic is ignored.
   result<std::optional<submission>> translate(const local_message& message) const;
-  /// `then` is called once, possibly at once. Returns the id of the submission, or 0.
-  std::uint64_t publish(const local_message_ptr& message, const session_ptr& from, callback then);
+  /// `then` is called once, possibly at once. Returns the id of the submission, or 0. `key` is for a will.
+  std::uint64_t publish(const local_message_ptr& message, const session_ptr& from, callback then,
+                        std::optional<deduplication_key> key = std::nullopt);
   /// For PUBREL. The packet identifier may be used again when `then` is called.
   void release(mqtt_session& session, mqtt::packet_id id, task then);
   void report_refusal(const local_message& message, const error& why) const;

@@ -1,35 +1,12 @@
 #include "actors/gateway/broker/retained_messages.hpp"
 
-#include "messages/mqtt/codec.hpp"
 #include "messages/mqtt/topics.hpp"
 
 namespace signet::gateway {
-namespace {
-
-bytes encode_retained(const local_message& message) {
-  auto packet = message.packet;
-  packet.id = packet.quality == mqtt::qos::at_most_once ? 0 : 1;
-  packet.dup = false;
-  bytes out;
-  append_u64(out, value(message.expires));
-  append(out, mqtt::encode(packet, mqtt::role::server, mqtt::protocol_version::v5).value());
-  return out;
-}
-
-local_message_ptr decode_retained(bytes_view row) {
-  row_reader fields{row};
-  const wall_ms expires{fields.number()};
-  mqtt::decoder decoder{mqtt::role::server, mqtt::limits::none(), mqtt::protocol_version::v5};
-  decoder.append(fields.rest());
-  return std::make_shared<const local_message>(
-      local_message{std::get<mqtt::publish>(std::get<mqtt::packet>(decoder.next())), expires});
-}
-
-} // namespace
 
 retained_messages::retained_messages(account_context& context) : context_{context} {
   scan_prefix(context.shared.disk->read(), table::retained, context.config->id.view(), [&](const storage::row& each) {
-    const auto message = decode_retained(each.value);
+    const auto message = decode_local_message(each.value);
     size_bytes_ += message->size_bytes();
     by_topic_[message->packet.topic] = message;
   });
@@ -56,7 +33,7 @@ void retained_messages::put(const local_message_ptr& message, task on_durable) {
   }
   context_.write_durably(
       [key = row_key(context_.config->id, as_bytes(topic)),
-       row = message->packet.payload.empty() ? bytes{} : encode_retained(*message)](storage::write_txn& txn) {
+       row = message->packet.payload.empty() ? bytes{} : encode_local_message(*message)](storage::write_txn& txn) {
         row.empty() ? void(txn.erase(table::retained, key)) : txn.put(table::retained, key, row);
       },
       std::move(on_durable));

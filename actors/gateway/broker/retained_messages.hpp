@@ -1,7 +1,7 @@
 #pragma once
 // The retained messages of an account. All of them are in memory, and in the store:
 //
-//   retained   account ‖ topic → expiry u64 ‖ the PUBLISH packet of MQTT 5
+//   retained   account ‖ topic → the message, as in local_message.hpp
 
 #include "actors/gateway/broker/context.hpp"
 #include "actors/gateway/broker/local_message.hpp"

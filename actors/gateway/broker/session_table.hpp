@@ -21,9 +21,7 @@ struct mqtt_session {
   bool is_stored = false; ///< the store may have a row for this client id
 
   mqtt_connection* connection = nullptr;
-  wall_ms ends{};                   ///< while there is no connection
-  local_message_ptr delayed_will{}; ///< of the last connection
-  deadline will_due{};
+  wall_ms ends{};                         ///< while there is no connection
   std::set<mqtt::packet_id> unreleased{}; ///< of QoS 2 publishes on ignored topics
   bool has_packet_keys = false;
 };

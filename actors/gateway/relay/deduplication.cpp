@@ -57,6 +57,10 @@ deduplication_key packet_key(std::uint64_t session, std::uint16_t packet, const 
   return {std::string{as_text(packet_key_prefix(session, packet))}.append(as_text(fingerprint.view())), fingerprint};
 }
 
+deduplication_key will_key(const account_config& account, std::uint64_t number) {
+  return {header_kind + std::string{as_text(keyed_hash(account, "will", {std::to_string(number)}).view())}, {}};
+}
+
 std::string make_tag(std::uint64_t submission, const std::optional<deduplication_key>& key) {
   std::string out{as_text(big_endian(submission))};
   if (key)

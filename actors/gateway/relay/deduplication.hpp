@@ -24,6 +24,8 @@ struct deduplication_key {
 deduplication_key idempotency_key(const account_config& account, std::string_view header, const digest& fingerprint);
 /// A client that has lost its session state may reuse a packet identifier, so another fingerprint is another key.
 deduplication_key packet_key(std::uint64_t session, std::uint16_t packet, const digest& fingerprint);
+/// It is stored, and expires, like an idempotency key.
+deduplication_key will_key(const account_config& account, std::uint64_t number);
 
 std::string make_tag(std::uint64_t submission, const std::optional<deduplication_key>& key);
 std::uint64_t submission_in(std::string_view tag);

@@ -10,10 +10,10 @@
 namespace signet::gateway {
 namespace {
 
-constexpr std::array all_tables{table::lanes,    table::taken,    table::keys,   table::key_expiry,
-                                table::sessions, table::retained, table::format, table::replies};
-constexpr std::array account_tables{table::lanes,    table::taken,    table::keys,
-                                    table::sessions, table::retained, table::replies};
+constexpr std::array all_tables{table::lanes,    table::taken,  table::keys,    table::key_expiry, table::sessions,
+                                table::retained, table::format, table::replies, table::wills};
+constexpr std::array account_tables{table::lanes,    table::taken,   table::keys, table::sessions,
+                                    table::retained, table::replies, table::wills};
 
 status check_format(storage::environment& of, const std::filesystem::path& directory) {
   constexpr std::string_view version_key = "version", version = "1";

@@ -21,6 +21,7 @@ inline constexpr storage::table_ref sessions{4, "sessions", true}; ///< see sess
 inline constexpr storage::table_ref retained{5, "retained", true}; ///< see retained_messages.hpp
 inline constexpr storage::table_ref format{6, "format"};           ///< "version" → "1"
 inline constexpr storage::table_ref replies{7, "replies", true};   ///< see deduplication.hpp
+inline constexpr storage::table_ref wills{8, "wills", true};       ///< see waiting_wills.hpp
 } // namespace table
 
 /// Thread-safe.

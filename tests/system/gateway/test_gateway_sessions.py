@@ -3,10 +3,8 @@
 import dataclasses
 import unittest
 
-import paho.mqtt.client as paho
-from gateway_fixture import Account
 from mqtt_device import V5, V311, MqttTest, mqtt
-from paho.mqtt.packettypes import PacketTypes
+from wills import leave_will
 
 NOT_AUTHORIZED, TAKEN_OVER = 0x87, 0x8E
 PERSISTENT = {"clean": False, "props": {"session_expiry": 3600}}
@@ -43,22 +41,10 @@ class Sessions(MqttTest):
         second.publish("to/bob", b"here")
         self.assertEqual(self.bodies_from(account), [b"replaced", b"here"])
 
-    def lose_connection(self, account: Account, client_id: str, will_delay_s: int) -> None:
-        """Leaves a persistent session behind, with a delayed will whose payload is the client id."""
-        will, session = paho.Properties(PacketTypes.WILLMESSAGE), paho.Properties(PacketTypes.CONNECT)
-        will.WillDelayInterval, session.SessionExpiryInterval = will_delay_s, 3600
-        client = paho.Client(client_id, protocol=paho.MQTTv5)
-        client.username_pw_set(account.name, account.password)
-        client.will_set("to/bob", client_id, properties=will)
-        client.connect("127.0.0.1", self.gateway.ports["mqtt"], properties=session)
-        while not client.is_connected():
-            self.assertEqual(client.loop(), paho.MQTT_ERR_SUCCESS)
-        client.socket().close()
-
     def test_a_delayed_will_waits_for_its_delay_or_the_end_of_the_session(self) -> None:
         account = self.add_account()
         for client_id, will_delay_s in (("returns", 3600), ("starts clean", 3600), ("stays away", 1)):
-            self.lose_connection(account, client_id, will_delay_s)
+            leave_will(self.gateway.ports["mqtt"], account, client_id, "to/bob", client_id, will_delay_s)
         self.assertEqual(self.bodies_from(account, 1), [b"stays away"])
         resumed = self.connect(account, V5, "returns", **PERSISTENT)
         self.assertTrue(resumed.connack["session_present"])

@@ -6,7 +6,9 @@ import subprocess
 
 import sandbox
 from chaos_cluster import binary
+from forensics import count_marks
 from processes import Server, free_ports, poll
+from wills import leave_will
 
 from .environment import Environment
 from .gateway_clients import (
@@ -21,7 +23,7 @@ from .gateway_clients import (
     Sender,
     open_directly,
 )
-from .model import Finding
+from .model import Finding, Message
 from .people import REQUEST_TIMEOUT_S, Person, json_lines
 
 
@@ -56,6 +58,7 @@ class Gateway(Server):
         ]
         self.clients: list[Client] = list(self.senders)
         self.readers: list[Person] = []
+        self.will_account = self.add_account("wills")
         self.idle_accounts: list[Account] = []
         for name, receiver in ("subscriber", MqttReceiver), ("poller", HttpReceiver):
             account = self.add_account(name, privacy="preferred")
@@ -165,6 +168,18 @@ class Gateway(Server):
         for sender in self.senders:
             if len(sender.backlog) < (IN_FLIGHT_MAX if isinstance(sender, MqttSender) else 3):
                 sender.submit(rng.choice(self.readers) if rng.random() < 0.5 else self.env.any_reader(rng))
+
+    def leave_stored_will(self, rng: random.Random) -> Message:
+        """Returns once the gateway has stored a will that is due within a few seconds."""
+        account, reader = self.will_account, rng.choice(self.readers)
+        message = self.env.model.begin("gateway", account.name, [reader.name])
+        self.env.until("the gateway listens", lambda: HttpClient(self.env, account).request("GET", "/openapi.json"))
+        leave_will(self.mqtt_port, account, "device", f"to/{reader.permalink}", message.token, rng.randint(2, 6))
+        store = self.home / "gateway/store"
+        self.env.until("the will is stored", lambda: message.delivered or count_marks(store, message.token.encode()))
+        self.end_with(signal.SIGTERM, 0)  # completes the commit
+        self.start()
+        return message
 
     def is_drained(self) -> bool:
         return not any(sender.backlog for sender in self.senders)

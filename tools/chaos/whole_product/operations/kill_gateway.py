@@ -44,6 +44,7 @@ def kill_gateway(env: Environment, gateway: Gateway, rng: random.Random) -> None
 
 def run(env: Environment, rng: random.Random) -> None:
     gateway: Gateway = env.state["gateway"]
+    will = gateway.leave_stored_will(rng)
     kills_under_load = 0
     for _ in range(KILLS):
         node, leader = None, None
@@ -63,5 +64,8 @@ def run(env: Environment, rng: random.Random) -> None:
             node.start()
         if rng.random() < 0.8:  # otherwise the next kill interrupts the recovery
             env.until("the gateway acknowledges its backlog", lambda: has_recovered(gateway))
+    env.until("the will is delivered", lambda: will.delivered or will.optional)
+    will.acknowledged = env.now()
+    env.counts["wills across kills"] += 1
     if not kills_under_load:
         raise Finding("fault-without-effect", "no message was in progress at any kill")
