@@ -139,6 +139,8 @@ class Deletions(Operating):
         wait_for("the restore event", lambda: a.events("restore"))
         self.send("him", "bob", "--count", 2, "emptied too")
         self.order("backup", self.here / "since")
+        self.order("retention", "set", "--events", "1s")
+        wait_for("the deletion of other events", lambda: not a.events("login_ok"), 60)
         self.talk("erase", "--as", "bob", "--inbox")
         listed = self.export("list")
         for backup, expected in 2 * (("newer", ["gone", "only in the newer backup"]), ("since", ["gone"] * 3)):
